@@ -4,13 +4,16 @@
 //! log reaches its size limit, a last line that starts with `#` has the number and the hash of the
 //! remaining calls. Comparing two logs therefore compares all calls of their runs.
 
-use flate2::{Compression, read::GzDecoder, write::GzEncoder};
+use flate2::{Compression, GzBuilder, GzHeader, read::GzDecoder, write::GzEncoder};
 use squall_history::SimTime;
 use std::{
     collections::VecDeque,
     fmt,
     io::{self, BufRead, BufReader, BufWriter, Read, Write},
 };
+
+/// The comment in the gzip header. Format 1 had none, and showed arguments as raw registers.
+const FORMAT: &[u8] = b"squall calls 2";
 
 /// The maximum size of a log before compression, in bytes.
 pub(crate) const LOG_MAX: u64 = 256 << 20;
@@ -33,8 +36,9 @@ pub(crate) struct CallLogWriter<W: Write> {
 
 impl<W: Write> CallLogWriter<W> {
     pub(crate) fn new(out: W, max_len: u64) -> CallLogWriter<W> {
+        let header = GzBuilder::new().comment(FORMAT);
         CallLogWriter {
-            out: BufWriter::with_capacity(1 << 16, GzEncoder::new(out, Compression::fast())),
+            out: BufWriter::with_capacity(1 << 16, header.write(out, Compression::fast())),
             line: Vec::new(),
             remaining: max_len,
             omitted: 0,
@@ -90,6 +94,17 @@ impl CallLog {
         }
     }
 
+    /// Returns whether the log has format 1. Fails if it has an unknown format.
+    fn is_legacy(&self) -> io::Result<bool> {
+        match self.input.get_ref().header().and_then(GzHeader::comment) {
+            None => Ok(true),
+            Some(FORMAT) => Ok(false),
+            Some(_) => Err(io::Error::other(
+                "the log has a newer format: upgrade Squall",
+            )),
+        }
+    }
+
     /// Replaces `line` with the next line, which is empty at the end of the log.
     fn read_line(&mut self, line: &mut Vec<u8>) -> io::Result<()> {
         line.clear();
@@ -100,7 +115,8 @@ impl CallLog {
     /// Returns the first difference between two logs, or `None` if they are equal.
     ///
     /// Set `allow_prefix` if one run may have been stopped earlier than the other. Only the calls
-    /// that both logs list are then compared.
+    /// that both logs list are then compared. If the logs have different formats, only the time,
+    /// host, thread and name of each call are compared.
     ///
     /// # Errors
     /// If a log cannot be read or decompressed.
@@ -111,6 +127,7 @@ impl CallLog {
     ) -> io::Result<Option<CallDifference>> {
         let (mut a, mut b, mut before) = (Vec::new(), Vec::new(), VecDeque::new());
         let mut number = 0;
+        let is_mixed = self.is_legacy()? != other.is_legacy()?;
         loop {
             number += 1;
             self.read_line(&mut a)?;
@@ -119,7 +136,11 @@ impl CallLog {
             if (a.is_empty() && b.is_empty()) || (allow_prefix && (is_end(&a) || is_end(&b))) {
                 return Ok(None);
             }
-            if a != b {
+            if is_mixed && (a.starts_with(b"#") || b.starts_with(b"#")) {
+                // The formats reach the size limit at different calls.
+                return Ok(None);
+            }
+            if a != b && !(is_mixed && without_arguments(&a) == without_arguments(&b)) {
                 return Ok(Some(CallDifference {
                     number,
                     before: before.iter().map(|line: &Vec<u8>| text(line)).collect(),
@@ -145,6 +166,10 @@ impl Iterator for CallLog {
             .map(|()| (!line.is_empty()).then(|| text(&line)))
             .transpose()
     }
+}
+
+fn without_arguments(line: &[u8]) -> Option<&[u8]> {
+    line.split(|byte| *byte == b'(').next()
 }
 
 /// Converts a line to text that is safe to print. Logs can come from other computers.
@@ -239,6 +264,19 @@ mod tests {
         assert_eq!(difference(&a, &a, 1, false), None);
         let text = difference(&a, &b, 1, false).unwrap();
         assert!(text.contains("at or after call 2") && text.contains("omits 2 more calls"));
+    }
+
+    #[test]
+    fn logs_of_other_formats_are_compared_by_name_or_rejected() {
+        let compare = |header: GzBuilder, call| {
+            let mut saved = header.write(Vec::new(), Compression::fast());
+            writeln!(saved, "0.000000001s n2 close(0x3, 0x0, 0x0) = 0\n# full").unwrap();
+            let saved = CallLog::new(Box::new(io::Cursor::new(saved.finish().unwrap())));
+            saved.first_difference(log(&[call, "sync() = 0"], LOG_MAX), false)
+        };
+        assert_eq!(compare(GzBuilder::new(), "close(3) = 0").unwrap(), None);
+        assert!(compare(GzBuilder::new(), "fsync(3) = 0").unwrap().is_some());
+        assert!(compare(GzBuilder::new().comment("squall calls 3"), "close(3) = 0").is_err());
     }
 
     #[test]

@@ -3,6 +3,7 @@
 //! | Module | Responsibility |
 //! | --- | --- |
 //! | `sys` | All `unsafe` code |
+//! | `abi` | The types of the arguments of system calls |
 //! | `tracee` | The real process: start, traps, memory and death |
 //! | `objects` | Descriptors, sockets, pipes and `epoll` |
 //! | `fs` | Paths, read-only files, locks and mappings |
@@ -10,6 +11,7 @@
 //! | `calls` | The table of system calls, and one module per family |
 //! | `scheduler` | The choice of the thread to run |
 
+mod abi;
 mod calls;
 mod end;
 mod fs;

@@ -4,9 +4,10 @@
 //! call at which that thread is stopped, and lets it run. When all threads wait, the task sleeps.
 
 use super::{
+    abi::Time,
     calls,
     end::End,
-    kernel::{Args, Call, Kernel, NANOS_PER_SECOND, OnSignal, Readings, Stop, Thread, Wait},
+    kernel::{Call, Kernel, NANOS_PER_SECOND, OnSignal, Readings, Stop, Thread, Wait},
     objects::Edges,
     tracee::{Instruction, Trap, Watchdog, cpuid, prepare_thread},
 };
@@ -193,17 +194,23 @@ impl Scheduler {
         // `execve` replaces the process's memory.
         let recorded = self.call_line.is_some().then(|| kernel.tracee().clone());
         if let Some(tracee) = &recorded {
-            tracee.memory.start_recording();
+            let earlier = std::mem::take(&mut kernel.call().excerpts);
+            tracee.memory.start_recording(earlier);
         }
         let pending = kernel.pending_signals();
         kernel.signal_board.show(pending);
         // `None` means that the call is repeated after a signal handler.
-        let result = match calls::dispatch(kernel, number, Args(args)) {
+        let result = match calls::dispatch(kernel, number, args) {
             Ok(value) => Some(value),
             Err(Stop::Failed(errno)) => Some(-(errno as i64)),
             Err(Stop::Blocked(wait)) => match self.block(wait)? {
                 Poll::Ready(result) => result,
-                Poll::Pending => return Ok(false),
+                Poll::Pending => {
+                    if let Some(tracee) = recorded {
+                        self.kernel.call().excerpts = tracee.memory.finish_recording().excerpts;
+                    }
+                    return Ok(false);
+                }
             },
             Err(Stop::ThreadExited) => return Ok(false),
             Err(Stop::Unsupported(feature)) => {
@@ -266,11 +273,9 @@ impl Scheduler {
             0 => (!restarts).then_some(-(Errno::EINTR as i64)),
             transferred => Some(transferred as i64),
         };
-        let address = call.remaining_address;
-        if let Some(deadline) = wait.deadline.filter(|_| address != 0) {
-            let left = self.kernel.clock.until(deadline);
-            let left = [left / NANOS_PER_SECOND, left % NANOS_PER_SECOND];
-            _ = self.kernel.memory().write_words(address, &left);
+        if let Some((deadline, remaining)) = wait.deadline.zip(call.remaining) {
+            let left = libc::timespec::from_nanos(self.kernel.clock.until(deadline));
+            _ = self.kernel.memory().set_optional(remaining, left);
         }
         Ok(Poll::Ready(result))
     }

@@ -95,6 +95,19 @@ CASE(change_mount) {
     *map(fd, PAGE, PROT_READ | PROT_WRITE, MAP_PRIVATE) = 'x';
 }
 
+CASE(logged_calls) {
+    struct sockaddr_in address = {AF_INET, htons(2379), {htonl(INADDR_LOOPBACK)}};
+    char buffer[64] = "stale contents";
+    int fd = open("file", O_RDWR | O_CREAT | O_CLOEXEC, 0640);
+    SHOW(pwrite(fd, "hello", 5, 4096));
+    SHOW(pread(fd, buffer, sizeof buffer, 4097));
+    SHOW(syscall(SYS_fstat, fd, &(struct stat){0}));
+    SHOW(connect(socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), (void *)&address, sizeof address));
+    SHOW(syscall(SYS_nanosleep, (long[]){1, 5}, NULL));
+    SHOW(syscall(SYS_utimensat, fd, NULL, -8L, 0));
+    SHOW(syscall(SYS_execve, "/proc/self/exe", (char *[]){"isolation", "look_up", NULL}, NULL));
+}
+
 CASE(look_up) {
     for (char **path = args; *path; path++) show("access", access(*path, F_OK));
 }

@@ -64,13 +64,29 @@ fn copy_in_another_directory_makes_the_same_calls() {
 #[test]
 fn call_log_shows_escaped_paths() {
     let (_, calls) = run(1, &program("isolation", "look_up two\nlines\"é"));
-    let expected = r#" = ENOENT "two\nlines\"\xc3\xa9""#;
+    let expected = r#"thread 100 access("two\nlines\"\xc3\xa9", 0) = -1 ENOENT"#;
     assert!(
-        calls
-            .iter()
-            .any(|call| call.contains("thread 100 access(") && call.ends_with(expected)),
+        calls.iter().any(|call| call.ends_with(expected)),
         "{calls:#?}"
     );
+}
+
+#[test]
+fn call_log_shows_typed_arguments() {
+    let log = run(1, &program("isolation", "logged_calls")).1.join("\n");
+    for expected in [
+        r#" openat(AT_FDCWD, "file", O_RDWR|O_CREAT|O_CLOEXEC, 0640) = 3"#,
+        r#" pwrite64(3, "hello", 5, 4096) = 5"#,
+        r#" pread64(3, "ello", 64, 4097) = 4"#,
+        " fstat(3, {st_mode=0100640, st_size=4101}) = 0",
+        " socket(AF_INET, SOCK_STREAM|SOCK_CLOEXEC, 0) = 4",
+        " connect(4, 127.0.0.1:2379, 16) = -1 ECONNREFUSED",
+        " nanosleep({tv_sec=1, tv_nsec=5}, NULL) = 0",
+        " utimensat(3, NULL, 0xfffffffffffffff8, 0) = -1 EFAULT",
+        r#" execve("/proc/self/exe", ["isolation", "look_up"], NULL) = 0"#,
+    ] {
+        assert!(log.contains(expected), "{expected} is not in\n{log}");
+    }
 }
 
 #[test]

@@ -2,13 +2,15 @@
 
 use super::paths::{Last, path_text, resolve, status_of};
 use crate::linux::{
+    abi::Ptr,
     fs::Location,
     kernel::{Kernel, Reply},
     objects::Address,
 };
+use libc::sockaddr;
 use nix::errno::Errno;
 
-pub(super) fn read_address(k: &Kernel, address: u64, len: i32) -> Result<Address, Errno> {
+pub(super) fn read_address(k: &Kernel, address: Ptr<sockaddr>, len: i32) -> Result<Address, Errno> {
     match usize::try_from(len) {
         Ok(len) if len <= size_of::<libc::sockaddr_storage>() => {
             Address::decode(&k.memory().read(address, len)?)
@@ -38,7 +40,7 @@ pub(super) fn socket_file(
 }
 
 /// Reads an address to connect or send to, and looks up its socket file if it has one.
-pub(super) fn read_destination(k: &mut Kernel, address: u64, len: i32) -> Reply<Address> {
+pub(super) fn read_destination(k: &mut Kernel, address: Ptr<sockaddr>, len: i32) -> Reply<Address> {
     let mut address = read_address(k, address, len)?;
     if let (Some(location), Address::Unix(name)) =
         (socket_file(k, &address, Last::Followed)?, &mut address)
@@ -51,13 +53,13 @@ pub(super) fn read_destination(k: &mut Kernel, address: u64, len: i32) -> Reply<
 /// Writes `bytes` to a buffer whose size is at `len_address`, and stores their full size there.
 pub(super) fn write_sized(
     k: &Kernel,
-    address: u64,
-    len_address: u64,
+    address: Ptr<sockaddr>,
+    len_address: Ptr<u32>,
     bytes: &[u8],
 ) -> Result<(), Errno> {
-    let space = k.memory().read_u32(len_address)? as i32;
+    let space = k.memory().get(len_address)? as i32;
     let space = usize::try_from(space).map_err(|_| Errno::EINVAL)?;
     k.memory()
         .write(address, &bytes[..space.min(bytes.len())])?;
-    k.memory().write_u32(len_address, bytes.len() as u32)
+    k.memory().set(len_address, bytes.len() as u32)
 }

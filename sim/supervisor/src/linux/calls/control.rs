@@ -2,8 +2,10 @@
 
 use super::sockets::socket_of;
 use crate::linux::{
+    abi::{Ptr, pack},
     kernel::{Kernel, Reply, unsupported},
     objects::{Incoming, PassedFile},
+    sys::plain::Plain,
     tracee::USER_ID,
 };
 use libc::{IPPROTO_IP, IPPROTO_IPV6, SOL_SOCKET};
@@ -18,14 +20,19 @@ const FILES_MAX: usize = 253;
 
 /// Returns a `ucred` structure for a process.
 pub(super) fn credentials(pid: u32) -> Vec<u8> {
-    [pid, USER_ID, USER_ID].map(u32::to_le_bytes).concat()
+    pack!(libc::ucred {
+        pid: pid as i32,
+        uid: USER_ID,
+        gid: USER_ID
+    })
+    .0
 }
 
 /// Reads the control messages for the socket `fd`, and returns the files that they pass.
 pub(super) fn read_control(
     k: &mut Kernel,
     fd: i32,
-    address: u64,
+    address: Ptr,
     len: u64,
 ) -> Reply<Vec<Arc<PassedFile>>> {
     if len > CONTROL_MAX {
@@ -35,8 +42,8 @@ pub(super) fn read_control(
     let bytes = k.memory().read(address, len as usize)?;
     let (mut rest, mut files) = (&bytes[..], Vec::new());
     while let Some(header) = rest.first_chunk::<HEADER_LEN>() {
-        let len = usize::from_le_bytes(header.as_chunks().0[0]);
-        let [level, kind] = [2, 3].map(|index| i32::from_le_bytes(header.as_chunks().0[index]));
+        let header = libc::cmsghdr::from_prefix(header);
+        let (len, level, kind) = (header.cmsg_len, header.cmsg_level, header.cmsg_type);
         let data = rest.get(HEADER_LEN..len).ok_or(Errno::EINVAL)?;
         match (level, kind) {
             (SOL_SOCKET, libc::SCM_RIGHTS) if is_unix => {
@@ -85,9 +92,12 @@ impl Control {
         let len = data.len().min(self.data_space());
         self.is_truncated |= len < data.len();
         if len > 0 {
-            self.bytes.extend((HEADER_LEN + len).to_le_bytes());
-            self.bytes
-                .extend([level, kind].map(i32::to_le_bytes).as_flattened());
+            let header = pack!(libc::cmsghdr {
+                cmsg_len: HEADER_LEN + len,
+                cmsg_level: level,
+                cmsg_type: kind
+            });
+            self.bytes.extend(header.0);
             self.bytes.extend(&data[..len]);
             let padded = self.bytes.len().next_multiple_of(8).min(self.space);
             self.bytes.resize(padded, 0);

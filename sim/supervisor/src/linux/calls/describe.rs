@@ -1,5 +1,6 @@
 //! Describes system calls for error messages and for the call log.
 
+use super::table::parameters;
 use crate::linux::tracee::Accesses;
 use nix::errno::Errno;
 use std::{
@@ -29,20 +30,26 @@ pub(crate) struct CompletedCall {
 impl CompletedCall {
     /// Replaces the contents of `line` with the description, so that one buffer serves all calls.
     pub(crate) fn describe(&self, line: &mut String) -> fmt::Result {
-        let (thread, name, [a, b, c, ..]) = (self.thread, name(self.number), self.args);
         line.clear();
-        write!(line, "thread {thread} {name}({a:#x}, {b:#x}, {c:#x}) = ")?;
+        write!(line, "thread {} {}(", self.thread, name(self.number))?;
+        match parameters(self.number) {
+            None => line.push_str("..."),
+            Some(parameters) => {
+                for (index, show) in parameters.iter().enumerate() {
+                    line.push_str(if index == 0 { "" } else { ", " });
+                    show(self.args[index], &self.accesses.excerpts, line)?;
+                }
+            }
+        }
+        line.push_str(") = ");
         match self.result {
             None => write!(line, "restarted"),
-            Some(error @ -4095..0) => write!(line, "{:?}", Errno::from_raw(-error as i32)),
+            Some(error @ -4095..0) => write!(line, "-1 {:?}", Errno::from_raw(-error as i32)),
             Some(address @ 0x1_0000_0000..) => write!(line, "{address:#x}"),
             Some(value) => write!(line, "{value}"),
         }?;
         if self.accesses.checksum != 0 {
             write!(line, " data {:08x}", self.accesses.checksum)?;
-        }
-        for path in &self.accesses.strings {
-            write!(line, " \"{}\"", path.escape_ascii())?;
         }
         Ok(())
     }

@@ -2,17 +2,17 @@
 
 use super::{interfaces, locks, notify::report_descriptor};
 use crate::linux::{
-    kernel::{Args, Kernel, Reply, unsupported},
+    abi::{Command, FdFlags, Flags, Ptr, Symbolic, pack},
+    kernel::{Kernel, Reply, unsupported},
     objects::{EventFd, Object, Pipe},
 };
+use linux_raw_sys::general::{F_OWNER_PGRP, F_OWNER_PID, f_owner_ex};
 use nix::errno::Errno;
 
 /// The flags that every call accepts for the descriptors that it creates.
 pub(super) const CREATION_FLAGS: i32 = libc::O_CLOEXEC | libc::O_NONBLOCK;
 
 const F_GETOWN_EX: i32 = 16;
-const F_OWNER_PID: u64 = 1;
-const F_OWNER_PGRP: u64 = 2;
 
 pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
     let id = k.file_id(fd)?;
@@ -43,20 +43,20 @@ pub(super) fn release_passed_files(k: &mut Kernel) {
     }
 }
 
-pub(super) fn close(k: &mut Kernel, a: Args) -> Reply {
-    close_descriptor(k, a.int(0))?;
+pub(super) fn close(k: &mut Kernel, fd: i32) -> Reply {
+    close_descriptor(k, fd)?;
     Ok(0)
 }
 
-pub(super) fn close_range(k: &mut Kernel, a: Args) -> Reply {
-    let range = a[0] as u32..=a[1] as u32;
+pub(super) fn close_range(k: &mut Kernel, first: u32, last: u32, flags: u32) -> Reply {
+    let range = first..=last;
     if range.is_empty() {
         return Err(Errno::EINVAL.into());
     }
     // A process with one thread shares its descriptors with no other.
     let flags = match k.threads_in(k.pid()).count() {
-        1 => a[2] as u32 & !libc::CLOSE_RANGE_UNSHARE,
-        _ => a[2] as u32,
+        1 => flags & !libc::CLOSE_RANGE_UNSHARE,
+        _ => flags,
     };
     for fd in k
         .fds()
@@ -83,21 +83,20 @@ fn duplicate(k: &mut Kernel, fd: i32, first: u64, closes_on_exec: bool) -> Reply
     Ok(copy.into())
 }
 
-pub(super) fn dup(k: &mut Kernel, a: Args) -> Reply {
-    duplicate(k, a.int(0), 0, false)
+pub(super) fn dup(k: &mut Kernel, fd: i32) -> Reply {
+    duplicate(k, fd, 0, false)
 }
 
-pub(super) fn dup2(k: &mut Kernel, a: Args) -> Reply {
-    if a.int(0) != a.int(1) {
-        return dup3(k, a.insert(2, 0));
+pub(super) fn dup2(k: &mut Kernel, from: i32, to: i32) -> Reply {
+    if from != to {
+        return dup3(k, from, to, FdFlags(0));
     }
-    k.file_id(a.int(0))?;
-    Ok(a.int(0).into())
+    k.file_id(from)?;
+    Ok(from.into())
 }
 
-pub(super) fn dup3(k: &mut Kernel, a: Args) -> Reply {
-    let (from, to, flags) = (a.int(0), a.int(1), a.int(2));
-    if from == to || flags & !libc::O_CLOEXEC != 0 {
+pub(super) fn dup3(k: &mut Kernel, from: i32, to: i32, flags: FdFlags) -> Reply {
+    if from == to || flags.has(!libc::O_CLOEXEC) {
         return Err(Errno::EINVAL.into());
     }
     let id = k.file_id(from)?;
@@ -105,16 +104,16 @@ pub(super) fn dup3(k: &mut Kernel, a: Args) -> Reply {
         return Err(Errno::EBADF.into());
     }
     _ = close_descriptor(k, to);
-    k.assign(to, id, flags != 0);
+    k.assign(to, id, flags.0 != 0);
     Ok(to.into())
 }
 
-pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: Command, argument: u64) -> Reply {
     const SETTABLE: i32 =
         libc::O_APPEND | libc::O_NONBLOCK | libc::O_DIRECT | libc::O_NOATIME | libc::O_ASYNC;
-    let (fd, value) = (a.int(0), a.int(2));
+    let (value, pointer) = (argument as i32, Ptr::<()>::new(argument));
     let (id, open) = (k.file_id(fd)?, k.file(fd)?);
-    match a.int(1) {
+    match command.0 {
         libc::F_DUPFD => return duplicate(k, fd, value as u64, false),
         libc::F_DUPFD_CLOEXEC => return duplicate(k, fd, value as u64, true),
         libc::F_GETFD => return Ok((*k.fds().closes_on_exec(fd)?).into()),
@@ -124,8 +123,11 @@ pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
         F_GETOWN_EX => {
             let owner = k.files.owner(id);
             let kind = if owner < 0 { F_OWNER_PGRP } else { F_OWNER_PID };
-            k.memory()
-                .write_words(a[2], &[kind | u64::from(owner.unsigned_abs()) << 32])?;
+            let owner = pack!(f_owner_ex {
+                type_: kind as i32,
+                pid: owner.abs()
+            });
+            k.memory().set(pointer.cast(), owner)?;
         }
         libc::F_GETOWN => return Ok(k.files.owner(id).into()),
         libc::F_SETOWN => match value != 0 && k.processes_named(value).is_empty() {
@@ -134,26 +136,29 @@ pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
         },
         libc::F_SETFL => open.flags = open.flags & !SETTABLE | value & SETTABLE,
         libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ if matches!(open.object, Object::Pipe(_)) => {
-            return match a.int(1) == libc::F_SETPIPE_SZ && value as usize > Pipe::CAPACITY {
+            return match command.0 == libc::F_SETPIPE_SZ && value as usize > Pipe::CAPACITY {
                 true => Err(Errno::EPERM.into()),
                 false => Ok(Pipe::CAPACITY as i64),
             };
         }
-        libc::F_GETLK | libc::F_SETLK | libc::F_SETLKW => return locks::fcntl(k, a),
-        libc::F_OFD_GETLK | libc::F_OFD_SETLK | libc::F_OFD_SETLKW => return locks::fcntl(k, a),
+        libc::F_GETLK
+        | libc::F_SETLK
+        | libc::F_SETLKW
+        | libc::F_OFD_GETLK
+        | libc::F_OFD_SETLK
+        | libc::F_OFD_SETLKW => return locks::fcntl(k, fd, command.0, pointer.cast()),
         _ => return Err(Errno::EINVAL.into()),
     }
     Ok(0)
 }
 
-pub(super) fn ioctl(k: &mut Kernel, a: Args) -> Reply {
-    let (fd, id) = (a.int(0), k.file_id(a.int(0))?);
-    let tracee = k.tracee().clone();
+pub(super) fn ioctl(k: &mut Kernel, fd: i32, request: Flags, argument: Ptr<u32>) -> Reply {
+    let (id, tracee) = (k.file_id(fd)?, k.tracee().clone());
     let (open, memory) = (k.file(fd)?, &tracee.memory);
-    match a[1] as u32 as _ {
-        libc::FIONBIO if memory.read_u32(a[2])? == 0 => open.flags &= !libc::O_NONBLOCK,
+    match request.0 as u32 as _ {
+        libc::FIONBIO if memory.get(argument)? == 0 => open.flags &= !libc::O_NONBLOCK,
         libc::FIONBIO => open.flags |= libc::O_NONBLOCK,
-        libc::FIOASYNC if memory.read_u32(a[2])? == 0 => open.flags &= !libc::O_ASYNC,
+        libc::FIOASYNC if memory.get(argument)? == 0 => open.flags &= !libc::O_ASYNC,
         libc::FIOASYNC => open.flags |= libc::O_ASYNC,
         libc::FIOCLEX => *k.fds().closes_on_exec(fd)? = true,
         libc::FIONCLEX => *k.fds().closes_on_exec(fd)? = false,
@@ -170,44 +175,42 @@ pub(super) fn ioctl(k: &mut Kernel, a: Args) -> Reply {
                 }
                 _ => return Err(Errno::ENOTTY.into()),
             };
-            memory.write_u32(a[2], available as u32)?;
+            memory.set(argument, available as u32)?;
         }
         request if matches!(open.object, Object::Socket(_)) => {
-            return interfaces::ioctl(k, request, a[2]);
+            return interfaces::ioctl(k, request, argument.cast());
         }
         _ => return Err(Errno::ENOTTY.into()),
     }
     Ok(0)
 }
 
-pub(super) fn pipe2(k: &mut Kernel, a: Args) -> Reply {
-    if a.int(1) & !CREATION_FLAGS != 0 {
+pub(super) fn pipe2(k: &mut Kernel, out: Ptr<[i32; 2]>, flags: FdFlags) -> Reply {
+    if flags.has(!CREATION_FLAGS) {
         return Err(Errno::EINVAL.into());
     }
     let first = k.fds().lowest_free(0)?;
     let fds = [first, k.fds().lowest_free(first as usize + 1)?];
-    k.memory()
-        .write(a[0], fds.map(i32::to_le_bytes).as_flattened())?;
+    k.memory().set(out, fds)?;
     let ends = Pipe::pair(&k.new_edges());
     for (end, mode) in ends.into_iter().zip([libc::O_RDONLY, libc::O_WRONLY]) {
-        k.open(Object::Pipe(end), mode | a.int(1))?;
+        k.open(Object::Pipe(end), mode | flags.0)?;
     }
     Ok(0)
 }
 
-pub(super) fn eventfd2(k: &mut Kernel, a: Args) -> Reply {
-    let flags = a.int(1);
-    if flags & !(CREATION_FLAGS | libc::EFD_SEMAPHORE) != 0 {
+pub(super) fn eventfd2(k: &mut Kernel, count: u32, flags: FdFlags) -> Reply {
+    if flags.has(!(CREATION_FLAGS | libc::EFD_SEMAPHORE)) {
         return Err(Errno::EINVAL.into());
     }
     let event = EventFd {
-        count: (a[0] as u32).into(),
-        is_semaphore: flags & libc::EFD_SEMAPHORE != 0,
+        count: count.into(),
+        is_semaphore: flags.has(libc::EFD_SEMAPHORE),
         edges: k.new_edges(),
     };
     Ok(k.open(
         Object::EventFd(event),
-        libc::O_RDWR | flags & CREATION_FLAGS,
+        libc::O_RDWR | flags.0 & CREATION_FLAGS,
     )?
     .into())
 }

@@ -2,34 +2,41 @@
 
 use super::{
     signals::use_mask_while_waiting,
-    time::{TIMESPEC, timeout_at, timeout_in_millis},
+    time::{timeout_at, timeout_in_millis},
 };
 use crate::linux::{
-    kernel::{Args, Deadline, Kernel, OnSignal, Reply, Wait},
+    abi::{EpollOp, FdFlags, Ptr, Symbolic, pack},
+    kernel::{Deadline, Kernel, OnSignal, Reply, Wait},
     objects::{Epoll, Interest, Object},
 };
+use libc::{epoll_event, timespec};
 use nix::errno::Errno;
 
-pub(super) fn epoll_create(k: &mut Kernel, a: Args) -> Reply {
-    match a.int(0) {
-        1.. => epoll_create1(k, a.insert(0, 0)),
+pub(super) fn epoll_create(k: &mut Kernel, size: i32) -> Reply {
+    match size {
+        1.. => epoll_create1(k, FdFlags(0)),
         _ => Err(Errno::EINVAL.into()),
     }
 }
 
-pub(super) fn epoll_create1(k: &mut Kernel, a: Args) -> Reply {
-    if a.int(0) & !libc::EPOLL_CLOEXEC != 0 {
+pub(super) fn epoll_create1(k: &mut Kernel, flags: FdFlags) -> Reply {
+    if flags.has(!libc::EPOLL_CLOEXEC) {
         return Err(Errno::EINVAL.into());
     }
     Ok(
-        k.open(Object::Epoll(Epoll::default()), libc::O_RDWR | a.int(0))?
+        k.open(Object::Epoll(Epoll::default()), libc::O_RDWR | flags.0)?
             .into(),
     )
 }
 
-pub(super) fn epoll_ctl(k: &mut Kernel, a: Args) -> Reply {
-    let (operation, fd) = (a.int(1), a.int(2));
-    let (instance, target) = (k.file_id(a.int(0))?, k.file_id(fd)?);
+pub(super) fn epoll_ctl(
+    k: &mut Kernel,
+    epoll: i32,
+    op: EpollOp,
+    fd: i32,
+    event: Ptr<epoll_event>,
+) -> Reply {
+    let (instance, target) = (k.file_id(epoll)?, k.file_id(fd)?);
     if k.file(fd)?.is_seekable() {
         return Err(Errno::EPERM.into());
     }
@@ -38,16 +45,14 @@ pub(super) fn epoll_ctl(k: &mut Kernel, a: Args) -> Reply {
     }
     let (is_cycle, tracee) = (k.files.contains(target, instance), k.tracee().clone());
     let interests = &mut k.files.epoll(instance).ok_or(Errno::EINVAL)?.interests;
-    match (operation, interests.contains_key(&(target, fd))) {
+    match (op.0, interests.contains_key(&(target, fd))) {
         (libc::EPOLL_CTL_ADD, true) => return Err(Errno::EEXIST.into()),
         (libc::EPOLL_CTL_ADD, false) if is_cycle => return Err(Errno::ELOOP.into()),
         (libc::EPOLL_CTL_MOD | libc::EPOLL_CTL_DEL, false) => return Err(Errno::ENOENT.into()),
         (libc::EPOLL_CTL_DEL, true) => _ = interests.remove(&(target, fd)),
         (libc::EPOLL_CTL_ADD | libc::EPOLL_CTL_MOD, _) => {
-            // The structure is packed: 32 bits of events, and then 64 bits of data.
-            let memory = &tracee.memory;
-            let (events, [data]) = (memory.read_u32(a[3])?, memory.read_words(a[3] + 4)?);
-            interests.insert((target, fd), Interest::new(events, data));
+            let event = tracee.memory.get(event)?;
+            interests.insert((target, fd), Interest::new(event.events, event.u64));
             k.wakeups.note_change();
         }
         _ => return Err(Errno::EINVAL.into()),
@@ -55,32 +60,57 @@ pub(super) fn epoll_ctl(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
-fn wait(k: &mut Kernel, a: Args, deadline: Option<Deadline>) -> Reply {
-    let limit = usize::try_from(a.int(2))
+fn wait(
+    k: &mut Kernel,
+    epoll: i32,
+    out: Ptr<epoll_event>,
+    limit: i32,
+    mask: Ptr<u64>,
+    deadline: Option<Deadline>,
+) -> Reply {
+    let limit = usize::try_from(limit)
         .ok()
         .filter(|limit| *limit > 0)
         .ok_or(Errno::EINVAL)?;
-    let instance = k.file_id(a.int(0))?;
+    let instance = k.file_id(epoll)?;
     k.files.epoll(instance).ok_or(Errno::EINVAL)?;
-    k.wait_on(a.int(0));
-    use_mask_while_waiting(k, a[4])?;
+    k.wait_on(epoll);
+    use_mask_while_waiting(k, mask)?;
     let events = k.files.epoll_events(instance, limit, true);
     if events.is_empty() && !k.has_passed(deadline) {
         return Err(Wait::io(deadline, OnSignal::Fail).into());
     }
-    let encode =
-        |(ready, data): &(u32, u64)| ready.to_le_bytes().into_iter().chain(data.to_le_bytes());
-    k.memory()
-        .write(a[1], &events.iter().flat_map(encode).collect::<Vec<u8>>())?;
+    let encode = |&(ready, data): &(u32, u64)| {
+        pack!(epoll_event {
+            events: ready,
+            u64: data
+        })
+    };
+    let bytes: Vec<u8> = events.iter().flat_map(|event| encode(event).0).collect();
+    k.memory().write(out, &bytes)?;
     Ok(events.len() as i64)
 }
 
-pub(super) fn epoll_pwait(k: &mut Kernel, a: Args) -> Reply {
-    let deadline = timeout_in_millis(k, a.int(3))?;
-    wait(k, a, deadline)
+pub(super) fn epoll_pwait(
+    k: &mut Kernel,
+    epoll: i32,
+    out: Ptr<epoll_event>,
+    limit: i32,
+    millis: i32,
+    mask: Ptr<u64>,
+) -> Reply {
+    let deadline = timeout_in_millis(k, millis)?;
+    wait(k, epoll, out, limit, mask, deadline)
 }
 
-pub(super) fn epoll_pwait2(k: &mut Kernel, a: Args) -> Reply {
-    let deadline = timeout_at(k, a[3], TIMESPEC)?;
-    wait(k, a, deadline)
+pub(super) fn epoll_pwait2(
+    k: &mut Kernel,
+    epoll: i32,
+    out: Ptr<epoll_event>,
+    limit: i32,
+    timeout: Ptr<timespec>,
+    mask: Ptr<u64>,
+) -> Reply {
+    let deadline = timeout_at(k, timeout)?;
+    wait(k, epoll, out, limit, mask, deadline)
 }

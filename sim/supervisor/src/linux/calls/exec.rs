@@ -13,9 +13,10 @@ use super::{
 };
 use crate::{
     linux::{
+        abi::{AtFlags, Dir, Ptr, Text},
         end::End,
         fs::Location,
-        kernel::{Args, Kernel, Reply, Thread, TimerId, Wait},
+        kernel::{Kernel, Reply, Thread, TimerId, Wait},
         objects::{DataFile, Object, Status},
         tracee::{Launch, is_native_executable},
     },
@@ -81,13 +82,12 @@ fn c_string(bytes: impl Into<Vec<u8>>) -> CString {
 }
 
 /// Reads a null-terminated array of strings, and subtracts their size from `space`.
-fn read_strings(k: &Kernel, address: u64, space: &mut usize) -> Result<Vec<CString>, Errno> {
+fn read_strings(k: &Kernel, list: Ptr<Text>, space: &mut usize) -> Result<Vec<CString>, Errno> {
     let mut strings = Vec::new();
-    while address != 0
-        && let [pointer @ 1..=u64::MAX] =
-            k.memory().read_words(address + 8 * strings.len() as u64)?
+    while !list.is_null()
+        && let pointer @ 1.. = k.memory().get::<u64>(list.element(strings.len()).cast())?
     {
-        let text = match k.memory().read_text(pointer, STRING_MAX) {
+        let text = match k.memory().read_text(Ptr::new(pointer), STRING_MAX) {
             Err(Errno::ENAMETOOLONG) => return Err(Errno::E2BIG),
             text => text?,
         };
@@ -123,8 +123,15 @@ fn find_interpreter(
     Err(Errno::ELOOP.into())
 }
 
-pub(super) fn execveat(k: &mut Kernel, a: Args) -> Reply {
-    let (dir, path, flags) = (a.int(0), read_path(k, a[1])?, a.int(4));
+pub(super) fn execveat(
+    k: &mut Kernel,
+    dir: Dir,
+    path: Text,
+    args: Ptr<Text>,
+    env: Ptr,
+    flags: AtFlags,
+) -> Reply {
+    let (dir, path, flags) = (dir.0, read_path(k, path)?, flags.0);
     if flags & !(libc::AT_EMPTY_PATH | libc::AT_SYMLINK_NOFOLLOW) != 0 {
         return Err(Errno::EINVAL.into());
     }
@@ -133,8 +140,8 @@ pub(super) fn execveat(k: &mut Kernel, a: Args) -> Reply {
         false => open_path(k, dir, &path)?,
     };
     let mut space = STRINGS_MAX;
-    let mut args = read_strings(k, a[2], &mut space)?;
-    let env = read_strings(k, a[3], &mut space)?;
+    let mut args = read_strings(k, args, &mut space)?;
+    let env = read_strings(k, env.cast(), &mut space)?;
     if args.is_empty() {
         args.push(CString::default());
     }

@@ -3,8 +3,10 @@
 use super::{descriptors::close_descriptor, robust, time::write_usage};
 use crate::{
     linux::{
+        abi::{Flags, Ptr, Symbolic},
         end::End,
-        kernel::{Args, Change, INIT, Kernel, Member, OnSignal, Reply, Signal, Wait},
+        kernel::{Change, INIT, Kernel, Member, OnSignal, Reply, Signal, Wait},
+        sys::trace::SignalInfo,
     },
     program::Exit,
 };
@@ -138,39 +140,51 @@ fn collect(k: &mut Kernel, children: Children, options: i32) -> Reply<Option<Rep
     Ok(found)
 }
 
-pub(super) fn wait4(k: &mut Kernel, a: Args) -> Reply {
-    if a.int(2) & !(libc::WNOHANG | libc::WUNTRACED | libc::WCONTINUED | THREAD_OPTIONS) != 0 {
+pub(super) fn wait4(
+    k: &mut Kernel,
+    pid: i32,
+    status: Ptr<u32>,
+    options: Flags,
+    usage: Ptr<libc::rusage>,
+) -> Reply {
+    if options.has(!(libc::WNOHANG | libc::WUNTRACED | libc::WCONTINUED | THREAD_OPTIONS)) {
         return Err(Errno::EINVAL.into());
     }
-    let children = match a.int(0) {
+    let children = match pid {
         -1 => Children::All,
         0 => Children::Group(k.own_member().group),
         pid @ 1.. => Children::Process(pid as u32),
         group => Children::Group(group.unsigned_abs()),
     };
-    let Some(report) = collect(k, children, a.int(2) | libc::WEXITED)? else {
+    let Some(report) = collect(k, children, options.0 | libc::WEXITED)? else {
         return Ok(0);
     };
-    if a[1] != 0 {
-        k.memory().write_u32(a[1], report.change.wait_status())?;
-    }
-    if a[3] != 0 {
-        write_usage(k, a[3], report.busy)?;
+    k.memory()
+        .set_optional(status, report.change.wait_status())?;
+    if !usage.is_null() {
+        write_usage(k, usage, report.busy)?;
     }
     Ok(report.pid.into())
 }
 
-pub(super) fn waitid(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn waitid(
+    k: &mut Kernel,
+    kind: u32,
+    id: i32,
+    info: Ptr<SignalInfo>,
+    options: Flags,
+    usage: Ptr<libc::rusage>,
+) -> Reply {
     const CHANGES: i32 = libc::WEXITED | libc::WSTOPPED | libc::WCONTINUED;
     /// The size of the part of `siginfo_t` that the call fills in.
     const INFO_LEN: usize = 28;
-    let options = a.int(3);
+    let options = options.0;
     if options & CHANGES == 0
         || options & !(CHANGES | libc::WNOHANG | libc::WNOWAIT | THREAD_OPTIONS) != 0
     {
         return Err(Errno::EINVAL.into());
     }
-    let children = match (a[0] as libc::idtype_t, a.int(1)) {
+    let children = match (kind, id) {
         (libc::P_ALL, _) => Children::All,
         (libc::P_PID, pid @ 1..) => Children::Process(pid as u32),
         (libc::P_PGID, 0) => Children::Group(k.own_member().group),
@@ -178,15 +192,15 @@ pub(super) fn waitid(k: &mut Kernel, a: Args) -> Reply {
         _ => return Err(Errno::EINVAL.into()),
     };
     let report = collect(k, children, options)?;
-    if a[2] != 0 {
+    if !info.is_null() {
         let signal = report
             .as_ref()
             .map(|report| report.change.signal(report.pid, report.busy));
-        let bytes = signal.unwrap_or(Signal::new(0, 0)).to_bytes();
-        k.memory().write(a[2], &bytes[..INFO_LEN])?;
+        let bytes = signal.unwrap_or(Signal::new(0, 0)).packed().0;
+        k.memory().write(info, &bytes[..INFO_LEN])?;
     }
-    if let Some(report) = report.filter(|_| a[4] != 0) {
-        write_usage(k, a[4], report.busy)?;
+    if let Some(report) = report.filter(|_| !usage.is_null()) {
+        write_usage(k, usage, report.busy)?;
     }
     Ok(0)
 }

@@ -5,8 +5,9 @@ use super::{
     paths::{Last, locate, wait_for, writable},
 };
 use crate::linux::{
+    abi::{Flags, Text, Whence},
     end::End,
-    kernel::{Args, Kernel, OnSignal, Reply, Stop, Wait, unsupported},
+    kernel::{Kernel, OnSignal, Reply, Stop, Wait, unsupported},
     objects::{DataFile, Directory, Object, Status},
     tracee::Buffers,
 };
@@ -107,9 +108,9 @@ pub(super) fn await_sync(k: &mut Kernel) -> Reply {
     }
 }
 
-pub(super) fn fsync(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn fsync(k: &mut Kernel, fd: i32) -> Reply {
     if !k.call().has_waited {
-        match &k.file(a.int(0))?.object {
+        match &k.file(fd)?.object {
             Object::DataFile(file) => {
                 let files = vec![file.clone()];
                 start_sync(k, files)?;
@@ -126,15 +127,15 @@ pub(super) fn fsync(k: &mut Kernel, a: Args) -> Reply {
 }
 
 /// Syncs the node's whole disk. As on Linux, errors are not reported.
-pub(super) fn sync(k: &mut Kernel, _: Args) -> Reply {
+pub(super) fn sync(k: &mut Kernel) -> Reply {
     match sync_disk(k) {
         Err(Stop::Failed(_)) => Ok(0),
         result => result,
     }
 }
 
-pub(super) fn syncfs(k: &mut Kernel, a: Args) -> Reply {
-    match k.file(a.int(0))?.status(0)?.volume {
+pub(super) fn syncfs(k: &mut Kernel, fd: i32) -> Reply {
+    match k.file(fd)?.status(0)?.volume {
         Some(Volume::Disk) => sync_disk(k),
         _ => Ok(0),
     }
@@ -149,23 +150,23 @@ fn sync_disk(k: &mut Kernel) -> Reply {
     await_sync(k)
 }
 
-pub(super) fn advise(k: &mut Kernel, a: Args) -> Reply {
-    match k.file(a.int(0))?.is_seekable() {
+pub(super) fn advise(k: &mut Kernel, fd: i32, _offset: i64, _len: i64) -> Reply {
+    match k.file(fd)?.is_seekable() {
         true => Ok(0),
         false => Err(Errno::ESPIPE.into()),
     }
 }
 
-pub(super) fn lseek(k: &mut Kernel, a: Args) -> Reply {
-    let (id, distance) = (k.file_id(a.int(0))?, a[1] as i64);
-    let open = k.file(a.int(0))?;
+pub(super) fn lseek(k: &mut Kernel, fd: i32, distance: i64, whence: Whence) -> Reply {
+    let id = k.file_id(fd)?;
+    let open = k.file(fd)?;
     match open.object {
         Object::Device(_) => return Ok(0),
         _ if !open.is_seekable() => return Err(Errno::ESPIPE.into()),
         _ => {}
     }
     let len = open.status(id)?.len as i64;
-    let offset = match a.int(2) {
+    let offset = match whence.0 {
         libc::SEEK_SET => Some(distance),
         libc::SEEK_CUR => distance.checked_add(open.offset as i64),
         libc::SEEK_END => distance.checked_add(len),
@@ -182,29 +183,27 @@ pub(super) fn lseek(k: &mut Kernel, a: Args) -> Reply {
     Ok(offset)
 }
 
-fn length_argument(len: u64) -> Result<u64, Errno> {
-    Some(len)
-        .filter(|len| *len as i64 >= 0)
-        .ok_or(Errno::EINVAL)
+fn length_argument(len: i64) -> Result<u64, Errno> {
+    u64::try_from(len).map_err(|_| Errno::EINVAL)
 }
 
-pub(super) fn ftruncate(k: &mut Kernel, a: Args) -> Reply {
-    let (len, open) = (length_argument(a[1])?, k.file(a.int(0))?);
+pub(super) fn ftruncate(k: &mut Kernel, fd: i32, len: i64) -> Reply {
+    let (len, open) = (length_argument(len)?, k.file(fd)?);
     let file = match &open.object {
         Object::DataFile(file) if open.is_writable() => file.clone(),
         _ => return Err(Errno::EINVAL.into()),
     };
-    k.wait_on(a.int(0));
+    k.wait_on(fd);
     wait_for(k, file.volume)?;
     resize(k, &file, len, false)?;
-    report_descriptor(k, a.int(0), libc::IN_MODIFY);
+    report_descriptor(k, fd, libc::IN_MODIFY);
     Ok(0)
 }
 
-pub(super) fn truncate(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn truncate(k: &mut Kernel, path: Text, len: i64) -> Reply {
     let (len, location) = (
-        length_argument(a[1])?,
-        locate(k, libc::AT_FDCWD, a[0], Last::Followed)?,
+        length_argument(len)?,
+        locate(k, libc::AT_FDCWD, path, Last::Followed)?,
     );
     let (disk, path) = writable(k, &location)?;
     let file = open_data(&disk, path, OpenMode::Existing)?;
@@ -217,21 +216,21 @@ pub(super) fn truncate(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
-pub(super) fn fallocate(k: &mut Kernel, a: Args) -> Reply {
-    let open = k.file(a.int(0))?;
-    let end = length_argument(a[2])? + length_argument(a[3])?;
+pub(super) fn fallocate(k: &mut Kernel, fd: i32, mode: Flags, offset: i64, len: i64) -> Reply {
+    let open = k.file(fd)?;
+    let end = length_argument(offset)? + length_argument(len)?;
     let file = match &open.object {
-        _ if a[3] == 0 => return Err(Errno::EINVAL.into()),
+        _ if len == 0 => return Err(Errno::EINVAL.into()),
         _ if !open.is_writable() => return Err(Errno::EBADF.into()),
         Object::DataFile(file) => file.clone(),
         Object::Pipe(_) | Object::Output(_) => return Err(Errno::ESPIPE.into()),
         _ => return Err(Errno::ENODEV.into()),
     };
     // The disk cannot punch holes, or reserve space beyond the end of a file.
-    if a.int(1) != 0 {
+    if mode.0 != 0 {
         return Err(Errno::EOPNOTSUPP.into());
     }
-    k.wait_on(a.int(0));
+    k.wait_on(fd);
     wait_for(k, file.volume)?;
     match end > file.status()?.len {
         true => resize(k, &file, end, true),

@@ -1,11 +1,13 @@
 //! Futexes.
 
-use super::time::{TIMESPEC, read_duration};
+use super::time::read_duration;
 use crate::linux::{
+    abi::{Flags, FutexOp, Ptr, Symbolic},
     end::End,
-    kernel::{Args, Deadline, FutexWait, Kernel, OnSignal, Reply, Thread, Wait, unsupported},
+    kernel::{Deadline, FutexWait, Kernel, OnSignal, Reply, Thread, Wait, unsupported},
     sys::pages::PAGE,
 };
+use libc::timespec;
 use nix::errno::Errno;
 
 const ALL_BITS: u32 = u32::MAX;
@@ -16,16 +18,6 @@ struct Futex {
     address: u64,
     /// True if it may also be mapped at another address or by another process.
     is_shared: bool,
-}
-
-impl Futex {
-    /// Returns the futex whose address is the argument `index` of a call.
-    fn argument(a: Args, index: usize) -> Futex {
-        Futex {
-            address: a[index],
-            is_shared: a.int(1) & libc::FUTEX_PRIVATE_FLAG == 0,
-        }
-    }
 }
 
 /// Returns the file and the offset that the process `pid` maps at `address`, if the mapping is
@@ -92,38 +84,34 @@ fn wake_bits(k: &mut Kernel, futex: Futex, bits: u32, count: i32) -> Result<i64,
 }
 
 /// Wakes up to `count` waiters of a futex, in any process.
-pub(super) fn wake(k: &mut Kernel, address: u64, count: i32) -> Result<(), End> {
-    wake_bits(
-        k,
-        Futex {
-            address,
-            is_shared: true,
-        },
-        ALL_BITS,
-        count,
-    )?;
-    Ok(())
+pub(super) fn wake(k: &mut Kernel, word: Ptr<u32>, count: i32) -> Result<(), End> {
+    let (address, is_shared) = (word.0, true);
+    wake_bits(k, Futex { address, is_shared }, ALL_BITS, count).map(drop)
 }
 
-fn wait(k: &mut Kernel, a: Args, bits: u32, is_absolute: bool) -> Reply {
-    let deadline = k.deadline(|k| {
-        Ok(
-            read_duration(k, a[3], TIMESPEC)?.map(|time| match is_absolute {
-                false => k.clock.after(time),
-                true if a.int(1) & libc::FUTEX_CLOCK_REALTIME != 0 => Deadline::Wall(time),
-                true => Deadline::Monotonic(time),
-            }),
-        )
-    })?;
+/// Returns the deadline of a wait, whose timeout is relative only for `FUTEX_WAIT`.
+fn deadline(k: &mut Kernel, op: FutexOp, timeout: Ptr<timespec>) -> Reply<Option<Deadline>> {
+    k.deadline(|k| {
+        let time = read_duration(k, timeout)?;
+        Ok(time.map(|time| match op.0 & libc::FUTEX_CMD_MASK {
+            libc::FUTEX_WAIT => k.clock.after(time),
+            _ if op.has(libc::FUTEX_CLOCK_REALTIME) => Deadline::Wall(time),
+            _ => Deadline::Monotonic(time),
+        }))
+    })
+}
+
+fn wait(k: &mut Kernel, futex: Futex, value: i32, bits: u32, deadline: Option<Deadline>) -> Reply {
+    let word = Ptr::<i32>::new(futex.address);
     let queued = k.call().futex;
     match queued {
         Some(wait) if wait.is_woken => return Ok(0),
         Some(_) => {}
-        None if k.memory().read_u32(a[0])? != a[2] as u32 => return Err(Errno::EAGAIN.into()),
+        None if k.memory().get(word)? != value => return Err(Errno::EAGAIN.into()),
         None => {
             k.call().futex = Some(FutexWait {
-                address: a[0],
-                is_shared: Futex::argument(a, 0).is_shared,
+                address: futex.address,
+                is_shared: futex.is_shared,
                 bits,
                 since: k.clock.now(),
                 is_woken: false,
@@ -137,18 +125,18 @@ fn wait(k: &mut Kernel, a: Args, bits: u32, is_absolute: bool) -> Reply {
     }
 }
 
-fn requeue(k: &mut Kernel, a: Args) -> Reply {
-    if a.int(2) < 0 || a.int(3) < 0 {
+fn requeue(k: &mut Kernel, source: Futex, to_wake: i32, to_move: i32, target: u64) -> Reply {
+    if to_wake < 0 || to_move < 0 {
         return Err(Errno::EINVAL.into());
     }
-    let (source, pid) = (Futex::argument(a, 0), k.pid());
-    let woken = wake_bits(k, source, ALL_BITS, a.int(2))?;
-    let moved = waiters(k, source, ALL_BITS, a.int(3))?;
+    let pid = k.pid();
+    let woken = wake_bits(k, source, ALL_BITS, to_wake)?;
+    let moved = waiters(k, source, ALL_BITS, to_move)?;
     for index in &moved {
         let thread = &mut k.threads[*index];
         // The target may have another address in another process, which gets a spurious wake-up.
         if thread.pid == pid {
-            futex_wait(thread).address = a[4];
+            futex_wait(thread).address = target;
         } else {
             (futex_wait(thread).is_woken, thread.wait) = (true, None);
         }
@@ -156,24 +144,35 @@ fn requeue(k: &mut Kernel, a: Args) -> Reply {
     Ok(woken + moved.len() as i64)
 }
 
-pub(super) fn futex(k: &mut Kernel, a: Args) -> Reply {
-    let (operation, bits) = (a.int(1) & libc::FUTEX_CMD_MASK, a[5] as u32);
+pub(super) fn futex(
+    k: &mut Kernel,
+    word: Ptr,
+    op: FutexOp,
+    value: i32,
+    timeout: Ptr<timespec>,
+    target: Ptr,
+    extra: Flags,
+) -> Reply {
+    let (address, is_shared) = (word.0, !op.has(libc::FUTEX_PRIVATE_FLAG));
+    let (futex, operation) = (Futex { address, is_shared }, op.0 & libc::FUTEX_CMD_MASK);
+    let bits = match operation {
+        libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAKE_BITSET => extra.0 as u32,
+        _ => ALL_BITS,
+    };
     match operation {
-        _ if !a[0].is_multiple_of(4) => Err(Errno::EINVAL.into()),
-        libc::FUTEX_WAIT_BITSET | libc::FUTEX_WAKE_BITSET if bits == 0 => Err(Errno::EINVAL.into()),
-        libc::FUTEX_WAIT => wait(k, a, ALL_BITS, false),
-        libc::FUTEX_WAIT_BITSET => wait(k, a, bits, true),
-        libc::FUTEX_WAKE => Ok(wake_bits(
-            k,
-            Futex::argument(a, 0),
-            ALL_BITS,
-            a.int(2).max(1),
-        )?),
-        libc::FUTEX_WAKE_BITSET => Ok(wake_bits(k, Futex::argument(a, 0), bits, a.int(2).max(1))?),
-        libc::FUTEX_CMP_REQUEUE if k.memory().read_u32(a[0])? != a[5] as u32 => {
+        _ if !address.is_multiple_of(4) || bits == 0 => Err(Errno::EINVAL.into()),
+        libc::FUTEX_WAIT | libc::FUTEX_WAIT_BITSET => {
+            let deadline = deadline(k, op, timeout)?;
+            wait(k, futex, value, bits, deadline)
+        }
+        libc::FUTEX_WAKE | libc::FUTEX_WAKE_BITSET => Ok(wake_bits(k, futex, bits, value.max(1))?),
+        libc::FUTEX_CMP_REQUEUE if k.memory().get::<i32>(word.cast())? != extra.0 => {
             Err(Errno::EAGAIN.into())
         }
-        libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => requeue(k, a),
+        // These pass a number of waiters instead of a timeout.
+        libc::FUTEX_REQUEUE | libc::FUTEX_CMP_REQUEUE => {
+            requeue(k, futex, value, timeout.0 as i32, target.0)
+        }
         _ => Err(unsupported(format!("futex operation {operation}"))),
     }
 }

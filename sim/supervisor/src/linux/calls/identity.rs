@@ -1,73 +1,68 @@
 //! Facts about the computer and the user, resource limits, and randomness.
 
 use crate::linux::{
+    abi::{Flags, Ptr, pack},
     fs::{KERNEL_RELEASE, MEMORY_SIZE},
-    kernel::{Args, Kernel, NANOS_PER_SECOND, Reply, UserProcess, unsupported},
+    kernel::{Kernel, NANOS_PER_SECOND, Reply, UserProcess, unsupported},
     objects::Descriptors,
     sys::spawn::STACK_LIMIT,
     tracee::USER_ID,
 };
+use libc::rlimit;
 use nix::errno::Errno;
 
 /// The versions of the structures of `capget` and `capset`, oldest first.
 const CAPABILITY_VERSIONS: [u32; 3] = [0x1998_0330, 0x2007_1026, 0x2008_0522];
 
-pub(super) fn getresuid(k: &mut Kernel, a: Args) -> Reply {
-    for address in [a[0], a[1], a[2]] {
-        k.memory().write_u32(address, USER_ID)?;
+pub(super) fn getresuid(k: &mut Kernel, real: Ptr<u32>, used: Ptr<u32>, saved: Ptr<u32>) -> Reply {
+    for address in [real, used, saved] {
+        k.memory().set(address, USER_ID)?;
     }
     Ok(0)
 }
 
 /// Accepts only the user or group that the program already has. -1 leaves an id unchanged.
-pub(super) fn set_ids(ids: &[u64]) -> Reply {
-    match ids
-        .iter()
-        .all(|id| [USER_ID, u32::MAX].contains(&(*id as u32)))
-    {
+pub(super) fn set_ids(ids: &[u32]) -> Reply {
+    match ids.iter().all(|id| [USER_ID, u32::MAX].contains(id)) {
         true => Ok(0),
         false => Err(Errno::EPERM.into()),
     }
 }
 
+/// Returns the size in bytes of the sets of capabilities in a version.
+fn sets_len(version: u32) -> usize {
+    let count = 1 + usize::from(version != CAPABILITY_VERSIONS[0]);
+    count * size_of::<linux_raw_sys::general::__user_cap_data_struct>()
+}
+
 /// Reports that the process has no capabilities.
-pub(super) fn capget(k: &mut Kernel, a: Args) -> Reply {
-    let version = k.memory().read_u32(a[0])?;
+pub(super) fn capget(k: &mut Kernel, header: Ptr<u32>, sets: Ptr) -> Reply {
+    let version = k.memory().get(header)?;
     if !CAPABILITY_VERSIONS.contains(&version) {
         // Libraries find the kernel's version in this way.
-        k.memory().write_u32(a[0], CAPABILITY_VERSIONS[2])?;
-        return if a[1] == 0 {
+        k.memory().set(header, CAPABILITY_VERSIONS[2])?;
+        return if sets.is_null() {
             Ok(0)
         } else {
             Err(Errno::EINVAL.into())
         };
     }
-    if a[1] != 0 {
-        k.memory().write(
-            a[1],
-            &[0; 24][..if version == CAPABILITY_VERSIONS[0] {
-                12
-            } else {
-                24
-            }],
-        )?;
+    if !sets.is_null() {
+        k.memory().write(sets, &vec![0; sets_len(version)])?;
     }
     Ok(0)
 }
 
 /// Accepts only the empty sets of capabilities, which the process already has.
-pub(super) fn capset(k: &mut Kernel, a: Args) -> Reply {
-    let is_first_version = k.memory().read_u32(a[0])? == CAPABILITY_VERSIONS[0];
-    let sets = k
-        .memory()
-        .read(a[1], if is_first_version { 12 } else { 24 })?;
+pub(super) fn capset(k: &mut Kernel, header: Ptr<u32>, sets: Ptr) -> Reply {
+    let sets = k.memory().read(sets, sets_len(k.memory().get(header)?))?;
     match sets.iter().all(|byte| *byte == 0) {
         true => Ok(0),
         false => Err(Errno::EPERM.into()),
     }
 }
 
-pub(super) fn uname(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn uname(k: &mut Kernel, out: Ptr) -> Reply {
     const FIELD_LEN: usize = 65;
     let fields = [
         "Linux",
@@ -80,63 +75,64 @@ pub(super) fn uname(k: &mut Kernel, a: Args) -> Reply {
     let padded = fields
         .map(|field| format!("{field:\0<FIELD_LEN$}"))
         .concat();
-    k.memory().write(a[0], padded.as_bytes())?;
+    k.memory().write(out, padded.as_bytes())?;
     Ok(0)
 }
 
 /// Reports that addresses are not randomized, which a program cannot change.
-pub(super) fn personality(_: &mut Kernel, a: Args) -> Reply {
-    match a.int(0) {
+pub(super) fn personality(_: &mut Kernel, persona: Flags) -> Reply {
+    match persona.0 {
         -1 | libc::ADDR_NO_RANDOMIZE => Ok(libc::ADDR_NO_RANDOMIZE.into()),
         _ => Err(Errno::EINVAL.into()),
     }
 }
 
-pub(super) fn sysinfo(k: &mut Kernel, a: Args) -> Reply {
-    let mut info = [0; 14];
-    (info[0], info[4], info[5]) = (
-        k.clock.now() / NANOS_PER_SECOND,
-        MEMORY_SIZE,
-        MEMORY_SIZE / 2,
-    );
-    // The number of processes, and the unit of the sizes.
-    (info[10], info[13]) = (k.processes.len() as u64, 1);
-    k.memory().write_words(a[0], &info)?;
+pub(super) fn sysinfo(k: &mut Kernel, out: Ptr<libc::sysinfo>) -> Reply {
+    let info = pack!(libc::sysinfo {
+        uptime: (k.clock.now() / NANOS_PER_SECOND) as i64,
+        totalram: MEMORY_SIZE,
+        freeram: MEMORY_SIZE / 2,
+        procs: k.processes.len() as u16,
+        mem_unit: 1
+    });
+    k.memory().set(out, info)?;
     Ok(0)
 }
 
-pub(super) fn getrandom(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn getrandom(k: &mut Kernel, out: Ptr<u8>, len: u64, flags: u32) -> Reply {
     const LEN_MAX: u64 = (32 << 20) - 1;
-    if a[2] as u32 & !(libc::GRND_NONBLOCK | libc::GRND_RANDOM | libc::GRND_INSECURE) != 0 {
+    if flags & !(libc::GRND_NONBLOCK | libc::GRND_RANDOM | libc::GRND_INSECURE) != 0 {
         return Err(Errno::EINVAL.into());
     }
-    let bytes = k.random_bytes(a[1].min(LEN_MAX) as usize);
-    k.memory().write(a[0], &bytes)?;
+    let bytes = k.random_bytes(len.min(LEN_MAX) as usize);
+    k.memory().write(out, &bytes)?;
     Ok(bytes.len() as i64)
 }
 
-pub(super) fn prlimit(k: &mut Kernel, a: Args) -> Reply {
-    let pid = if a.int(0) == 0 { k.pid() } else { a[0] as u32 };
+pub(super) fn prlimit(
+    k: &mut Kernel,
+    pid: u32,
+    resource: u32,
+    new: Ptr<rlimit>,
+    old: Ptr<rlimit>,
+) -> Reply {
+    let pid = if pid == 0 { k.pid() } else { pid };
     if !k.processes.contains_key(&pid) {
         return Err(Errno::ESRCH.into());
     }
-    let new = (a[2] != 0)
-        .then(|| k.memory().read_words(a[2]))
-        .transpose()?;
+    let new = k.memory().get_optional(new)?;
     let process = k.processes.get_mut(&pid).ok_or(Errno::ESRCH)?;
-    let old = change_limit(process, a[1] as u32, new)?;
-    if a[3] != 0 {
-        k.memory().write_words(a[3], &old)?;
-    }
+    let [soft, hard] = change_limit(process, resource, new)?;
+    let limit = pack!(rlimit {
+        rlim_cur: soft,
+        rlim_max: hard
+    });
+    k.memory().set_optional(old, limit)?;
     Ok(0)
 }
 
 /// Sets a soft and a hard limit to `new`, if given. Returns the old ones.
-fn change_limit(
-    process: &mut UserProcess,
-    resource: u32,
-    new: Option<[u64; 2]>,
-) -> Reply<[u64; 2]> {
+fn change_limit(process: &mut UserProcess, resource: u32, new: Option<rlimit>) -> Reply<[u64; 2]> {
     let initial = match resource as _ {
         libc::RLIMIT_NOFILE => Descriptors::LIMIT_MAX,
         ..=libc::RLIMIT_RTTIME => libc::RLIM_INFINITY,
@@ -152,7 +148,7 @@ fn change_limit(
         .get(&resource)
         .copied()
         .unwrap_or([initial_soft, initial]);
-    if let Some([soft, hard]) = new {
+    if let Some([soft, hard]) = new.map(|new| [new.rlim_cur, new.rlim_max]) {
         match resource as _ {
             _ if soft > hard => return Err(Errno::EINVAL.into()),
             _ if hard > old[1] => return Err(Errno::EPERM.into()),

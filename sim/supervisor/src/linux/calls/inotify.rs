@@ -5,7 +5,8 @@ use super::{
     paths::{Last, read_path, resolve, status_of},
 };
 use crate::linux::{
-    kernel::{Args, Kernel, Reply},
+    abi::{FdFlags, Flags, Symbolic, Text},
+    kernel::{Kernel, Reply},
     objects::{Inotify, Object},
 };
 use nix::errno::Errno;
@@ -17,28 +18,28 @@ fn instance(k: &mut Kernel, fd: i32) -> Result<&Inotify, Errno> {
     }
 }
 
-pub(super) fn create(k: &mut Kernel, a: Args) -> Reply {
-    if a.int(0) & !CREATION_FLAGS != 0 {
+pub(super) fn create(k: &mut Kernel, flags: FdFlags) -> Reply {
+    if flags.has(!CREATION_FLAGS) {
         return Err(Errno::EINVAL.into());
     }
     let edges = k.new_edges();
     let instance = Object::Inotify(k.fs.notifier.create(edges));
-    Ok(k.open(instance, libc::O_RDONLY | a.int(0))?.into())
+    Ok(k.open(instance, libc::O_RDONLY | flags.0)?.into())
 }
 
-pub(super) fn subscribe(k: &mut Kernel, a: Args) -> Reply {
-    let (path, mask) = (read_path(k, a[1])?, a[2] as u32);
+pub(super) fn subscribe(k: &mut Kernel, fd: i32, path: Text, mask: Flags) -> Reply {
+    let (path, mask) = (read_path(k, path)?, mask.0 as u32);
     let last = Last::kept_if(mask & libc::IN_DONT_FOLLOW != 0);
     let location = resolve(k, libc::AT_FDCWD, &path, last)?;
     let status = status_of(k, &location)?;
     match mask {
         0 => Err(Errno::EINVAL.into()),
         _ if mask & libc::IN_ONLYDIR != 0 && !status.is_dir() => Err(Errno::ENOTDIR.into()),
-        _ => Ok(instance(k, a.int(0))?.subscribe(status.id(), mask)?.into()),
+        _ => Ok(instance(k, fd)?.subscribe(status.id(), mask)?.into()),
     }
 }
 
-pub(super) fn unsubscribe(k: &mut Kernel, a: Args) -> Reply {
-    instance(k, a.int(0))?.unsubscribe(a.int(1))?;
+pub(super) fn unsubscribe(k: &mut Kernel, fd: i32, id: i32) -> Reply {
+    instance(k, fd)?.unsubscribe(id)?;
     Ok(0)
 }

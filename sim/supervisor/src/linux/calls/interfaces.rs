@@ -1,14 +1,16 @@
 //! The `ioctl` requests that describe network interfaces.
 
 use crate::linux::{
+    abi::{Ptr, field},
     kernel::{Kernel, Reply},
     objects::{Address, Interface, interfaces},
 };
+use libc::{ifconf, ifreq};
 use nix::errno::Errno;
 use std::net::Ipv4Addr;
 
 /// The size of an `ifreq` structure, which holds a name of `IFNAMSIZ` bytes and then a value.
-const REQUEST_LEN: usize = size_of::<libc::ifreq>();
+const REQUEST_LEN: usize = size_of::<ifreq>();
 
 fn padded(bytes: &[u8], len: usize) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
@@ -25,25 +27,27 @@ fn encode(ip: Ipv4Addr) -> Vec<u8> {
 }
 
 /// Fills the `ifconf` structure at `address` with the name and IPv4 address of each interface.
-fn list(k: &Kernel, address: u64) -> Reply {
-    let [space, buffer] = k.memory().read_words(address)?;
+fn list(k: &Kernel, address: Ptr<ifconf>) -> Reply {
+    let len = field!(address, ifconf, ifc_len);
+    let space = k.memory().get(len)?;
+    let buffer: u64 = k.memory().get(field!(address, ifconf, ifc_ifcu).cast())?;
     let entry = |one: Interface| padded(&[name_of(&one), encode(one.ipv4.0)].concat(), REQUEST_LEN);
     let mut bytes = interfaces(k.net.ip()).map(entry).concat();
     if buffer != 0 {
         bytes.truncate(space as u32 as usize / REQUEST_LEN * REQUEST_LEN);
         k.memory().write(buffer, &bytes)?;
     }
-    k.memory().write_u32(address, bytes.len() as u32)?;
+    k.memory().set(len, bytes.len() as i32)?;
     Ok(0)
 }
 
 /// Handles a request on a socket whose argument is at `address`.
-pub(super) fn ioctl(k: &Kernel, request: u64, address: u64) -> Reply {
-    let (all, value_address) = (interfaces(k.net.ip()), address + libc::IFNAMSIZ as u64);
+pub(super) fn ioctl(k: &Kernel, request: u64, address: Ptr<ifreq>) -> Reply {
+    let (all, value_address) = (interfaces(k.net.ip()), field!(address, ifreq, ifr_ifru));
     let value: fn(&Interface) -> Vec<u8> = match request {
-        libc::SIOCGIFCONF => return list(k, address),
+        libc::SIOCGIFCONF => return list(k, address.cast()),
         libc::SIOCGIFNAME => {
-            let index = k.memory().read_u32(value_address)?;
+            let index: u32 = k.memory().get(value_address.cast())?;
             let found = all.iter().find(|interface| interface.index == index);
             k.memory()
                 .write(address, &name_of(found.ok_or(Errno::ENODEV)?))?;
@@ -62,7 +66,7 @@ pub(super) fn ioctl(k: &Kernel, request: u64, address: u64) -> Reply {
     };
     let name = k
         .memory()
-        .read_string(address, libc::IFNAMSIZ)
+        .read_string(address.cast(), libc::IFNAMSIZ)
         .map_err(|_| Errno::ENODEV)?;
     let found = all
         .iter()

@@ -1,10 +1,12 @@
 //! `flock`, and the record locks of `fcntl`.
 
 use crate::linux::{
+    abi::{Flags, Ptr, field, pack},
     fs::{Lock, LockOwner},
-    kernel::{Args, Kernel, OnSignal, Reply, Wait},
+    kernel::{Kernel, OnSignal, Reply, Wait},
 };
 use nix::errno::Errno;
+use std::mem::offset_of;
 
 /// Returns whether the process that holds `lock` waits, directly or through others, for the process
 /// that wants it.
@@ -43,9 +45,9 @@ fn release(k: &mut Kernel, lock: &Lock) -> Reply {
     Ok(0)
 }
 
-pub(super) fn flock(k: &mut Kernel, a: Args) -> Reply {
-    let (id, operation) = (k.file_id(a.int(0))?, a.int(1) & !libc::LOCK_NB);
-    let status = k.file(a.int(0))?.status(id)?;
+pub(super) fn flock(k: &mut Kernel, fd: i32, flags: Flags) -> Reply {
+    let (id, operation) = (k.file_id(fd)?, flags.0 & !libc::LOCK_NB);
+    let status = k.file(fd)?.status(id)?;
     let lock = Lock {
         file: (status.volume.is_some(), status.inode),
         owner: LockOwner::Flock(id),
@@ -58,7 +60,7 @@ pub(super) fn flock(k: &mut Kernel, a: Args) -> Reply {
             if !k.call().has_waited {
                 release(k, &lock)?;
             }
-            take(k, lock, operation == a.int(1))
+            take(k, lock, operation == flags.0)
         }
         libc::LOCK_UN => release(k, &lock),
         _ => Err(Errno::EINVAL.into()),
@@ -66,10 +68,10 @@ pub(super) fn flock(k: &mut Kernel, a: Args) -> Reply {
 }
 
 /// Overwrites the `flock` structure at `address` with the lock that prevents taking `wanted`.
-fn report_conflict(k: &Kernel, address: u64, wanted: &Lock) -> Reply {
+fn report_conflict(k: &Kernel, address: Ptr<libc::flock>, wanted: &Lock) -> Reply {
     let Some(held) = k.locks.conflict(wanted) else {
         k.memory()
-            .write(address, &(libc::F_UNLCK as i16).to_le_bytes())?;
+            .set(field!(address, libc::flock, l_type), libc::F_UNLCK as i16)?;
         return Ok(0);
     };
     let kind = if held.is_exclusive {
@@ -86,21 +88,22 @@ fn report_conflict(k: &Kernel, address: u64, wanted: &Lock) -> Reply {
         LockOwner::Process(pid) => pid,
         _ => u32::MAX,
     };
-    k.memory().write_words(
-        address,
-        &[kind as u64, held.range.start, len, holder.into()],
-    )?;
+    let conflict = pack!(libc::flock {
+        l_type: kind as i16,
+        l_start: held.range.start as i64,
+        l_len: len as i64,
+        l_pid: holder as i32
+    });
+    k.memory().set(address, conflict)?;
     Ok(0)
 }
 
-pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
-    let (id, command, pid) = (k.file_id(a.int(0))?, a.int(1), k.pid());
-    let [kind_and_origin, start, len] = k.memory().read_words(a[2])?.map(|word| word as i64);
-    let (kind, origin) = (
-        i32::from(kind_and_origin as i16),
-        i32::from((kind_and_origin >> 16) as i16),
-    );
-    let open = k.file(a.int(0))?;
+pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: i32, address: Ptr<libc::flock>) -> Reply {
+    let (id, pid, memory) = (k.file_id(fd)?, k.pid(), k.memory());
+    let request = memory.get_prefix(address, offset_of!(libc::flock, l_pid))?;
+    let (kind, origin) = (i32::from(request.l_type), i32::from(request.l_whence));
+    let (start, len) = (request.l_start, request.l_len);
+    let open = k.file(fd)?;
     let status = open.status(id)?;
     let start = start.saturating_add_unsigned(match origin {
         libc::SEEK_SET => 0,
@@ -125,7 +128,7 @@ pub(super) fn fcntl(k: &mut Kernel, a: Args) -> Reply {
     };
     match (command, kind) {
         (libc::F_GETLK | libc::F_OFD_GETLK, libc::F_RDLCK | libc::F_WRLCK) => {
-            report_conflict(k, a[2], &lock)
+            report_conflict(k, address, &lock)
         }
         (libc::F_GETLK | libc::F_OFD_GETLK, _) => Err(Errno::EINVAL.into()),
         (_, libc::F_UNLCK) => release(k, &lock),

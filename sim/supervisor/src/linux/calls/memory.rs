@@ -2,8 +2,9 @@
 
 use super::files::{await_sync, start_sync};
 use crate::linux::{
+    abi::{Flags, MapFlags, Protection, Ptr, Symbolic},
     end::End,
-    kernel::{Args, Kernel, Reply, unsupported},
+    kernel::{Kernel, Reply, unsupported},
     objects::{DataFile, Device, Object},
     sys::pages::PAGE,
 };
@@ -18,31 +19,40 @@ fn update_mappings(k: &mut Kernel) -> Result<(), End> {
     k.mappings().update(&regions).map_err(End::of_mapping)
 }
 
-pub(super) fn mmap(k: &mut Kernel, a: Args) -> Reply {
-    if a.int(3) & libc::MAP_HUGETLB != 0 {
+pub(super) fn mmap(
+    k: &mut Kernel,
+    start: Ptr,
+    len: u64,
+    access: Protection,
+    flags: MapFlags,
+    fd: i32,
+    offset: u64,
+) -> Reply {
+    if flags.has(libc::MAP_HUGETLB) {
         return Err(Errno::ENOMEM.into());
     }
     // The limit on locked memory belongs to the host.
-    let mut args = a.0;
-    args[3] &= !(libc::MAP_LOCKED as u64);
-    if a.int(3) & libc::MAP_ANONYMOUS != 0 {
-        return k.execute(libc::SYS_mmap, args);
+    let args = |added: i32| {
+        let flags = (flags.0 & !libc::MAP_LOCKED | added) as u32;
+        [start.0, len, access.0 as u64, flags.into(), 0, offset]
+    };
+    if flags.has(libc::MAP_ANONYMOUS) {
+        return k.execute(libc::SYS_mmap, args(0));
     }
-    let (tracee, id) = (k.tracee().clone(), k.file_id(a.int(4))?);
+    let (tracee, id) = (k.tracee().clone(), k.file_id(fd)?);
     let (open, thread) = (k.files.get(id), &mut k.threads[k.current].traced);
     let address = match &open.object {
         _ if !open.is_readable() => return Err(Errno::EACCES.into()),
         Object::ReadOnlyFile(file) => {
-            return Ok(tracee.map_file(thread, &file.file, false, args)?);
+            return Ok(tracee.map_file(thread, &file.file, false, args(0))?);
         }
         Object::DataFile(file) => {
             let mut mappings = k.mappings.lock().expect("this mutex is never poisoned");
             let mirror = mappings.mirror(file).map_err(End::lost)?;
-            tracee.map_file(thread, mirror, open.is_writable(), args)?
+            tracee.map_file(thread, mirror, open.is_writable(), args(0))?
         }
         Object::Device(Device::Zero) => {
-            args[3] |= libc::MAP_ANONYMOUS as u64;
-            return k.execute(libc::SYS_mmap, args);
+            return k.execute(libc::SYS_mmap, args(libc::MAP_ANONYMOUS));
         }
         _ => return Err(Errno::ENODEV.into()),
     };
@@ -51,21 +61,22 @@ pub(super) fn mmap(k: &mut Kernel, a: Args) -> Reply {
 }
 
 /// Makes memory writable, which may be a shared mapping of a file.
-pub(super) fn mprotect(k: &mut Kernel, a: Args) -> Reply {
-    let result = k.execute(libc::SYS_mprotect, a.0)?;
+pub(super) fn mprotect(k: &mut Kernel, _start: Ptr, _len: u64, _access: Protection) -> Reply {
+    let result = k.forward()?;
     update_mappings(k)?;
     Ok(result)
 }
 
-pub(super) fn madvise(k: &mut Kernel, a: Args) -> Reply {
-    match a.int(2) {
-        _ if !a[0].is_multiple_of(PAGE) => Err(Errno::EINVAL.into()),
+pub(super) fn madvise(k: &mut Kernel, start: Ptr, len: u64, advice: i32) -> Reply {
+    match advice {
+        _ if !start.0.is_multiple_of(PAGE) => Err(Errno::EINVAL.into()),
         // The kernel discards freed pages whenever it likes, so discard them now.
         libc::MADV_DONTNEED | libc::MADV_FREE => {
-            k.execute(libc::SYS_madvise, a.insert(2, libc::MADV_DONTNEED).0)
+            let advice = libc::MADV_DONTNEED as u64;
+            k.execute(libc::SYS_madvise, [start.0, len, advice, 0, 0, 0])
         }
         libc::MADV_DONTFORK | libc::MADV_DOFORK | libc::MADV_WIPEONFORK | libc::MADV_KEEPONFORK => {
-            k.execute(libc::SYS_madvise, a.0)
+            k.forward()
         }
         // These change only speed or core dumps.
         libc::MADV_NORMAL..=libc::MADV_WILLNEED | libc::MADV_MERGEABLE..=libc::MADV_PAGEOUT => {
@@ -77,15 +88,15 @@ pub(super) fn madvise(k: &mut Kernel, a: Args) -> Reply {
 }
 
 /// Syncs the whole of the file that the range maps.
-pub(super) fn msync(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn msync(k: &mut Kernel, start: Ptr, len: u64, flags: Flags) -> Reply {
     if !k.call().has_waited {
         // The kernel checks the arguments. Syncing a mirror does nothing.
-        let result = k.execute(libc::SYS_msync, a.0)?;
-        if result != 0 || a.int(2) & libc::MS_SYNC == 0 {
+        let result = k.forward()?;
+        if result != 0 || !flags.has(libc::MS_SYNC) {
             return Ok(result);
         }
         let (mut regions, mappings) = (k.memory().regions().map_err(End::lost)?, k.mappings());
-        regions.retain(|region| region.start < a[0] + a[1] && a[0] < region.end);
+        regions.retain(|region| region.start < start.0.saturating_add(len) && start.0 < region.end);
         regions.retain(|region| region.permissions.ends_with('s'));
         let mut files: Vec<DataFile> = regions
             .iter()

@@ -7,10 +7,12 @@ use super::{
     transfer::{Request, receive_message, send},
 };
 use crate::linux::{
-    kernel::{Args, Kernel, Reply, Stop, unsupported},
+    abi::{MsgFlags, Ptr, Symbolic, field},
+    kernel::{Kernel, Reply, Stop, unsupported},
     objects::Address,
     tracee::Buffers,
 };
+use libc::{mmsghdr, msghdr, sockaddr};
 use nix::errno::Errno;
 use std::mem::offset_of;
 
@@ -40,8 +42,12 @@ fn request(k: &mut Kernel, fd: i32, buffers: Buffers, flags: i32) -> Reply<Reque
     }
 }
 
-fn optional_destination(k: &mut Kernel, address: u64, len: i32) -> Reply<Option<Address>> {
-    let is_given = address != 0 && len != 0;
+fn optional_destination(
+    k: &mut Kernel,
+    address: Ptr<sockaddr>,
+    len: i32,
+) -> Reply<Option<Address>> {
+    let is_given = !address.is_null() && len != 0;
     is_given
         .then(|| read_destination(k, address, len))
         .transpose()
@@ -50,63 +56,81 @@ fn optional_destination(k: &mut Kernel, address: u64, len: i32) -> Reply<Option<
 fn write_sender(
     k: &Kernel,
     from: Option<&Address>,
-    address: u64,
-    len_address: u64,
+    address: Ptr<sockaddr>,
+    len_address: Ptr<u32>,
 ) -> Result<(), Errno> {
     match from {
-        Some(from) if address != 0 => write_sized(k, address, len_address, &from.encode()),
-        _ => k.memory().write_u32(len_address, 0),
+        Some(from) if !address.is_null() => write_sized(k, address, len_address, &from.encode()),
+        _ => k.memory().set(len_address, 0),
     }
 }
 
-pub(super) fn recvfrom(k: &mut Kernel, a: Args) -> Reply {
-    let request = request(k, a.int(0), Buffers::single(a[1], a[2]), a.int(3))?;
+pub(super) fn recvfrom(
+    k: &mut Kernel,
+    fd: i32,
+    data: Ptr<u8>,
+    len: u64,
+    flags: MsgFlags,
+    from: Ptr<sockaddr>,
+    from_len: Ptr<u32>,
+) -> Reply {
+    let request = request(k, fd, Buffers::single(data, len), flags.0)?;
     let (len, message) = receive_message(k, request)?;
-    if a[4] != 0 {
-        write_sender(k, message.from.as_ref(), a[4], a[5])?;
+    if !from.is_null() {
+        write_sender(k, message.from.as_ref(), from, from_len)?;
     }
     Ok(len)
 }
 
-pub(super) fn sendto(k: &mut Kernel, a: Args) -> Reply {
-    let mut request = request(k, a.int(0), Buffers::single(a[1], a[2]), a.int(3))?;
-    request.to = optional_destination(k, a[4], a.int(5))?;
+pub(super) fn sendto(
+    k: &mut Kernel,
+    fd: i32,
+    data: Ptr<u8>,
+    len: u64,
+    flags: MsgFlags,
+    to: Ptr<sockaddr>,
+    to_len: i32,
+) -> Reply {
+    let mut request = request(k, fd, Buffers::single(data, len), flags.0)?;
+    request.to = optional_destination(k, to, to_len)?;
     send(k, request)
 }
 
-pub(super) fn recvmsg(k: &mut Kernel, a: Args) -> Reply {
-    let (fd, flags, field) = (a.int(0), a.int(2), |offset: usize| a[1] + offset as u64);
-    let [name, _, buffers, count, control_address, control_space] = k.memory().read_words(a[1])?;
-    let buffers = k.memory().read_buffers(buffers, count)?;
+/// Reads a message header without its flags, which are only a result, and finds its buffers.
+fn read_header(k: &Kernel, at: Ptr<msghdr>) -> Result<(msghdr, Buffers), Errno> {
+    let header = k.memory().get_prefix(at, offset_of!(msghdr, msg_flags))?;
+    let (vectors, count) = (Ptr::of(header.msg_iov), header.msg_iovlen as u64);
+    Ok((header, k.memory().read_buffers(vectors, count)?))
+}
+
+pub(super) fn recvmsg(k: &mut Kernel, fd: i32, at: Ptr<msghdr>, flags: MsgFlags) -> Reply {
+    let ((header, buffers), flags) = (read_header(k, at)?, flags.0);
     let space = buffers.len();
     let request = request(k, fd, buffers, flags)?;
     let (len, message) = receive_message(k, request)?;
     let closes_on_exec = flags & libc::MSG_CMSG_CLOEXEC != 0;
-    let control = control_for(k, fd, &message, control_space as usize, closes_on_exec)?;
-    let name_len = field(offset_of!(libc::msghdr, msg_namelen));
-    write_sender(k, message.from.as_ref(), name, name_len)?;
-    let flag = |condition: bool, bit: i32| if condition { bit as u32 } else { 0 };
+    let control = control_for(k, fd, &message, header.msg_controllen, closes_on_exec)?;
+    let name_len = field!(at, msghdr, msg_namelen);
+    write_sender(k, message.from.as_ref(), Ptr::of(header.msg_name), name_len)?;
+    let flag = |condition: bool, bit: i32| if condition { bit } else { 0 };
     let flags = flag(message.bytes.len() > space, libc::MSG_TRUNC)
         | flag(control.is_truncated, libc::MSG_CTRUNC)
         | flag(closes_on_exec, libc::MSG_CMSG_CLOEXEC);
-    let (memory, control_len) = (k.memory(), control.bytes.len() as u64);
-    memory.write(control_address, &control.bytes)?;
-    memory.write_words(
-        field(offset_of!(libc::msghdr, msg_controllen)),
-        &[control_len],
-    )?;
-    memory.write_u32(field(offset_of!(libc::msghdr, msg_flags)), flags)?;
+    let (memory, control_len) = (k.memory(), control.bytes.len());
+    memory.write(header.msg_control as u64, &control.bytes)?;
+    memory.set(field!(at, msghdr, msg_controllen), control_len)?;
+    memory.set(field!(at, msghdr, msg_flags), flags)?;
     Ok(len)
 }
 
-pub(super) fn sendmsg(k: &mut Kernel, a: Args) -> Reply {
-    let [name, name_len, buffers, count, control, control_len] = k.memory().read_words(a[1])?;
-    let buffers = k.memory().read_buffers(buffers, count)?;
-    let mut request = request(k, a.int(0), buffers, a.int(2))?;
-    request.to = optional_destination(k, name, name_len as i32)?;
+pub(super) fn sendmsg(k: &mut Kernel, fd: i32, at: Ptr<msghdr>, flags: MsgFlags) -> Reply {
+    let (header, buffers) = read_header(k, at)?;
+    let mut request = request(k, fd, buffers, flags.0)?;
+    request.to = optional_destination(k, Ptr::of(header.msg_name), header.msg_namelen as i32)?;
     // Files accompany the first byte.
     if k.call().transferred == 0 {
-        request.files = read_control(k, a.int(0), control, control_len)?;
+        let (control, len) = (Ptr::of(header.msg_control), header.msg_controllen as u64);
+        request.files = read_control(k, fd, control, len)?;
     }
     send(k, request)
 }
@@ -115,30 +139,28 @@ pub(super) fn sendmsg(k: &mut Kernel, a: Args) -> Reply {
 /// waits until it has transferred `wanted` messages, for at most the socket option `timeout`.
 fn transfer_many(
     k: &mut Kernel,
-    a: Args,
-    transfer: fn(&mut Kernel, Args) -> Reply,
+    fd: i32,
+    (list, count): (Ptr<mmsghdr>, u32),
+    MsgFlags(flags): MsgFlags,
+    transfer: fn(&mut Kernel, i32, Ptr<msghdr>, MsgFlags) -> Reply,
     wanted: usize,
     timeout: i32,
 ) -> Reply {
-    let (fd, flags) = (a.int(0), a.int(3));
-    let mut count = (a[2] as u32 as usize).min(libc::UIO_MAXIOV as usize);
+    let mut count = (count as usize).min(libc::UIO_MAXIOV as usize);
     // The rest of a message may not fit in a stream, and then no other message may follow it.
     if socket_of(k, fd)?.is_stream() {
         count = count.min(1);
     }
     // Between waits, the call's progress is a number of messages rather than of bytes.
     for done in k.call().transferred..count {
-        let header = a[1] + (done * size_of::<libc::mmsghdr>()) as u64;
+        let header = field!(list.element(done), mmsghdr, msg_hdr);
         k.call().transferred = 0;
-        let result = transfer(
-            k,
-            Args([a[0], header, (flags | libc::MSG_DONTWAIT) as u64, 0, 0, 0]),
-        );
+        let result = transfer(k, fd, header, MsgFlags(flags | libc::MSG_DONTWAIT));
         k.call().transferred = done;
         let stop = match result {
             Ok(len) => {
-                let address = header + offset_of!(libc::mmsghdr, msg_len) as u64;
-                k.memory().write_u32(address, len as u32)?;
+                let address = field!(list.element(done), mmsghdr, msg_len);
+                k.memory().set(address, len as u32)?;
                 continue;
             }
             Err(Stop::Failed(Errno::EAGAIN))
@@ -156,19 +178,28 @@ fn transfer_many(
     Ok(count as i64)
 }
 
-pub(super) fn sendmmsg(k: &mut Kernel, a: Args) -> Reply {
-    transfer_many(k, a, sendmsg, usize::MAX, libc::SO_SNDTIMEO)
+pub(super) fn sendmmsg(
+    k: &mut Kernel,
+    fd: i32,
+    list: Ptr<mmsghdr>,
+    count: u32,
+    flags: MsgFlags,
+) -> Reply {
+    let option = libc::SO_SNDTIMEO;
+    transfer_many(k, fd, (list, count), flags, sendmsg, usize::MAX, option)
 }
 
 /// With a timeout, the call returns once it has a message. Linux's timeout does not limit the wait
 /// for the first message either.
-pub(super) fn recvmmsg(k: &mut Kernel, a: Args) -> Reply {
-    let wants_all = a.int(3) & libc::MSG_WAITFORONE == 0 && a[4] == 0;
-    transfer_many(
-        k,
-        a,
-        recvmsg,
-        if wants_all { usize::MAX } else { 1 },
-        libc::SO_RCVTIMEO,
-    )
+pub(super) fn recvmmsg(
+    k: &mut Kernel,
+    fd: i32,
+    list: Ptr<mmsghdr>,
+    count: u32,
+    flags: MsgFlags,
+    timeout: Ptr,
+) -> Reply {
+    let wants_all = !flags.has(libc::MSG_WAITFORONE) && timeout.is_null();
+    let (wanted, option) = (if wants_all { usize::MAX } else { 1 }, libc::SO_RCVTIMEO);
+    transfer_many(k, fd, (list, count), flags, recvmsg, wanted, option)
 }

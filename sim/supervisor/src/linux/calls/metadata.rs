@@ -1,15 +1,18 @@
 //! The metadata of files and file systems. The program's user owns everything that is writable.
 
 use super::{
+    identity::set_ids,
     notify::report_change,
     paths::{locate_with_flags, status_of},
 };
 use crate::linux::{
+    abi::{AtFlags, Dir, Flags, Mode, Ptr, Text, Time, pack},
     fs::Location,
-    kernel::{Args, Kernel, NANOS_PER_SECOND, Reply},
+    kernel::{Kernel, NANOS_PER_SECOND, Reply},
     objects::Status,
     tracee::USER_ID,
 };
+use libc::{stat, timespec};
 use nix::errno::Errno;
 use squall_machine::Volume;
 
@@ -23,53 +26,51 @@ fn status_of_descriptor(k: &mut Kernel, fd: i32) -> Result<Status, Errno> {
 }
 
 /// Returns the metadata for a directory, a path and the flags of an `*at` call.
-fn status_at(k: &mut Kernel, fd: i32, address: u64, flags: i32) -> Reply<Status> {
-    let location = locate_with_flags(k, fd, address, flags)?;
+fn status_at(k: &mut Kernel, fd: i32, path: Text, flags: i32) -> Reply<Status> {
+    let location = locate_with_flags(k, fd, path, flags)?;
     Ok(status_of(k, &location)?)
 }
 
-fn write_status(k: &Kernel, address: u64, status: Status) -> Reply {
+fn write_status(k: &Kernel, out: Ptr<stat>, status: Status) -> Reply {
     let (device, owner) = match status.volume {
         None => (1, 0),
-        Some(Volume::Disk) => (2, u64::from(USER_ID)),
-        Some(Volume::Memory) => (3, u64::from(USER_ID)),
+        Some(Volume::Disk) => (2, USER_ID),
+        Some(Volume::Memory) => (3, USER_ID),
     };
-    let second = NANOS_PER_SECOND as i64;
-    let time = [
-        status.modified.div_euclid(second) as u64,
-        status.modified.rem_euclid(second) as u64,
-    ];
-    let identity = [
-        device,
-        status.inode,
-        status.links,
-        u64::from(status.mode) | owner << 32,
-        owner,
-        0,
-    ];
-    let size = [
-        status.len,
-        BLOCK_SIZE,
-        status.len.div_ceil(BLOCK_SIZE) * (BLOCK_SIZE / 512),
-    ];
-    k.memory().write_words(
-        address,
-        &[&identity[..], &size, &time, &time, &time, &[0; 3]].concat(),
-    )?;
+    let seconds = status.modified.div_euclid(NANOS_PER_SECOND as i64);
+    let nanos = status.modified.rem_euclid(NANOS_PER_SECOND as i64);
+    let packed = pack!(stat {
+        st_dev: device,
+        st_ino: status.inode,
+        st_nlink: status.links,
+        st_mode: status.mode,
+        st_uid: owner,
+        st_gid: owner,
+        st_size: status.len as i64,
+        st_blksize: BLOCK_SIZE as i64,
+        st_blocks: (status.len.div_ceil(BLOCK_SIZE) * (BLOCK_SIZE / 512)) as i64,
+        st_atime: seconds,
+        st_atime_nsec: nanos,
+        st_mtime: seconds,
+        st_mtime_nsec: nanos,
+        st_ctime: seconds,
+        st_ctime_nsec: nanos
+    });
+    k.memory().set(out, packed)?;
     Ok(0)
 }
 
-pub(super) fn fstat(k: &mut Kernel, a: Args) -> Reply {
-    let status = status_of_descriptor(k, a.int(0))?;
-    write_status(k, a[1], status)
+pub(super) fn fstat(k: &mut Kernel, fd: i32, out: Ptr<stat>) -> Reply {
+    let status = status_of_descriptor(k, fd)?;
+    write_status(k, out, status)
 }
 
-pub(super) fn fstatat(k: &mut Kernel, a: Args) -> Reply {
-    let status = status_at(k, a.int(0), a[1], a.int(3))?;
-    write_status(k, a[2], status)
+pub(super) fn fstatat(k: &mut Kernel, dir: Dir, path: Text, out: Ptr<stat>, how: AtFlags) -> Reply {
+    let status = status_at(k, dir.0, path, how.0)?;
+    write_status(k, out, status)
 }
 
-fn write_file_system(k: &Kernel, address: u64, status: Status) -> Reply {
+fn write_file_system(k: &Kernel, out: Ptr<libc::statfs64>, status: Status) -> Reply {
     const INODES: u64 = 1 << 22;
     const FLAGS_ARE_VALID: u64 = 0x20;
     let (free, flags) = match status.volume {
@@ -80,38 +81,37 @@ fn write_file_system(k: &Kernel, address: u64, status: Status) -> Reply {
         Some(Volume::Memory) => libc::TMPFS_MAGIC,
         _ => libc::EXT4_SUPER_MAGIC,
     };
-    let (kind, free) = (kind as u64, free / BLOCK_SIZE);
-    let sizes = [
-        kind,
-        BLOCK_SIZE,
-        DISK_SIZE / BLOCK_SIZE,
-        free,
-        free,
-        INODES,
-        INODES / 2,
-    ];
-    let rest = [0, 255, BLOCK_SIZE, flags | FLAGS_ARE_VALID, 0, 0, 0, 0];
-    k.memory()
-        .write_words(address, &[&sizes[..], &rest].concat())?;
+    let packed = pack!(libc::statfs64 {
+        f_type: kind,
+        f_bsize: BLOCK_SIZE as i64,
+        f_blocks: DISK_SIZE / BLOCK_SIZE,
+        f_bfree: free / BLOCK_SIZE,
+        f_bavail: free / BLOCK_SIZE,
+        f_files: INODES,
+        f_ffree: INODES / 2,
+        f_namelen: 255,
+        f_frsize: BLOCK_SIZE as i64,
+        f_flags: (flags | FLAGS_ARE_VALID) as i64
+    });
+    k.memory().set(out, packed)?;
     Ok(0)
 }
 
-pub(super) fn statfs(k: &mut Kernel, a: Args) -> Reply {
-    let status = status_at(k, libc::AT_FDCWD, a[0], 0)?;
-    write_file_system(k, a[1], status)
+pub(super) fn statfs(k: &mut Kernel, path: Text, out: Ptr<libc::statfs64>) -> Reply {
+    let status = status_at(k, libc::AT_FDCWD, path, 0)?;
+    write_file_system(k, out, status)
 }
 
-pub(super) fn fstatfs(k: &mut Kernel, a: Args) -> Reply {
-    let status = status_of_descriptor(k, a.int(0))?;
-    write_file_system(k, a[1], status)
+pub(super) fn fstatfs(k: &mut Kernel, fd: i32, out: Ptr<libc::statfs64>) -> Reply {
+    let status = status_of_descriptor(k, fd)?;
+    write_file_system(k, out, status)
 }
 
-pub(super) fn faccessat(k: &mut Kernel, a: Args) -> Reply {
-    let wanted = a[2] as u32;
+pub(super) fn faccessat(k: &mut Kernel, dir: Dir, path: Text, wanted: u32, flags: Flags) -> Reply {
     if wanted > 0o7 {
         return Err(Errno::EINVAL.into());
     }
-    let status = status_at(k, a.int(0), a[1], a.int(3))?;
+    let status = status_at(k, dir.0, path, flags.0)?;
     match wanted & !(status.mode >> 6) {
         0 => Ok(0),
         missing if missing & libc::W_OK as u32 != 0 && status.volume.is_none() => {
@@ -130,74 +130,78 @@ fn update(k: &mut Kernel, location: &Location, change: impl FnOnce(&mut Status))
     Ok(0)
 }
 
-fn change_mode(k: &mut Kernel, location: &Location, mode: u64) -> Reply {
+fn change_mode(k: &mut Kernel, location: &Location, mode: u32) -> Reply {
     update(k, location, |status| {
-        status.mode = status.kind() | mode as u32 & 0o7777
+        status.mode = status.kind() | mode & 0o7777
     })
 }
 
-pub(super) fn fchmod(k: &mut Kernel, a: Args) -> Reply {
-    change_mode(k, &Location::Descriptor(a.int(0)), a[1])
+pub(super) fn fchmod(k: &mut Kernel, fd: i32, mode: Mode) -> Reply {
+    change_mode(k, &Location::Descriptor(fd), mode.0)
 }
 
-pub(super) fn fchmodat(k: &mut Kernel, a: Args) -> Reply {
-    let location = locate_with_flags(k, a.int(0), a[1], 0)?;
-    change_mode(k, &location, a[2])
+pub(super) fn fchmodat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Reply {
+    let location = locate_with_flags(k, dir.0, path, 0)?;
+    change_mode(k, &location, mode.0)
 }
 
 /// Accepts only the owner and group that a file already has.
-fn change_owner(status: Status, ids: [u64; 2]) -> Reply {
-    match ids
-        .iter()
-        .all(|id| [USER_ID, u32::MAX].contains(&(*id as u32)))
-    {
-        _ if status.volume.is_none() => Err(Errno::EROFS.into()),
-        true => Ok(0),
-        false => Err(Errno::EPERM.into()),
-    }
+fn change_owner(status: Status, ids: [u32; 2]) -> Reply {
+    status.volume.ok_or(Errno::EROFS)?;
+    set_ids(&ids)
 }
 
-pub(super) fn fchown(k: &mut Kernel, a: Args) -> Reply {
-    change_owner(status_of_descriptor(k, a.int(0))?, [a[1], a[2]])
+pub(super) fn fchown(k: &mut Kernel, fd: i32, user: u32, group: u32) -> Reply {
+    change_owner(status_of_descriptor(k, fd)?, [user, group])
 }
 
-pub(super) fn fchownat(k: &mut Kernel, a: Args) -> Reply {
-    change_owner(status_at(k, a.int(0), a[1], a.int(4))?, [a[2], a[3]])
+pub(super) fn fchownat(
+    k: &mut Kernel,
+    dir: Dir,
+    path: Text,
+    user: u32,
+    group: u32,
+    flags: AtFlags,
+) -> Reply {
+    change_owner(status_at(k, dir.0, path, flags.0)?, [user, group])
 }
 
 /// Sets the modification time. A file has no separate access time.
-pub(super) fn utime(k: &mut Kernel, a: Args) -> Reply {
-    let time = match a[1] {
-        0 => [0, libc::UTIME_NOW],
-        times => [k.memory().read_words::<2>(times)?[1] as i64, 0],
-    };
-    set_modified(k, a.at().insert(3, 0), time)
+pub(super) fn utime(k: &mut Kernel, path: Text, times: Ptr<libc::utimbuf>) -> Reply {
+    let times = k.memory().get_optional(times)?;
+    let time = times.map(|times| [times.modtime, 0]);
+    set_modified(k, libc::AT_FDCWD, path, 0, time)
 }
 
-pub(super) fn futimesat(k: &mut Kernel, a: Args) -> Reply {
-    let time = match a[2] {
-        0 => [0, libc::UTIME_NOW],
-        times => match k.memory().read_words(times)? {
-            [_, _, seconds, micros @ 0..1_000_000] => [seconds as i64, micros as i64 * 1_000],
-            _ => return Err(Errno::EINVAL.into()),
-        },
-    };
-    set_modified(k, a.insert(3, 0), time)
+pub(super) fn futimesat(k: &mut Kernel, dir: Dir, path: Text, times: Ptr<libc::timeval>) -> Reply {
+    match second_time(k, times)? {
+        Some([_, ..0 | 1_000_000_000..]) => Err(Errno::EINVAL.into()),
+        time => set_modified(k, dir.0, path, 0, time),
+    }
 }
 
-pub(super) fn utimensat(k: &mut Kernel, a: Args) -> Reply {
-    let time = match a[2] {
-        0 => [0, libc::UTIME_NOW],
-        times => k.memory().read_words(times + 16)?.map(|word| word as i64),
-    };
-    set_modified(k, a, time)
+pub(super) fn utimensat(
+    k: &mut Kernel,
+    dir: Dir,
+    path: Text,
+    times: Ptr<timespec>,
+    flags: AtFlags,
+) -> Reply {
+    set_modified(k, dir.0, path, flags.0, second_time(k, times)?)
 }
 
-/// Sets the modification time of the file that `a`, the arguments of `utimensat`, name.
-fn set_modified(k: &mut Kernel, a: Args, [seconds, nanos]: [i64; 2]) -> Reply {
-    let location = match a[1] {
-        0 => Location::Descriptor(a.int(0)),
-        path => locate_with_flags(k, a.int(0), path, a.int(3))?,
+/// Reads the modification time, which follows the access time, unless `times` is null.
+fn second_time<T: Time>(k: &Kernel, times: Ptr<T>) -> Result<Option<[i64; 2]>, Errno> {
+    let both: Option<[T; 2]> = k.memory().get_optional(times.cast())?;
+    Ok(both.map(|[_, modified]| modified.parts()))
+}
+
+/// Sets the modification time of `path`, or of `dir` if that is null. The default is the present.
+fn set_modified(k: &mut Kernel, dir: i32, path: Text, flags: i32, time: Option<[i64; 2]>) -> Reply {
+    let [seconds, nanos] = time.unwrap_or([0, libc::UTIME_NOW]);
+    let location = match path.is_null() {
+        true => Location::Descriptor(dir),
+        false => locate_with_flags(k, dir, path, flags)?,
     };
     let modified = match nanos {
         libc::UTIME_NOW => Some(k.clock.wall() as i64),
@@ -214,6 +218,6 @@ fn set_modified(k: &mut Kernel, a: Args, [seconds, nanos]: [i64; 2]) -> Reply {
     })
 }
 
-pub(super) fn umask(k: &mut Kernel, a: Args) -> Reply {
-    Ok(std::mem::replace(&mut k.own_process().umask, a[0] as u32 & 0o777).into())
+pub(super) fn umask(k: &mut Kernel, mask: Mode) -> Reply {
+    Ok(std::mem::replace(&mut k.own_process().umask, mask.0 & 0o777).into())
 }

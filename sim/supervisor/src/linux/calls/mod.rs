@@ -1,6 +1,7 @@
 //! The system calls, with one module per family. `table` classifies every call.
 
 mod addresses;
+mod argument;
 mod control;
 mod describe;
 mod descriptors;
@@ -9,6 +10,7 @@ mod exec;
 mod exit;
 mod files;
 mod futex;
+mod handler;
 mod identity;
 mod inotify;
 mod interfaces;

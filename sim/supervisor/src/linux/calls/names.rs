@@ -9,17 +9,15 @@ use super::{
     },
 };
 use crate::linux::{
+    abi::{AtFlags, Dir, Mode, Ptr, Symbolic, Text, pack},
     fs::{FileSystem, Location},
-    kernel::{Args, Kernel, Reply},
+    kernel::{Kernel, Reply},
     objects::{DataFile, Object, Status},
 };
+use libc::dirent64;
 use nix::errno::Errno;
 use squall_env::{Disk, OpenMode};
-
-/// Converts two paths to the arguments of `renameat2` and `linkat`.
-pub(super) fn both_at(a: Args) -> Args {
-    a.at().insert(2, libc::AT_FDCWD).insert(4, 0)
-}
+use std::mem::offset_of;
 
 /// Sets the type, the permissions and the time of a new file or directory.
 pub(super) fn initialize(k: &mut Kernel, status: Status, mode: u32) -> Result<(), Errno> {
@@ -57,21 +55,21 @@ pub(super) fn create_file(k: &mut Kernel, location: &Location, mode: u32) -> Rep
     Ok(file)
 }
 
-pub(super) fn mkdirat(k: &mut Kernel, a: Args) -> Reply {
-    let location = locate(k, a.int(0), a[1], Last::Kept)?;
+pub(super) fn mkdirat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Reply {
+    let location = locate(k, dir.0, path, Last::Kept)?;
     if status_of(k, &location).is_ok() {
         return Err(Errno::EEXIST.into());
     }
     let (disk, path) = prepare_change(k, &location)?;
     disk.mkdir(path)?;
     let status = status_of(k, &location)?;
-    initialize(k, status, a[2] as u32 & 0o7777)?;
+    initialize(k, status, mode.0 & 0o7777)?;
     entry_changed(k, &location, status, libc::IN_CREATE)?;
     Ok(0)
 }
 
-pub(super) fn mknodat(k: &mut Kernel, a: Args) -> Reply {
-    let (location, mode) = (locate(k, a.int(0), a[1], Last::Kept)?, a[2] as u32);
+pub(super) fn mknodat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Reply {
+    let (location, mode) = (locate(k, dir.0, path, Last::Kept)?, mode.0);
     match mode & libc::S_IFMT {
         0 | libc::S_IFREG | libc::S_IFIFO | libc::S_IFSOCK => create_file(k, &location, mode)?,
         _ => return Err(Errno::EPERM.into()),
@@ -79,8 +77,8 @@ pub(super) fn mknodat(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
-pub(super) fn symlinkat(k: &mut Kernel, a: Args) -> Reply {
-    let (target, location) = (read_path(k, a[0])?, locate(k, a.int(1), a[2], Last::Kept)?);
+pub(super) fn symlinkat(k: &mut Kernel, target: Text, dir: Dir, path: Text) -> Reply {
+    let (target, location) = (read_path(k, target)?, locate(k, dir.0, path, Last::Kept)?);
     if target.is_empty() {
         return Err(Errno::ENOENT.into());
     }
@@ -90,17 +88,17 @@ pub(super) fn symlinkat(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
-pub(super) fn readlinkat(k: &mut Kernel, a: Args) -> Reply {
-    let location = locate(k, a.int(0), a[1], Last::Kept)?;
+pub(super) fn readlinkat(k: &mut Kernel, dir: Dir, path: Text, out: Text, space: i32) -> Reply {
+    let location = locate(k, dir.0, path, Last::Kept)?;
     status_of(k, &location)?;
     let target = match location {
         Location::Link(_, target) => Some(target),
         Location::Writable(volume, path) => k.fs.volume(volume).link_target(&path),
         _ => None,
     };
-    let target = target.filter(|_| a.int(3) > 0).ok_or(Errno::EINVAL)?;
-    let len = target.len().min(a.int(3) as usize);
-    k.memory().write(a[2], &target.as_bytes()[..len])?;
+    let target = target.filter(|_| space > 0).ok_or(Errno::EINVAL)?;
+    let len = target.len().min(space as usize);
+    k.memory().write(out, &target.as_bytes()[..len])?;
     Ok(len as i64)
 }
 
@@ -108,12 +106,12 @@ fn last_component(path: &str) -> &str {
     path.rsplit('/').find(|name| !name.is_empty()).unwrap_or("")
 }
 
-pub(super) fn unlinkat(k: &mut Kernel, a: Args) -> Reply {
-    let name = read_path(k, a[1])?;
-    let location = resolve(k, a.int(0), &name, Last::Kept)?;
+pub(super) fn unlinkat(k: &mut Kernel, dir: Dir, path: Text, flags: AtFlags) -> Reply {
+    let name = read_path(k, path)?;
+    let location = resolve(k, dir.0, &name, Last::Kept)?;
     writable(k, &location)?;
     let status = status_of(k, &location)?;
-    match (a.int(2), last_component(&name)) {
+    match (flags.0, last_component(&name)) {
         (libc::AT_REMOVEDIR, ".") => return Err(Errno::EINVAL.into()),
         (libc::AT_REMOVEDIR, "..") => return Err(Errno::ENOTEMPTY.into()),
         (libc::AT_REMOVEDIR, _) if FileSystem::is_mount_point(&location) => {
@@ -122,7 +120,7 @@ pub(super) fn unlinkat(k: &mut Kernel, a: Args) -> Reply {
         _ => {}
     }
     let (disk, path) = prepare_change(k, &location)?;
-    match a.int(2) {
+    match flags.0 {
         0 => at_once(disk.remove(path))?,
         libc::AT_REMOVEDIR => disk.rmdir(path)?,
         _ => return Err(Errno::EINVAL.into()),
@@ -142,10 +140,11 @@ struct TwoPaths {
     source: Status,
 }
 
-fn two_paths(k: &mut Kernel, a: Args, last: Last) -> Reply<TwoPaths> {
-    let texts = [read_path(k, a[1])?, read_path(k, a[3])?];
-    let from = resolve(k, a.int(0), &texts[0], last)?;
-    let to = resolve(k, a.int(2), &texts[1], Last::Kept)?;
+fn two_paths(k: &mut Kernel, from: (Dir, Text), to: (Dir, Text), last: Last) -> Reply<TwoPaths> {
+    let ((from_dir, from), (to_dir, to)) = (from, to);
+    let texts = [read_path(k, from)?, read_path(k, to)?];
+    let from = resolve(k, from_dir.0, &texts[0], last)?;
+    let to = resolve(k, to_dir.0, &texts[1], Last::Kept)?;
     let volume = |location: &Location| match location {
         Location::Writable(volume, _) => Some(*volume),
         _ => None,
@@ -163,13 +162,20 @@ fn two_paths(k: &mut Kernel, a: Args, last: Last) -> Reply<TwoPaths> {
     })
 }
 
-pub(super) fn renameat2(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn renameat2(
+    k: &mut Kernel,
+    from_dir: Dir,
+    from: Text,
+    to_dir: Dir,
+    to: Text,
+    flags: u32,
+) -> Reply {
     let TwoPaths {
         texts,
         from,
         to,
         source,
-    } = two_paths(k, a, Last::Kept)?;
+    } = two_paths(k, (from_dir, from), (to_dir, to), Last::Kept)?;
     if (texts.iter()).any(|path| matches!(last_component(path), "." | ".."))
         || [&from, &to].into_iter().any(FileSystem::is_mount_point)
     {
@@ -180,7 +186,7 @@ pub(super) fn renameat2(k: &mut Kernel, a: Args) -> Reply {
     }
     let ((disk, old), (_, new)) = (prepare_change(k, &from)?, writable(k, &to)?);
     let replaced = status_of(k, &to).ok();
-    match (a[4] as u32, replaced) {
+    match (flags, replaced) {
         (libc::RENAME_NOREPLACE, Some(_)) => return Err(Errno::EEXIST.into()),
         // Both are names of the same file.
         (0, Some(target)) if target.inode == source.inode => return Ok(0),
@@ -196,8 +202,16 @@ pub(super) fn renameat2(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
-pub(super) fn linkat(k: &mut Kernel, a: Args) -> Reply {
-    let paths = two_paths(k, a, Last::kept_if(a.int(4) & libc::AT_SYMLINK_FOLLOW == 0))?;
+pub(super) fn linkat(
+    k: &mut Kernel,
+    from_dir: Dir,
+    from: Text,
+    to_dir: Dir,
+    to: Text,
+    flags: AtFlags,
+) -> Reply {
+    let last = Last::kept_if(!flags.has(libc::AT_SYMLINK_FOLLOW));
+    let paths = two_paths(k, (from_dir, from), (to_dir, to), last)?;
     if paths.texts[1].ends_with('/') {
         return Err(Errno::ENOENT.into());
     }
@@ -208,36 +222,36 @@ pub(super) fn linkat(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
-pub(super) fn chdir(k: &mut Kernel, a: Args) -> Reply {
-    let location = locate(k, libc::AT_FDCWD, a[0], Last::Followed)?;
+pub(super) fn chdir(k: &mut Kernel, path: Text) -> Reply {
+    let location = locate(k, libc::AT_FDCWD, path, Last::Followed)?;
     k.own_process().working_dir = open_dir(k, &location)?;
     Ok(0)
 }
 
-pub(super) fn fchdir(k: &mut Kernel, a: Args) -> Reply {
-    k.own_process().working_dir = directory(k, a.int(0))?;
+pub(super) fn fchdir(k: &mut Kernel, fd: i32) -> Reply {
+    k.own_process().working_dir = directory(k, fd)?;
     Ok(0)
 }
 
-pub(super) fn getcwd(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn getcwd(k: &mut Kernel, out: Ptr<u8>, space: u64) -> Reply {
     let path = k.own_process().working_dir.path()? + "\0";
-    if path.len() as u64 > a[1] {
+    if path.len() as u64 > space {
         return Err(Errno::ERANGE.into());
     }
-    k.memory().write(a[0], path.as_bytes())?;
+    k.memory().write(out, path.as_bytes())?;
     Ok(path.len() as i64)
 }
 
 /// Reads directory entries. The descriptor's offset is the index of the next one.
-pub(super) fn getdents64(k: &mut Kernel, a: Args) -> Reply {
-    let open = k.file(a.int(0))?;
+pub(super) fn getdents64(k: &mut Kernel, fd: i32, out: Ptr, space: u32) -> Reply {
+    let open = k.file(fd)?;
     let is_listed = open.offset > 0
         && matches!(&open.object, Object::Directory(_, entries) if !entries.is_empty());
     let listed = (!is_listed)
-        .then(|| list(k, a.int(0)))
+        .then(|| list(k, fd))
         .transpose()
         .map_err(host_error)?;
-    let open = k.file(a.int(0))?;
+    let open = k.file(fd)?;
     let Object::Directory(_, entries) = &mut open.object else {
         return Err(Errno::ENOTDIR.into());
     };
@@ -246,22 +260,23 @@ pub(super) fn getdents64(k: &mut Kernel, a: Args) -> Reply {
     }
     let mut bytes = Vec::new();
     for entry in entries.iter().skip(open.offset as usize) {
-        let (start, len) = (bytes.len(), (20 + entry.name.len()).next_multiple_of(8));
-        match start + len > a[2] as u32 as usize {
+        let (start, name_offset) = (bytes.len(), offset_of!(dirent64, d_name));
+        let len = (name_offset + entry.name.len() + 1).next_multiple_of(8);
+        match start + len > space as usize {
             true if start == 0 => return Err(Errno::EINVAL.into()),
             true => break,
             false => open.offset += 1,
         }
-        bytes.extend(
-            [entry.status.inode, open.offset]
-                .map(u64::to_le_bytes)
-                .as_flattened(),
-        );
-        bytes.extend((len as u16).to_le_bytes());
-        bytes.push((entry.status.mode >> 12) as u8);
+        let header = pack!(dirent64 {
+            d_ino: entry.status.inode,
+            d_off: open.offset as i64,
+            d_reclen: len as u16,
+            d_type: (entry.status.mode >> 12) as u8
+        });
+        bytes.extend(&header.0[..name_offset]);
         bytes.extend(entry.name.as_bytes());
         bytes.resize(start + len, 0);
     }
-    k.memory().write(a[1], &bytes)?;
+    k.memory().write(out, &bytes)?;
     Ok(bytes.len() as i64)
 }

@@ -8,8 +8,9 @@ use super::{
     proc_files::{self, ProcEntry},
 };
 use crate::linux::{
+    abi::{Dir, Mode, OpenFlags, Text},
     fs::Location,
-    kernel::{Args, Kernel, OnSignal, Reply, Wait},
+    kernel::{Kernel, OnSignal, Reply, Wait},
     objects::{DataFile, Object, ReadOnlyFile, Status},
 };
 use nix::errno::Errno;
@@ -101,10 +102,10 @@ pub(super) fn open_existing(
     Err(errno.into())
 }
 
-fn open_object(k: &mut Kernel, location: &Location, flags: i32, mode: u64) -> Reply<Object> {
+fn open_object(k: &mut Kernel, location: &Location, flags: i32, mode: u32) -> Reply<Object> {
     let status = match status_of(k, location) {
         Err(Errno::ENOENT) if flags & libc::O_CREAT != 0 => {
-            let mode = libc::S_IFREG | mode as u32 & 0o7777;
+            let mode = libc::S_IFREG | mode & 0o7777;
             return Ok(Object::DataFile(create_file(k, location, mode)?));
         }
         status => status?,
@@ -120,20 +121,20 @@ fn open_object(k: &mut Kernel, location: &Location, flags: i32, mode: u64) -> Re
     Ok(object)
 }
 
-pub(super) fn openat(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mode: Mode) -> Reply {
     const ONLY_FOR_OPENING: i32 = libc::O_CREAT | libc::O_EXCL | libc::O_TRUNC | libc::O_NOCTTY;
-    let (path, flags) = (read_path(k, a[1])?, a.int(2));
+    let (path, flags) = (read_path(k, path)?, flags.0);
     let has = |flag: i32| flags & flag == flag;
     k.fds().lowest_free(0)?;
     if path.ends_with('/') && has(libc::O_CREAT) {
         return Err(Errno::EISDIR.into());
     }
     let last = Last::kept_if(has(libc::O_NOFOLLOW) || has(libc::O_CREAT | libc::O_EXCL));
-    let location = resolve(k, a.int(0), &path, last)?;
+    let location = resolve(k, dir.0, &path, last)?;
     // The name of a pipe may be removed while this call waits for the other end.
     let object = match k.call().pipe.take_if(|pipe| pipe.has_had_partner()) {
         Some(pipe) => Object::Pipe(pipe),
-        None => open_object(k, &location, flags, a[3])?,
+        None => open_object(k, &location, flags, mode.0)?,
     };
     let path = match location {
         Location::Descriptor(fd) => k.file(fd)?.path.clone(),
@@ -144,17 +145,14 @@ pub(super) fn openat(k: &mut Kernel, a: Args) -> Reply {
     Ok(fd.into())
 }
 
-pub(super) fn creat(k: &mut Kernel, a: Args) -> Reply {
-    openat(
-        k,
-        a.at()
-            .insert(2, libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC),
-    )
+pub(super) fn creat(k: &mut Kernel, path: Text, mode: Mode) -> Reply {
+    let flags = OpenFlags(libc::O_CREAT | libc::O_WRONLY | libc::O_TRUNC);
+    openat(k, Dir(libc::AT_FDCWD), path, flags, mode)
 }
 
 /// Creates a file in memory that has no name. It cannot be sealed.
-pub(super) fn memfd_create(k: &mut Kernel, a: Args) -> Reply {
-    let (name, flags) = (read_path(k, a[0])?, a[1] as u32);
+pub(super) fn memfd_create(k: &mut Kernel, name: Text, flags: u32) -> Reply {
+    let name = read_path(k, name)?;
     if flags & !(libc::MFD_CLOEXEC | libc::MFD_ALLOW_SEALING) != 0 {
         return Err(Errno::EINVAL.into());
     }

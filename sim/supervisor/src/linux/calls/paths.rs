@@ -2,6 +2,7 @@
 
 use super::proc_files::{self, ProcEntry};
 use crate::linux::{
+    abi::Text,
     end::End,
     fs::Location,
     kernel::{Kernel, Reply, Stop, unsupported},
@@ -34,7 +35,7 @@ impl Last {
     }
 }
 
-pub(super) fn read_path(k: &Kernel, address: u64) -> Reply<String> {
+pub(super) fn read_path(k: &Kernel, address: Text) -> Reply<String> {
     path_text(k.memory().read_string(address, libc::PATH_MAX as usize)?)
 }
 
@@ -135,7 +136,7 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
 }
 
 /// Resolves the path at `address` from the directory `fd`.
-pub(super) fn locate(k: &mut Kernel, fd: i32, address: u64, last: Last) -> Reply<Location> {
+pub(super) fn locate(k: &mut Kernel, fd: i32, address: Text, last: Last) -> Reply<Location> {
     let path = read_path(k, address)?;
     Ok(resolve(k, fd, &path, last)?)
 }
@@ -144,7 +145,7 @@ pub(super) fn locate(k: &mut Kernel, fd: i32, address: u64, last: Last) -> Reply
 pub(super) fn locate_with_flags(
     k: &mut Kernel,
     fd: i32,
-    address: u64,
+    address: Text,
     flags: i32,
 ) -> Reply<Location> {
     let (path, last) = (

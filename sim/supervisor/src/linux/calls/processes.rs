@@ -1,26 +1,40 @@
 //! Creating processes, and their groups and sessions.
 
-use crate::linux::kernel::{Args, Kernel, Member, OnSignal, Reply, Wait, unsupported};
+use crate::linux::{
+    abi::Ptr,
+    kernel::{Kernel, Member, OnSignal, Reply, Wait, unsupported},
+};
 use nix::errno::Errno;
 
 /// The most processes that a program may have at once, including zombies.
 const PROCESSES_MAX: usize = 256;
 
-const VFORK: i32 = libc::CLONE_VM | libc::CLONE_VFORK;
+pub(super) const VFORK: i32 = libc::CLONE_VM | libc::CLONE_VFORK;
 
-pub(super) fn fork(k: &mut Kernel, _: Args) -> Reply {
-    clone(k, Args([libc::SIGCHLD as u64, 0, 0, 0, 0, 0]))
+/// The arguments of `clone`.
+pub(super) struct CloneArgs {
+    pub(super) flags: i32,
+    pub(super) stack: Ptr,
+    /// The addresses that receive the new id, in the parent's memory and in the child's.
+    pub(super) ids: [Ptr<u32>; 2],
+    pub(super) tls: Ptr,
 }
 
-pub(super) fn vfork(k: &mut Kernel, _: Args) -> Reply {
-    clone(k, Args([(VFORK | libc::SIGCHLD) as u64, 0, 0, 0, 0, 0]))
+pub(super) fn fork(k: &mut Kernel, flags: i32) -> Reply {
+    let args = CloneArgs {
+        flags: flags | libc::SIGCHLD,
+        stack: Ptr::NULL,
+        ids: [Ptr::NULL; 2],
+        tls: Ptr::NULL,
+    };
+    clone(k, args)
 }
 
 /// Handles a `clone` without `CLONE_THREAD`.
-pub(super) fn clone(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn clone(k: &mut Kernel, args: CloneArgs) -> Reply {
     let child = match k.call().child {
         Some(child) => child,
-        None => create(k, a)?,
+        None => create(k, args)?,
     };
     k.call().child = Some(child);
     match k.thread().vfork_child {
@@ -29,7 +43,7 @@ pub(super) fn clone(k: &mut Kernel, a: Args) -> Reply {
     }
 }
 
-fn create(k: &mut Kernel, a: Args) -> Reply<u32> {
+fn create(k: &mut Kernel, args: CloneArgs) -> Reply<u32> {
     const NAMESPACES: i32 = libc::CLONE_NEWNS
         | libc::CLONE_NEWCGROUP
         | libc::CLONE_NEWUTS
@@ -40,7 +54,8 @@ fn create(k: &mut Kernel, a: Args) -> Reply<u32> {
     const IDS: i32 =
         libc::CLONE_PARENT_SETTID | libc::CLONE_CHILD_SETTID | libc::CLONE_CHILD_CLEARTID;
     const OPTIONAL: i32 = libc::CLONE_VFORK | libc::CLONE_SETTLS | libc::CLONE_SYSVSEM;
-    let (flags, has) = (a.int(0), |flag: i32| a.int(0) & flag != 0);
+    let (flags, [parent_id, child_id]) = (args.flags, args.ids);
+    let has = |flag: i32| flags & flag != 0;
     if has(NAMESPACES) {
         return Err(Errno::EPERM.into());
     }
@@ -62,23 +77,23 @@ fn create(k: &mut Kernel, a: Args) -> Reply<u32> {
     k.check_fatal_signals()?;
     // The supervisor writes the ids and suspends the parent itself.
     let real_flags = flags & (libc::CLONE_VM | libc::CLONE_SETTLS);
-    let args = [real_flags as u64, a[1], 0, 0, a[4], 0];
+    let args = [real_flags as u64, args.stack.0, 0, 0, args.tls.0, 0];
     let (parent, thread) = k.traced();
     let (tracee, main) = parent.fork(thread, args)?;
     let child = k.add_child(tracee, main);
     // Linux also ignores bad addresses here.
     if has(libc::CLONE_PARENT_SETTID) {
-        _ = k.memory().write_u32(a[2], child);
+        _ = k.memory().set(parent_id, child);
     }
     if has(libc::CLONE_CHILD_SETTID) {
-        _ = k.processes[&child].tracee.memory.write_u32(a[3], child);
+        _ = k.processes[&child].tracee.memory.set(child_id, child);
     }
     if let Some(main) = k
         .threads
         .last_mut()
         .filter(|_| has(libc::CLONE_CHILD_CLEARTID))
     {
-        main.exit_futex = a[3];
+        main.exit_futex = child_id;
     }
     k.thread().vfork_child = has(libc::CLONE_VFORK).then_some(child);
     Ok(child)
@@ -90,17 +105,17 @@ fn member(k: &Kernel, pid: i32) -> Result<(u32, Member), Errno> {
     Ok((pid, *k.family.get(&pid).ok_or(Errno::ESRCH)?))
 }
 
-pub(super) fn getpgid(k: &mut Kernel, a: Args) -> Reply {
-    Ok(member(k, a.int(0))?.1.group.into())
+pub(super) fn getpgid(k: &mut Kernel, pid: i32) -> Reply {
+    Ok(member(k, pid)?.1.group.into())
 }
 
-pub(super) fn getsid(k: &mut Kernel, a: Args) -> Reply {
-    Ok(member(k, a.int(0))?.1.session.into())
+pub(super) fn getsid(k: &mut Kernel, pid: i32) -> Reply {
+    Ok(member(k, pid)?.1.session.into())
 }
 
-pub(super) fn setpgid(k: &mut Kernel, a: Args) -> Reply {
-    let group = u32::try_from(a.int(1)).map_err(|_| Errno::EINVAL)?;
-    let ((pid, target), session) = (member(k, a.int(0))?, k.own_member().session);
+pub(super) fn setpgid(k: &mut Kernel, pid: i32, group: i32) -> Reply {
+    let group = u32::try_from(group).map_err(|_| Errno::EINVAL)?;
+    let ((pid, target), session) = (member(k, pid)?, k.own_member().session);
     let group = if group == 0 { pid } else { group };
     let is_in_group = |other: &Member| (other.group, other.session) == (group, session);
     let has_executed = k
@@ -121,7 +136,7 @@ pub(super) fn setpgid(k: &mut Kernel, a: Args) -> Reply {
     .into())
 }
 
-pub(super) fn setsid(k: &mut Kernel, _: Args) -> Reply {
+pub(super) fn setsid(k: &mut Kernel) -> Reply {
     let pid = k.pid();
     if k.family.values().any(|member| member.group == pid) {
         return Err(Errno::EPERM.into());

@@ -2,9 +2,11 @@
 
 use super::futex;
 use crate::linux::{
+    abi::Ptr,
     end::End,
     kernel::{Kernel, Reply, Stop},
 };
+use linux_raw_sys::general::robust_list_head;
 
 /// The most entries of a list that are followed, as on Linux.
 const LIST_MAX: usize = 2_048;
@@ -12,10 +14,10 @@ const LIST_MAX: usize = 2_048;
 const WAITERS: u32 = 1 << 31;
 const OWNER_DIED: u32 = 1 << 30;
 
-fn release_mutex(k: &mut Kernel, owner: u32, address: u64) -> Reply<()> {
-    let word = k.memory().read_u32(address)?;
+fn release_mutex(k: &mut Kernel, owner: u32, address: Ptr<u32>) -> Reply<()> {
+    let word = k.memory().get(address)?;
     if word & !(WAITERS | OWNER_DIED) == owner {
-        k.memory().write_u32(address, word & WAITERS | OWNER_DIED)?;
+        k.memory().set(address, word & WAITERS | OWNER_DIED)?;
     } else if word != 0 {
         return Ok(());
     }
@@ -24,7 +26,7 @@ fn release_mutex(k: &mut Kernel, owner: u32, address: u64) -> Reply<()> {
 }
 
 /// Releases the mutexes in the list at `head`, which the thread `owner` of the current process holds.
-pub(super) fn release(k: &mut Kernel, owner: u32, head: u64) -> Result<(), End> {
+pub(super) fn release(k: &mut Kernel, owner: u32, head: Ptr<robust_list_head>) -> Result<(), End> {
     match release_list(k, owner, head) {
         Err(Stop::End(end)) => Err(end),
         // Linux also ignores a damaged list.
@@ -32,25 +34,26 @@ pub(super) fn release(k: &mut Kernel, owner: u32, head: u64) -> Result<(), End> 
     }
 }
 
-fn release_list(k: &mut Kernel, owner: u32, head: u64) -> Reply<()> {
-    if head == 0 {
+fn release_list(k: &mut Kernel, owner: u32, head: Ptr<robust_list_head>) -> Reply<()> {
+    let Some(start) = k.memory().get_optional(head)? else {
         return Ok(());
-    }
+    };
+    let mutex = |entry: u64| Ptr::new(entry.wrapping_add_signed(start.futex_offset));
     // The lowest bit of a pointer marks a mutex with priority inheritance.
-    let [mut next, offset, unfinished] = k.memory().read_words(head)?;
+    let (mut next, unfinished) = (start.list.next as u64, start.list_op_pending as u64);
     for _ in 0..LIST_MAX {
         let entry = next & !1;
-        if entry == head {
+        if entry == head.0 {
             break;
         }
-        [next] = k.memory().read_words(entry)?;
+        next = k.memory().get(Ptr::new(entry))?;
         if entry != unfinished & !1 {
-            release_mutex(k, owner, entry.wrapping_add(offset))?;
+            release_mutex(k, owner, mutex(entry))?;
         }
     }
     match unfinished & !1 {
         0 => Ok(()),
-        entry => release_mutex(k, owner, entry.wrapping_add(offset)),
+        entry => release_mutex(k, owner, mutex(entry)),
     }
 }
 

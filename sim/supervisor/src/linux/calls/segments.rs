@@ -1,9 +1,10 @@
 //! System V shared memory.
 
 use crate::linux::{
+    abi::{Flags, Ptr, Symbolic, pack},
     end::End,
     fs::MEMORY_SIZE,
-    kernel::{Args, Kernel, Reply, Segment, unsupported},
+    kernel::{Kernel, Reply, Segment, unsupported},
     sys::pages::PAGE,
     tracee::{Region, USER_ID},
 };
@@ -21,8 +22,8 @@ fn prune(k: &mut Kernel) -> Result<Vec<Region>, End> {
     Ok(regions)
 }
 
-pub(super) fn shmget(k: &mut Kernel, a: Args) -> Reply {
-    let (key, len, flags) = (a.int(0), a[1], a.int(2));
+pub(super) fn shmget(k: &mut Kernel, key: i32, len: u64, flags: Flags) -> Reply {
+    let flags = flags.0;
     let has = |wanted: i32| flags & wanted == wanted;
     prune(k)?;
     let is_named = key != libc::IPC_PRIVATE;
@@ -46,14 +47,14 @@ pub(super) fn shmget(k: &mut Kernel, a: Args) -> Reply {
     Err(errno.into())
 }
 
-pub(super) fn shmat(k: &mut Kernel, a: Args) -> Reply {
-    let has = |flag: i32| a.int(2) & flag != 0;
+pub(super) fn shmat(k: &mut Kernel, id: i32, start: Ptr, flags: Flags) -> Reply {
+    let has = |flag: i32| flags.has(flag);
     prune(k)?;
-    let segment = k.segments.by_id.get(&a.int(0)).ok_or(Errno::EINVAL)?;
+    let segment = k.segments.by_id.get(&id).ok_or(Errno::EINVAL)?;
     let address = if has(libc::SHM_RND) {
-        a[1] & !(PAGE - 1)
+        start.0 & !(PAGE - 1)
     } else {
-        a[1]
+        start.0
     };
     let placement = match address {
         0 => 0,
@@ -77,43 +78,43 @@ pub(super) fn shmat(k: &mut Kernel, a: Args) -> Reply {
     }
 }
 
-pub(super) fn shmdt(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn shmdt(k: &mut Kernel, start: Ptr) -> Reply {
     let regions = k.memory().regions().map_err(End::lost)?;
     let region = regions
         .iter()
-        .find(|region| region.start == a[0])
+        .find(|region| region.start == start.0)
         .ok_or(Errno::EINVAL)?;
     let mut segments = k.segments.by_id.values();
     let len = segments
         .find(|segment| segment.is_attached_at(region))
         .ok_or(Errno::EINVAL)?
         .len;
-    k.execute(libc::SYS_munmap, [a[0], len, 0, 0, 0, 0])
+    k.execute(libc::SYS_munmap, [start.0, len, 0, 0, 0, 0])
 }
 
-pub(super) fn shmctl(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn shmctl(k: &mut Kernel, id: i32, command: i32, out: Ptr<libc::shmid_ds>) -> Reply {
     let regions = prune(k)?;
-    let segment = k.segments.by_id.get_mut(&a.int(0)).ok_or(Errno::EINVAL)?;
-    match a.int(1) {
+    let segment = k.segments.by_id.get_mut(&id).ok_or(Errno::EINVAL)?;
+    match command {
         libc::IPC_RMID => (segment.key, segment.is_removed) = (libc::IPC_PRIVATE, true),
         libc::IPC_STAT => {
             let attachments = regions
                 .iter()
                 .filter(|region| segment.is_attached_at(region));
-            let pair = |low: u32, high: u32| u64::from(low) | u64::from(high) << 32;
-            // The words of `shmid_ds`: the key, owners and mode, then the size, creator and count.
-            let mut words = [0; size_of::<libc::shmid_ds>() / 8];
-            words[..3].copy_from_slice(&[
-                pair(segment.key as u32, USER_ID),
-                pair(USER_ID, USER_ID),
-                pair(USER_ID, segment.mode),
-            ]);
-            (words[6], words[10], words[11]) = (
-                segment.len,
-                segment.creator.into(),
-                attachments.count() as u64,
-            );
-            k.memory().write_words(a[2], &words)?;
+            let status = pack!(libc::shmid_ds {
+                shm_perm: pack!(libc::ipc_perm {
+                    __key: segment.key,
+                    uid: USER_ID,
+                    gid: USER_ID,
+                    cuid: USER_ID,
+                    cgid: USER_ID,
+                    mode: segment.mode as u16
+                }),
+                shm_segsz: segment.len as usize,
+                shm_cpid: segment.creator as i32,
+                shm_nattch: attachments.count() as u64
+            });
+            k.memory().set(out, status)?;
         }
         // Simulated memory is never swapped.
         libc::SHM_LOCK | libc::SHM_UNLOCK => {}

@@ -2,46 +2,56 @@
 
 use super::descriptors::CREATION_FLAGS;
 use crate::linux::{
-    kernel::{Args, Kernel, OnSignal, Reply, Signal, Wait},
+    abi::{FdFlags, Ptr, Symbolic, pack},
+    kernel::{Kernel, OnSignal, Reply, Signal, Wait},
     objects::Object,
+    sys::trace::SignalFields,
     tracee::Buffers,
 };
 use nix::errno::Errno;
 
 const RECORD_LEN: usize = size_of::<libc::signalfd_siginfo>();
 
-pub(super) fn signalfd4(k: &mut Kernel, a: Args) -> Reply {
-    if a[2] != 8 || a.int(3) & !CREATION_FLAGS != 0 {
+pub(super) fn signalfd4(k: &mut Kernel, fd: i32, set: Ptr<u64>, len: u64, flags: FdFlags) -> Reply {
+    if len != 8 || flags.has(!CREATION_FLAGS) {
         return Err(Errno::EINVAL.into());
     }
-    let [mask] = k.memory().read_words(a[1])?;
-    if a.int(0) == -1 {
+    let mask = k.memory().get(set)?;
+    if fd == -1 {
         let object = Object::SignalFd(k.signal_board.subscribe(mask));
-        return Ok(k.open(object, libc::O_RDWR | a.int(3))?.into());
+        return Ok(k.open(object, libc::O_RDWR | flags.0)?.into());
     }
-    let Object::SignalFd(signals) = &mut k.file(a.int(0))?.object else {
+    let Object::SignalFd(signals) = &mut k.file(fd)?.object else {
         return Err(Errno::EINVAL.into());
     };
     signals.mask = mask;
     k.signal_board.note_signal();
-    Ok(a.int(0).into())
+    Ok(fd.into())
 }
 
-/// Returns the `signalfd_siginfo` of a signal as 32-bit words.
-fn record(signal: Signal) -> [i32; RECORD_LEN / 4] {
-    let mut words = [0; RECORD_LEN / 4];
-    (words[0], words[2]) = (signal.number, signal.code);
-    let [first, second, low, high, user_time, ..] = signal.fields;
-    match signal.code {
-        libc::SI_TIMER => (words[6], words[8]) = (first, second),
-        _ => (words[3], words[4]) = (first, second),
-    }
-    match signal.code {
-        1.. if signal.number == libc::SIGCHLD => (words[10], words[14]) = (low, user_time),
-        code if code < 0 => words[11..14].copy_from_slice(&[low, low, high]),
-        _ => {}
-    }
-    words
+/// Returns the `signalfd_siginfo` of a signal.
+fn record(signal: Signal) -> Vec<u8> {
+    let fields_if = |applies: bool| match applies {
+        true => signal.fields,
+        false => SignalFields::default(),
+    };
+    let timer = fields_if(signal.code == libc::SI_TIMER);
+    let sender = fields_if(signal.code != libc::SI_TIMER);
+    let child = fields_if(signal.code > 0 && signal.number == libc::SIGCHLD);
+    let value = fields_if(signal.code < 0).value;
+    let record = pack!(libc::signalfd_siginfo {
+        ssi_signo: signal.number as u32,
+        ssi_code: signal.code,
+        ssi_pid: sender.source as u32,
+        ssi_uid: sender.user_or_overrun as u32,
+        ssi_tid: timer.source as u32,
+        ssi_overrun: timer.user_or_overrun as u32,
+        ssi_status: child.value as i32,
+        ssi_utime: child.times[0],
+        ssi_int: value as i32,
+        ssi_ptr: value
+    });
+    record.0
 }
 
 /// Reads as many pending signals as fit from the signal descriptor `fd`.
@@ -53,7 +63,7 @@ pub(super) fn read(k: &mut Kernel, fd: i32, buffers: &Buffers) -> Reply {
     };
     let (mask, may_wait) = (signals.mask, !open.has_flag(libc::O_NONBLOCK));
     let taken = std::iter::from_fn(|| k.take_signal(mask)).take(count);
-    let bytes: Vec<u8> = taken.flat_map(record).flat_map(i32::to_le_bytes).collect();
+    let bytes: Vec<u8> = taken.flat_map(record).collect();
     match bytes.len() {
         0 if may_wait => Err(Wait::io(None, OnSignal::Restart).into()),
         0 => Err(Errno::EAGAIN.into()),

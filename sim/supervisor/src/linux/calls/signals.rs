@@ -1,8 +1,14 @@
 //! Sending signals and waiting for them.
 
-use super::time::{TIMESPEC, timeout_at};
-use crate::linux::kernel::{Action, Args, INIT, Kernel, OnSignal, Reply, Signal, Wait, signal_bit};
+use super::time::timeout_at;
+use crate::linux::{
+    abi::{Ptr, Signum},
+    kernel::{Action, INIT, Kernel, OnSignal, Reply, Signal, Wait, signal_bit},
+    sys::trace::SignalInfo,
+};
+use linux_raw_sys::general::kernel_sigaction;
 use nix::errno::Errno;
+use std::mem::offset_of;
 
 /// Returns the signal, or `None` for 0, which only tests whether the target exists.
 fn signal_argument(signal: i32) -> Result<Option<i32>, Errno> {
@@ -14,33 +20,36 @@ fn signal_argument(signal: i32) -> Result<Option<i32>, Errno> {
 }
 
 /// Makes the current call wait with the signal mask at `address`, unless that is null.
-pub(super) fn use_mask_while_waiting(k: &mut Kernel, address: u64) -> Result<(), Errno> {
-    if address != 0 && k.call().signal_mask.is_none() {
-        let [mask] = k.memory().read_words(address)?;
+pub(super) fn use_mask_while_waiting(k: &mut Kernel, address: Ptr<u64>) -> Result<(), Errno> {
+    if !address.is_null() && k.call().signal_mask.is_none() {
+        let mask = k.memory().get(address)?;
         k.call().signal_mask = Some(mask & !signal_bit(libc::SIGKILL));
     }
     Ok(())
 }
 
-pub(super) fn rt_sigaction(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn rt_sigaction(
+    k: &mut Kernel,
+    number: Signum,
+    new: Ptr<kernel_sigaction>,
+    _old: Ptr,
+) -> Reply {
     // The call may overwrite the new action with the old one.
-    let new = (a[1] != 0)
-        .then(|| k.memory().read_words(a[1]))
-        .transpose()?;
-    let result = k.execute(libc::SYS_rt_sigaction, a.0)?;
-    if let (0, Some([handler, flags, _restorer, mask])) = (result, new) {
+    let new = k.memory().get_optional(new)?;
+    let result = k.forward()?;
+    if let (0, Some(new)) = (result, new) {
         let action = Action {
-            handler,
-            flags,
-            mask,
+            handler: new.sa_handler_kernel.map_or(0, |code| code as usize as u64),
+            flags: new.sa_flags,
+            mask: new.sa_mask.sig[0],
         };
-        k.set_action(a.int(0), action);
+        k.set_action(number.0, action);
     }
     Ok(result)
 }
 
-pub(super) fn rt_sigprocmask(k: &mut Kernel, a: Args) -> Reply {
-    let result = k.thread().traced.change_signal_mask(a.0)?;
+pub(super) fn rt_sigprocmask(k: &mut Kernel, _how: i32, _new: Ptr, _old: Ptr) -> Reply {
+    let result = k.thread().traced.change_signal_mask()?;
     if k.thread().pending_signals.set() != 0 {
         let blocked = k.thread().traced.signal_mask()?;
         k.hand_over_signals(k.current, blocked);
@@ -48,43 +57,46 @@ pub(super) fn rt_sigprocmask(k: &mut Kernel, a: Args) -> Reply {
     Ok(result)
 }
 
-pub(super) fn rt_sigpending(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn rt_sigpending(k: &mut Kernel, out: Ptr<u64>) -> Reply {
     let pending = k.pending_signals();
     let blocked = k.thread().traced.signal_mask()?;
-    k.memory().write_words(a[0], &[pending & blocked])?;
+    k.memory().set(out, pending & blocked)?;
     Ok(0)
 }
 
-pub(super) fn pause(_: &mut Kernel, _: Args) -> Reply {
+pub(super) fn pause(_: &mut Kernel) -> Reply {
     Err(Wait::sleep(None, OnSignal::Fail).into())
 }
 
-pub(super) fn rt_sigsuspend(k: &mut Kernel, a: Args) -> Reply {
-    use_mask_while_waiting(k, a[0])?;
-    pause(k, a)
+pub(super) fn rt_sigsuspend(k: &mut Kernel, mask: Ptr<u64>) -> Reply {
+    use_mask_while_waiting(k, mask)?;
+    pause(k)
 }
 
-pub(super) fn rt_sigtimedwait(k: &mut Kernel, a: Args) -> Reply {
-    let deadline = timeout_at(k, a[2], TIMESPEC)?;
-    let [set] = k.memory().read_words(a[0])?;
+pub(super) fn rt_sigtimedwait(
+    k: &mut Kernel,
+    set: Ptr<u64>,
+    info: Ptr<SignalInfo>,
+    timeout: Ptr<libc::timespec>,
+) -> Reply {
+    let deadline = timeout_at(k, timeout)?;
+    let set = k.memory().get(set)?;
     let Some(signal) = k.take_signal(set) else {
         return match k.has_passed(deadline) {
             true => Err(Errno::EAGAIN.into()),
             false => Err(Wait::sleep(deadline, OnSignal::Fail).into()),
         };
     };
-    if a[1] != 0 {
-        k.memory().write(a[1], &signal.to_bytes())?;
-    }
+    k.memory().set_optional(info, signal.packed())?;
     Ok(signal.number.into())
 }
 
-pub(super) fn kill(k: &mut Kernel, a: Args) -> Reply {
-    let (number, own, own_group) = (signal_argument(a.int(1))?, k.pid(), k.own_member().group);
+pub(super) fn kill(k: &mut Kernel, target: i32, number: Signum) -> Reply {
+    let (number, own, own_group) = (signal_argument(number.0)?, k.pid(), k.own_member().group);
     // The id of any thread also identifies its process.
-    let named = k.threads.iter().find(|thread| thread.id as i32 == a.int(0));
-    let named = named.map_or(a.int(0) as u32, |thread| thread.pid);
-    let targets = match a.int(0) {
+    let named = k.threads.iter().find(|thread| thread.id as i32 == target);
+    let named = named.map_or(target as u32, |thread| thread.pid);
+    let targets = match target {
         1.. => k.processes_named(named as i32),
         0 => k.processes_named(-(own_group as i32)),
         -1 => k.family.keys().copied().filter(|pid| *pid != own).collect(),
@@ -124,22 +136,26 @@ fn send_to(k: &mut Kernel, pid: i32, thread: Option<i32>, signal: Signal) -> Rep
     }
 }
 
-pub(super) fn tgkill(k: &mut Kernel, a: Args) -> Reply {
-    let signal = Signal::from_process(a.int(2), libc::SI_TKILL, k.pid());
-    send_to(k, a.int(0), Some(a.int(1)), signal)
+pub(super) fn tgkill(k: &mut Kernel, pid: i32, id: i32, number: Signum) -> Reply {
+    let signal = Signal::from_process(number.0, libc::SI_TKILL, k.pid());
+    send_to(k, pid, Some(id), signal)
 }
 
-pub(super) fn tkill(k: &mut Kernel, a: Args) -> Reply {
-    let thread = k.threads.iter().find(|thread| thread.id as i32 == a.int(0));
+pub(super) fn tkill(k: &mut Kernel, id: i32, number: Signum) -> Reply {
+    let thread = k.threads.iter().find(|thread| thread.id as i32 == id);
     let pid = thread.ok_or(Errno::ESRCH)?.pid;
-    tgkill(k, a.insert(0, pid as i32))
+    tgkill(k, pid as i32, id, number)
 }
 
 /// Reads the `siginfo_t` at `address` that the program wants to send to the process `pid`.
-fn read_signal(k: &Kernel, pid: i32, number: i32, address: u64) -> Result<Signal, Errno> {
-    let bytes = k.memory().read(address, 48)?;
-    let word = |index: usize| i32::from_le_bytes(bytes.as_chunks().0[index]);
-    let (code, fields) = (word(2), std::array::from_fn(|index| word(4 + index)));
+fn read_signal(
+    k: &Kernel,
+    pid: i32,
+    number: i32,
+    address: Ptr<SignalInfo>,
+) -> Result<Signal, Errno> {
+    let len = offset_of!(SignalInfo, unused);
+    let SignalInfo { code, fields, .. } = k.memory().get_prefix(address, len)?;
     // A process cannot pose as the kernel or as `kill` towards another one.
     match (code >= 0 || code == libc::SI_TKILL) && pid as u32 != k.pid() {
         true => Err(Errno::EPERM),
@@ -150,12 +166,23 @@ fn read_signal(k: &Kernel, pid: i32, number: i32, address: u64) -> Result<Signal
     }
 }
 
-pub(super) fn rt_sigqueueinfo(k: &mut Kernel, a: Args) -> Reply {
-    let signal = read_signal(k, a.int(0), a.int(1), a[2])?;
-    send_to(k, a.int(0), None, signal)
+pub(super) fn rt_sigqueueinfo(
+    k: &mut Kernel,
+    pid: i32,
+    number: Signum,
+    info: Ptr<SignalInfo>,
+) -> Reply {
+    let signal = read_signal(k, pid, number.0, info)?;
+    send_to(k, pid, None, signal)
 }
 
-pub(super) fn rt_tgsigqueueinfo(k: &mut Kernel, a: Args) -> Reply {
-    let signal = read_signal(k, a.int(0), a.int(2), a[3])?;
-    send_to(k, a.int(0), Some(a.int(1)), signal)
+pub(super) fn rt_tgsigqueueinfo(
+    k: &mut Kernel,
+    pid: i32,
+    id: i32,
+    number: Signum,
+    info: Ptr<SignalInfo>,
+) -> Reply {
+    let signal = read_signal(k, pid, number.0, info)?;
+    send_to(k, pid, Some(id), signal)
 }

@@ -2,7 +2,8 @@
 
 use super::{control::credentials, sockets::socket_of};
 use crate::linux::{
-    kernel::{Args, Kernel, Reply},
+    abi::{Ptr, Time, field},
+    kernel::{Kernel, Reply},
     objects::{Address, SocketType},
     tracee::Memory,
 };
@@ -97,16 +98,17 @@ fn kind_of(socket: SocketType, level: i32, name: i32) -> Result<Kind, Errno> {
 }
 
 /// Reads the multicast group in the argument of `setsockopt`.
-fn read_group(memory: &Memory, a: Args) -> Result<IpAddr, Errno> {
-    let group = match (a.int(1), a.int(2)) {
+fn read_group(memory: &Memory, level: i32, name: i32, data: Ptr<i32>) -> Result<IpAddr, Errno> {
+    let group = match (level, name) {
         (_, libc::MCAST_JOIN_GROUP | libc::MCAST_LEAVE_GROUP) => {
-            match Address::decode(&memory.read(a[3] + 8, size_of::<libc::sockaddr_in6>())?)? {
+            let address = field!(data.cast(), libc::group_req, gr_group);
+            match Address::decode(&memory.read(address, size_of::<libc::sockaddr_in6>())?)? {
                 Address::Ip(group) => group.ip(),
                 _ => return Err(Errno::EINVAL),
             }
         }
-        (IPPROTO_IP, _) => memory.read(a[3], 4)?.as_chunks::<4>().0[0].into(),
-        _ => memory.read(a[3], 16)?.as_chunks::<16>().0[0].into(),
+        (IPPROTO_IP, _) => memory.get::<[u8; 4]>(data.cast())?.into(),
+        _ => memory.get::<[u8; 16]>(data.cast())?.into(),
     };
     Some(group)
         .filter(IpAddr::is_multicast)
@@ -114,43 +116,55 @@ fn read_group(memory: &Memory, a: Args) -> Result<IpAddr, Errno> {
 }
 
 /// Reads and checks the argument of `setsockopt`.
-fn read_value(memory: &Memory, a: Args, kind: &Kind) -> Result<[i64; 2], Errno> {
-    let int = |offset: u64| match a.int(4) - offset as i32 {
-        4.. => Ok(i64::from(memory.read_u32(a[3] + offset)? as i32)),
+fn read_value(
+    memory: &Memory,
+    level: i32,
+    data: Ptr<i32>,
+    len: i32,
+    kind: &Kind,
+) -> Result<[i64; 2], Errno> {
+    let int = |index: usize| match len - 4 * index as i32 {
+        4.. => Ok(i64::from(memory.get(data.element(index))?)),
         // IPv4's options can also be given as one byte.
-        1.. if a.int(1) == IPPROTO_IP => Ok(memory.read(a[3], 1)?[0].into()),
+        1.. if level == IPPROTO_IP => Ok(memory.read(data, 1)?[0].into()),
         _ => Err(Errno::EINVAL),
     };
     Ok(match kind {
-        _ if a.int(4) < 0 => return Err(Errno::EINVAL),
+        _ if len < 0 => return Err(Errno::EINVAL),
         Kind::Flag(_) => [(int(0)? != 0).into(), 0],
         Kind::Number(_, range) if !range.contains(&int(0)?) => return Err(Errno::EINVAL),
         Kind::Number(..) | Kind::Interface | Kind::Membership(_) => [int(0)?, 0],
         Kind::Buffer => [(2 * int(0)?.min(BUFFER_MAX)).max(BUFFER_MIN), 0],
-        Kind::Linger => [(int(0)? != 0).into(), int(4)?],
-        Kind::Timeout if a.int(4) < 16 => return Err(Errno::EINVAL),
-        Kind::Timeout => match memory.read_words(a[3])?.map(|word| word as i64) {
-            [seconds, micros @ 0..1_000_000] => [seconds.max(0), micros],
+        Kind::Linger => [(int(0)? != 0).into(), int(1)?],
+        Kind::Timeout if len < 16 => return Err(Errno::EINVAL),
+        Kind::Timeout => match memory.get::<libc::timeval>(data.cast())?.parts() {
+            [seconds, nanos @ 0..1_000_000_000] => [seconds.max(0), nanos / 1_000],
             _ => return Err(Errno::EDOM),
         },
     })
 }
 
-pub(super) fn setsockopt(k: &mut Kernel, a: Args) -> Reply {
-    let (level, name) = (a.int(1), a.int(2));
-    let socket = socket_of(k, a.int(0))?;
+pub(super) fn setsockopt(
+    k: &mut Kernel,
+    fd: i32,
+    level: i32,
+    name: i32,
+    data: Ptr<i32>,
+    len: i32,
+) -> Reply {
+    let socket = socket_of(k, fd)?;
     let kind = kind_of(socket.socket_type, level, name)?;
     let mut options = socket.transport.options().clone();
-    let value = read_value(k.memory(), a, &kind)?;
+    let value = read_value(k.memory(), level, data, len, &kind)?;
     if let Kind::Membership(joins) = kind {
-        let group = read_group(k.memory(), a)?;
+        let group = read_group(k.memory(), level, name, data)?;
         match joins {
             true if !options.groups.insert(group) => return Err(Errno::EADDRINUSE.into()),
             false if !options.groups.remove(&group) => return Err(Errno::EADDRNOTAVAIL.into()),
             _ => {}
         }
     }
-    let transport = &mut socket_of(k, a.int(0))?.transport;
+    let transport = &mut socket_of(k, fd)?.transport;
     if (level, name) == (IPPROTO_IPV6, libc::IPV6_V6ONLY)
         && matches!(transport.local_address(), Address::Ip(bound) if bound.port() != 0)
     {
@@ -161,11 +175,18 @@ pub(super) fn setsockopt(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
-pub(super) fn getsockopt(k: &mut Kernel, a: Args) -> Reply {
-    let socket = socket_of(k, a.int(0))?;
+pub(super) fn getsockopt(
+    k: &mut Kernel,
+    fd: i32,
+    level: i32,
+    name: i32,
+    out: Ptr<i32>,
+    out_len: Ptr<u32>,
+) -> Reply {
+    let socket = socket_of(k, fd)?;
     let (socket_type, transport) = (socket.socket_type, &mut socket.transport);
     let int = |value: i64| (value as i32).to_le_bytes().to_vec();
-    let bytes = match (a.int(1), a.int(2)) {
+    let bytes = match (level, name) {
         (SOL_SOCKET, libc::SO_DOMAIN) => int(socket_type.domain.into()),
         (SOL_SOCKET, libc::SO_TYPE) => int(socket_type.kind.into()),
         (SOL_SOCKET, libc::SO_PROTOCOL) => int(socket_type.protocol.into()),
@@ -189,9 +210,9 @@ pub(super) fn getsockopt(k: &mut Kernel, a: Args) -> Reply {
             }
         }
     };
-    let space = usize::try_from(k.memory().read_u32(a[4])? as i32).map_err(|_| Errno::EINVAL)?;
+    let space = usize::try_from(k.memory().get(out_len)? as i32).map_err(|_| Errno::EINVAL)?;
     let len = space.min(bytes.len());
-    k.memory().write(a[3], &bytes[..len])?;
-    k.memory().write_u32(a[4], len as u32)?;
+    k.memory().write(out, &bytes[..len])?;
+    k.memory().set(out_len, len as u32)?;
     Ok(0)
 }

@@ -7,9 +7,11 @@ use super::{
     paths::Last,
 };
 use crate::linux::{
-    kernel::{Args, Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait},
+    abi::{Domain, FdFlags, Ptr, SocketKind, Symbolic},
+    kernel::{Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait},
     objects::{Address, Object, Socket, SocketType, UnixName},
 };
+use libc::sockaddr;
 use nix::errno::Errno;
 use squall_machine::BACKLOG;
 
@@ -47,11 +49,11 @@ pub(super) fn would_block(k: &mut Kernel, fd: i32, option: i32, errno: Errno) ->
     }
 }
 
-fn socket_type(a: Args) -> SocketType {
+fn socket_type(domain: Domain, kind: SocketKind, protocol: i32) -> SocketType {
     SocketType {
-        domain: a.int(0),
-        kind: a.int(1) & !CREATION_FLAGS,
-        protocol: a.int(2),
+        domain: domain.0,
+        kind: kind.0 & !CREATION_FLAGS,
+        protocol,
     }
 }
 
@@ -60,27 +62,36 @@ fn open_socket(k: &mut Kernel, socket: Socket, flags: i32) -> Reply {
     Ok(k.open(Object::Socket(socket), flags)?.into())
 }
 
-pub(super) fn socket(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn socket(k: &mut Kernel, domain: Domain, kind: SocketKind, protocol: i32) -> Reply {
     let edges = k.new_edges();
-    let socket = k.net.socket(socket_type(a), edges)?;
-    open_socket(k, socket, a.int(1))
+    let socket = k.net.socket(socket_type(domain, kind, protocol), edges)?;
+    open_socket(k, socket, kind.0)
 }
 
-pub(super) fn socketpair(k: &mut Kernel, a: Args) -> Reply {
-    let ends = (k.net).pair(socket_type(a), [k.new_edges(), k.new_edges()], k.pid())?;
+pub(super) fn socketpair(
+    k: &mut Kernel,
+    domain: Domain,
+    kind: SocketKind,
+    protocol: i32,
+    out: Ptr<[i32; 2]>,
+) -> Reply {
+    let (wanted, edges) = (
+        socket_type(domain, kind, protocol),
+        [k.new_edges(), k.new_edges()],
+    );
+    let ends = k.net.pair(wanted, edges, k.pid())?;
     let first = k.fds().lowest_free(0)?;
     let fds = [first, k.fds().lowest_free(first as usize + 1)?];
-    k.memory()
-        .write(a[3], fds.map(i32::to_le_bytes).as_flattened())?;
+    k.memory().set(out, fds)?;
     for end in ends {
-        open_socket(k, end, a.int(1))?;
+        open_socket(k, end, kind.0)?;
     }
     Ok(0)
 }
 
-pub(super) fn bind(k: &mut Kernel, a: Args) -> Reply {
-    let own = socket_of(k, a.int(0))?.transport.local_address();
-    let (mut address, pid) = (read_address(k, a[1], a.int(2))?, k.pid());
+pub(super) fn bind(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32) -> Reply {
+    let own = socket_of(k, fd)?.transport.local_address();
+    let (mut address, pid) = (read_address(k, address, len)?, k.pid());
     if own == Address::Unix(UnixName::default())
         && let (Some(location), Address::Unix(name)) =
             (socket_file(k, &address, Last::Kept)?, &mut address)
@@ -90,31 +101,37 @@ pub(super) fn bind(k: &mut Kernel, a: Args) -> Reply {
             created => Some(created?.status()?.id()),
         };
     }
-    socket_of(k, a.int(0))?.transport.bind(address, pid)?;
+    socket_of(k, fd)?.transport.bind(address, pid)?;
     Ok(0)
 }
 
-pub(super) fn listen(k: &mut Kernel, a: Args) -> Reply {
-    let (backlog, pid) = ((a[1] as u32 as usize).min(BACKLOG), k.pid());
-    socket_of(k, a.int(0))?.transport.listen(backlog, pid)?;
+pub(super) fn listen(k: &mut Kernel, fd: i32, backlog: u32) -> Reply {
+    let (backlog, pid) = ((backlog as usize).min(BACKLOG), k.pid());
+    socket_of(k, fd)?.transport.listen(backlog, pid)?;
     Ok(0)
 }
 
-pub(super) fn accept4(k: &mut Kernel, a: Args) -> Reply {
-    if a.int(3) & !CREATION_FLAGS != 0 {
+pub(super) fn accept4(
+    k: &mut Kernel,
+    fd: i32,
+    out: Ptr<sockaddr>,
+    len: Ptr<u32>,
+    flags: FdFlags,
+) -> Reply {
+    if flags.has(!CREATION_FLAGS) {
         return Err(Errno::EINVAL.into());
     }
     k.fds().lowest_free(0)?;
-    let listener = socket_of(k, a.int(0))?;
+    let listener = socket_of(k, fd)?;
     let socket_type = listener.socket_type;
     let (transport, peer) = match listener.transport.accept() {
         Err(Errno::EAGAIN) => {
-            return Err(would_block(k, a.int(0), libc::SO_RCVTIMEO, Errno::EAGAIN));
+            return Err(would_block(k, fd, libc::SO_RCVTIMEO, Errno::EAGAIN));
         }
         accepted => accepted?,
     };
-    if a[1] != 0 {
-        write_sized(k, a[1], a[2], &peer.encode())?;
+    if !out.is_null() {
+        write_sized(k, out, len, &peer.encode())?;
     }
     open_socket(
         k,
@@ -122,15 +139,15 @@ pub(super) fn accept4(k: &mut Kernel, a: Args) -> Reply {
             socket_type,
             transport,
         },
-        a.int(3),
+        flags.0,
     )
 }
 
-pub(super) fn connect(k: &mut Kernel, a: Args) -> Reply {
-    socket_of(k, a.int(0))?;
-    let address = read_destination(k, a[1], a.int(2))?;
+pub(super) fn connect(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32) -> Reply {
+    socket_of(k, fd)?;
+    let address = read_destination(k, address, len)?;
     let (pid, has_waited) = (k.pid(), k.call().has_waited);
-    let errno = match socket_of(k, a.int(0))?.transport.connect(address, pid) {
+    let errno = match socket_of(k, fd)?.transport.connect(address, pid) {
         Ok(()) => return Ok(0),
         // The backlog of a Unix socket is full.
         Err(Errno::EAGAIN) => Errno::EAGAIN,
@@ -142,11 +159,11 @@ pub(super) fn connect(k: &mut Kernel, a: Args) -> Reply {
         }
         Err(errno) => return Err(errno.into()),
     };
-    Err(would_block(k, a.int(0), libc::SO_SNDTIMEO, errno))
+    Err(would_block(k, fd, libc::SO_SNDTIMEO, errno))
 }
 
-pub(super) fn shutdown(k: &mut Kernel, a: Args) -> Reply {
-    let (socket, how) = (socket_of(k, a.int(0))?, a.int(1));
+pub(super) fn shutdown(k: &mut Kernel, fd: i32, how: i32) -> Reply {
+    let socket = socket_of(k, fd)?;
     if !(libc::SHUT_RD..=libc::SHUT_RDWR).contains(&how) {
         return Err(Errno::EINVAL.into());
     }
@@ -154,14 +171,14 @@ pub(super) fn shutdown(k: &mut Kernel, a: Args) -> Reply {
     Ok(0)
 }
 
-pub(super) fn getsockname(k: &mut Kernel, a: Args) -> Reply {
-    let address = socket_of(k, a.int(0))?.transport.local_address();
-    write_sized(k, a[1], a[2], &address.encode())?;
+pub(super) fn getsockname(k: &mut Kernel, fd: i32, out: Ptr<sockaddr>, len: Ptr<u32>) -> Reply {
+    let address = socket_of(k, fd)?.transport.local_address();
+    write_sized(k, out, len, &address.encode())?;
     Ok(0)
 }
 
-pub(super) fn getpeername(k: &mut Kernel, a: Args) -> Reply {
-    let address = socket_of(k, a.int(0))?.transport.peer_address()?;
-    write_sized(k, a[1], a[2], &address.encode())?;
+pub(super) fn getpeername(k: &mut Kernel, fd: i32, out: Ptr<sockaddr>, len: Ptr<u32>) -> Reply {
+    let address = socket_of(k, fd)?.transport.peer_address()?;
+    write_sized(k, out, len, &address.encode())?;
     Ok(0)
 }

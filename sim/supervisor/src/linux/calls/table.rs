@@ -1,15 +1,18 @@
 //! The classification of every system call.
 
 use super::{
-    descriptors, epoll, exec, exit, files, futex, identity, inotify, locks, memory, messages,
-    metadata, names, open, poll, processes, segments, signal_fd, signals, socket_options, sockets,
-    threads, time, timerfd, timers, transfer,
+    argument::Show,
+    descriptors, epoll, exec, exit, files, futex,
+    handler::{Handler, IntoHandler},
+    identity, inotify, locks, memory, messages, metadata, names, open, poll, processes, segments,
+    signal_fd, signals, socket_options, sockets, threads, time, timerfd, timers, transfer,
 };
 use crate::linux::{
-    kernel::{Args, Kernel, Reply, unsupported},
+    abi::{AtFlags, ClockId, Dir, FdFlags, Flags, Ptr},
+    kernel::{Kernel, Reply, unsupported},
     tracee::USER_ID,
 };
-use libc::AT_SYMLINK_NOFOLLOW;
+
 use nix::errno::Errno;
 use syscalls::Sysno;
 
@@ -18,7 +21,7 @@ enum Class {
     /// The seccomp filter lets the call through, because it affects only the program's memory.
     Native,
     /// A handler simulates the call.
-    Simulated(fn(&mut Kernel, Args) -> Reply),
+    Simulated(Handler),
     /// The call always returns this value.
     Constant(u32),
     /// The call fails as it does on a kernel or file system without the feature, or for a user
@@ -28,41 +31,52 @@ enum Class {
     Unsupported(&'static str),
 }
 
+fn simulated<P>(handler: impl IntoHandler<P>) -> Class {
+    Class::Simulated(handler.into_handler())
+}
+
+type K<'k> = &'k mut Kernel;
+
+/// The arguments that express older calls as their `*at` variants.
+const CWD: Dir = Dir(libc::AT_FDCWD);
+const PLAIN: AtFlags = AtFlags(0);
+const NO_FOLLOW: AtFlags = AtFlags(libc::AT_SYMLINK_NOFOLLOW);
+
 #[rustfmt::skip]
 fn classify(call: Sysno) -> Class {
-    use Class::{Constant, Native, Simulated, Unavailable, Unsupported};
+    use Class::{Constant, Native, Unavailable, Unsupported};
     use Sysno as S;
     match call {
         S::brk | S::mremap | S::munmap | S::rt_sigreturn | S::sigaltstack => Native,
 
         // Memory. Only the calls that the filter cannot decide on arrive here.
-        S::mmap => Simulated(memory::mmap),
-        S::mprotect => Simulated(memory::mprotect),
-        S::madvise => Simulated(memory::madvise),
-        S::msync => Simulated(memory::msync),
-        S::shmget => Simulated(segments::shmget),
-        S::shmat => Simulated(segments::shmat),
-        S::shmdt => Simulated(segments::shmdt),
-        S::shmctl => Simulated(segments::shmctl),
+        S::mmap => simulated(memory::mmap),
+        S::mprotect => simulated(memory::mprotect),
+        S::madvise => simulated(memory::madvise),
+        S::msync => simulated(memory::msync),
+        S::shmget => simulated(segments::shmget),
+        S::shmat => simulated(segments::shmat),
+        S::shmdt => simulated(segments::shmdt),
+        S::shmctl => simulated(segments::shmctl),
         // Simulated memory is never swapped, so it is always locked.
         S::mlock | S::mlock2 | S::mlockall | S::munlock | S::munlockall => Constant(0),
 
         // Threads.
-        S::clone => Simulated(threads::clone),
-        S::exit => Simulated(threads::exit),
-        S::exit_group => Simulated(threads::exit_group),
-        S::gettid => Simulated(|k, _| Ok(k.thread().id.into())),
-        S::set_tid_address => Simulated(threads::set_tid_address),
-        S::set_robust_list => Simulated(threads::set_robust_list),
-        S::get_robust_list => Simulated(threads::get_robust_list),
-        S::arch_prctl => Simulated(threads::arch_prctl),
-        S::prctl => Simulated(threads::prctl),
-        S::sched_yield => Simulated(threads::sched_yield),
-        S::sched_getaffinity => Simulated(threads::sched_getaffinity),
-        S::sched_getparam => Simulated(threads::sched_getparam),
-        S::sched_setparam => Simulated(threads::sched_setparam),
-        S::getcpu => Simulated(threads::getcpu),
-        S::futex => Simulated(futex::futex),
+        S::clone => simulated(threads::clone),
+        S::exit => simulated(threads::exit),
+        S::exit_group => simulated(threads::exit_group),
+        S::gettid => simulated(|k: K| Ok(k.thread().id.into())),
+        S::set_tid_address => simulated(threads::set_tid_address),
+        S::set_robust_list => simulated(threads::set_robust_list),
+        S::get_robust_list => simulated(threads::get_robust_list),
+        S::arch_prctl => simulated(threads::arch_prctl),
+        S::prctl => simulated(threads::prctl),
+        S::sched_yield => simulated(threads::sched_yield),
+        S::sched_getaffinity => simulated(threads::sched_getaffinity),
+        S::sched_getparam => simulated(threads::sched_getparam),
+        S::sched_setparam => simulated(threads::sched_setparam),
+        S::getcpu => simulated(threads::getcpu),
+        S::futex => simulated(futex::futex),
         // The scheduler may choose any order, so it also satisfies these requests.
         S::sched_setaffinity | S::setpriority | S::sched_getscheduler => Constant(0),
         S::sched_get_priority_max | S::sched_get_priority_min => Constant(0),
@@ -70,196 +84,218 @@ fn classify(call: Sysno) -> Class {
         S::getpriority => Constant(20),
 
         // Processes.
-        S::fork => Simulated(processes::fork),
-        S::vfork => Simulated(processes::vfork),
-        S::execve => Simulated(|k, a| exec::execveat(k, a.at().insert(4, 0))),
-        S::execveat => Simulated(exec::execveat),
-        S::wait4 => Simulated(exit::wait4),
-        S::waitid => Simulated(exit::waitid),
-        S::getpid => Simulated(|k, _| Ok(k.pid().into())),
-        S::getppid => Simulated(|k, _| Ok(k.own_member().parent.into())),
-        S::getpgrp => Simulated(|k, _| Ok(k.own_member().group.into())),
-        S::getpgid => Simulated(processes::getpgid),
-        S::setpgid => Simulated(processes::setpgid),
-        S::getsid => Simulated(processes::getsid),
-        S::setsid => Simulated(processes::setsid),
+        S::fork => simulated(|k: K| processes::fork(k, 0)),
+        S::vfork => simulated(|k: K| processes::fork(k, processes::VFORK)),
+        S::execve => simulated(|k: K, path, args, env| {
+            exec::execveat(k, CWD, path, args, env, PLAIN)
+        }),
+        S::execveat => simulated(exec::execveat),
+        S::wait4 => simulated(exit::wait4),
+        S::waitid => simulated(exit::waitid),
+        S::getpid => simulated(|k: K| Ok(k.pid().into())),
+        S::getppid => simulated(|k: K| Ok(k.own_member().parent.into())),
+        S::getpgrp => simulated(|k: K| Ok(k.own_member().group.into())),
+        S::getpgid => simulated(processes::getpgid),
+        S::setpgid => simulated(processes::setpgid),
+        S::getsid => simulated(processes::getsid),
+        S::setsid => simulated(processes::setsid),
         S::pidfd_send_signal | S::pidfd_getfd | S::kcmp => Unavailable(Errno::ENOSYS),
 
         // Signals.
-        S::rt_sigaction => Simulated(signals::rt_sigaction),
-        S::rt_sigprocmask => Simulated(signals::rt_sigprocmask),
-        S::rt_sigpending => Simulated(signals::rt_sigpending),
-        S::rt_sigsuspend => Simulated(signals::rt_sigsuspend),
-        S::rt_sigtimedwait => Simulated(signals::rt_sigtimedwait),
-        S::pause => Simulated(signals::pause),
-        S::kill => Simulated(signals::kill),
-        S::tgkill => Simulated(signals::tgkill),
-        S::tkill => Simulated(signals::tkill),
-        S::rt_sigqueueinfo => Simulated(signals::rt_sigqueueinfo),
-        S::rt_tgsigqueueinfo => Simulated(signals::rt_tgsigqueueinfo),
-        S::signalfd => Simulated(|k, a| signal_fd::signalfd4(k, a.insert(3, 0))),
-        S::signalfd4 => Simulated(signal_fd::signalfd4),
+        S::rt_sigaction => simulated(signals::rt_sigaction),
+        S::rt_sigprocmask => simulated(signals::rt_sigprocmask),
+        S::rt_sigpending => simulated(signals::rt_sigpending),
+        S::rt_sigsuspend => simulated(signals::rt_sigsuspend),
+        S::rt_sigtimedwait => simulated(signals::rt_sigtimedwait),
+        S::pause => simulated(signals::pause),
+        S::kill => simulated(signals::kill),
+        S::tgkill => simulated(signals::tgkill),
+        S::tkill => simulated(signals::tkill),
+        S::rt_sigqueueinfo => simulated(signals::rt_sigqueueinfo),
+        S::rt_tgsigqueueinfo => simulated(signals::rt_tgsigqueueinfo),
+        S::signalfd => simulated(|k: K, fd, set, len| {
+            signal_fd::signalfd4(k, fd, set, len, FdFlags(0))
+        }),
+        S::signalfd4 => simulated(signal_fd::signalfd4),
 
         // Time.
-        S::clock_gettime => Simulated(time::clock_gettime),
-        S::clock_getres => Simulated(time::clock_getres),
-        S::gettimeofday => Simulated(time::gettimeofday),
-        S::time => Simulated(time::time),
-        S::times => Simulated(time::times),
-        S::getrusage => Simulated(time::getrusage),
-        S::nanosleep => Simulated(|k, a| time::clock_nanosleep(k, a.insert(0, 1).insert(1, 0))),
-        S::clock_nanosleep => Simulated(time::clock_nanosleep),
-        S::alarm => Simulated(timers::alarm),
-        S::setitimer => Simulated(timers::setitimer),
-        S::getitimer => Simulated(timers::getitimer),
-        S::timer_create => Simulated(timers::timer_create),
-        S::timer_settime => Simulated(timers::timer_settime),
-        S::timer_gettime => Simulated(timers::timer_gettime),
-        S::timer_getoverrun => Simulated(timers::timer_getoverrun),
-        S::timer_delete => Simulated(timers::timer_delete),
+        S::clock_gettime => simulated(time::clock_gettime),
+        S::clock_getres => simulated(time::clock_getres),
+        S::gettimeofday => simulated(time::gettimeofday),
+        S::time => simulated(time::time),
+        S::times => simulated(time::times),
+        S::getrusage => simulated(time::getrusage),
+        S::nanosleep => simulated(|k: K, time, remaining| {
+            time::clock_nanosleep(k, ClockId(libc::CLOCK_MONOTONIC), Flags(0), time, remaining)
+        }),
+        S::clock_nanosleep => simulated(time::clock_nanosleep),
+        S::alarm => simulated(timers::alarm),
+        S::setitimer => simulated(timers::setitimer),
+        S::getitimer => simulated(timers::getitimer),
+        S::timer_create => simulated(timers::timer_create),
+        S::timer_settime => simulated(timers::timer_settime),
+        S::timer_gettime => simulated(timers::timer_gettime),
+        S::timer_getoverrun => simulated(timers::timer_getoverrun),
+        S::timer_delete => simulated(timers::timer_delete),
 
         // Identity and limits.
-        S::getuid | S::geteuid | S::getgid | S::getegid => Constant(USER_ID),
+        S::getuid | S::geteuid | S::getgid | S::getegid => simulated(|_: K| Ok(USER_ID.into())),
         // These return the previous id, whether or not they succeed.
         S::setfsuid | S::setfsgid => Constant(USER_ID),
         S::getgroups => Constant(0),
-        S::getresuid | S::getresgid => Simulated(identity::getresuid),
-        S::setuid | S::setgid => Simulated(|_, a| identity::set_ids(&a.0[..1])),
-        S::setreuid | S::setregid => Simulated(|_, a| identity::set_ids(&a.0[..2])),
-        S::setresuid | S::setresgid => Simulated(|_, a| identity::set_ids(&a.0[..3])),
-        S::personality => Simulated(identity::personality),
-        S::uname => Simulated(identity::uname),
-        S::sysinfo => Simulated(identity::sysinfo),
-        S::getrandom => Simulated(identity::getrandom),
-        S::prlimit64 => Simulated(identity::prlimit),
-        S::getrlimit => Simulated(|k, a| identity::prlimit(k, a.insert(0, 0).insert(2, 0))),
-        S::setrlimit => Simulated(|k, a| identity::prlimit(k, a.insert(0, 0).insert(3, 0))),
-        S::capget => Simulated(identity::capget),
-        S::capset => Simulated(identity::capset),
+        S::getresuid | S::getresgid => simulated(identity::getresuid),
+        S::setuid | S::setgid => simulated(|_: K, id| identity::set_ids(&[id])),
+        S::setreuid | S::setregid => simulated(|_: K, real, used| identity::set_ids(&[real, used])),
+        S::setresuid | S::setresgid => simulated(|_: K, real, used, saved| {
+            identity::set_ids(&[real, used, saved])
+        }),
+        S::personality => simulated(identity::personality),
+        S::uname => simulated(identity::uname),
+        S::sysinfo => simulated(identity::sysinfo),
+        S::getrandom => simulated(identity::getrandom),
+        S::prlimit64 => simulated(identity::prlimit),
+        S::getrlimit => simulated(|k: K, id, old| identity::prlimit(k, 0, id, Ptr::NULL, old)),
+        S::setrlimit => simulated(|k: K, id, new| identity::prlimit(k, 0, id, new, Ptr::NULL)),
+        S::capget => simulated(identity::capget),
+        S::capset => simulated(identity::capset),
 
         // Descriptors.
-        S::close => Simulated(descriptors::close),
-        S::close_range => Simulated(descriptors::close_range),
-        S::dup => Simulated(descriptors::dup),
-        S::dup2 => Simulated(descriptors::dup2),
-        S::dup3 => Simulated(descriptors::dup3),
-        S::fcntl => Simulated(descriptors::fcntl),
-        S::ioctl => Simulated(descriptors::ioctl),
-        S::pipe => Simulated(|k, a| descriptors::pipe2(k, a.insert(1, 0))),
-        S::pipe2 => Simulated(descriptors::pipe2),
-        S::eventfd => Simulated(|k, a| descriptors::eventfd2(k, a.insert(1, 0))),
-        S::eventfd2 => Simulated(descriptors::eventfd2),
-        S::timerfd_create => Simulated(timerfd::create),
-        S::timerfd_settime => Simulated(timerfd::settime),
-        S::timerfd_gettime => Simulated(timerfd::gettime),
+        S::close => simulated(descriptors::close),
+        S::close_range => simulated(descriptors::close_range),
+        S::dup => simulated(descriptors::dup),
+        S::dup2 => simulated(descriptors::dup2),
+        S::dup3 => simulated(descriptors::dup3),
+        S::fcntl => simulated(descriptors::fcntl),
+        S::ioctl => simulated(descriptors::ioctl),
+        S::pipe => simulated(|k: K, out| descriptors::pipe2(k, out, FdFlags(0))),
+        S::pipe2 => simulated(descriptors::pipe2),
+        S::eventfd => simulated(|k: K, count| descriptors::eventfd2(k, count, FdFlags(0))),
+        S::eventfd2 => simulated(descriptors::eventfd2),
+        S::timerfd_create => simulated(timerfd::create),
+        S::timerfd_settime => simulated(timerfd::settime),
+        S::timerfd_gettime => simulated(timerfd::gettime),
 
         // Reading and writing.
-        S::read => Simulated(transfer::read),
-        S::readv => Simulated(transfer::readv),
-        S::pread64 => Simulated(transfer::pread),
-        S::preadv => Simulated(transfer::preadv),
-        S::write => Simulated(transfer::write),
-        S::writev => Simulated(transfer::writev),
-        S::pwrite64 => Simulated(transfer::pwrite),
-        S::pwritev => Simulated(transfer::pwritev),
-        S::recvfrom => Simulated(messages::recvfrom),
-        S::recvmsg => Simulated(messages::recvmsg),
-        S::recvmmsg => Simulated(messages::recvmmsg),
-        S::sendfile => Simulated(transfer::sendfile),
-        S::sendto => Simulated(messages::sendto),
-        S::sendmsg => Simulated(messages::sendmsg),
-        S::sendmmsg => Simulated(messages::sendmmsg),
+        S::read => simulated(transfer::read),
+        S::readv => simulated(transfer::readv),
+        S::pread64 => simulated(transfer::pread),
+        S::preadv => simulated(transfer::preadv),
+        S::write => simulated(transfer::write),
+        S::writev => simulated(transfer::writev),
+        S::pwrite64 => simulated(transfer::pwrite),
+        S::pwritev => simulated(transfer::pwritev),
+        S::recvfrom => simulated(messages::recvfrom),
+        S::recvmsg => simulated(messages::recvmsg),
+        S::recvmmsg => simulated(messages::recvmmsg),
+        S::sendfile => simulated(transfer::sendfile),
+        S::sendto => simulated(messages::sendto),
+        S::sendmsg => simulated(messages::sendmsg),
+        S::sendmmsg => simulated(messages::sendmmsg),
 
         // Waiting for descriptors.
-        S::epoll_create => Simulated(epoll::epoll_create),
-        S::epoll_create1 => Simulated(epoll::epoll_create1),
-        S::epoll_ctl => Simulated(epoll::epoll_ctl),
-        S::epoll_wait => Simulated(|k, a| epoll::epoll_pwait(k, a.insert(4, 0))),
-        S::epoll_pwait => Simulated(epoll::epoll_pwait),
-        S::epoll_pwait2 => Simulated(epoll::epoll_pwait2),
-        S::poll => Simulated(poll::poll),
-        S::ppoll => Simulated(poll::ppoll),
-        S::select => Simulated(poll::select),
-        S::pselect6 => Simulated(poll::pselect),
+        S::epoll_create => simulated(epoll::epoll_create),
+        S::epoll_create1 => simulated(epoll::epoll_create1),
+        S::epoll_ctl => simulated(epoll::epoll_ctl),
+        S::epoll_wait => simulated(|k: K, fd, out, limit, millis| {
+            epoll::epoll_pwait(k, fd, out, limit, millis, Ptr::NULL)
+        }),
+        S::epoll_pwait => simulated(epoll::epoll_pwait),
+        S::epoll_pwait2 => simulated(epoll::epoll_pwait2),
+        S::poll => simulated(poll::poll),
+        S::ppoll => simulated(poll::ppoll),
+        S::select => simulated(poll::select::<libc::timeval>),
+        S::pselect6 => simulated(poll::pselect),
 
         // Sockets.
-        S::socket => Simulated(sockets::socket),
-        S::socketpair => Simulated(sockets::socketpair),
-        S::bind => Simulated(sockets::bind),
-        S::listen => Simulated(sockets::listen),
-        S::accept => Simulated(|k, a| sockets::accept4(k, a.insert(3, 0))),
-        S::accept4 => Simulated(sockets::accept4),
-        S::connect => Simulated(sockets::connect),
-        S::shutdown => Simulated(sockets::shutdown),
-        S::getsockname => Simulated(sockets::getsockname),
-        S::getpeername => Simulated(sockets::getpeername),
-        S::getsockopt => Simulated(socket_options::getsockopt),
-        S::setsockopt => Simulated(socket_options::setsockopt),
+        S::socket => simulated(sockets::socket),
+        S::socketpair => simulated(sockets::socketpair),
+        S::bind => simulated(sockets::bind),
+        S::listen => simulated(sockets::listen),
+        S::accept => simulated(|k: K, fd, out, len| sockets::accept4(k, fd, out, len, FdFlags(0))),
+        S::accept4 => simulated(sockets::accept4),
+        S::connect => simulated(sockets::connect),
+        S::shutdown => simulated(sockets::shutdown),
+        S::getsockname => simulated(sockets::getsockname),
+        S::getpeername => simulated(sockets::getpeername),
+        S::getsockopt => simulated(socket_options::getsockopt),
+        S::setsockopt => simulated(socket_options::setsockopt),
 
         // The contents of files.
-        S::lseek => Simulated(files::lseek),
-        S::ftruncate => Simulated(files::ftruncate),
-        S::truncate => Simulated(files::truncate),
-        S::fallocate => Simulated(files::fallocate),
-        S::fsync | S::fdatasync => Simulated(files::fsync),
-        S::sync => Simulated(files::sync),
-        S::syncfs => Simulated(files::syncfs),
+        S::lseek => simulated(files::lseek),
+        S::ftruncate => simulated(files::ftruncate),
+        S::truncate => simulated(files::truncate),
+        S::fallocate => simulated(files::fallocate),
+        S::fsync | S::fdatasync => simulated(files::fsync),
+        S::sync => simulated(files::sync),
+        S::syncfs => simulated(files::syncfs),
         // These are hints, and guarantee nothing about durability.
-        S::fadvise64 | S::readahead | S::sync_file_range => Simulated(files::advise),
-        S::flock => Simulated(locks::flock),
+        S::fadvise64 | S::readahead | S::sync_file_range => simulated(files::advise),
+        S::flock => simulated(locks::flock),
 
         // Names.
-        S::open => Simulated(|k, a| open::openat(k, a.at())),
-        S::creat => Simulated(open::creat),
-        S::openat => Simulated(open::openat),
-        S::memfd_create => Simulated(open::memfd_create),
-        S::mknod => Simulated(|k, a| names::mknodat(k, a.at())),
-        S::mknodat => Simulated(names::mknodat),
-        S::symlink => Simulated(|k, a| names::symlinkat(k, a.insert(1, libc::AT_FDCWD))),
-        S::symlinkat => Simulated(names::symlinkat),
-        S::mkdir => Simulated(|k, a| names::mkdirat(k, a.at())),
-        S::mkdirat => Simulated(names::mkdirat),
-        S::unlink => Simulated(|k, a| names::unlinkat(k, a.at().insert(2, 0))),
-        S::rmdir => Simulated(|k, a| names::unlinkat(k, a.at().insert(2, libc::AT_REMOVEDIR))),
-        S::unlinkat => Simulated(names::unlinkat),
-        S::rename => Simulated(|k, a| names::renameat2(k, names::both_at(a))),
-        S::renameat => Simulated(|k, a| names::renameat2(k, a.insert(4, 0))),
-        S::renameat2 => Simulated(names::renameat2),
-        S::link => Simulated(|k, a| names::linkat(k, names::both_at(a))),
-        S::linkat => Simulated(names::linkat),
-        S::chdir => Simulated(names::chdir),
-        S::fchdir => Simulated(names::fchdir),
-        S::getcwd => Simulated(names::getcwd),
-        S::getdents64 => Simulated(names::getdents64),
+        S::open => simulated(|k: K, path, flags, mode| open::openat(k, CWD, path, flags, mode)),
+        S::creat => simulated(open::creat),
+        S::openat => simulated(open::openat),
+        S::memfd_create => simulated(open::memfd_create),
+        S::mknod => simulated(|k: K, path, mode| names::mknodat(k, CWD, path, mode)),
+        S::mknodat => simulated(names::mknodat),
+        S::symlink => simulated(|k: K, target, path| names::symlinkat(k, target, CWD, path)),
+        S::symlinkat => simulated(names::symlinkat),
+        S::mkdir => simulated(|k: K, path, mode| names::mkdirat(k, CWD, path, mode)),
+        S::mkdirat => simulated(names::mkdirat),
+        S::unlink => simulated(|k: K, path| names::unlinkat(k, CWD, path, PLAIN)),
+        S::rmdir => simulated(|k: K, path| {
+            names::unlinkat(k, CWD, path, AtFlags(libc::AT_REMOVEDIR))
+        }),
+        S::unlinkat => simulated(names::unlinkat),
+        S::rename => simulated(|k: K, from, to| names::renameat2(k, CWD, from, CWD, to, 0)),
+        S::renameat => simulated(|k: K, from_dir, from, to_dir, to| {
+            names::renameat2(k, from_dir, from, to_dir, to, 0)
+        }),
+        S::renameat2 => simulated(names::renameat2),
+        S::link => simulated(|k: K, from, to| names::linkat(k, CWD, from, CWD, to, PLAIN)),
+        S::linkat => simulated(names::linkat),
+        S::chdir => simulated(names::chdir),
+        S::fchdir => simulated(names::fchdir),
+        S::getcwd => simulated(names::getcwd),
+        S::getdents64 => simulated(names::getdents64),
 
         // Metadata.
-        S::stat => Simulated(|k, a| metadata::fstatat(k, a.at().insert(3, 0))),
-        S::lstat => Simulated(|k, a| metadata::fstatat(k, a.at().insert(3, AT_SYMLINK_NOFOLLOW))),
-        S::fstat => Simulated(metadata::fstat),
-        S::newfstatat => Simulated(metadata::fstatat),
-        S::statfs => Simulated(metadata::statfs),
-        S::fstatfs => Simulated(metadata::fstatfs),
-        S::access => Simulated(|k, a| metadata::faccessat(k, a.at().insert(3, 0))),
-        S::faccessat => Simulated(|k, a| metadata::faccessat(k, a.insert(3, 0))),
-        S::faccessat2 => Simulated(metadata::faccessat),
-        S::readlink => Simulated(|k, a| names::readlinkat(k, a.at())),
-        S::readlinkat => Simulated(names::readlinkat),
-        S::chmod => Simulated(|k, a| metadata::fchmodat(k, a.at())),
-        S::fchmodat => Simulated(metadata::fchmodat),
-        S::fchmod => Simulated(metadata::fchmod),
-        S::chown => Simulated(|k, a| metadata::fchownat(k, a.at().insert(4, 0))),
-        S::lchown => Simulated(|k, a| metadata::fchownat(k, a.at().insert(4, AT_SYMLINK_NOFOLLOW))),
-        S::fchownat => Simulated(metadata::fchownat),
-        S::fchown => Simulated(metadata::fchown),
-        S::utimensat => Simulated(metadata::utimensat),
-        S::utime => Simulated(metadata::utime),
-        S::utimes => Simulated(|k, a| metadata::futimesat(k, a.at())),
-        S::futimesat => Simulated(metadata::futimesat),
-        S::umask => Simulated(metadata::umask),
-        S::inotify_init => Simulated(|k, a| inotify::create(k, a.insert(0, 0))),
-        S::inotify_init1 => Simulated(inotify::create),
-        S::inotify_add_watch => Simulated(inotify::subscribe),
-        S::inotify_rm_watch => Simulated(inotify::unsubscribe),
+        S::stat => simulated(|k: K, path, out| metadata::fstatat(k, CWD, path, out, PLAIN)),
+        S::lstat => simulated(|k: K, path, out| metadata::fstatat(k, CWD, path, out, NO_FOLLOW)),
+        S::fstat => simulated(metadata::fstat),
+        S::newfstatat => simulated(metadata::fstatat),
+        S::statfs => simulated(metadata::statfs),
+        S::fstatfs => simulated(metadata::fstatfs),
+        S::access => simulated(|k: K, path, mode| {
+            metadata::faccessat(k, CWD, path, mode, Flags(0))
+        }),
+        S::faccessat => simulated(|k: K, dir, path, mode| {
+            metadata::faccessat(k, dir, path, mode, Flags(0))
+        }),
+        S::faccessat2 => simulated(metadata::faccessat),
+        S::readlink => simulated(|k: K, path, out, len| names::readlinkat(k, CWD, path, out, len)),
+        S::readlinkat => simulated(names::readlinkat),
+        S::chmod => simulated(|k: K, path, mode| metadata::fchmodat(k, CWD, path, mode)),
+        S::fchmodat => simulated(metadata::fchmodat),
+        S::fchmod => simulated(metadata::fchmod),
+        S::chown => simulated(|k: K, path, user, group| {
+            metadata::fchownat(k, CWD, path, user, group, PLAIN)
+        }),
+        S::lchown => simulated(|k: K, path, user, group| {
+            metadata::fchownat(k, CWD, path, user, group, NO_FOLLOW)
+        }),
+        S::fchownat => simulated(metadata::fchownat),
+        S::fchown => simulated(metadata::fchown),
+        S::utimensat => simulated(metadata::utimensat),
+        S::utime => simulated(metadata::utime),
+        S::utimes => simulated(|k: K, path, times| metadata::futimesat(k, CWD, path, times)),
+        S::futimesat => simulated(metadata::futimesat),
+        S::umask => simulated(metadata::umask),
+        S::inotify_init => simulated(|k: K| inotify::create(k, FdFlags(0))),
+        S::inotify_init1 => simulated(inotify::create),
+        S::inotify_add_watch => simulated(inotify::subscribe),
+        S::inotify_rm_watch => simulated(inotify::unsubscribe),
 
         // Newer or optional calls, for which libraries fall back to older ones.
         S::clone3 | S::rseq | S::statx | S::membarrier | S::openat2 | S::fchmodat2 | S::preadv2
@@ -290,8 +326,16 @@ fn classify(call: Sysno) -> Class {
     }
 }
 
+/// Returns the descriptions of the parameters of the system call `number`, if it has a handler.
+pub(super) fn parameters(number: u64) -> Option<&'static [Show]> {
+    match classify(Sysno::new(number as usize)?) {
+        Class::Simulated(handler) => Some(handler.parameters),
+        Class::Native | Class::Constant(_) | Class::Unavailable(_) | Class::Unsupported(_) => None,
+    }
+}
+
 /// Handles the system call `number` of the current thread.
-pub(crate) fn dispatch(kernel: &mut Kernel, number: u64, args: Args) -> Reply {
+pub(crate) fn dispatch(kernel: &mut Kernel, number: u64, args: [u64; 6]) -> Reply {
     descriptors::release_passed_files(kernel);
     if let Some((fd, id)) = kernel.call().descriptor
         && kernel.file_id(fd) != Ok(id)
@@ -303,8 +347,8 @@ pub(crate) fn dispatch(kernel: &mut Kernel, number: u64, args: Args) -> Reply {
     }
     let class = Sysno::new(number as usize).map_or(Class::Unsupported("this call"), classify);
     match class {
-        Class::Native => kernel.execute(number as i64, args.0),
-        Class::Simulated(handler) => handler(kernel, args),
+        Class::Native => kernel.forward(),
+        Class::Simulated(handler) => (handler.run)(kernel, args),
         Class::Constant(value) => Ok(value.into()),
         Class::Unavailable(errno) => Err(errno.into()),
         Class::Unsupported(feature) => Err(unsupported(feature)),

@@ -1,41 +1,32 @@
 //! Clocks and sleeping. Times are in nanoseconds.
 
-use crate::linux::kernel::{
-    Args, Deadline, Kernel, NANOS_PER_SECOND, OnSignal, Reply, TICK, Wait, unsupported,
+use crate::linux::{
+    abi::{ClockId, Flags, Ptr, Symbolic, Time, pack},
+    kernel::{Deadline, Kernel, NANOS_PER_SECOND, OnSignal, Reply, TICK, Wait, unsupported},
 };
+use libc::{rusage, timespec, timeval};
 use nix::errno::Errno;
 
-/// The nanoseconds in one unit of the second field of a `timespec` and of a `timeval`.
-pub(super) const TIMESPEC: u64 = 1;
-pub(super) const TIMEVAL: u64 = 1_000;
-
 /// Reads a `timespec` or a `timeval`. Returns `None` for a null pointer.
-pub(super) fn read_duration(k: &Kernel, address: u64, unit: u64) -> Result<Option<u64>, Errno> {
-    if address == 0 {
-        return Ok(None);
+pub(super) fn read_duration(k: &Kernel, from: Ptr<impl Time>) -> Result<Option<u64>, Errno> {
+    match k.memory().get_optional(from)?.map(Time::parts) {
+        None => Ok(None),
+        Some([seconds @ (0..), nanos @ 0..1_000_000_000]) => {
+            let whole = (seconds as u64).saturating_mul(NANOS_PER_SECOND);
+            Ok(Some(whole.saturating_add(nanos as u64)))
+        }
+        Some(_) => Err(Errno::EINVAL),
     }
-    let [seconds, fraction] = k.memory().read_words(address)?;
-    if (seconds as i64) < 0 || fraction >= NANOS_PER_SECOND / unit {
-        return Err(Errno::EINVAL);
-    }
-    Ok(Some(
-        seconds
-            .saturating_mul(NANOS_PER_SECOND)
-            .saturating_add(fraction * unit),
-    ))
 }
 
 /// Writes a `timespec` or a `timeval`.
-pub(super) fn write_duration(k: &Kernel, address: u64, unit: u64, nanos: u64) -> Result<(), Errno> {
-    k.memory().write_words(
-        address,
-        &[nanos / NANOS_PER_SECOND, nanos % NANOS_PER_SECOND / unit],
-    )
+pub(super) fn write_duration<T: Time>(k: &Kernel, to: Ptr<T>, nanos: u64) -> Result<(), Errno> {
+    k.memory().set(to, T::from_nanos(nanos))
 }
 
 /// Returns the deadline of the current call, whose timeout is at `address`.
-pub(super) fn timeout_at(k: &mut Kernel, address: u64, unit: u64) -> Reply<Option<Deadline>> {
-    k.deadline(|k| Ok(read_duration(k, address, unit)?.map(|nanos| k.clock.after(nanos))))
+pub(super) fn timeout_at(k: &mut Kernel, address: Ptr<impl Time>) -> Reply<Option<Deadline>> {
+    k.deadline(|k| Ok(read_duration(k, address)?.map(|nanos| k.clock.after(nanos))))
 }
 
 /// Returns the deadline of the current call, whose timeout is `millis` unless that is negative.
@@ -69,77 +60,79 @@ pub(super) fn clock_kind(id: i32) -> Result<ClockKind, Errno> {
     }
 }
 
-pub(super) fn clock_gettime(k: &mut Kernel, a: Args) -> Reply {
-    let time = match clock_kind(a.int(0))? {
+pub(super) fn clock_gettime(k: &mut Kernel, clock: ClockId, out: Ptr<timespec>) -> Reply {
+    let time = match clock_kind(clock.0)? {
         ClockKind::Wall => k.clock.wall(),
         ClockKind::Monotonic => k.clock.now(),
         ClockKind::CpuTime => k.own_process().busy,
     };
-    write_duration(k, a[1], TIMESPEC, time)?;
+    write_duration(k, out, time)?;
     Ok(0)
 }
 
-pub(super) fn clock_getres(k: &mut Kernel, a: Args) -> Reply {
-    clock_kind(a.int(0))?;
-    if a[1] != 0 {
-        write_duration(k, a[1], TIMESPEC, 1)?;
+pub(super) fn clock_getres(k: &mut Kernel, clock: ClockId, out: Ptr<timespec>) -> Reply {
+    clock_kind(clock.0)?;
+    if !out.is_null() {
+        write_duration(k, out, 1)?;
     }
     Ok(0)
 }
 
-pub(super) fn gettimeofday(k: &mut Kernel, a: Args) -> Reply {
-    if a[0] != 0 {
-        write_duration(k, a[0], TIMEVAL, k.clock.wall())?;
+pub(super) fn gettimeofday(k: &mut Kernel, out: Ptr<timeval>, zone: Ptr<[i32; 2]>) -> Reply {
+    if !out.is_null() {
+        write_duration(k, out, k.clock.wall())?;
     }
-    if a[1] != 0 {
-        k.memory().write_words(a[1], &[0])?;
-    }
+    k.memory().set_optional(zone, [0, 0])?;
     Ok(0)
 }
 
-pub(super) fn time(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn time(k: &mut Kernel, out: Ptr<u64>) -> Reply {
     let seconds = k.clock.wall() / NANOS_PER_SECOND;
-    if a[0] != 0 {
-        k.memory().write_words(a[0], &[seconds])?;
-    }
+    k.memory().set_optional(out, seconds)?;
     Ok(seconds as i64)
 }
 
-pub(super) fn times(k: &mut Kernel, a: Args) -> Reply {
-    if a[0] != 0 {
-        let (own, children) = (k.own_process().busy, k.own_member().finished_busy);
-        k.memory()
-            .write_words(a[0], &[own / TICK, 0, children / TICK, 0])?;
-    }
+pub(super) fn times(k: &mut Kernel, out: Ptr<libc::tms>) -> Reply {
+    let times = pack!(libc::tms {
+        tms_utime: (k.own_process().busy / TICK) as i64,
+        tms_cutime: (k.own_member().finished_busy / TICK) as i64
+    });
+    k.memory().set_optional(out, times)?;
     Ok((k.clock.now() / TICK) as i64)
 }
 
 /// Writes an `rusage` that reports `busy` as its user time.
-pub(super) fn write_usage(k: &Kernel, address: u64, busy: u64) -> Result<(), Errno> {
-    k.memory().write(address, &[0; size_of::<libc::rusage>()])?;
-    write_duration(k, address, TIMEVAL, busy)
+pub(super) fn write_usage(k: &Kernel, to: Ptr<rusage>, busy: u64) -> Result<(), Errno> {
+    let time = timeval::from_nanos(busy);
+    k.memory().set(to, pack!(rusage { ru_utime: time }))
 }
 
-pub(super) fn getrusage(k: &mut Kernel, a: Args) -> Reply {
-    let busy = match a.int(0) {
+pub(super) fn getrusage(k: &mut Kernel, target: i32, out: Ptr<rusage>) -> Reply {
+    let busy = match target {
         libc::RUSAGE_SELF | libc::RUSAGE_THREAD => k.own_process().busy,
         libc::RUSAGE_CHILDREN => k.own_member().finished_busy,
         _ => return Err(Errno::EINVAL.into()),
     };
-    write_usage(k, a[1], busy)?;
+    write_usage(k, out, busy)?;
     Ok(0)
 }
 
-pub(super) fn clock_nanosleep(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn clock_nanosleep(
+    k: &mut Kernel,
+    clock: ClockId,
+    flags: Flags,
+    time: Ptr<timespec>,
+    remaining: Ptr<timespec>,
+) -> Reply {
     let deadline = k.deadline(|k| {
-        let (kind, is_absolute) = (clock_kind(a.int(0))?, a.int(1) & libc::TIMER_ABSTIME != 0);
-        let time = read_duration(k, a[2], TIMESPEC)?.ok_or(Errno::EFAULT)?;
+        let (kind, is_absolute) = (clock_kind(clock.0)?, flags.has(libc::TIMER_ABSTIME));
+        let time = read_duration(k, time)?.ok_or(Errno::EFAULT)?;
         Ok(Some(match (kind, is_absolute) {
             (ClockKind::CpuTime, _) => return Err(unsupported("sleeps on a CPU clock")),
             (ClockKind::Wall, true) => Deadline::Wall(time),
             (ClockKind::Monotonic, true) => Deadline::Monotonic(time),
             (_, false) => {
-                k.call().remaining_address = a[3];
+                k.call().remaining = Some(remaining);
                 k.clock.after(k.timing.sleep(time))
             }
         }))

@@ -2,16 +2,15 @@
 
 use super::{
     descriptors::CREATION_FLAGS,
-    time::{TIMESPEC, read_duration, write_duration},
+    time::{read_duration, write_duration},
 };
 use crate::linux::{
-    kernel::{Args, Kernel, Reply},
+    abi::{ClockId, FdFlags, Flags, Ptr, Symbolic, field},
+    kernel::{Kernel, Reply},
     objects::{Object, Schedule, TimerFd},
 };
+use libc::itimerspec;
 use nix::errno::Errno;
-
-/// The offset of the expiration time in an `itimerspec`, which starts with the interval.
-const VALUE_OFFSET: u64 = size_of::<libc::timespec>() as u64;
 
 fn timer_of(k: &mut Kernel, fd: i32) -> Result<&TimerFd, Errno> {
     match &k.file(fd)?.object {
@@ -20,9 +19,9 @@ fn timer_of(k: &mut Kernel, fd: i32) -> Result<&TimerFd, Errno> {
     }
 }
 
-pub(super) fn create(k: &mut Kernel, a: Args) -> Reply {
-    let uses_wall_clock = match a.int(0) {
-        _ if a.int(1) & !CREATION_FLAGS != 0 => return Err(Errno::EINVAL.into()),
+pub(super) fn create(k: &mut Kernel, clock: ClockId, flags: FdFlags) -> Reply {
+    let uses_wall_clock = match clock.0 {
+        _ if flags.has(!CREATION_FLAGS) => return Err(Errno::EINVAL.into()),
         libc::CLOCK_REALTIME => true,
         libc::CLOCK_MONOTONIC | libc::CLOCK_BOOTTIME => false,
         libc::CLOCK_REALTIME_ALARM | libc::CLOCK_BOOTTIME_ALARM => return Err(Errno::EPERM.into()),
@@ -30,30 +29,37 @@ pub(super) fn create(k: &mut Kernel, a: Args) -> Reply {
     };
     let edges = k.new_edges();
     let timer = Object::TimerFd(k.timer_fds.create(uses_wall_clock, edges));
-    Ok(k.open(timer, libc::O_RDWR | a.int(1))?.into())
+    Ok(k.open(timer, libc::O_RDWR | flags.0)?.into())
 }
 
-fn report(k: &mut Kernel, fd: i32, address: u64) -> Reply {
+fn report(k: &mut Kernel, fd: i32, out: Ptr<itimerspec>) -> Reply {
     let now = k.clock.readings();
     let [interval, left] = timer_of(k, fd)?.get(now);
-    write_duration(k, address, TIMESPEC, interval)?;
-    write_duration(k, address + VALUE_OFFSET, TIMESPEC, left)?;
+    write_duration(k, field!(out, itimerspec, it_interval), interval)?;
+    write_duration(k, field!(out, itimerspec, it_value), left)?;
     Ok(0)
 }
 
-pub(super) fn gettime(k: &mut Kernel, a: Args) -> Reply {
-    report(k, a.int(0), a[1])
+pub(super) fn gettime(k: &mut Kernel, fd: i32, out: Ptr<itimerspec>) -> Reply {
+    report(k, fd, out)
 }
 
-pub(super) fn settime(k: &mut Kernel, a: Args) -> Reply {
-    let (fd, flags, now) = (a.int(0), a.int(1), k.clock.readings());
-    let read = |address| read_duration(k, address, TIMESPEC)?.ok_or(Errno::EFAULT);
-    let (interval, value) = (read(a[2])?, read(a[2] + VALUE_OFFSET)?);
+pub(super) fn settime(
+    k: &mut Kernel,
+    fd: i32,
+    flags: Flags,
+    new: Ptr<itimerspec>,
+    old: Ptr<itimerspec>,
+) -> Reply {
+    let (flags, now) = (flags.0, k.clock.readings());
+    let read = |address| read_duration(k, address)?.ok_or(Errno::EFAULT);
+    let interval = read(field!(new, itimerspec, it_interval))?;
+    let value = read(field!(new, itimerspec, it_value))?;
     if flags & !(libc::TFD_TIMER_ABSTIME | libc::TFD_TIMER_CANCEL_ON_SET) != 0 {
         return Err(Errno::EINVAL.into());
     }
-    if a[3] != 0 {
-        report(k, fd, a[3])?;
+    if !old.is_null() {
+        report(k, fd, old)?;
     }
     let (timer, is_absolute) = (timer_of(k, fd)?, flags & libc::TFD_TIMER_ABSTIME != 0);
     let follows_wall_clock = is_absolute && timer.uses_wall_clock;

@@ -1,16 +1,22 @@
 //! The timers that send signals: `alarm`, `setitimer` and `timer_create`. Times are in nanoseconds.
 
-use super::time::{ClockKind, TIMESPEC, TIMEVAL, clock_kind, read_duration, write_duration};
-use crate::linux::kernel::{
-    Args, Deadline, Expiry, Kernel, NANOS_PER_SECOND, Reply, Signal, Timer, TimerId,
+use super::time::{ClockKind, clock_kind, read_duration, write_duration};
+use crate::linux::{
+    abi::{ClockId, Flags, Ptr, Symbolic, Time},
+    kernel::{Deadline, Expiry, Kernel, NANOS_PER_SECOND, Reply, Signal, Timer, TimerId},
 };
+use libc::{itimerspec, itimerval, sigevent, timespec, timeval};
 use nix::errno::Errno;
+use std::mem::offset_of;
 
 /// The most timers that a process may have at once.
 const TIMERS_MAX: usize = 1_024;
 
 /// The shortest interval between two expirations. Each one costs real time.
 const INTERVAL_MIN: u64 = 50_000;
+
+/// The least time that an armed timer reports, which is not zero even as a `timeval`.
+const TIME_LEFT_MIN: i128 = 1_000;
 
 /// The `itimerspec` or `itimerval` of a timer. A value of 0 means that the timer is disarmed.
 #[derive(Clone, Copy, Default)]
@@ -19,21 +25,21 @@ struct Setting {
     value: u64,
 }
 
+/// Both structures are a pair of times: the interval, and then the value.
 impl Setting {
-    fn read(k: &Kernel, address: u64, unit: u64) -> Result<Setting, Errno> {
-        let field =
-            |offset| read_duration(k, address.wrapping_add(offset), unit)?.ok_or(Errno::EINVAL);
+    fn read(k: &Kernel, address: Ptr<impl Time>) -> Result<Setting, Errno> {
+        let field = |index| read_duration(k, address.element(index))?.ok_or(Errno::EINVAL);
         Ok(Setting {
             interval: field(0)?,
-            value: field(16)?,
+            value: field(1)?,
         })
     }
 
     /// Writes the setting to `address`, unless that is null.
-    fn report(self, k: &Kernel, address: u64, unit: u64) -> Reply {
-        if address != 0 {
-            write_duration(k, address, unit, self.interval)?;
-            write_duration(k, address + 16, unit, self.value)?;
+    fn report(self, k: &Kernel, address: Ptr<impl Time>) -> Reply {
+        if !address.is_null() {
+            write_duration(k, address, self.interval)?;
+            write_duration(k, address.element(1), self.value)?;
         }
         Ok(0)
     }
@@ -45,7 +51,7 @@ fn setting(k: &mut Kernel, index: usize) -> Setting {
         expiry, interval, ..
     } = k.own_process().timers[index];
     let busy = k.own_process().busy;
-    let left = expiry.map(|expiry| expiry.time_left(&k.clock, busy).max(TIMEVAL.into()));
+    let left = expiry.map(|expiry| expiry.time_left(&k.clock, busy).max(TIME_LEFT_MIN));
     Setting {
         interval,
         value: left.unwrap_or(0) as u64,
@@ -108,9 +114,9 @@ fn interval_timer(k: &mut Kernel, which: i32) -> Result<(usize, ClockKind), Errn
     ))
 }
 
-pub(super) fn alarm(k: &mut Kernel, a: Args) -> Reply {
+pub(super) fn alarm(k: &mut Kernel, seconds: u32) -> Reply {
     let (index, kind) = interval_timer(k, libc::ITIMER_REAL)?;
-    let value = u64::from(a[0] as u32) * NANOS_PER_SECOND;
+    let value = u64::from(seconds) * NANOS_PER_SECOND;
     Ok(
         match arm(k, index, Setting { interval: 0, value }, kind, false).value {
             0 => 0,
@@ -119,17 +125,22 @@ pub(super) fn alarm(k: &mut Kernel, a: Args) -> Reply {
     )
 }
 
-pub(super) fn setitimer(k: &mut Kernel, a: Args) -> Reply {
-    let (index, kind) = interval_timer(k, a.int(0))?;
-    let new = (a[1] != 0)
-        .then(|| Setting::read(k, a[1], TIMEVAL))
+pub(super) fn setitimer(
+    k: &mut Kernel,
+    id: i32,
+    new: Ptr<itimerval>,
+    old: Ptr<itimerval>,
+) -> Reply {
+    let (index, kind) = interval_timer(k, id)?;
+    let new = (!new.is_null())
+        .then(|| Setting::read(k, new.cast::<timeval>()))
         .transpose()?;
-    arm(k, index, new.unwrap_or_default(), kind, false).report(k, a[2], TIMEVAL)
+    arm(k, index, new.unwrap_or_default(), kind, false).report(k, old.cast::<timeval>())
 }
 
-pub(super) fn getitimer(k: &mut Kernel, a: Args) -> Reply {
-    let (index, _) = interval_timer(k, a.int(0))?;
-    setting(k, index).report(k, a[1], TIMEVAL)
+pub(super) fn getitimer(k: &mut Kernel, id: i32, out: Ptr<itimerval>) -> Reply {
+    let (index, _) = interval_timer(k, id)?;
+    setting(k, index).report(k, out.cast::<timeval>())
 }
 
 /// Returns the index and the clock of a timer of `timer_create`.
@@ -143,8 +154,13 @@ fn posix_timer(k: &mut Kernel, wanted: i32) -> Result<(usize, ClockKind), Errno>
     Ok((index, clock_kind(clock)?))
 }
 
-pub(super) fn timer_create(k: &mut Kernel, a: Args) -> Reply {
-    let clock = a.int(0);
+pub(super) fn timer_create(
+    k: &mut Kernel,
+    clock: ClockId,
+    event: Ptr<sigevent>,
+    out: Ptr<u32>,
+) -> Reply {
+    let clock = clock.0;
     clock_kind(clock)?;
     if k.own_process().timers.len() >= TIMERS_MAX {
         return Err(Errno::EAGAIN.into());
@@ -152,13 +168,18 @@ pub(super) fn timer_create(k: &mut Kernel, a: Args) -> Reply {
     let id = (0..)
         .find(|id| posix_timer(k, *id).is_err())
         .expect("some id is free");
-    let [value, number_and_method, thread] = match a[1] {
-        0 => [id as u64, libc::SIGALRM as u64, 0],
-        address => k.memory().read_words(address)?,
+    let (value, number, method, thread) = match event.is_null() {
+        true => (id as u64, libc::SIGALRM, libc::SIGEV_SIGNAL, 0),
+        false => {
+            let len = offset_of!(sigevent, sigev_notify_thread_id) + size_of::<libc::pid_t>();
+            let event = k.memory().get_prefix(event, len)?;
+            let (value, thread) = (event.sigev_value.sival_ptr, event.sigev_notify_thread_id);
+            (value as u64, event.sigev_signo, event.sigev_notify, thread)
+        }
     };
-    let mut signal = Signal::new(number_and_method as i32, libc::SI_TIMER);
-    signal.fields[..4].copy_from_slice(&[id, 0, value as i32, (value >> 32) as i32]);
-    let (signal, thread) = match (number_and_method >> 32) as i32 {
+    let mut signal = Signal::new(number, libc::SI_TIMER);
+    (signal.fields.source, signal.fields.value) = (id, value);
+    let (signal, thread) = match method {
         libc::SIGEV_NONE => (None, None),
         _ if !(1..=64).contains(&signal.number) => return Err(Errno::EINVAL.into()),
         libc::SIGEV_SIGNAL | libc::SIGEV_THREAD => (Some(signal), None),
@@ -167,33 +188,42 @@ pub(super) fn timer_create(k: &mut Kernel, a: Args) -> Reply {
         }
         _ => return Err(Errno::EINVAL.into()),
     };
-    k.memory().write_u32(a[2], id as u32)?;
+    k.memory().set(out, id as u32)?;
     add(k, TimerId::Posix { id, clock }, signal, thread);
     Ok(0)
 }
 
-pub(super) fn timer_settime(k: &mut Kernel, a: Args) -> Reply {
-    let ((index, kind), new) = (posix_timer(k, a.int(0))?, Setting::read(k, a[2], TIMESPEC)?);
-    arm(k, index, new, kind, a.int(1) & libc::TIMER_ABSTIME != 0).report(k, a[3], TIMESPEC)
+pub(super) fn timer_settime(
+    k: &mut Kernel,
+    id: i32,
+    flags: Flags,
+    new: Ptr<itimerspec>,
+    old: Ptr<itimerspec>,
+) -> Reply {
+    let ((index, kind), new) = (
+        posix_timer(k, id)?,
+        Setting::read(k, new.cast::<timespec>())?,
+    );
+    arm(k, index, new, kind, flags.has(libc::TIMER_ABSTIME)).report(k, old.cast::<timespec>())
 }
 
-pub(super) fn timer_gettime(k: &mut Kernel, a: Args) -> Reply {
-    let (index, _) = posix_timer(k, a.int(0))?;
-    setting(k, index).report(k, a[1], TIMESPEC)
+pub(super) fn timer_gettime(k: &mut Kernel, id: i32, out: Ptr<itimerspec>) -> Reply {
+    let (index, _) = posix_timer(k, id)?;
+    setting(k, index).report(k, out.cast::<timespec>())
 }
 
-pub(super) fn timer_getoverrun(k: &mut Kernel, a: Args) -> Reply {
-    posix_timer(k, a.int(0))?;
+pub(super) fn timer_getoverrun(k: &mut Kernel, id: i32) -> Reply {
+    posix_timer(k, id)?;
     Ok(k.own_process()
         .signals
         .overruns
-        .get(&a.int(0))
+        .get(&id)
         .map_or(0, |count| (*count).into()))
 }
 
-pub(super) fn timer_delete(k: &mut Kernel, a: Args) -> Reply {
-    let (index, _) = posix_timer(k, a.int(0))?;
+pub(super) fn timer_delete(k: &mut Kernel, id: i32) -> Reply {
+    let (index, _) = posix_timer(k, id)?;
     k.own_process().timers.remove(index);
-    k.own_process().signals.overruns.remove(&a.int(0));
+    k.own_process().signals.overruns.remove(&id);
     Ok(0)
 }

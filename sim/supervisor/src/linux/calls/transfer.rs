@@ -8,10 +8,12 @@ use super::{
     sockets::{socket_of, would_block},
 };
 use crate::linux::{
-    kernel::{Args, Kernel, Reply, Stop},
+    abi::Ptr,
+    kernel::{Kernel, Reply, Stop},
     objects::{Address, DataFile, Device, Incoming, Object, Outgoing, PassedFile, flags::RDHUP},
     tracee::Buffers,
 };
+use libc::iovec;
 use nix::errno::Errno;
 use std::sync::Arc;
 
@@ -46,15 +48,12 @@ impl Request {
         }
     }
 
-    fn plain(a: Args) -> Request {
-        Request::new(a.int(0), Buffers::single(a[1], a[2]), 0)
+    fn plain(fd: i32, data: Ptr<u8>, len: u64) -> Request {
+        Request::new(fd, Buffers::single(data, len), 0)
     }
 
-    fn vectored(k: &Kernel, a: Args) -> Result<Request, Errno> {
-        Ok(Request {
-            buffers: k.memory().read_buffers(a[1], a[2])?,
-            ..Request::plain(a)
-        })
+    fn vectored(k: &Kernel, fd: i32, list: Ptr<iovec>, count: u64) -> Result<Request, Errno> {
+        Ok(Request::new(fd, k.memory().read_buffers(list, count)?, 0))
     }
 
     fn at(self, k: &mut Kernel, offset: u64) -> Result<Request, Errno> {
@@ -285,63 +284,63 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
 
 /// Copies as much of a file as fits to a stream. A copy to another file fails with `EINVAL`, after
 /// which libraries read and write instead.
-pub(super) fn sendfile(k: &mut Kernel, a: Args) -> Reply {
-    let (request, source) = (Request::plain(a), a.int(1));
+pub(super) fn sendfile(k: &mut Kernel, fd: i32, source: i32, start: Ptr<u64>, len: u64) -> Reply {
+    let request = Request::plain(fd, Ptr::NULL, 0);
     let is_writable = k.file(request.fd)?.is_writable();
     let offset = match k.file(source)? {
         open if !open.is_readable() || !is_writable => return Err(Errno::EBADF.into()),
         open if !open.is_seekable() => return Err(Errno::EINVAL.into()),
-        open if a[2] == 0 => open.offset,
-        _ => k.memory().read_words::<1>(a[2])?[0],
+        open if start.is_null() => open.offset,
+        _ => k.memory().get(start)?,
     };
     if (offset as i64) < 0 {
         return Err(Errno::EINVAL.into());
     }
-    let len = chunk_len(k, request.fd, a[3] as usize)?;
+    let len = chunk_len(k, request.fd, len as usize)?;
     let bytes = read_at(k, source, offset, len)?;
     let sent = match write_stream(k, &request, &bytes) {
         Err(Stop::Failed(Errno::EAGAIN)) => return request.wait(k, libc::SO_SNDTIMEO),
         sent => sent? as u64,
     };
-    match a[2] {
-        0 => k.file(source)?.offset = offset + sent,
-        address => k.memory().write_words(address, &[offset + sent])?,
+    match start.is_null() {
+        true => k.file(source)?.offset = offset + sent,
+        false => k.memory().set(start, offset + sent)?,
     }
     Ok(sent as i64)
 }
 
-pub(super) fn read(k: &mut Kernel, a: Args) -> Reply {
-    receive(k, Request::plain(a))
+pub(super) fn read(k: &mut Kernel, fd: i32, data: Ptr<u8>, len: u64) -> Reply {
+    receive(k, Request::plain(fd, data, len))
 }
 
-pub(super) fn readv(k: &mut Kernel, a: Args) -> Reply {
-    receive(k, Request::vectored(k, a)?)
+pub(super) fn readv(k: &mut Kernel, fd: i32, list: Ptr<iovec>, count: u64) -> Reply {
+    receive(k, Request::vectored(k, fd, list, count)?)
 }
 
-pub(super) fn pread(k: &mut Kernel, a: Args) -> Reply {
-    let request = Request::plain(a).at(k, a[3])?;
+pub(super) fn pread(k: &mut Kernel, fd: i32, data: Ptr<u8>, len: u64, offset: u64) -> Reply {
+    let request = Request::plain(fd, data, len).at(k, offset)?;
     receive(k, request)
 }
 
-pub(super) fn preadv(k: &mut Kernel, a: Args) -> Reply {
-    let request = Request::vectored(k, a)?.at(k, a[3])?;
+pub(super) fn preadv(k: &mut Kernel, fd: i32, list: Ptr<iovec>, count: u64, offset: u64) -> Reply {
+    let request = Request::vectored(k, fd, list, count)?.at(k, offset)?;
     receive(k, request)
 }
 
-pub(super) fn write(k: &mut Kernel, a: Args) -> Reply {
-    send(k, Request::plain(a))
+pub(super) fn write(k: &mut Kernel, fd: i32, data: Ptr<u8>, len: u64) -> Reply {
+    send(k, Request::plain(fd, data, len))
 }
 
-pub(super) fn writev(k: &mut Kernel, a: Args) -> Reply {
-    send(k, Request::vectored(k, a)?)
+pub(super) fn writev(k: &mut Kernel, fd: i32, list: Ptr<iovec>, count: u64) -> Reply {
+    send(k, Request::vectored(k, fd, list, count)?)
 }
 
-pub(super) fn pwrite(k: &mut Kernel, a: Args) -> Reply {
-    let request = Request::plain(a).at(k, a[3])?;
+pub(super) fn pwrite(k: &mut Kernel, fd: i32, data: Ptr<u8>, len: u64, offset: u64) -> Reply {
+    let request = Request::plain(fd, data, len).at(k, offset)?;
     send(k, request)
 }
 
-pub(super) fn pwritev(k: &mut Kernel, a: Args) -> Reply {
-    let request = Request::vectored(k, a)?.at(k, a[3])?;
+pub(super) fn pwritev(k: &mut Kernel, fd: i32, list: Ptr<iovec>, count: u64, offset: u64) -> Reply {
+    let request = Request::vectored(k, fd, list, count)?.at(k, offset)?;
     send(k, request)
 }

@@ -100,7 +100,8 @@ impl Signals {
             .take(set)
             .or_else(|| self.pending.take(set))?;
         if signal.code == libc::SI_TIMER {
-            self.overruns.insert(signal.fields[0], signal.fields[1]);
+            self.overruns
+                .insert(signal.fields.source, signal.fields.user_or_overrun);
         }
         Some(signal)
     }

@@ -36,7 +36,7 @@ impl Change {
             Change::Continued => (libc::CLD_CONTINUED, libc::SIGCONT),
         };
         let mut signal = Signal::from_process(libc::SIGCHLD, code, pid);
-        (signal.fields[2], signal.fields[4]) = (status, (busy / TICK) as i32);
+        (signal.fields.value, signal.fields.times) = (status as u64, [busy / TICK, 0]);
         signal
     }
 }

@@ -4,7 +4,8 @@
 //! the real signal sent, so the kernel builds the handler's frame at a repeatable point.
 
 use crate::linux::{
-    sys::trace::SignalInfo,
+    abi::{Packed, pack},
+    sys::trace::{SignalFields, SignalInfo},
     tracee::{FIRST_REALTIME_SIGNAL, USER_ID},
 };
 
@@ -26,8 +27,7 @@ pub(crate) struct Signal {
     pub(crate) number: i32,
     /// The `si_code`, which determines the meaning of `fields`.
     pub(crate) code: i32,
-    /// The start of the union in `siginfo_t`.
-    pub(crate) fields: [i32; 8],
+    pub(crate) fields: SignalFields,
     /// True if the signal was sent to a whole process, so that any of its threads may handle it.
     pub(crate) is_for_process: bool,
 }
@@ -37,27 +37,38 @@ impl Signal {
         Signal {
             number,
             code,
-            fields: [0; 8],
+            fields: SignalFields::default(),
             is_for_process: false,
         }
     }
 
     pub(crate) fn from_process(number: i32, code: i32, pid: u32) -> Signal {
         let mut signal = Signal::new(number, code);
-        (signal.fields[0], signal.fields[1]) = (pid as i32, USER_ID as i32);
+        (signal.fields.source, signal.fields.user_or_overrun) = (pid as i32, USER_ID as i32);
         signal
     }
 
     pub(crate) fn info(self) -> SignalInfo {
-        let mut info = [0; 32];
-        (info[0], info[2]) = (self.number, self.code);
-        info[4..12].copy_from_slice(&self.fields);
-        info
+        SignalInfo {
+            number: self.number,
+            code: self.code,
+            fields: self.fields,
+            ..SignalInfo::default()
+        }
     }
 
     /// Returns the bytes of the `siginfo_t`.
-    pub(crate) fn to_bytes(self) -> Vec<u8> {
-        self.info().map(i32::to_le_bytes).as_flattened().to_vec()
+    pub(crate) fn packed(self) -> Packed<SignalInfo> {
+        pack!(SignalInfo {
+            number: self.number,
+            code: self.code,
+            fields: pack!(SignalFields {
+                source: self.fields.source,
+                user_or_overrun: self.fields.user_or_overrun,
+                value: self.fields.value,
+                times: self.fields.times
+            })
+        })
     }
 }
 
@@ -76,15 +87,13 @@ impl Pending {
     /// Adds a signal, unless it merges with one that is pending. Returns false if the queue is full.
     pub(super) fn add(&mut self, signal: Signal) -> bool {
         let is_same_timer = |other: &&mut Signal| {
-            (other.code, other.fields[0]) == (libc::SI_TIMER, signal.fields[0])
+            (other.code, other.fields.source) == (libc::SI_TIMER, signal.fields.source)
         };
         if signal.code == libc::SI_TIMER
             && let Some(other) = self.0.iter_mut().find(is_same_timer)
         {
-            // The second field counts the expirations that had no signal of their own.
-            other.fields[1] = other.fields[1]
-                .saturating_add(signal.fields[1])
-                .saturating_add(1);
+            let overrun = &mut other.fields.user_or_overrun;
+            *overrun = overrun.saturating_add(signal.fields.user_or_overrun.saturating_add(1));
         } else if signal.number >= FIRST_REALTIME_SIGNAL && self.0.len() >= QUEUE_MAX {
             return false;
         } else if signal.number >= FIRST_REALTIME_SIGNAL

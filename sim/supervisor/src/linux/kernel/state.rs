@@ -155,6 +155,12 @@ impl Kernel {
         Ok(self.thread().traced.execute(number, args)?)
     }
 
+    /// Lets the real kernel execute the current call unchanged, and returns its raw result.
+    pub(crate) fn forward(&mut self) -> Reply {
+        let (number, args) = self.thread().traced.call();
+        self.execute(number as i64, args)
+    }
+
     /// Returns the deadline of the current call. `timeout` computes it when the call begins.
     pub(crate) fn deadline(
         &mut self,

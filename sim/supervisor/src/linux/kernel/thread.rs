@@ -2,11 +2,13 @@
 
 use super::{clock::Deadline, signals::Pending};
 use crate::linux::{
+    abi::Ptr,
     fs::Lock,
     objects::{FileId, Pipe},
-    tracee::TracedThread,
+    tracee::{Excerpts, TracedThread},
 };
 use futures_util::future::BoxFuture;
+use linux_raw_sys::general::robust_list_head;
 use std::io;
 
 /// The effect of a signal handler on a waiting call.
@@ -85,8 +87,10 @@ pub(crate) struct Call {
     pub(crate) pipe: Option<Pipe>,
     /// The signal mask that applies while the call waits, if it is not the thread's own.
     pub(crate) signal_mask: Option<u64>,
-    /// The address at which an interrupted sleep reports the time left, or 0.
-    pub(crate) remaining_address: u64,
+    /// The address at which an interrupted sleep reports the time left.
+    pub(crate) remaining: Option<Ptr<libc::timespec>>,
+    /// The memory that earlier attempts have accessed, if calls are logged.
+    pub(crate) excerpts: Excerpts,
     /// The file lock that the call waits for.
     pub(crate) wanted_lock: Option<Lock>,
     /// The process that the call has created.
@@ -111,10 +115,10 @@ pub(crate) struct Thread {
     pub(crate) pending_signals: Pending,
     /// The signals that will be blocked by the handlers that start when the thread is resumed.
     pub(crate) blocked_by_handlers: u64,
-    /// The futex to clear and wake when the thread exits, or 0.
-    pub(crate) exit_futex: u64,
-    /// The head of the thread's list of robust futexes, or 0.
-    pub(crate) robust_list: u64,
+    /// The futex to clear and wake when the thread exits, or null.
+    pub(crate) exit_futex: Ptr<u32>,
+    /// The head of the thread's list of robust futexes, or null.
+    pub(crate) robust_list: Ptr<robust_list_head>,
     /// The number of times in a row that the thread has yielded or been found spinning.
     pub(crate) yields: u32,
     /// The number of the last system call that the thread completed.
@@ -133,8 +137,8 @@ impl Thread {
             vfork_child: None,
             pending_signals: Pending::default(),
             blocked_by_handlers: 0,
-            exit_futex: 0,
-            robust_list: 0,
+            exit_futex: Ptr::NULL,
+            robust_list: Ptr::NULL,
             yields: 0,
             last_call: None,
         }

@@ -64,7 +64,7 @@ impl Timer {
             missed.map(|missed| expiry.later_by((missed + 1).saturating_mul(self.interval)));
         let mut signal = self.signal?;
         if signal.code == libc::SI_TIMER {
-            signal.fields[1] = missed.unwrap_or(0).try_into().unwrap_or(i32::MAX);
+            signal.fields.user_or_overrun = missed.unwrap_or(0).try_into().unwrap_or(i32::MAX);
         }
         Some(signal)
     }

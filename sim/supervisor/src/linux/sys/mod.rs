@@ -7,6 +7,7 @@ pub(crate) mod cores;
 pub(crate) mod faulting;
 pub(crate) mod limits;
 pub(crate) mod pages;
+pub(crate) mod plain;
 pub(crate) mod spawn;
 pub(crate) mod trace;
 pub(crate) mod vdso_code;

@@ -135,12 +135,37 @@ pub(crate) fn set_signal_mask(tid: Pid, mask: u64) -> Result<(), Errno> {
     }
 }
 
-/// A `siginfo_t` as 32-bit words.
-pub(crate) type SignalInfo = [i32; 32];
+/// A `siginfo_t`, whose union libc does not expose.
+#[derive(Clone, Copy, Default)]
+#[repr(C)]
+pub(crate) struct SignalInfo {
+    pub(crate) number: i32,
+    pub(crate) errno: i32,
+    pub(crate) code: i32,
+    pub(crate) padding: i32,
+    pub(crate) fields: SignalFields,
+    pub(crate) unused: [u64; 10],
+}
+
+const _: () = assert!(size_of::<SignalInfo>() == size_of::<libc::siginfo_t>());
+
+/// The part of a `siginfo_t` whose meaning depends on its code.
+#[derive(Clone, Copy, Default)]
+#[repr(C)]
+pub(crate) struct SignalFields {
+    /// The id of the sending process or of the timer.
+    pub(crate) source: i32,
+    /// The sender's user id, or the timer's expirations that had no signal of their own.
+    pub(crate) user_or_overrun: i32,
+    /// The `sigval`, or the status of a child.
+    pub(crate) value: u64,
+    /// The user time and the system time of a child, in ticks.
+    pub(crate) times: [u64; 2],
+}
 
 /// Returns the details of the signal that a thread is about to receive.
 pub(crate) fn signal_info(tid: Pid) -> Result<SignalInfo, Errno> {
-    let mut info: SignalInfo = [0; 32];
+    let mut info = SignalInfo::default();
     // SAFETY: the request writes 128 bytes to `info`.
     unsafe { request(libc::PTRACE_GETSIGINFO as _, tid, 0, &raw mut info as usize) }?;
     Ok(info)
@@ -149,7 +174,14 @@ pub(crate) fn signal_info(tid: Pid) -> Result<SignalInfo, Errno> {
 /// Replaces the details of the signal that a thread is about to receive.
 pub(crate) fn set_signal_info(tid: Pid, info: &SignalInfo) -> Result<(), Errno> {
     // SAFETY: the request reads 128 bytes from `info`.
-    unsafe { request(libc::PTRACE_SETSIGINFO as _, tid, 0, info.as_ptr() as usize) }
+    unsafe {
+        request(
+            libc::PTRACE_SETSIGINFO as _,
+            tid,
+            0,
+            &raw const *info as usize,
+        )
+    }
 }
 
 /// Returns a stopped thread's floating-point and vector registers, in `xsave` format.

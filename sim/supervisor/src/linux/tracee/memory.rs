@@ -1,12 +1,16 @@
 //! Reads and writes a stopped program's memory. A bad address is the program's error, `EFAULT`.
 
-use crate::linux::sys::pages::PAGE;
+use crate::linux::{
+    abi::{Encoded, Ptr, Text},
+    sys::{pages::PAGE, plain::Plain},
+};
 use nix::{
     errno::Errno,
     sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev},
     unistd::Pid,
 };
 use std::{
+    collections::BTreeMap,
     io::{self, IoSlice, IoSliceMut},
     sync::{Mutex, MutexGuard},
 };
@@ -14,13 +18,19 @@ use std::{
 /// The most bytes that one call transfers, as on Linux.
 const TRANSFER_MAX: usize = 0x7fff_f000;
 
+/// The length in bytes of an excerpt of data, which is enough for any socket address.
+const EXCERPT_MAX: usize = size_of::<libc::sockaddr_storage>();
+
+/// The first bytes that a system call has read or written at each address. Strings are complete.
+pub(crate) type Excerpts = BTreeMap<u64, Vec<u8>>;
+
 /// The buffers of a read or a write in the program's memory.
 #[derive(Clone)]
 pub(crate) struct Buffers(Vec<RemoteIoVec>);
 
 impl Buffers {
-    pub(crate) fn single(address: u64, len: u64) -> Buffers {
-        let (base, len) = (address as usize, (len as usize).min(TRANSFER_MAX));
+    pub(crate) fn single(address: impl Into<u64>, len: u64) -> Buffers {
+        let (base, len) = (address.into() as usize, (len as usize).min(TRANSFER_MAX));
         Buffers(vec![RemoteIoVec { base, len }])
     }
 
@@ -76,8 +86,7 @@ impl Region {
 pub(crate) struct Accesses {
     /// The checksum of all bytes, which is 0 if there were none.
     pub(crate) checksum: u32,
-    /// The strings that were read, which are paths.
-    pub(crate) strings: Vec<Vec<u8>>,
+    pub(crate) excerpts: Excerpts,
 }
 
 pub(crate) struct Memory {
@@ -98,17 +107,24 @@ impl Memory {
         self.accesses.lock().expect("this mutex is never poisoned")
     }
 
-    pub(crate) fn start_recording(&self) {
-        *self.accesses() = Some(Accesses::default());
+    pub(crate) fn start_recording(&self, excerpts: Excerpts) {
+        *self.accesses() = Some(Accesses {
+            checksum: 0,
+            excerpts,
+        });
     }
 
     pub(crate) fn finish_recording(&self) -> Accesses {
         self.accesses().take().unwrap_or_default()
     }
 
-    fn add_to_checksum(&self, bytes: &[u8]) {
+    fn record(&self, buffers: &Buffers, bytes: &[u8]) {
         if let Some(accesses) = &mut *self.accesses() {
             accesses.checksum = crc32c::crc32c_append(accesses.checksum, bytes);
+            if let Some(first) = buffers.0.first() {
+                let excerpt = accesses.excerpts.entry(first.base as u64);
+                excerpt.or_insert_with(|| bytes[..bytes.len().min(EXCERPT_MAX)].to_vec());
+            }
         }
     }
 
@@ -124,13 +140,13 @@ impl Memory {
     pub(crate) fn gather(&self, buffers: &Buffers, len: usize) -> Result<Vec<u8>, Errno> {
         let mut bytes = vec![0; len];
         self.fill(&buffers.0, &mut bytes)?;
-        self.add_to_checksum(&bytes);
+        self.record(buffers, &bytes);
         Ok(bytes)
     }
 
     /// Writes `bytes` to the start of `buffers`.
     pub(crate) fn scatter(&self, buffers: &Buffers, bytes: &[u8]) -> Result<(), Errno> {
-        self.add_to_checksum(bytes);
+        self.record(buffers, bytes);
         let local = [IoSlice::new(bytes)];
         if !bytes.is_empty() && process_vm_writev(self.pid, &local, &buffers.0) != Ok(bytes.len()) {
             return Err(Errno::EFAULT);
@@ -138,43 +154,52 @@ impl Memory {
         Ok(())
     }
 
-    pub(crate) fn read(&self, address: u64, len: usize) -> Result<Vec<u8>, Errno> {
+    pub(crate) fn read(&self, address: impl Into<u64>, len: usize) -> Result<Vec<u8>, Errno> {
         self.gather(&Buffers::single(address, len as u64), len)
     }
 
-    pub(crate) fn write(&self, address: u64, bytes: &[u8]) -> Result<(), Errno> {
+    pub(crate) fn write(&self, address: impl Into<u64>, bytes: &[u8]) -> Result<(), Errno> {
         self.scatter(&Buffers::single(address, bytes.len() as u64), bytes)
     }
 
-    pub(crate) fn read_u32(&self, address: u64) -> Result<u32, Errno> {
-        let bytes = self.read(address, 4)?;
-        Ok(u32::from_le_bytes(bytes.as_chunks().0[0]))
+    pub(crate) fn get<T: Plain>(&self, from: Ptr<T>) -> Result<T, Errno> {
+        self.get_prefix(from, size_of::<T>())
     }
 
-    pub(crate) fn write_u32(&self, address: u64, value: u32) -> Result<(), Errno> {
-        self.write(address, &value.to_le_bytes())
+    /// Reads the first `len` bytes of a structure, whose other fields a program need not initialize.
+    pub(crate) fn get_prefix<T: Plain>(&self, from: Ptr<T>, len: usize) -> Result<T, Errno> {
+        Ok(T::from_prefix(&self.read(from, len)?))
     }
 
-    /// Reads `N` 64-bit words.
-    pub(crate) fn read_words<const N: usize>(&self, address: u64) -> Result<[u64; N], Errno> {
-        let bytes = self.read(address, 8 * N)?;
-        let words = bytes.as_chunks().0;
-        Ok(std::array::from_fn(|i| u64::from_le_bytes(words[i])))
+    /// Reads a value, unless the pointer is null.
+    pub(crate) fn get_optional<T: Plain>(&self, from: Ptr<T>) -> Result<Option<T>, Errno> {
+        (!from.is_null()).then(|| self.get(from)).transpose()
     }
 
-    /// Writes 64-bit words.
-    pub(crate) fn write_words(&self, address: u64, words: &[u64]) -> Result<(), Errno> {
-        let bytes: Vec<u8> = words.iter().flat_map(|word| word.to_le_bytes()).collect();
-        self.write(address, &bytes)
+    pub(crate) fn get_array<T: Plain>(&self, from: Ptr<T>, count: usize) -> Result<Vec<T>, Errno> {
+        let bytes = self.read(from, count * size_of::<T>())?;
+        Ok(bytes.chunks(size_of::<T>()).map(T::from_prefix).collect())
+    }
+
+    pub(crate) fn set<T>(&self, to: Ptr<T>, value: impl Encoded<T>) -> Result<(), Errno> {
+        self.write(to, value.encoded())
+    }
+
+    /// Writes a value, unless the pointer is null.
+    pub(crate) fn set_optional<T>(&self, to: Ptr<T>, value: impl Encoded<T>) -> Result<(), Errno> {
+        match to.is_null() {
+            true => Ok(()),
+            false => self.set(to, value),
+        }
     }
 
     /// Reads a string up to its terminating zero. Fails with `ENAMETOOLONG` unless the string is
     /// shorter than `limit` bytes.
-    pub(crate) fn read_string(&self, address: u64, limit: usize) -> Result<Vec<u8>, Errno> {
+    pub(crate) fn read_string(&self, address: Text, limit: usize) -> Result<Vec<u8>, Errno> {
         let mut text = Vec::new();
         while text.len() < limit {
             // A read must not cross into the next page, which may not be mapped.
-            let base = address.wrapping_add(text.len() as u64);
+            let base = address.element(text.len()).0;
             let len = ((PAGE - base % PAGE) as usize).min(limit - text.len());
             let mut chunk = vec![0; len];
             self.fill(&Buffers::single(base, len as u64).0, &mut chunk)?;
@@ -182,7 +207,7 @@ impl Memory {
             text.extend_from_slice(&chunk[..end.unwrap_or(len)]);
             if end.is_some() {
                 if let Some(accesses) = &mut *self.accesses() {
-                    accesses.strings.push(text.clone());
+                    accesses.excerpts.insert(address.0, text.clone());
                 }
                 return Ok(text);
             }
@@ -190,22 +215,25 @@ impl Memory {
         Err(Errno::ENAMETOOLONG)
     }
 
-    /// Like [`Memory::read_string`], for a string that is not a path.
-    pub(crate) fn read_text(&self, address: u64, limit: usize) -> Result<Vec<u8>, Errno> {
-        let recorded = self.accesses().take();
-        let text = self.read_string(address, limit);
-        *self.accesses() = recorded;
-        text.inspect(|text| self.add_to_checksum(text))
+    /// Like [`Memory::read_string`], but adds the string to the checksum.
+    pub(crate) fn read_text(&self, address: Text, limit: usize) -> Result<Vec<u8>, Errno> {
+        let text = self.read_string(address, limit)?;
+        self.record(&Buffers(Vec::new()), &text);
+        Ok(text)
     }
 
     /// Reads an array of `count` `iovec` structures.
-    pub(crate) fn read_buffers(&self, address: u64, count: u64) -> Result<Buffers, Errno> {
+    pub(crate) fn read_buffers(
+        &self,
+        address: Ptr<libc::iovec>,
+        count: u64,
+    ) -> Result<Buffers, Errno> {
         if count > libc::UIO_MAXIOV as u64 {
             return Err(Errno::EINVAL);
         }
-        let bytes = self.read(address, 16 * count as usize)?;
-        let buffers = bytes.as_chunks::<8>().0.chunks(2).map(|pair| {
-            let (base, len) = (usize::from_le_bytes(pair[0]), isize::from_le_bytes(pair[1]));
+        let vectors = self.get_array(address, count as usize)?;
+        let buffers = vectors.iter().map(|vector| {
+            let (base, len) = (vector.iov_base as usize, vector.iov_len as isize);
             let len = usize::try_from(len)
                 .map_err(|_| Errno::EINVAL)?
                 .min(TRANSFER_MAX);

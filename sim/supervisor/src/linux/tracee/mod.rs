@@ -15,7 +15,7 @@ mod watchdog;
 
 pub use cpuid::cpu_profile;
 pub(crate) use cpuid::cpuid;
-pub(crate) use memory::{Accesses, Buffers, Memory, Region};
+pub(crate) use memory::{Accesses, Buffers, Excerpts, Memory, Region};
 pub(crate) use process::Tracee;
 pub(crate) use running::{Instruction, Trap};
 pub(crate) use startup::{Launch, fixed_addresses_problem, is_native_executable};

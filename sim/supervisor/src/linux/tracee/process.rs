@@ -122,12 +122,15 @@ impl Tracee {
         info: SignalInfo,
     ) -> Result<(), End> {
         // The kernel merges a standard signal with one that is already pending.
-        if info[0] >= FIRST_REALTIME_SIGNAL
-            || thread.sent_signals.iter().all(|sent| sent[0] != info[0])
+        if info.number >= FIRST_REALTIME_SIGNAL
+            || thread
+                .sent_signals
+                .iter()
+                .all(|sent| sent.number != info.number)
         {
             thread.sent_signals.push(info);
         }
-        trace::send_signal(self.pid, thread.tid, info[0]).map_err(End::lost)
+        trace::send_signal(self.pid, thread.tid, info.number).map_err(End::lost)
     }
 
     /// Executes `mmap` in `thread` with the given arguments, but on the supervisor's `file`, and

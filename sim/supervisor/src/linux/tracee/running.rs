@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{
     linux::{
+        abi::{Ptr, field},
         end::End,
         sys::trace::{self, Event, Resume, SignalInfo},
     },
@@ -19,9 +20,6 @@ use std::time::Duration;
 /// The CPU time without a system call after which a thread is first checked for spinning. The
 /// interval doubles after each check.
 const FIRST_PROBE: Duration = Duration::from_millis(40);
-
-/// The offset of the saved signal mask in a `ucontext_t`.
-const CONTEXT_MASK_OFFSET: u64 = 296;
 
 /// An instruction whose result the supervisor provides.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -167,7 +165,7 @@ impl Tracee {
         thread: &TracedThread,
         info: &SignalInfo,
     ) -> Option<Instruction> {
-        if (info[0], info[2]) != (libc::SIGSEGV, libc::SI_KERNEL) {
+        if (info.number, info.code) != (libc::SIGSEGV, libc::SI_KERNEL) {
             return None;
         }
         let regs = &thread.regs;
@@ -199,7 +197,7 @@ impl Tracee {
             libc::SIGILL,
             libc::SIGTRAP,
         ];
-        let (code, sender) = (info[2], info[4]);
+        let (code, sender) = (info.code, info.fields.source);
         let is_fault = code > 0 && FAULTS.contains(&signal);
         let is_simulated = code == libc::SI_TKILL && sender as u32 == std::process::id();
         if !is_fault && !is_simulated {
@@ -215,7 +213,7 @@ impl Tracee {
         let Some(index) = thread
             .sent_signals
             .iter()
-            .position(|sent| sent[0] == signal)
+            .position(|sent| sent.number == signal)
         else {
             return Ok(0);
         };
@@ -228,9 +226,9 @@ impl Tracee {
         thread.resume(Resume::Step, signal)?;
         next_event(thread.tid)?;
         thread.load_registers()?;
-        let saved_mask = thread.regs.rdx + CONTEXT_MASK_OFFSET;
+        let saved_mask = field!(Ptr::new(thread.regs.rdx), libc::ucontext_t, uc_sigmask);
         self.memory
-            .write_words(saved_mask, &[mask])
+            .set(saved_mask.cast(), mask)
             .map_err(End::lost)?;
         Ok(0)
     }

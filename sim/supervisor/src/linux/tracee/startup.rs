@@ -9,6 +9,7 @@ use super::{
     vdso,
 };
 use crate::linux::{
+    abi::Ptr,
     end::End,
     sys::{
         faulting::ARCH_SET_CPUID,
@@ -205,7 +206,7 @@ impl Launch<'_> {
         // The argument count, and two lists of pointers that end in a null pointer, come first.
         let mut address = stack + 8 * (self.args.len() + self.env.len() + 3) as u64;
         loop {
-            let [key, value] = tracee.memory.read_words(address)?;
+            let [key, value] = tracee.memory.get(Ptr::<[u64; 2]>::new(address))?;
             let replacement = match key {
                 libc::AT_NULL => return Ok(()),
                 libc::AT_RANDOM => tracee.memory.write(value, &self.random).map(|()| value)?,
@@ -216,7 +217,7 @@ impl Launch<'_> {
                 libc::AT_MINSIGSTKSZ => SIGNAL_STACK_MIN,
                 _ => value,
             };
-            tracee.memory.write_words(address + 8, &[replacement])?;
+            tracee.memory.set(Ptr::new(address + 8), replacement)?;
             address += 16;
         }
     }

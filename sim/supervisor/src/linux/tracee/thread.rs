@@ -171,13 +171,13 @@ impl TracedThread {
         trace::signal_mask(self.tid).map_err(End::lost)
     }
 
-    /// Executes `rt_sigprocmask`, but only pretends to block the [`TRAP_SIGNALS`].
-    pub(crate) fn change_signal_mask(&mut self, args: [u64; 6]) -> Result<i64, End> {
+    /// Executes the trapped `rt_sigprocmask`, but only pretends to block the [`TRAP_SIGNALS`].
+    pub(crate) fn change_signal_mask(&mut self) -> Result<i64, End> {
         let before = self.real_signal_mask()?;
         if self.hidden_mask != 0 {
             trace::set_signal_mask(self.tid, before | self.hidden_mask).map_err(End::lost)?;
         }
-        let result = self.execute(libc::SYS_rt_sigprocmask, args)?;
+        let result = self.execute(libc::SYS_rt_sigprocmask, self.call().1)?;
         let after = self.real_signal_mask()?;
         // A signal that a running handler blocks stays in the real mask, which its return restores.
         self.hidden_mask = after & !before & TRAP_SIGNALS;
