@@ -287,6 +287,7 @@ impl From<RunError> for Error {
     /// this on the thread that started the run, because the abort reason is stored per thread.
     fn from(error: RunError) -> Error {
         match take_abort() {
+            Some(abort) if abort.kind == AbortKind::Internal => Error::harness(abort.message),
             Some(abort) => Error::Aborted(Aborted {
                 is_stuck: abort.kind == AbortKind::NoProgress,
                 is_startup: abort.kind == AbortKind::Startup,

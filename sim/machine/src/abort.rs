@@ -14,6 +14,8 @@ pub enum AbortKind {
     Startup,
     /// A client program broke its protocol, or kept exiting.
     Client,
+    /// An operation of the simulator itself failed.
+    Internal,
 }
 
 /// The reason why the simulator could not continue a run. This is not a verdict on the service.
@@ -33,6 +35,7 @@ impl fmt::Display for Abort {
             AbortKind::NoProgress => "no progress",
             AbortKind::Startup => "failed to start",
             AbortKind::Client => "client error",
+            AbortKind::Internal => "internal error",
         };
         write!(f, "{kind}: {}", self.message)
     }

@@ -29,7 +29,7 @@ use crate::program::{Exit, OutputStream, Program};
 use end::End;
 use kernel::{Kernel, OutputFn};
 use scheduler::Scheduler;
-use squall_machine::{AbortKind, Process};
+use squall_machine::Process;
 use std::{future::poll_fn, sync::Arc};
 use tokio::sync::mpsc::UnboundedReceiver;
 
@@ -78,13 +78,11 @@ async fn run_or_abort(
     on_output: OutputFn,
 ) -> Exit {
     let process = Process::running().expect("a program must run inside a simulated process");
-    let (kind, reason) = match supervise(&program, process.clone(), input, on_output).await {
-        End::Exited(exit) => return exit,
-        End::Unsupported(reason) => (AbortKind::Unsupported, reason),
-        End::Stuck(reason) => (AbortKind::NoProgress, reason),
-    };
-    process.abort_run(kind, &reason);
-    std::future::pending().await
+    let end = supervise(&program, process.clone(), input, on_output).await;
+    match end.exit_or_abort(&process) {
+        Some(exit) => exit,
+        None => std::future::pending().await,
+    }
 }
 
 async fn supervise(
@@ -100,6 +98,9 @@ async fn supervise(
         Err(end) => return end,
     };
     let end = poll_fn(|cx| scheduler.poll(cx)).await;
+    if let End::Internal(_) = end {
+        return end;
+    }
     scheduler.kernel.output.flush();
     let written = scheduler.kernel.mappings().write_back_all();
     written.map_or_else(End::of_mapping, |()| end)

@@ -39,7 +39,7 @@ fn try_supervision() -> Result<(), End> {
 /// Checks everything that [`run`](crate::run) needs from this computer. No privileges are required.
 pub fn check_requirements() -> Vec<Requirement> {
     let supervision = try_supervision().err().map(|end| match end {
-        End::Unsupported(reason) | End::Stuck(reason) => reason,
+        End::Unsupported(reason) | End::Stuck(reason) | End::Internal(reason) => reason,
         End::Exited(exit) => format!("a child process {exit}"),
     });
     let cpuid = (!can_intercept_cpuid()).then(|| {

@@ -16,7 +16,10 @@ use futures_util::FutureExt;
 use nix::errno::Errno;
 use squall_env::{Env, LocalInstant};
 use squall_machine::{SignalListener, SimEnv, SimSleep};
-use std::task::{Context, Poll};
+use std::{
+    panic::{AssertUnwindSafe, catch_unwind, resume_unwind},
+    task::{Context, Poll},
+};
 
 /// The number of times in a row that a thread may be found spinning. With the growing pauses in
 /// between, this takes about 20 simulated seconds.
@@ -54,9 +57,16 @@ impl Scheduler {
 
     /// Runs threads until all must wait. Completes when the program cannot continue.
     pub(super) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<End> {
-        match self.run_threads(cx) {
-            Ok(()) => Poll::Pending,
-            Err(end) => Poll::Ready(end),
+        match catch_unwind(AssertUnwindSafe(|| self.run_threads(cx))) {
+            Ok(Ok(())) => Poll::Pending,
+            Ok(Err(end)) => Poll::Ready(end),
+            Err(panic) if self.kernel.output.is_in_callback => resume_unwind(panic),
+            // A broken invariant of the supervisor must not count as a panic of the node.
+            Err(panic) => {
+                let message = panic.downcast_ref().map(String::as_str);
+                let message = message.or(panic.downcast_ref().copied()).unwrap_or("");
+                Poll::Ready(End::Internal(format!("the supervisor panicked: {message}")))
+            }
         }
     }
 

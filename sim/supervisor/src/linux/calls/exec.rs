@@ -53,7 +53,8 @@ fn require_executable(status: Status) -> Result<(), Errno> {
 fn copy_to_host(k: &Kernel, source: &DataFile) -> Reply<File> {
     let bytes = read_data(k, source, 0, source.status()?.len as usize)?;
     let mut file = File::from(memfd_create("squall-executable", MFdFlags::MFD_CLOEXEC)?);
-    file.write_all(&bytes).map_err(End::lost)?;
+    file.write_all(&bytes)
+        .map_err(End::failed("copy an executable"))?;
     Ok(file)
 }
 
@@ -106,7 +107,10 @@ fn find_interpreter(
 ) -> Reply<Image> {
     for _ in 0..=SCRIPTS_MAX {
         let mut header = [0; HEADER_LEN];
-        image.file.read_at(&mut header, 0).map_err(End::lost)?;
+        image
+            .file
+            .read_at(&mut header, 0)
+            .map_err(End::failed("read an executable"))?;
         if is_native_executable(&header) {
             return Ok(image);
         }

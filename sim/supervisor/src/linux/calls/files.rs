@@ -52,7 +52,7 @@ pub(super) fn read_data(k: &Kernel, file: &DataFile, offset: u64, len: usize) ->
     let mut bytes = at_once(file.file.read_at(offset, len))?;
     k.mappings()
         .after_read(file.inode, offset, &mut bytes)
-        .map_err(End::lost)?;
+        .map_err(End::failed("read a mapped file"))?;
     Ok(bytes)
 }
 
@@ -64,7 +64,7 @@ pub(super) fn write_data(k: &Kernel, file: &DataFile, offset: u64, buffers: &Buf
     at_once(file.file.write_at(offset, bytes.clone()))?;
     k.mappings()
         .after_write(file.inode, offset, &bytes)
-        .map_err(End::lost)?;
+        .map_err(End::failed("write a mapped file"))?;
     Ok(mark_modified(k, file)?)
 }
 
@@ -75,7 +75,7 @@ pub(super) fn resize(k: &Kernel, file: &DataFile, len: u64, allocate: bool) -> R
     file.file.resize_sparse(len, allocate)?;
     k.mappings()
         .after_resize(file.inode, len)
-        .map_err(End::lost)?;
+        .map_err(End::failed("resize a mapped file"))?;
     mark_modified(k, file)?;
     Ok(0)
 }

@@ -27,7 +27,7 @@ fn shared_position(k: &Kernel, pid: u32, address: u64) -> Result<Option<(u64, u6
         .tracee
         .memory
         .regions()
-        .map_err(End::lost)?;
+        .map_err(End::failed("list mappings"))?;
     let region = regions
         .iter()
         .find(|region| (region.start..region.end).contains(&address))

@@ -48,7 +48,7 @@ pub(super) fn mmap(
         }
         Object::DataFile(file) => {
             let mut mappings = k.mappings.lock().expect("this mutex is never poisoned");
-            let mirror = mappings.mirror(file).map_err(End::lost)?;
+            let mirror = mappings.mirror(file).map_err(End::failed("map a file"))?;
             tracee.map_file(thread, mirror, open.is_writable(), args(0))?
         }
         Object::Device(Device::Zero) => {
@@ -95,7 +95,10 @@ pub(super) fn msync(k: &mut Kernel, start: Ptr, len: u64, flags: Flags) -> Reply
         if result != 0 || !flags.has(libc::MS_SYNC) {
             return Ok(result);
         }
-        let (mut regions, mappings) = (k.memory().regions().map_err(End::lost)?, k.mappings());
+        let (mut regions, mappings) = (
+            k.memory().regions().map_err(End::failed("list mappings"))?,
+            k.mappings(),
+        );
         regions.retain(|region| region.start < start.0.saturating_add(len) && start.0 < region.end);
         regions.retain(|region| region.permissions.ends_with('s'));
         let mut files: Vec<DataFile> = regions

@@ -193,10 +193,9 @@ pub(super) fn prepare_change<'l>(
 /// would not repeat.
 pub(super) fn host_error(errno: Errno) -> Stop {
     match errno {
-        Errno::EMFILE | Errno::ENFILE | Errno::ENOMEM => Stop::End(End::Unsupported(format!(
-            "Squall cannot open a file for the program ({}). Raise `ulimit -n`, or lower `--jobs`",
-            errno.desc()
-        ))),
+        Errno::EMFILE | Errno::ENFILE | Errno::ENOMEM => {
+            End::failed("open a file for the program")(errno).into()
+        }
         _ => errno.into(),
     }
 }

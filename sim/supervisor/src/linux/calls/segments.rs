@@ -37,8 +37,8 @@ pub(super) fn shmget(k: &mut Kernel, key: i32, len: u64, flags: Flags) -> Reply 
         None if len > MEMORY_SIZE || has(libc::SHM_HUGETLB) => Errno::ENOMEM,
         None if k.segments.by_id.len() >= SEGMENTS_MAX => Errno::ENOSPC,
         None => {
-            let segment =
-                Segment::new(key, flags as u32 & 0o777, len, k.pid()).map_err(End::lost)?;
+            let segment = Segment::new(key, flags as u32 & 0o777, len, k.pid())
+                .map_err(End::failed("create shared memory"))?;
             k.segments.last_id += 1;
             k.segments.by_id.insert(k.segments.last_id, segment);
             return Ok(k.segments.last_id.into());
@@ -79,7 +79,7 @@ pub(super) fn shmat(k: &mut Kernel, id: i32, start: Ptr, flags: Flags) -> Reply 
 }
 
 pub(super) fn shmdt(k: &mut Kernel, start: Ptr) -> Reply {
-    let regions = k.memory().regions().map_err(End::lost)?;
+    let regions = k.memory().regions().map_err(End::failed("list mappings"))?;
     let region = regions
         .iter()
         .find(|region| region.start == start.0)

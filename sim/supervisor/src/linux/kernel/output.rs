@@ -20,6 +20,8 @@ pub(crate) struct Output {
     partial: [Vec<u8>; 2],
     /// The length at which a line of each stream is split.
     limits: [usize; 2],
+    /// True while `on_line` runs, and after it has panicked.
+    pub(crate) is_in_callback: bool,
 }
 
 impl Output {
@@ -27,6 +29,7 @@ impl Output {
         Output {
             process,
             on_line,
+            is_in_callback: false,
             partial: Default::default(),
             limits: [if has_input { RESPONSE_MAX } else { LINE_MAX }, LINE_MAX],
         }
@@ -61,6 +64,8 @@ impl Output {
             OutputStream::Stderr => "stderr",
         };
         self.process.log(level, &line);
+        self.is_in_callback = true;
         (self.on_line)(stream, &line);
+        self.is_in_callback = false;
     }
 }

@@ -24,7 +24,7 @@ use crate::{
     program::{DATA_DIR, OutputStream, Program},
     script::{Entry, SCRIPT_PATH},
 };
-use squall_machine::{AbortKind, HostEvent, Process, SimDisk};
+use squall_machine::{HostEvent, Process, SimDisk};
 use std::{
     collections::{BTreeMap, VecDeque},
     ffi::CString,
@@ -189,10 +189,8 @@ impl Kernel {
                 HostEvent::AfterDiskDamage => lock(&mappings).reload_all(),
                 _ => return wakeups.task.wake(),
             };
-            if let (Err(End::Unsupported(reason)), Some(process)) =
-                (result.map_err(End::of_mapping), process.upgrade())
-            {
-                process.abort_run(AbortKind::Unsupported, &reason);
+            if let (Err(error), Some(process)) = (result, process.upgrade()) {
+                End::of_mapping(error).exit_or_abort(&process);
             }
         });
     }

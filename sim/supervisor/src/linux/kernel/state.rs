@@ -28,7 +28,7 @@ use squall_history::SeededStream;
 use squall_machine::Process;
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::{Arc, Mutex, MutexGuard},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
 };
 
 /// A running program, and everything that the supervisor simulates for it.
@@ -73,7 +73,8 @@ pub(crate) struct Kernel {
 }
 
 pub(super) fn lock(mappings: &Mutex<Mappings>) -> MutexGuard<'_, Mappings> {
-    mappings.lock().expect("this mutex is never poisoned")
+    // The kernel is also dropped after a panic.
+    mappings.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 pub(super) fn random_bytes(rng: &mut SeededStream, len: usize) -> Vec<u8> {
@@ -126,7 +127,13 @@ impl Kernel {
     pub(crate) fn all_regions(&self) -> Result<Vec<Region>, End> {
         let mut regions = Vec::new();
         for process in self.processes.values() {
-            regions.extend(process.tracee.memory.regions().map_err(End::lost)?);
+            regions.extend(
+                process
+                    .tracee
+                    .memory
+                    .regions()
+                    .map_err(End::failed("list mappings"))?,
+            );
         }
         Ok(regions)
     }

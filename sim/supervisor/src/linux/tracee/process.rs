@@ -130,7 +130,7 @@ impl Tracee {
         {
             thread.sent_signals.push(info);
         }
-        trace::send_signal(self.pid, thread.tid, info.number).map_err(End::lost)
+        trace::send_signal(self.pid, thread.tid, info.number).map_err(End::failed("send a signal"))
     }
 
     /// Executes `mmap` in `thread` with the given arguments, but on the supervisor's `file`, and
@@ -152,7 +152,7 @@ impl Tracee {
         let fd = self
             .pages
             .lend(path.as_bytes(), open)
-            .map_err(End::lost)??;
+            .map_err(End::failed("pass a path to the program"))??;
         if fd < 0 {
             return Err(End::Unsupported(format!(
                 "cannot pass a file to the program through /proc ({}): mount /proc for this PID \

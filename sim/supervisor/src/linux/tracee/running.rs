@@ -3,7 +3,7 @@
 use super::{
     process::Tracee,
     spin::{Probe, probe},
-    thread::{TracedThread, next_event, next_event_or_tick},
+    thread::{TracedThread, next_event, next_event_or_tick, unexpected},
     watchdog::Watchdog,
 };
 use crate::{
@@ -114,14 +114,15 @@ impl Tracee {
                 }
                 Event::Signal(number) => {
                     thread.load_registers()?;
-                    let info = trace::signal_info(thread.tid).map_err(End::lost)?;
+                    let info =
+                        trace::signal_info(thread.tid).map_err(End::failed("read a signal"))?;
                     match self.intercepted_instruction(thread, &info) {
                         Some(instruction) => return Ok(Trap::Instruction(instruction)),
                         None => signal = self.signal_to_deliver(thread, number, &info)?,
                     }
                 }
                 Event::Exiting => return Err(describe_death(thread.tid)),
-                other => return Err(End::lost(format_args!("unexpected event {other:?}"))),
+                other => return Err(unexpected(other)),
             }
         }
     }
@@ -138,15 +139,13 @@ impl Tracee {
                 Event::Tick => {}
                 event => return Ok(event),
             }
-            let cpu = self
-                .cpu_time(tid)
-                .ok_or_else(|| End::lost("it has no CPU time"))?;
+            let cpu = self.cpu_time(tid).ok_or_else(End::killed)?;
             let used = cpu - *stopwatch.start.get_or_insert(cpu);
             watchdog.check(used, used - stopwatch.used)?;
             stopwatch.used = used;
             if used >= stopwatch.next_probe {
                 stopwatch.next_probe = 2 * used;
-                ptrace::interrupt(tid).map_err(End::lost)?;
+                ptrace::interrupt(tid).map_err(End::failed("interrupt a thread"))?;
             }
         }
     }
@@ -218,7 +217,7 @@ impl Tracee {
             return Ok(0);
         };
         let info = thread.sent_signals.remove(index);
-        trace::set_signal_info(thread.tid, &info).map_err(End::lost)?;
+        trace::set_signal_info(thread.tid, &info).map_err(End::failed("change a signal"))?;
         let Some(mask) = thread.mask_after_handler.take() else {
             return Ok(signal);
         };
@@ -229,7 +228,7 @@ impl Tracee {
         let saved_mask = field!(Ptr::new(thread.regs.rdx), libc::ucontext_t, uc_sigmask);
         self.memory
             .set(saved_mask.cast(), mask)
-            .map_err(End::lost)?;
+            .map_err(End::failed("change a signal frame"))?;
         Ok(0)
     }
 
@@ -248,7 +247,7 @@ impl Tracee {
 fn describe_death(tid: Pid) -> End {
     match ptrace::getevent(tid).map(|status| libc::WTERMSIG(status as i32)) {
         Ok(libc::SIGSYS) => End::Unsupported("made a 32-bit system call".to_string()),
-        Ok(libc::SIGKILL) | Err(_) => End::lost("it was killed"),
+        Ok(libc::SIGKILL) | Err(_) => End::killed(),
         Ok(signal) => End::Exited(Exit::Signal(signal)),
     }
 }

@@ -112,13 +112,13 @@ fn park(tracee: &Tracee, thread: &mut TracedThread) -> Result<Probe, Interruptio
             registers => cycle.push(registers),
         }
     }
-    let before = hash_state(tracee, thread).map_err(End::lost)?;
+    let before = hash_state(tracee, thread).map_err(End::failed("inspect a loop"))?;
     for expected in cycle.iter().cycle().skip(1).take(cycle.len()) {
         if step(tracee, thread)? != *expected {
             return Ok(Probe::Working);
         }
     }
-    if hash_state(tracee, thread).map_err(End::lost)? != before {
+    if hash_state(tracee, thread).map_err(End::failed("inspect a loop"))? != before {
         return Ok(Probe::Working);
     }
     let rotation = |start: usize| cycle[start..].iter().chain(&cycle[..start]);

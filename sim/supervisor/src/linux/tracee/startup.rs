@@ -138,14 +138,15 @@ impl Launch<'_> {
                     return match Step::from_exit_code(libc::WEXITSTATUS(status)) {
                         Some(Step::Execute) if REJECTIONS.contains(&errno) => Ok(Err(errno)),
                         Some(step) => Err(self.error(describe(step, errno))),
-                        None => Err(End::lost("it died before it started")),
+                        None => Err(End::killed()),
                     };
                 }
                 Event::Signal(libc::SIGSEGV) => return Err(self.error("it is not a valid program")),
-                _ => trace::resume(tracee.pid, Resume::Continue, 0).map_err(End::lost)?,
+                _ => trace::resume(tracee.pid, Resume::Continue, 0)
+                    .map_err(End::failed("resume a thread"))?,
             }
         }
-        trace::resume(tracee.pid, Resume::ToSyscall, 0).map_err(End::lost)?;
+        trace::resume(tracee.pid, Resume::ToSyscall, 0).map_err(End::failed("resume a thread"))?;
         next_event(tracee.pid)?;
         let mut main = TracedThread::new(tracee.pid)?;
         self.rewrite_auxiliary_vector(&tracee, main.regs.rsp)
@@ -226,8 +227,8 @@ impl Launch<'_> {
     fn prepare(&self, main: &mut TracedThread) -> Result<(), End> {
         // A `syscall` instruction replaces the program's first one for now.
         let (entry, initial) = (main.regs.rip as ptrace::AddressType, main.regs);
-        let code = ptrace::read(main.tid, entry).map_err(End::lost)?;
-        ptrace::write(main.tid, entry, 0x050f).map_err(End::lost)?;
+        let code = ptrace::read(main.tid, entry).map_err(End::failed("read the entry point"))?;
+        ptrace::write(main.tid, entry, 0x050f).map_err(End::failed("patch the entry point"))?;
         main.regs.rip += SYSCALL_LEN;
         let flags = (libc::MAP_SHARED | libc::MAP_FIXED_NOREPLACE) as u64;
         for (address, access) in [
@@ -245,7 +246,7 @@ impl Launch<'_> {
         }
         main.execute(libc::SYS_close, [PAGES_FD as u64, 0, 0, 0, 0, 0])?;
         main.execute(libc::SYS_arch_prctl, [ARCH_SET_CPUID, 0, 0, 0, 0, 0])?;
-        ptrace::write(main.tid, entry, code).map_err(End::lost)?;
+        ptrace::write(main.tid, entry, code).map_err(End::failed("patch the entry point"))?;
         main.regs = initial;
         main.finish_call(0)
     }

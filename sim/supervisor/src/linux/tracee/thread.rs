@@ -38,6 +38,14 @@ pub(crate) struct TracedThread {
     pub(super) sent_signals: Vec<SignalInfo>,
 }
 
+/// Returns the error for an event that the supervisor has not caused.
+pub(super) fn unexpected(event: Event) -> End {
+    match matches!(event, Event::Exiting | Event::Gone(_)) {
+        true => End::killed(),
+        false => End::Internal(format!("a traced thread stopped with the event {event:?}")),
+    }
+}
+
 /// Waits for the next event of a thread, which may be [`Event::Tick`].
 pub(super) fn next_event_or_tick(tid: Pid) -> Result<Event, End> {
     let is_zombie = || {
@@ -45,12 +53,14 @@ pub(super) fn next_event_or_tick(tid: Pid) -> Result<Event, End> {
         let after_name = stat.rsplit(|byte| *byte == b')').next();
         after_name.is_some_and(|fields| fields.starts_with(b" Z"))
     };
-    match trace::wait(tid).map_err(End::lost)? {
+    match trace::wait(tid).map_err(End::failed("wait for a thread"))? {
         // The death of the main thread is not reported until all other threads have been reaped.
-        Event::Tick if is_zombie() => match trace::wait(tid).map_err(End::lost)? {
-            Event::Tick => Err(End::lost("it was killed")),
-            event => Ok(event),
-        },
+        Event::Tick if is_zombie() => {
+            match trace::wait(tid).map_err(End::failed("wait for a thread"))? {
+                Event::Tick => Err(End::killed()),
+                event => Ok(event),
+            }
+        }
         event => Ok(event),
     }
 }
@@ -70,7 +80,7 @@ impl TracedThread {
     pub(super) fn new(tid: Pid) -> Result<TracedThread, End> {
         Ok(TracedThread {
             tid,
-            regs: ptrace::getregs(tid).map_err(End::lost)?,
+            regs: ptrace::getregs(tid).map_err(End::failed("read registers"))?,
             is_before_call: false,
             child: None,
             mask_after_handler: None,
@@ -80,16 +90,16 @@ impl TracedThread {
     }
 
     pub(super) fn load_registers(&mut self) -> Result<(), End> {
-        self.regs = ptrace::getregs(self.tid).map_err(End::lost)?;
+        self.regs = ptrace::getregs(self.tid).map_err(End::failed("read registers"))?;
         Ok(())
     }
 
     pub(super) fn store_registers(&self) -> Result<(), End> {
-        ptrace::setregs(self.tid, self.regs).map_err(End::lost)
+        ptrace::setregs(self.tid, self.regs).map_err(End::failed("set registers"))
     }
 
     pub(super) fn resume(&self, how: Resume, signal: i32) -> Result<(), End> {
-        trace::resume(self.tid, how, signal).map_err(End::lost)
+        trace::resume(self.tid, how, signal).map_err(End::failed("resume a thread"))
     }
 
     /// Returns the address of the thread's next instruction.
@@ -127,21 +137,21 @@ impl TracedThread {
             (regs.rax, regs.orig_rax) = (number as u64, NO_CALL);
             regs.rip -= SYSCALL_LEN;
         }
-        ptrace::setregs(self.tid, regs).map_err(End::lost)?;
+        ptrace::setregs(self.tid, regs).map_err(End::failed("set registers"))?;
         loop {
             self.resume(Resume::ToSyscall, 0)?;
             match next_event(self.tid)? {
                 Event::SyscallBoundary if is_inside => break,
                 Event::SyscallBoundary => is_inside = true,
                 Event::Clone => {
-                    let child = ptrace::getevent(self.tid).map_err(End::lost)?;
+                    let child = ptrace::getevent(self.tid).map_err(End::failed("find a child"))?;
                     self.child = Some(Pid::from_raw(child as i32));
                 }
                 Event::Seccomp | Event::Interrupted | Event::Signal(_) => {}
-                other => return Err(End::lost(format_args!("{other:?} in a system call"))),
+                other => return Err(unexpected(other)),
             }
         }
-        let after = ptrace::getregs(self.tid).map_err(End::lost)?;
+        let after = ptrace::getregs(self.tid).map_err(End::failed("read registers"))?;
         // `arch_prctl` changes these, and finishing the call must not undo that.
         (self.regs.fs_base, self.regs.gs_base) = (after.fs_base, after.gs_base);
         match after.rax as i64 {
@@ -164,25 +174,29 @@ impl TracedThread {
     /// Sets the signals that a thread blocks when it starts a program.
     pub(crate) fn set_signal_mask(&mut self, mask: u64) -> Result<(), End> {
         self.hidden_mask = mask & TRAP_SIGNALS;
-        trace::set_signal_mask(self.tid, mask & !TRAP_SIGNALS).map_err(End::lost)
+        self.set_real_signal_mask(mask & !TRAP_SIGNALS)
+    }
+
+    fn set_real_signal_mask(&self, mask: u64) -> Result<(), End> {
+        trace::set_signal_mask(self.tid, mask).map_err(End::failed("set a signal mask"))
     }
 
     fn real_signal_mask(&self) -> Result<u64, End> {
-        trace::signal_mask(self.tid).map_err(End::lost)
+        trace::signal_mask(self.tid).map_err(End::failed("read a signal mask"))
     }
 
     /// Executes the trapped `rt_sigprocmask`, but only pretends to block the [`TRAP_SIGNALS`].
     pub(crate) fn change_signal_mask(&mut self) -> Result<i64, End> {
         let before = self.real_signal_mask()?;
         if self.hidden_mask != 0 {
-            trace::set_signal_mask(self.tid, before | self.hidden_mask).map_err(End::lost)?;
+            self.set_real_signal_mask(before | self.hidden_mask)?;
         }
         let result = self.execute(libc::SYS_rt_sigprocmask, self.call().1)?;
         let after = self.real_signal_mask()?;
         // A signal that a running handler blocks stays in the real mask, which its return restores.
         self.hidden_mask = after & !before & TRAP_SIGNALS;
         if self.hidden_mask != 0 {
-            trace::set_signal_mask(self.tid, after & !self.hidden_mask).map_err(End::lost)?;
+            self.set_real_signal_mask(after & !self.hidden_mask)?;
         }
         Ok(result)
     }
@@ -191,6 +205,6 @@ impl TracedThread {
     /// does. A signal must be sent to the thread before it is resumed.
     pub(crate) fn set_mask_for_handler(&mut self, mask: u64) -> Result<(), End> {
         self.mask_after_handler = Some(self.real_signal_mask()?);
-        trace::set_signal_mask(self.tid, mask).map_err(End::lost)
+        self.set_real_signal_mask(mask)
     }
 }
