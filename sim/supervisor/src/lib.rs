@@ -43,7 +43,9 @@ mod unavailable;
 
 pub use fingerprint::fingerprint;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use linux::{check_requirements, cpu_profile, run, run_with_input};
-pub use program::{CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, Program, Requirement};
+pub use linux::{check_requirements, cpu_profile, run, run_counting, run_with_input};
+pub use program::{
+    CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, Program, Requirement, UnavailableCalls,
+};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub use unavailable::{check_requirements, cpu_profile, run, run_with_input};
+pub use unavailable::{check_requirements, cpu_profile, run, run_counting, run_with_input};

@@ -1,7 +1,13 @@
 //! The description of a program to run, and of how it ended.
 
 use squall_machine::DiskGuarantees;
-use std::{fmt, path::PathBuf, time::SystemTime};
+use std::{
+    collections::BTreeMap,
+    fmt,
+    path::PathBuf,
+    sync::{Arc, Mutex, MutexGuard},
+    time::SystemTime,
+};
 
 /// The path at which a program sees its node's simulated disk. It is also the program's working
 /// directory, and the only place where what it writes can survive a power loss.
@@ -91,6 +97,24 @@ impl fmt::Display for Exit {
             Exit::Code(code) => write!(f, "exited with code {code}"),
             Exit::Signal(signal) => write!(f, "was terminated by signal {signal}"),
         }
+    }
+}
+
+/// Counts the system calls and options that failed because Squall does not provide them. Clones
+/// share the counts.
+#[derive(Clone, Debug, Default)]
+pub struct UnavailableCalls(Arc<Mutex<BTreeMap<String, u64>>>);
+
+impl UnavailableCalls {
+    pub(crate) fn counts(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
+        self.0.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Lists the calls with their errors and counts, or returns `None` if there were none.
+    pub fn summary(&self) -> Option<String> {
+        let describe = |(call, count)| format!("{call} ({count}x)");
+        let calls: Vec<String> = self.counts().clone().into_iter().map(describe).collect();
+        (!calls.is_empty()).then(|| calls.join(", "))
     }
 }
 

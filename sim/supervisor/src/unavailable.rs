@@ -1,6 +1,6 @@
 //! The crate's functions on platforms that cannot run programs.
 
-use crate::program::{CpuModel, Exit, OutputStream, Program, Requirement};
+use crate::program::{CpuModel, Exit, OutputStream, Program, Requirement, UnavailableCalls};
 use squall_machine::Process;
 use tokio::sync::mpsc::UnboundedReceiver;
 
@@ -20,6 +20,15 @@ pub async fn run(
 pub async fn run_with_input(
     program: Program,
     _input: UnboundedReceiver<Vec<u8>>,
+    on_output: impl FnMut(OutputStream, &str) + Send + 'static,
+) -> Exit {
+    run(program, on_output).await
+}
+
+/// Aborts the run as unsupported, because this platform cannot run programs.
+pub async fn run_counting(
+    program: Program,
+    _unavailable: UnavailableCalls,
     on_output: impl FnMut(OutputStream, &str) + Send + 'static,
 ) -> Exit {
     run(program, on_output).await

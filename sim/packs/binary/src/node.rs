@@ -15,7 +15,7 @@ use squall_env::Env;
 use squall_history::{Observation, Role};
 use squall_machine::{AbortKind, Process};
 use squall_run::{BoxFuture, Lifecycle, NodeContext, Reporter, SimDisk, SimEnv};
-use squall_supervisor::Exit;
+use squall_supervisor::{Exit, UnavailableCalls};
 use std::{
     io,
     sync::{Arc, Mutex, MutexGuard},
@@ -41,6 +41,7 @@ pub(crate) struct Launcher {
 /// The readiness and the output summary of one process, updated for each line that it prints.
 #[derive(Clone)]
 struct Progress {
+    unavailable: UnavailableCalls,
     lifecycle: Lifecycle,
     reporter: Reporter,
     is_upgraded: bool,
@@ -99,11 +100,10 @@ impl Progress {
             ),
         };
         let (program, output) = (describe(kind), self.output.clone());
+        let unavailable = self.unavailable.clone();
         self.lifecycle.set_starting(move || {
-            let excerpt = output
-                .lock()
-                .expect("this mutex is never poisoned")
-                .excerpt();
+            let output = output.lock().expect("this mutex is never poisoned");
+            let excerpt = describe_unavailable(&unavailable) + &output.excerpt();
             format!("{program} never became ready: {symptom}. Check the system file. {excerpt}")
         });
     }
@@ -115,6 +115,12 @@ fn describe(kind: &NodeKind) -> String {
         Some(role) => format!("the program of the role `{role}`"),
         None => "the program".to_string(),
     }
+}
+
+/// Returns a sentence that lists the unavailable calls, or nothing if there were none.
+fn describe_unavailable(calls: &UnavailableCalls) -> String {
+    let sentence = |list| format!("It tried system calls that Squall does not provide: {list}. ");
+    calls.summary().map(sentence).unwrap_or_default()
 }
 
 impl Launcher {
@@ -140,6 +146,7 @@ impl Launcher {
             is_upgraded: upgrade.is_some(),
             ready: Readiness::default(),
             output: Arc::default(),
+            unavailable: UnavailableCalls::default(),
         };
         progress.set_starting(kind);
         if let Some(protocol) = self.protocol {
@@ -179,7 +186,8 @@ impl Launcher {
         }
         let (launcher, follower, index) = (self.clone(), progress.clone(), own.kind);
         let on_output = move |_, line: &str| follower.on_line(&launcher.kinds[index], line);
-        let exit = squall_supervisor::run(program.clone(), on_output).await;
+        let unavailable = progress.unavailable.clone();
+        let exit = squall_supervisor::run_counting(program.clone(), unavailable, on_output).await;
         let hint = || startup::hidden_path(&program, &launch.dir, &node.disk);
         finish(&progress, kind, node.joins, exit, hint).await
     }
@@ -267,7 +275,8 @@ async fn finish(
         Conclusion::JoinFailure if lifecycle.restart_after_exit() => Ok(()),
         Conclusion::JoinFailure | Conclusion::Fatal => Err(message),
         Conclusion::StartFailure => {
-            let excerpt = progress.output().excerpt();
+            let excerpt =
+                describe_unavailable(&progress.unavailable) + &progress.output().excerpt();
             let (program, check) = (describe(kind), "Check `args` and `env` in the system file.");
             let hint = hint().unwrap_or_else(|| check.to_string());
             abort(&format!(

@@ -25,7 +25,7 @@ mod tracee;
 pub use requirements::check_requirements;
 pub use tracee::cpu_profile;
 
-use crate::program::{Exit, OutputStream, Program};
+use crate::program::{Exit, OutputStream, Program, UnavailableCalls};
 use end::End;
 use kernel::{Kernel, OutputFn};
 use scheduler::Scheduler;
@@ -52,7 +52,16 @@ pub async fn run(
     program: Program,
     on_output: impl FnMut(OutputStream, &str) + Send + 'static,
 ) -> Exit {
-    run_or_abort(program, None, Box::new(on_output)).await
+    run_counting(program, UnavailableCalls::default(), on_output).await
+}
+
+/// Like [`run`], but counts in `unavailable` the calls that fail because Squall lacks them.
+pub async fn run_counting(
+    program: Program,
+    unavailable: UnavailableCalls,
+    on_output: impl FnMut(OutputStream, &str) + Send + 'static,
+) -> Exit {
+    run_or_abort(program, None, unavailable, Box::new(on_output)).await
 }
 
 /// Like [`run`], but the program's standard input is a pipe that carries the bytes of `input`. It
@@ -69,16 +78,18 @@ pub async fn run_with_input(
     input: UnboundedReceiver<Vec<u8>>,
     on_output: impl FnMut(OutputStream, &str) + Send + 'static,
 ) -> Exit {
-    run_or_abort(program, Some(input), Box::new(on_output)).await
+    let unavailable = UnavailableCalls::default();
+    run_or_abort(program, Some(input), unavailable, Box::new(on_output)).await
 }
 
 async fn run_or_abort(
     program: Program,
     input: Option<UnboundedReceiver<Vec<u8>>>,
+    unavailable: UnavailableCalls,
     on_output: OutputFn,
 ) -> Exit {
     let process = Process::running().expect("a program must run inside a simulated process");
-    let end = supervise(&program, process.clone(), input, on_output).await;
+    let end = supervise(&program, process.clone(), input, unavailable, on_output).await;
     match end.exit_or_abort(&process) {
         Some(exit) => exit,
         None => std::future::pending().await,
@@ -89,12 +100,13 @@ async fn supervise(
     program: &Program,
     process: Arc<Process>,
     input: Option<UnboundedReceiver<Vec<u8>>>,
+    unavailable: UnavailableCalls,
     on_output: OutputFn,
 ) -> End {
     let started =
         tracee::prepare_thread().and_then(|()| Kernel::start(program, process, input, on_output));
     let mut scheduler = match started {
-        Ok(kernel) => Scheduler::new(kernel),
+        Ok(kernel) => Scheduler::new(kernel, unavailable),
         Err(end) => return end,
     };
     let end = poll_fn(|cx| scheduler.poll(cx)).await;

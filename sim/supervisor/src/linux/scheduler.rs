@@ -11,7 +11,7 @@ use super::{
     objects::Edges,
     tracee::{Instruction, Trap, Watchdog, cpuid, prepare_thread},
 };
-use crate::program::Exit;
+use crate::program::{Exit, UnavailableCalls};
 use futures_util::FutureExt;
 use nix::errno::Errno;
 use squall_env::{Env, LocalInstant};
@@ -28,6 +28,9 @@ const SPINS_MAX: u32 = 40;
 /// The virtual time that an intercepted instruction takes, in nanoseconds.
 const INSTRUCTION_NANOS: u64 = 500;
 
+/// The most kinds of unavailable calls that are counted.
+const UNAVAILABLE_MAX: usize = 32;
+
 /// The signals that faults can send.
 const HOST_SIGNALS: [i32; 2] = [libc::SIGINT, libc::SIGTERM];
 
@@ -41,12 +44,14 @@ pub(super) struct Scheduler {
     watchdog: Watchdog,
     /// The buffer for one line of the call log, if calls are logged.
     call_line: Option<String>,
+    unavailable: UnavailableCalls,
 }
 
 impl Scheduler {
-    pub(super) fn new(kernel: Kernel) -> Scheduler {
+    pub(super) fn new(kernel: Kernel, unavailable: UnavailableCalls) -> Scheduler {
         Scheduler {
             timer: None,
+            unavailable,
             listeners: HOST_SIGNALS.map(SignalListener::new),
             signal_edges: (kernel.new_edges(), None),
             watchdog: Watchdog::new(kernel.process.watchdog_limit()),
@@ -213,6 +218,10 @@ impl Scheduler {
         let result = match calls::dispatch(kernel, number, args) {
             Ok(value) => Some(value),
             Err(Stop::Failed(errno)) => Some(-(errno as i64)),
+            Err(Stop::Unavailable(errno, option)) => {
+                self.count_unavailable(number, &option, errno);
+                Some(-(errno as i64))
+            }
             Err(Stop::Blocked(wait)) => match self.block(wait)? {
                 Poll::Ready(result) => result,
                 Poll::Pending => {
@@ -257,6 +266,18 @@ impl Scheduler {
             None => thread.traced.restart_call()?,
         }
         Ok(true)
+    }
+
+    fn count_unavailable(&self, number: u64, option: &str, errno: Errno) {
+        // The C library tries these in every program, and does not need them.
+        if matches!(number as i64, libc::SYS_rseq | libc::SYS_clone3) {
+            return;
+        }
+        let call = format!("{}({option}) = {errno:?}", calls::name(number));
+        let mut counts = self.unavailable.counts();
+        if counts.len() < UNAVAILABLE_MAX || counts.contains_key(&call) {
+            *counts.entry(call).or_default() += 1;
+        }
     }
 
     /// Makes the current thread wait, unless a signal interrupts its call. In that case this

@@ -108,6 +108,12 @@ CASE(logged_calls) {
     SHOW(syscall(SYS_execve, "/proc/self/exe", (char *[]){"isolation", "look_up", NULL}, NULL));
 }
 
+CASE(unavailable_calls) {
+    for (int i = 0; i < 2; i++) SHOW(syscall(SYS_keyctl, 0, 0, 0));
+    SHOW(fcntl(0, F_GET_SEALS));
+    SHOW(isatty(0));
+}
+
 CASE(look_up) {
     for (char **path = args; *path; path++) show("access", access(*path, F_OK));
 }

@@ -457,6 +457,13 @@ CASE(older_calls) {
     SHOW(syscall(SYS_utimes, "file", (long[]){1, 0, 3, 1000000}));
     SHOW(syscall(SYS_utime, "missing", NULL));
     SHOW(syscall(SYS_utime, "file", NULL) ?: fstat(fd, &status) ?: status.st_mtime > 4);
+    SHOW(syscall(SYS_sched_rr_get_interval, 0, &(struct timespec){0}));
+    struct { long inode, next; unsigned short len; char name[]; } *entry;
+    long entries[64], listed = SHOW(syscall(SYS_getdents, open(".", O_RDONLY), entries, sizeof entries));
+    for (long at = 0; at < listed; at += entry->len) {
+        entry = (void *)((char *)entries + at);
+        if (strcmp(entry->name, "file") == 0) SHOW(((char *)entry)[entry->len - 1] == DT_REG);
+    }
     // The host's policy decides the results of these calls.
     if (!args[0]) return;
     SHOW(syscall(SYS_get_robust_list, 0, &head, &len) == 0 && head != 0 && len == 24);

@@ -200,6 +200,19 @@ fn assert_unsupported(program: Program, expected: &str) {
 }
 
 #[test]
+fn unavailable_calls_and_options_are_counted() {
+    let program = program("isolation", "unavailable_calls");
+    let summary = simulate(1, async |node| {
+        let running = node.start(program);
+        let unavailable = running.unavailable.clone();
+        running.finish().await;
+        unavailable.summary().unwrap()
+    });
+    let expected = "fcntl(F_GET_SEALS) = EINVAL (1x), keyctl() = ENOSYS (2x)";
+    assert!(summary.ends_with(expected), "{summary}");
+}
+
+#[test]
 fn unsupported_call_is_named() {
     let expected = "`ptrace`, but Squall does not simulate debugging";
     assert_unsupported(program("isolation", "tracing"), expected);

@@ -4,7 +4,7 @@ use squall_history::{NodeId, Observation, SimTime};
 use squall_machine::{
     Abort, DeviceEvent, HostId, Machine, MachineConfig, Tap, Watcher, Wire, take_abort,
 };
-use squall_supervisor::{Exit, Program};
+use squall_supervisor::{Exit, Program, UnavailableCalls};
 use std::{
     sync::{Arc, Mutex},
     time::Duration,
@@ -51,6 +51,7 @@ pub struct Output {
 
 /// A program that has been started on a node.
 pub struct Running {
+    pub unavailable: UnavailableCalls,
     lines: mpsc::UnboundedReceiver<String>,
     exit: oneshot::Receiver<Exit>,
 }
@@ -85,12 +86,18 @@ impl Node {
 
     pub fn start(&self, program: Program) -> Running {
         let ((print, lines), (report, exit)) = (mpsc::unbounded_channel(), oneshot::channel());
+        let unavailable = UnavailableCalls::default();
+        let counts = unavailable.clone();
         self.machine.boot(self.host, |_| async move {
             let on_output = move |_, line: &str| _ = print.send(line.to_string());
-            _ = report.send(squall_supervisor::run(program, on_output).await);
+            _ = report.send(squall_supervisor::run_counting(program, counts, on_output).await);
             std::future::pending().await
         });
-        Running { lines, exit }
+        Running {
+            unavailable,
+            lines,
+            exit,
+        }
     }
 
     /// Starts `program`, and waits until it prints `ready`.

@@ -3,7 +3,7 @@
 use super::{interfaces, locks, notify::report_descriptor};
 use crate::linux::{
     abi::{Command, FdFlags, Flags, Ptr, Symbolic, pack},
-    kernel::{Kernel, Reply, unsupported},
+    kernel::{Kernel, Reply, unavailable, unsupported},
     objects::{EventFd, Object, Pipe},
 };
 use linux_raw_sys::general::{F_OWNER_PGRP, F_OWNER_PID, f_owner_ex};
@@ -147,7 +147,7 @@ pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: Command, argument: u64) ->
         | libc::F_OFD_GETLK
         | libc::F_OFD_SETLK
         | libc::F_OFD_SETLKW => return locks::fcntl(k, fd, command.0, pointer.cast()),
-        _ => return Err(Errno::EINVAL.into()),
+        _ => return Err(unavailable(Errno::EINVAL, command)),
     }
     Ok(0)
 }
@@ -177,10 +177,12 @@ pub(super) fn ioctl(k: &mut Kernel, fd: i32, request: Flags, argument: Ptr<u32>)
             };
             memory.set(argument, available as u32)?;
         }
+        // Nothing is a terminal, so Linux would also reject these.
+        libc::TCGETS..=libc::TIOCSPGRP | libc::TIOCGWINSZ => return Err(Errno::ENOTTY.into()),
         request if matches!(open.object, Object::Socket(_)) => {
             return interfaces::ioctl(k, request, argument.cast());
         }
-        _ => return Err(Errno::ENOTTY.into()),
+        _ => return Err(unavailable(Errno::ENOTTY, request)),
     }
     Ok(0)
 }

@@ -7,7 +7,7 @@ use super::{
 use crate::linux::{
     abi::{Flags, Text, Whence},
     end::End,
-    kernel::{Kernel, OnSignal, Reply, Stop, Wait, unsupported},
+    kernel::{Kernel, OnSignal, Reply, Stop, Wait, unavailable, unsupported},
     objects::{DataFile, Directory, Object, Status},
     tracee::Buffers,
 };
@@ -228,7 +228,7 @@ pub(super) fn fallocate(k: &mut Kernel, fd: i32, mode: Flags, offset: i64, len: 
     };
     // The disk cannot punch holes, or reserve space beyond the end of a file.
     if mode.0 != 0 {
-        return Err(Errno::EOPNOTSUPP.into());
+        return Err(unavailable(Errno::EOPNOTSUPP, mode));
     }
     k.wait_on(fd);
     wait_for(k, file.volume)?;

@@ -3,7 +3,7 @@
 use crate::linux::{
     abi::{Flags, Ptr, pack},
     fs::{KERNEL_RELEASE, MEMORY_SIZE},
-    kernel::{Kernel, NANOS_PER_SECOND, Reply, UserProcess, unsupported},
+    kernel::{Kernel, NANOS_PER_SECOND, Reply, UserProcess, unavailable, unsupported},
     objects::Descriptors,
     sys::spawn::STACK_LIMIT,
     tracee::USER_ID,
@@ -83,7 +83,7 @@ pub(super) fn uname(k: &mut Kernel, out: Ptr) -> Reply {
 pub(super) fn personality(_: &mut Kernel, persona: Flags) -> Reply {
     match persona.0 {
         -1 | libc::ADDR_NO_RANDOMIZE => Ok(libc::ADDR_NO_RANDOMIZE.into()),
-        _ => Err(Errno::EINVAL.into()),
+        _ => Err(unavailable(Errno::EINVAL, persona)),
     }
 }
 

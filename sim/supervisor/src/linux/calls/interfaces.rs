@@ -2,7 +2,7 @@
 
 use crate::linux::{
     abi::{Ptr, field},
-    kernel::{Kernel, Reply},
+    kernel::{Kernel, Reply, unavailable},
     objects::{Address, Interface, interfaces},
 };
 use libc::{ifconf, ifreq};
@@ -62,7 +62,7 @@ pub(super) fn ioctl(k: &Kernel, request: u64, address: Ptr<ifreq>) -> Reply {
         libc::SIOCGIFHWADDR => {
             |one| [&one.hardware_type.to_le_bytes()[..], &one.hardware_address].concat()
         }
-        _ => return Err(Errno::ENOTTY.into()),
+        _ => return Err(unavailable(Errno::ENOTTY, format!("{request:#x}"))),
     };
     let name = k
         .memory()

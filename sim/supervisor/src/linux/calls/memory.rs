@@ -4,7 +4,7 @@ use super::files::{await_sync, start_sync};
 use crate::linux::{
     abi::{Flags, MapFlags, Protection, Ptr, Symbolic},
     end::End,
-    kernel::{Kernel, Reply, unsupported},
+    kernel::{Kernel, Reply, unavailable, unsupported},
     objects::{DataFile, Device, Object},
     sys::pages::PAGE,
 };
@@ -29,7 +29,7 @@ pub(super) fn mmap(
     offset: u64,
 ) -> Reply {
     if flags.has(libc::MAP_HUGETLB) {
-        return Err(Errno::ENOMEM.into());
+        return Err(unavailable(Errno::ENOMEM, "MAP_HUGETLB"));
     }
     // The limit on locked memory belongs to the host.
     let args = |added: i32| {
@@ -83,7 +83,7 @@ pub(super) fn madvise(k: &mut Kernel, start: Ptr, len: u64, advice: i32) -> Repl
             Ok(0)
         }
         libc::MADV_REMOVE => Err(unsupported("holes in mapped files")),
-        _ => Err(Errno::EINVAL.into()),
+        _ => Err(unavailable(Errno::EINVAL, advice)),
     }
 }
 

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::linux::{
     abi::{MsgFlags, Ptr, Symbolic, field},
-    kernel::{Kernel, Reply, Stop, unsupported},
+    kernel::{Kernel, Reply, Stop, unavailable, unsupported},
     objects::Address,
     tracee::Buffers,
 };
@@ -35,7 +35,7 @@ fn request(k: &mut Kernel, fd: i32, buffers: Buffers, flags: i32) -> Reply<Reque
     match flags {
         // Errors are reported by the next call, and never queued.
         _ if flags & libc::MSG_ERRQUEUE != 0 => Err(Errno::EAGAIN.into()),
-        _ if flags & libc::MSG_FASTOPEN != 0 => Err(Errno::EOPNOTSUPP.into()),
+        _ if flags & libc::MSG_FASTOPEN != 0 => Err(unavailable(Errno::EOPNOTSUPP, "MSG_FASTOPEN")),
         _ if flags & libc::MSG_MORE != 0 && is_udp => Err(unsupported("corked datagrams")),
         _ if flags & !KNOWN_FLAGS != 0 => Err(unsupported(format!("the message flags {flags:#x}"))),
         _ => Ok(Request::new(fd, buffers, flags)),

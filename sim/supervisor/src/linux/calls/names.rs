@@ -11,7 +11,7 @@ use super::{
 use crate::linux::{
     abi::{AtFlags, Dir, Mode, Ptr, Symbolic, Text, pack},
     fs::{FileSystem, Location},
-    kernel::{Kernel, Reply},
+    kernel::{Kernel, Reply, unavailable},
     objects::{DataFile, Object, Status},
 };
 use libc::dirent64;
@@ -191,7 +191,7 @@ pub(super) fn renameat2(
         // Both are names of the same file.
         (0, Some(target)) if target.inode == source.inode => return Ok(0),
         (0 | libc::RENAME_NOREPLACE, _) => at_once(disk.rename(old, new))?,
-        _ => return Err(Errno::EINVAL.into()),
+        _ => return Err(unavailable(Errno::EINVAL, flags)),
     }
     entry_changed(k, &from, source, libc::IN_MOVED_FROM)?;
     entry_changed(k, &to, source, libc::IN_MOVED_TO)?;
@@ -242,8 +242,9 @@ pub(super) fn getcwd(k: &mut Kernel, out: Ptr<u8>, space: u64) -> Reply {
     Ok(path.len() as i64)
 }
 
-/// Reads directory entries. The descriptor's offset is the index of the next one.
-pub(super) fn getdents64(k: &mut Kernel, fd: i32, out: Ptr, space: u32) -> Reply {
+/// Reads directory entries. The descriptor's offset is the index of the next one. The entries of
+/// the older `getdents` have their type at the end.
+pub(super) fn getdents(k: &mut Kernel, fd: i32, out: Ptr, space: u32, is_old: bool) -> Reply {
     let open = k.file(fd)?;
     let is_listed = open.offset > 0
         && matches!(&open.object, Object::Directory(_, entries) if !entries.is_empty());
@@ -276,6 +277,9 @@ pub(super) fn getdents64(k: &mut Kernel, fd: i32, out: Ptr, space: u32) -> Reply
         bytes.extend(&header.0[..name_offset]);
         bytes.extend(entry.name.as_bytes());
         bytes.resize(start + len, 0);
+        if is_old {
+            bytes[start + offset_of!(dirent64, d_type)..].rotate_left(1);
+        }
     }
     k.memory().write(out, &bytes)?;
     Ok(bytes.len() as i64)

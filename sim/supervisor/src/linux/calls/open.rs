@@ -10,7 +10,7 @@ use super::{
 use crate::linux::{
     abi::{Dir, Mode, OpenFlags, Text},
     fs::Location,
-    kernel::{Kernel, OnSignal, Reply, Wait},
+    kernel::{Kernel, OnSignal, Reply, Wait, unavailable},
     objects::{DataFile, Object, ReadOnlyFile, Status},
 };
 use nix::errno::Errno;
@@ -82,7 +82,7 @@ pub(super) fn open_existing(
     let writes = flags & libc::O_ACCMODE != libc::O_RDONLY || has(libc::O_TRUNC);
     let errno = match (status.kind(), location) {
         _ if has(libc::O_CREAT | libc::O_EXCL) => Errno::EEXIST,
-        _ if has(libc::O_TMPFILE) => Errno::EOPNOTSUPP,
+        _ if has(libc::O_TMPFILE) => return Err(unavailable(Errno::EOPNOTSUPP, "O_TMPFILE")),
         (libc::S_IFDIR, _) if writes || has(libc::O_CREAT) => Errno::EISDIR,
         (libc::S_IFDIR, _) => return Ok(Object::Directory(open_dir(k, location)?, Vec::new())),
         _ if has(libc::O_DIRECTORY) => Errno::ENOTDIR,

@@ -2,7 +2,7 @@
 
 use crate::linux::{
     abi::Ptr,
-    kernel::{Kernel, Member, OnSignal, Reply, Wait, unsupported},
+    kernel::{Kernel, Member, OnSignal, Reply, Wait, unavailable, unsupported},
 };
 use nix::errno::Errno;
 
@@ -57,10 +57,10 @@ fn create(k: &mut Kernel, args: CloneArgs) -> Reply<u32> {
     let (flags, [parent_id, child_id]) = (args.flags, args.ids);
     let has = |flag: i32| flags & flag != 0;
     if has(NAMESPACES) {
-        return Err(Errno::EPERM.into());
+        return Err(unavailable(Errno::EPERM, "namespaces"));
     }
     if has(libc::CLONE_PIDFD) {
-        return Err(Errno::EINVAL.into());
+        return Err(unavailable(Errno::EINVAL, "CLONE_PIDFD"));
     }
     let optional = if has(libc::CLONE_VFORK) {
         OPTIONAL | VFORK

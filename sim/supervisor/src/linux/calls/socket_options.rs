@@ -3,7 +3,7 @@
 use super::{control::credentials, sockets::socket_of};
 use crate::linux::{
     abi::{Ptr, Time, field},
-    kernel::{Kernel, Reply},
+    kernel::{Kernel, Reply, unavailable},
     objects::{Address, SocketType},
     tracee::Memory,
 };
@@ -41,7 +41,8 @@ enum Kind {
 /// Keepalive, timeouts, lingering, address reuse, `IPV6_V6ONLY`, broadcast, multicast, the requests
 /// for control messages and UDP's receive buffer take effect. The other options only tune buffers
 /// and packets, which the network does not model, so they are just stored.
-fn kind_of(socket: SocketType, level: i32, name: i32) -> Result<Kind, Errno> {
+fn kind_of(socket: SocketType, level: i32, name: i32) -> Reply<Kind> {
+    let unknown = || unavailable(Errno::ENOPROTOOPT, format!("level {level}, option {name}"));
     let (any, natural) = (i32::MIN.into()..=i32::MAX.into(), 0..=i32::MAX.into());
     Ok(match (level, name) {
         (SOL_SOCKET, libc::SO_KEEPALIVE | libc::SO_REUSEADDR | libc::SO_REUSEPORT)
@@ -52,10 +53,12 @@ fn kind_of(socket: SocketType, level: i32, name: i32) -> Result<Kind, Errno> {
         (SOL_SOCKET, libc::SO_PRIORITY) => Kind::Number(0, any),
         (SOL_SOCKET, libc::SO_LINGER) => Kind::Linger,
         (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => Kind::Timeout,
-        (SOL_SOCKET, _) => return Err(Errno::ENOPROTOOPT),
-        _ if socket.domain == libc::AF_UNIX => return Err(Errno::EOPNOTSUPP),
-        (IPPROTO_TCP, _) if socket.protocol != IPPROTO_TCP => return Err(Errno::ENOPROTOOPT),
-        (IPPROTO_IPV6, _) if socket.domain != libc::AF_INET6 => return Err(Errno::ENOPROTOOPT),
+        (SOL_SOCKET, _) => return Err(unknown()),
+        _ if socket.domain == libc::AF_UNIX => return Err(Errno::EOPNOTSUPP.into()),
+        (IPPROTO_TCP, _) if socket.protocol != IPPROTO_TCP => return Err(Errno::ENOPROTOOPT.into()),
+        (IPPROTO_IPV6, _) if socket.domain != libc::AF_INET6 => {
+            return Err(Errno::ENOPROTOOPT.into());
+        }
 
         (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK | libc::TCP_QUICKACK) => Kind::Flag(false),
         (IPPROTO_TCP, libc::TCP_KEEPIDLE) => Kind::Number(7_200, 1..=32_767),
@@ -93,7 +96,7 @@ fn kind_of(socket: SocketType, level: i32, name: i32) -> Result<Kind, Errno> {
         (IPPROTO_IP, libc::IP_DROP_MEMBERSHIP)
         | (IPPROTO_IPV6, libc::IPV6_DROP_MEMBERSHIP)
         | (IPPROTO_IP | IPPROTO_IPV6, libc::MCAST_LEAVE_GROUP) => Kind::Membership(false),
-        _ => return Err(Errno::ENOPROTOOPT),
+        _ => return Err(unknown()),
     })
 }
 

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::linux::{
     abi::{Domain, FdFlags, Ptr, SocketKind, Symbolic},
-    kernel::{Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait},
+    kernel::{Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait, unavailable},
     objects::{Address, Object, Socket, SocketType, UnixName},
 };
 use libc::sockaddr;
@@ -64,8 +64,9 @@ fn open_socket(k: &mut Kernel, socket: Socket, flags: i32) -> Reply {
 
 pub(super) fn socket(k: &mut Kernel, domain: Domain, kind: SocketKind, protocol: i32) -> Reply {
     let edges = k.new_edges();
-    let socket = k.net.socket(socket_type(domain, kind, protocol), edges)?;
-    open_socket(k, socket, kind.0)
+    let socket = k.net.socket(socket_type(domain, kind, protocol), edges);
+    let lacking = |errno| unavailable(errno, format!("{domain}, {kind}, {protocol}"));
+    open_socket(k, socket.map_err(lacking)?, kind.0)
 }
 
 pub(super) fn socketpair(

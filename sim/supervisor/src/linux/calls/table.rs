@@ -9,7 +9,7 @@ use super::{
 };
 use crate::linux::{
     abi::{AtFlags, ClockId, Dir, FdFlags, Flags, Ptr},
-    kernel::{Kernel, Reply, unsupported},
+    kernel::{Kernel, Reply, unavailable, unsupported},
     tracee::USER_ID,
 };
 
@@ -34,6 +34,8 @@ enum Class {
 fn simulated<P>(handler: impl IntoHandler<P>) -> Class {
     Class::Simulated(handler.into_handler())
 }
+
+const UNKNOWN: &str = "this call";
 
 type K<'k> = &'k mut Kernel;
 
@@ -75,6 +77,7 @@ fn classify(call: Sysno) -> Class {
         S::sched_getaffinity => simulated(threads::sched_getaffinity),
         S::sched_getparam => simulated(threads::sched_getparam),
         S::sched_setparam => simulated(threads::sched_setparam),
+        S::sched_rr_get_interval => simulated(time::sched_rr_get_interval),
         S::getcpu => simulated(threads::getcpu),
         S::futex => simulated(futex::futex),
         // The scheduler may choose any order, so it also satisfies these requests.
@@ -258,7 +261,8 @@ fn classify(call: Sysno) -> Class {
         S::chdir => simulated(names::chdir),
         S::fchdir => simulated(names::fchdir),
         S::getcwd => simulated(names::getcwd),
-        S::getdents64 => simulated(names::getdents64),
+        S::getdents => simulated(|k: K, fd, out, len| names::getdents(k, fd, out, len, true)),
+        S::getdents64 => simulated(|k: K, fd, out, len| names::getdents(k, fd, out, len, false)),
 
         // Metadata.
         S::stat => simulated(|k: K, path, out| metadata::fstatat(k, CWD, path, out, PLAIN)),
@@ -305,6 +309,24 @@ fn classify(call: Sysno) -> Class {
         | S::pkey_alloc | S::map_shadow_stack | S::perf_event_open | S::userfaultfd
         | S::sched_getattr | S::sched_setattr | S::mincore | S::seccomp
         | S::landlock_create_ruleset => Unavailable(Errno::ENOSYS),
+        S::io_destroy | S::io_getevents | S::io_pgetevents | S::io_submit | S::io_cancel
+        | S::migrate_pages | S::move_pages | S::set_mempolicy_home_node | S::pkey_mprotect
+        | S::pkey_free | S::landlock_add_rule | S::landlock_restrict_self | S::add_key
+        | S::request_key | S::keyctl | S::quotactl | S::quotactl_fd | S::memfd_secret
+        | S::process_madvise | S::process_mrelease | S::cachestat | S::futex_wake | S::futex_wait
+        | S::futex_requeue | S::statmount | S::listmount | S::lsm_get_self_attr
+        | S::lsm_set_self_attr | S::lsm_list_modules | S::setxattrat | S::getxattrat
+        | S::listxattrat | S::removexattrat | S::open_tree_attr | S::file_getattr | S::file_setattr
+        | S::uprobe | S::uretprobe | S::name_to_handle_at
+        | S::open_by_handle_at => Unavailable(Errno::ENOSYS),
+        // Obsolete calls, and those that Linux has never had on x86-64.
+        S::uselib | S::ustat | S::sysfs | S::modify_ldt | S::_sysctl | S::create_module
+        | S::get_kernel_syms | S::query_module | S::nfsservctl | S::getpmsg | S::putpmsg
+        | S::afs_syscall | S::tuxcall | S::security | S::set_thread_area | S::get_thread_area
+        | S::lookup_dcookie | S::epoll_ctl_old | S::epoll_wait_old
+        | S::vserver => Unavailable(Errno::ENOSYS),
+        // The supervisor restarts calls itself, so there is never one to resume.
+        S::restart_syscall => Unavailable(Errno::EINTR),
         S::getxattr | S::lgetxattr | S::fgetxattr | S::setxattr | S::lsetxattr | S::fsetxattr
         | S::listxattr | S::llistxattr | S::flistxattr | S::removexattr | S::lremovexattr
         | S::fremovexattr => Unavailable(Errno::EOPNOTSUPP),
@@ -316,13 +338,17 @@ fn classify(call: Sysno) -> Class {
         | S::delete_module | S::finit_module | S::init_module | S::ioperm | S::iopl | S::kexec_load
         | S::mount | S::pivot_root | S::reboot | S::sched_setscheduler | S::setdomainname
         | S::setgroups | S::sethostname | S::setns | S::settimeofday | S::swapoff
-        | S::swapon | S::umount2 | S::fanotify_init | S::unshare => Unavailable(Errno::EPERM),
+        | S::swapon | S::umount2 | S::fanotify_init | S::unshare | S::syslog | S::vhangup
+        | S::fanotify_mark | S::kexec_file_load | S::open_tree | S::move_mount | S::fsopen
+        | S::fsconfig | S::fsmount | S::fspick | S::mount_setattr => Unavailable(Errno::EPERM),
 
-        S::semget | S::msgget | S::mq_open => {
-            Unsupported("System V semaphores and message queues")
-        }
+        S::semget | S::semop | S::semtimedop | S::semctl => Unsupported("System V semaphores"),
+        S::msgget | S::msgsnd | S::msgrcv | S::msgctl | S::mq_open | S::mq_unlink | S::mq_timedsend
+        | S::mq_timedreceive | S::mq_notify | S::mq_getsetattr => Unsupported("message queues"),
+        S::remap_file_pages => Unsupported("nonlinear mappings"),
         S::ptrace | S::process_vm_readv | S::process_vm_writev => Unsupported("debugging"),
-        _ => Unsupported("this call"),
+        // `Sysno` is not exhaustive. A test checks that none of its calls arrives here.
+        _ => Unsupported(UNKNOWN),
     }
 }
 
@@ -345,12 +371,55 @@ pub(crate) fn dispatch(kernel: &mut Kernel, number: u64, args: [u64; 6]) -> Repl
             transferred => Ok(transferred as i64),
         };
     }
-    let class = Sysno::new(number as usize).map_or(Class::Unsupported("this call"), classify);
+    let class = Sysno::new(number as usize).map_or(Class::Unsupported(UNKNOWN), classify);
     match class {
         Class::Native => kernel.forward(),
         Class::Simulated(handler) => (handler.run)(kernel, args),
         Class::Constant(value) => Ok(value.into()),
-        Class::Unavailable(errno) => Err(errno.into()),
+        Class::Unavailable(errno) => Err(unavailable(errno, "")),
         Class::Unsupported(feature) => Err(unsupported(feature)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::{collections::BTreeMap, fs};
+
+    fn all_calls() -> impl Iterator<Item = Sysno> {
+        (0..=Sysno::last().id() as usize).filter_map(Sysno::new)
+    }
+
+    #[test]
+    fn every_call_is_classified() {
+        let is_unknown = |call: &Sysno| matches!(classify(*call), Class::Unsupported(UNKNOWN));
+        assert_eq!(Vec::from_iter(all_calls().filter(is_unknown)), []);
+    }
+
+    #[test]
+    fn manual_lists_every_call() {
+        const HEADER: &str = "| Treatment | Calls |\n| --- | --- |\n";
+        let mut rows = BTreeMap::<String, Vec<&str>>::new();
+        for call in all_calls() {
+            let treatment = match classify(call) {
+                Class::Native => "Passed to Linux".to_string(),
+                Class::Simulated(_) => "Simulated".to_string(),
+                Class::Constant(_) => "Returns a fixed value".to_string(),
+                Class::Unavailable(errno) => format!("Fails with `{errno:?}`"),
+                Class::Unsupported(_) => "Ends the run".to_string(),
+            };
+            rows.entry(treatment).or_default().push(call.name());
+        }
+        let path = env!("CARGO_MANIFEST_DIR").to_string() + "/../../docs/reference/system-calls.md";
+        let page = fs::read_to_string(&path).unwrap();
+        let mut expected = page.split_once(HEADER).unwrap().0.to_string() + HEADER;
+        for (treatment, mut names) in rows.into_iter().rev() {
+            names.sort_unstable();
+            expected += &format!("| {treatment} | `{}` |\n", names.join(" "));
+        }
+        match std::env::var("INSTA_UPDATE").as_deref() {
+            Ok("always") => fs::write(path, expected).unwrap(),
+            _ => assert_eq!(page, expected, "rerun with INSTA_UPDATE=always"),
+        }
     }
 }

@@ -5,7 +5,7 @@ use crate::{
     linux::{
         abi::{Flags, Ptr},
         end::End,
-        kernel::{Kernel, Reply, Stop, Thread, Wait, unsupported},
+        kernel::{Kernel, Reply, Stop, Thread, Wait, unavailable, unsupported},
     },
     program::Exit,
 };
@@ -113,7 +113,7 @@ pub(super) fn arch_prctl(k: &mut Kernel, request: u64, _address: Ptr) -> Reply {
     const SEGMENT_BASE_REQUESTS: std::ops::RangeInclusive<u64> = 0x1001..=0x1004;
     match SEGMENT_BASE_REQUESTS.contains(&request) {
         true => k.forward(),
-        false => Err(Errno::EINVAL.into()),
+        false => Err(unavailable(Errno::EINVAL, format!("{request:#x}"))),
     }
 }
 
@@ -141,7 +141,7 @@ pub(super) fn prctl(k: &mut Kernel, option: i32, value: u64) -> Reply {
         | libc::PR_SET_NO_NEW_PRIVS
         | libc::PR_SET_KEEPCAPS
         | libc::PR_SET_DUMPABLE => Ok(0),
-        _ => Err(Errno::EINVAL.into()),
+        _ => Err(unavailable(Errno::EINVAL, option)),
     }
 }
 

@@ -142,3 +142,9 @@ pub(super) fn clock_nanosleep(
         false => Err(Wait::sleep(deadline, OnSignal::Fail).into()),
     }
 }
+
+/// Reports a fixed time slice.
+pub(super) fn sched_rr_get_interval(k: &mut Kernel, _id: i32, out: Ptr<timespec>) -> Reply {
+    write_duration(k, out, TICK)?;
+    Ok(0)
+}

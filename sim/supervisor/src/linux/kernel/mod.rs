@@ -22,7 +22,7 @@ pub(crate) use clock::{Deadline, NANOS_PER_SECOND, Readings, TICK};
 pub(crate) use family::{Change, INIT, Member};
 pub(crate) use output::OutputFn;
 pub(crate) use process::UserProcess;
-pub(crate) use reply::{Reply, Stop, unsupported};
+pub(crate) use reply::{Reply, Stop, unavailable, unsupported};
 pub(crate) use segments::Segment;
 pub(crate) use signals::{Signal, signal_bit};
 pub(crate) use state::Kernel;

@@ -9,6 +9,8 @@ use std::io;
 pub(crate) enum Stop {
     /// The call fails with this error.
     Failed(Errno),
+    /// Like `Failed`, but only because Squall lacks the call or, if given, this option of it.
+    Unavailable(Errno, String),
     /// The thread must wait. The handler is called again when the thread may be able to continue.
     Blocked(Wait),
     /// The calling thread has exited.
@@ -25,6 +27,11 @@ pub(crate) type Reply<T = i64> = Result<T, Stop>;
 /// Returns the result that ends the run because the program uses `feature`.
 pub(crate) fn unsupported(feature: impl Into<String>) -> Stop {
     Stop::Unsupported(feature.into())
+}
+
+/// Returns the result for an `option` of a call that Squall does not implement.
+pub(crate) fn unavailable(errno: Errno, option: impl ToString) -> Stop {
+    Stop::Unavailable(errno, option.to_string())
 }
 
 impl From<Errno> for Stop {
