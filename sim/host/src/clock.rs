@@ -6,7 +6,7 @@
 use crate::{
     context::{ContextGuard, is_inside_node},
     jobs::{self, Wait},
-    real::{duration, real},
+    real::{call_real, duration},
     turn,
 };
 use libc::{c_int, c_void, clockid_t, time_t, timespec, timeval};
@@ -68,6 +68,7 @@ pub(crate) fn simulated_time(clock: clockid_t) -> Option<Duration> {
 pub(crate) unsafe extern "C" fn clock_gettime(clock: clockid_t, to: *mut timespec) -> c_int {
     match simulated_time(clock) {
         Some(at) => {
+            // SAFETY: the caller guarantees that `to` is writable.
             unsafe {
                 to.write(timespec {
                     tv_sec: at.as_secs() as _,
@@ -77,9 +78,8 @@ pub(crate) unsafe extern "C" fn clock_gettime(clock: clockid_t, to: *mut timespe
             0
         }
         None => {
-            let real: unsafe extern "C" fn(clockid_t, *mut timespec) -> c_int =
-                unsafe { std::mem::transmute(real(c"clock_gettime")) };
-            unsafe { real(clock, to) }
+            // SAFETY: the caller meets the requirements of libc's function.
+            unsafe { call_real!(clock_gettime(clock, to)) }
         }
     }
 }
@@ -91,6 +91,7 @@ pub(crate) unsafe extern "C" fn gettimeofday(to: *mut timeval, zone: *mut c_void
     match simulated_time(libc::CLOCK_REALTIME) {
         Some(_) if to.is_null() => 0,
         Some(at) => {
+            // SAFETY: the caller guarantees that `to` is writable.
             unsafe {
                 to.write(timeval {
                     tv_sec: at.as_secs() as _,
@@ -100,9 +101,8 @@ pub(crate) unsafe extern "C" fn gettimeofday(to: *mut timeval, zone: *mut c_void
             0
         }
         None => {
-            let real: unsafe extern "C" fn(*mut timeval, *mut c_void) -> c_int =
-                unsafe { std::mem::transmute(real(c"gettimeofday")) };
-            unsafe { real(to, zone) }
+            // SAFETY: the caller meets the requirements of libc's function.
+            unsafe { call_real!(gettimeofday(to, zone)) }
         }
     }
 }
@@ -115,8 +115,10 @@ pub(crate) unsafe extern "C" fn time(to: *mut time_t) -> time_t {
         tv_sec: 0,
         tv_nsec: 0,
     };
+    // SAFETY: `now` is writable.
     unsafe { clock_gettime(libc::CLOCK_REALTIME, &raw mut now) };
     if !to.is_null() {
+        // SAFETY: the caller guarantees that `to` is writable.
         unsafe { to.write(now.tv_sec) };
     }
     now.tv_sec
@@ -130,12 +132,12 @@ pub(crate) unsafe extern "C" fn nanosleep(
     remaining: *mut timespec,
 ) -> c_int {
     if is_inside_node() && !requested.is_null() {
+        // SAFETY: `requested` is not null, so it is readable.
         sleep(duration(unsafe { *requested }));
         return 0;
     }
-    let real: unsafe extern "C" fn(*const timespec, *mut timespec) -> c_int =
-        unsafe { std::mem::transmute(real(c"nanosleep")) };
-    unsafe { real(requested, remaining) }
+    // SAFETY: the caller meets the requirements of libc's function.
+    unsafe { call_real!(nanosleep(requested, remaining)) }
 }
 
 // SAFETY: libc's signature.
@@ -153,10 +155,10 @@ pub(crate) unsafe extern "C" fn clock_nanosleep(
         } else {
             simulated_time(clock)
         };
+        // SAFETY: `requested` is not null, so it is readable.
         sleep(duration(unsafe { *requested }).saturating_sub(start.unwrap_or_default()));
         return 0;
     }
-    type Sleep = unsafe extern "C" fn(clockid_t, c_int, *const timespec, *mut timespec) -> c_int;
-    let real: Sleep = unsafe { std::mem::transmute(real(c"clock_nanosleep")) };
-    unsafe { real(clock, flags, requested, remaining) }
+    // SAFETY: the caller meets the requirements of libc's function.
+    unsafe { call_real!(clock_nanosleep(clock, flags, requested, remaining)) }
 }

@@ -65,8 +65,8 @@ pub(crate) fn variable(name: &CStr) -> Option<&'static CStr> {
         .iter()
         .map(|variable| variable.load(Ordering::Relaxed))
         .take_while(|variable| !variable.is_null());
-    // SAFETY: the entries are C strings that are never freed.
     variables
+        // SAFETY: the entries are C strings that are never freed.
         .map(|variable| unsafe { CStr::from_ptr(variable) })
         .find_map(|variable| {
             CStr::from_bytes_with_nul(

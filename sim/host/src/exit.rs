@@ -70,8 +70,8 @@ unsafe extern "C-unwind" fn exit(code: c_int) -> ! {
         reset_std_exit_guard();
         end_node(|| Process::exit(code));
     }
-    let real: unsafe extern "C" fn(c_int) -> ! = unsafe { std::mem::transmute(real(c"exit")) };
-    unsafe { real(code) }
+    // SAFETY: the signature is libc's own.
+    unsafe { real(c"exit", libc::exit as unsafe extern "C" fn(_) -> !)(code) }
 }
 
 // SAFETY: see `exit`.
@@ -81,6 +81,6 @@ unsafe extern "C-unwind" fn abort() -> ! {
     if is_inside_node() {
         end_node(|| Process::crash("called process::abort".to_string()));
     }
-    let real: unsafe extern "C" fn() -> ! = unsafe { std::mem::transmute(real(c"abort")) };
-    unsafe { real() }
+    // SAFETY: the signature is libc's own.
+    unsafe { real(c"abort", libc::abort as unsafe extern "C" fn() -> !)() }
 }

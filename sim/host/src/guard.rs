@@ -9,7 +9,7 @@
 use crate::{
     context::is_inside_node,
     environment, jobs,
-    real::real,
+    real::call_real,
     reject::{self, Resource},
 };
 use libc::{c_char, c_int, c_uint, c_void, mode_t, pid_t};
@@ -27,18 +27,11 @@ fn fail(errno: c_int) -> c_int {
 /// `path` must be null or a C string.
 unsafe fn reject_path(call: &str, path: *const c_char) -> Option<c_int> {
     if is_inside_node() && !path.is_null() {
+        // SAFETY: `path` is not null, so it is a C string.
         reject::path(call, unsafe { CStr::from_ptr(path) }).map(fail)
     } else {
         None
     }
-}
-
-/// Returns the real libc function `$name`.
-macro_rules! real_function {
-    ($name:ident) => {{
-        let name = concat!(stringify!($name), "\0").as_bytes();
-        real(CStr::from_bytes_with_nul(name).expect("an identifier contains no NUL"))
-    }};
 }
 
 /// Defines replacements for libc's `open` functions, which check whether a node may use the path.
@@ -54,12 +47,12 @@ macro_rules! guard_open_calls {
             flags: c_int,
             mode: mode_t,
         ) -> c_int {
+            // SAFETY: the caller passes null or a C string.
             if let Some(failed) = unsafe { reject_path(stringify!($name), path) } {
                 return failed;
             }
-            let real: unsafe extern "C" fn($($at: c_int,)? *const c_char, c_int, mode_t) -> c_int =
-                unsafe { std::mem::transmute(real_function!($name)) };
-            unsafe { real($($at,)? path, flags, mode) }
+            // SAFETY: the caller meets the requirements of libc's function.
+            unsafe { call_real!($name($($at,)? path, flags, mode)) }
         }
     )*};
 }
@@ -81,12 +74,12 @@ macro_rules! guard_path_calls {
             path: *const c_char
             $(, $argument: $type)*
         ) -> $result {
+            // SAFETY: the caller passes null or a C string.
             if unsafe { reject_path(stringify!($name), path) }.is_some() {
                 return $rejected;
             }
-            let real: unsafe extern "C" fn($($of,)* *const c_char $(, $type)*) -> $result =
-                unsafe { std::mem::transmute(real_function!($name)) };
-            unsafe { real($($before,)* path $(, $argument)*) }
+            // SAFETY: the caller meets the requirements of libc's function.
+            unsafe { call_real!($name($($before,)* path $(, $argument)*)) }
         }
     )*};
 }
@@ -117,9 +110,8 @@ unsafe extern "C" fn socket(domain: c_int, kind: c_int, protocol: c_int) -> c_in
     if is_inside_node() {
         return fail(reject::call("socket", Resource::of_socket(domain, kind)));
     }
-    let real: unsafe extern "C" fn(c_int, c_int, c_int) -> c_int =
-        unsafe { std::mem::transmute(real(c"socket")) };
-    unsafe { real(domain, kind, protocol) }
+    // SAFETY: the caller meets the requirements of libc's function.
+    unsafe { call_real!(socket(domain, kind, protocol)) }
 }
 
 // SAFETY: libc's signature.
@@ -129,8 +121,8 @@ unsafe extern "C" fn fork() -> pid_t {
     if is_inside_node() {
         return fail(reject::call("fork", Resource::Process));
     }
-    let real: unsafe extern "C" fn() -> pid_t = unsafe { std::mem::transmute(real(c"fork")) };
-    unsafe { real() }
+    // SAFETY: the caller meets the requirements of libc's function.
+    unsafe { call_real!(fork()) }
 }
 
 // SAFETY: libc's signature.
@@ -147,26 +139,15 @@ unsafe extern "C" fn posix_spawnp(
     if is_inside_node() {
         return reject::call("posix_spawnp", Resource::Process);
     }
-    type Spawn = unsafe extern "C" fn(
-        *mut pid_t,
-        *const c_char,
-        *const c_void,
-        *const c_void,
-        *const *mut c_char,
-        *const *mut c_char,
-    ) -> c_int;
-    let real: Spawn = unsafe { std::mem::transmute(real(c"posix_spawnp")) };
+    // SAFETY: the caller passes a C string.
     let found = environment::find_program(unsafe { CStr::from_ptr(file) });
     let file = found.as_deref().map_or(file, CStr::as_ptr);
+    let variables = environment::for_child(variables);
+    // SAFETY: the caller meets the requirements of libc's function.
     unsafe {
-        real(
-            pid,
-            file,
-            actions,
-            attributes,
-            arguments,
-            environment::for_child(variables),
-        )
+        call_real!(posix_spawnp(
+            pid, file, actions, attributes, arguments, variables
+        ))
     }
 }
 
@@ -182,7 +163,6 @@ unsafe extern "C" fn pthread_attr_init(attributes: *mut libc::pthread_attr_t) ->
         // This function overrides madsim's, which also prevents new threads in a simulation.
         return libc::EAGAIN;
     }
-    let real: unsafe extern "C" fn(*mut libc::pthread_attr_t) -> c_int =
-        unsafe { std::mem::transmute(real(c"pthread_attr_init")) };
-    unsafe { real(attributes) }
+    // SAFETY: the caller meets the requirements of libc's function.
+    unsafe { call_real!(pthread_attr_init(attributes)) }
 }

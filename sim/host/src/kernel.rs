@@ -6,7 +6,7 @@
 use crate::{
     context::is_inside_node,
     environment,
-    real::{raw_syscall, real},
+    real::{call_real, raw_syscall},
     syscalls,
 };
 use libc::{c_int, c_long};
@@ -18,6 +18,7 @@ unsafe extern "C" fn getpid() -> libc::pid_t {
     if is_inside_node() {
         syscalls::PID
     } else {
+        // SAFETY: `getpid` takes no arguments.
         unsafe { raw_syscall(libc::SYS_getpid, [0; 6]) as libc::pid_t }
     }
 }
@@ -29,12 +30,12 @@ unsafe extern "C" fn getenv(name: *const libc::c_char) -> *mut libc::c_char {
     if is_inside_node() {
         return std::ptr::null_mut();
     }
-    let real: unsafe extern "C" fn(*const libc::c_char) -> *mut libc::c_char =
-        unsafe { std::mem::transmute(real(c"getenv")) };
     // Checking the real list first finds a variable even while another thread hides the
     // environment.
-    let found = unsafe { real(name) };
+    // SAFETY: the caller meets the requirements of libc's function.
+    let found = unsafe { call_real!(getenv(name)) };
     if found.is_null() {
+        // SAFETY: the caller passes a C string.
         environment::variable(unsafe { std::ffi::CStr::from_ptr(name) })
             .map_or(found, |value| value.as_ptr().cast_mut())
     } else {
@@ -57,11 +58,14 @@ unsafe extern "C" fn syscall(
 ) -> c_long {
     let args = [a, b, c, d, e, f];
     let result = if is_inside_node() {
+        // SAFETY: the caller passes valid arguments for this system call.
         unsafe { syscalls::dispatch(number, args) }
     } else {
+        // SAFETY: as above.
         unsafe { raw_syscall(number, args) }
     };
     if (-4095..0).contains(&result) {
+        // SAFETY: the pointer refers to this thread's `errno`.
         unsafe { *libc::__errno_location() = -result as c_int };
         return -1;
     }

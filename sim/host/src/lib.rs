@@ -28,6 +28,8 @@
 //! * `--cfg tokio_unstable` seeds each runtime's random numbers, with which `tokio::select!` picks
 //!   a branch. Without it, only the first run in each process is reproducible.
 
+#![deny(clippy::undocumented_unsafe_blocks)]
+
 #[cfg(madsim)]
 mod clock;
 #[cfg(madsim)]

@@ -6,7 +6,7 @@
 use crate::{
     context::{ContextGuard, is_inside_node},
     net::lookup_host,
-    real::real,
+    real::call_real,
 };
 use libc::{addrinfo, c_char, c_int};
 use std::{
@@ -40,38 +40,25 @@ unsafe extern "C" fn getaddrinfo(
     hints: *const addrinfo,
     to: *mut *mut addrinfo,
 ) -> c_int {
-    type Lookup = unsafe extern "C" fn(
-        *const c_char,
-        *const c_char,
-        *const addrinfo,
-        *mut *mut addrinfo,
-    ) -> c_int;
-    let real: Lookup = unsafe { std::mem::transmute(real(c"getaddrinfo")) };
     if !is_inside_node() {
-        return unsafe { real(name, service, hints, to) };
+        // SAFETY: the caller meets the requirements of libc's function.
+        return unsafe { call_real!(getaddrinfo(name, service, hints, to)) };
     }
     let _as_machine = ContextGuard::machine();
     let address = if name.is_null() {
         None
     } else {
+        // SAFETY: `name` is not null, so it is a C string.
         resolve(unsafe { CStr::from_ptr(name) })
     };
     if address.is_none() && !name.is_null() {
         return libc::EAI_NONAME;
     }
-    let mut hints = if hints.is_null() {
-        unsafe { std::mem::zeroed() }
-    } else {
-        unsafe { *hints }
-    };
+    // SAFETY: `hints` is null or readable, and zeros are a valid `addrinfo`.
+    let mut hints = unsafe { hints.as_ref().copied().unwrap_or(std::mem::zeroed()) };
     hints.ai_flags =
         hints.ai_flags & !libc::AI_ADDRCONFIG | libc::AI_NUMERICHOST | libc::AI_NUMERICSERV;
-    unsafe {
-        real(
-            address.as_deref().map_or(name, CStr::as_ptr),
-            service,
-            &raw const hints,
-            to,
-        )
-    }
+    let name = address.as_deref().map_or(name, CStr::as_ptr);
+    // SAFETY: the caller meets the requirements of libc's function.
+    unsafe { call_real!(getaddrinfo(name, service, &raw const hints, to)) }
 }

@@ -210,10 +210,10 @@ unsafe extern "C" fn on_fault(signal: c_int, info: *mut siginfo_t, context: *mut
         .iter()
         .zip(PREVIOUS.get().into_iter().flatten())
         .find(|(fault, _)| **fault == signal);
-    // SAFETY: the action came from `sigaction`.
-    previous
-        .into_iter()
-        .for_each(|(_, action)| _ = unsafe { libc::sigaction(signal, action, null_mut()) });
+    if let Some((_, action)) = previous {
+        // SAFETY: the action came from `sigaction`.
+        unsafe { libc::sigaction(signal, action, null_mut()) };
+    }
 }
 
 /// Emulates `rdtsc` or `rdtscp`, and returns false for any other instruction. In a node, the
@@ -227,6 +227,7 @@ unsafe fn emulate_rdtsc(registers: &mut [i64; 23]) -> bool {
         bytes
             .iter()
             .enumerate()
+            // SAFETY: a byte is read only if the earlier ones show that the instruction continues.
             .all(|(i, byte)| unsafe { *instruction.add(i) } == *byte)
     };
     if is(&[0x0f, 0x31]) {

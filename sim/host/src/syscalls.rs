@@ -101,6 +101,7 @@ fn name(calls: Calls, number: c_long) -> Option<&'static str> {
 pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
     let [a, b, c, d, ..] = args;
     let fail = |errno: c_int| -c_long::from(errno);
+    // SAFETY: the caller guarantees that the arguments are valid.
     let real = || on_machine(|| unsafe { raw_syscall(number, args) });
     if name(HARMLESS, number).is_some() {
         return real();
@@ -110,20 +111,27 @@ pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
             let path = if path == 0 {
                 c""
             } else {
+                // SAFETY: this argument is a path, and it is not null.
                 unsafe { CStr::from_ptr(path as *const c_char) }
             };
             return reject::path(name, path).map_or_else(real, fail);
         }
     }
     match number {
+        // SAFETY: the arguments are those of `futex`.
         libc::SYS_futex => unsafe { futex(args) }.unwrap_or_else(real),
-        libc::SYS_clock_gettime => unsafe { clock::clock_gettime(a as _, b as _) }.into(),
-        libc::SYS_gettimeofday => unsafe { clock::gettimeofday(a as _, b as _) }.into(),
+        // SAFETY: the function takes the same arguments as the system call.
+        libc::SYS_clock_gettime => unsafe { clock::clock_gettime(a as _, b as _).into() },
+        // SAFETY: as above.
+        libc::SYS_gettimeofday => unsafe { clock::gettimeofday(a as _, b as _).into() },
+        // SAFETY: as above.
         libc::SYS_time => unsafe { clock::time(a as _) },
-        libc::SYS_nanosleep => unsafe { clock::nanosleep(a as _, b as _) }.into(),
-        libc::SYS_clock_nanosleep => {
-            unsafe { clock::clock_nanosleep(a as _, b as _, c as _, d as _) }.into()
-        }
+        // SAFETY: as above.
+        libc::SYS_nanosleep => unsafe { clock::nanosleep(a as _, b as _).into() },
+        // SAFETY: as above.
+        libc::SYS_clock_nanosleep => unsafe {
+            clock::clock_nanosleep(a as _, b as _, c as _, d as _).into()
+        },
         libc::SYS_sched_yield => {
             clock::sleep(if jobs::is_job() {
                 YIELD
@@ -136,6 +144,7 @@ pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
         libc::SYS_getrandom => {
             if a != 0 && b > 0 {
                 let _as_machine = ContextGuard::machine();
+                // SAFETY: the call passes `b` writable bytes at `a`.
                 SimEnv::rng().fill_bytes(unsafe {
                     std::slice::from_raw_parts_mut(a as *mut u8, b as usize)
                 });
@@ -148,10 +157,12 @@ pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
         // Standard input is empty.
         libc::SYS_read | libc::SYS_readv if a == 0 => 0,
         libc::SYS_getrusage => {
+            // SAFETY: the call passes a writable `rusage`.
             unsafe { (b as *mut libc::rusage).write_bytes(0, 1) };
             0
         }
         libc::SYS_getcwd if b >= 2 => {
+            // SAFETY: the buffer has at least two bytes.
             unsafe { (a as *mut [u8; 2]).write(*b"/\0") };
             2
         }
@@ -160,6 +171,7 @@ pub(crate) unsafe fn dispatch(number: c_long, args: [c_long; 6]) -> c_long {
             let flags = if number == libc::SYS_clone {
                 a
             } else {
+                // SAFETY: the structure that `clone3` takes starts with its flags.
                 unsafe { *(a as *const c_long) }
             };
             fail(reject::call(
@@ -218,6 +230,7 @@ unsafe fn futex([address, operation, value, timeout, ..]: [c_long; 6]) -> Option
     if has_changed() {
         return Some((-libc::EAGAIN).into());
     }
+    // SAFETY: the timeout of a wait is null or a readable `timespec`.
     let deadline = unsafe { (timeout as *const libc::timespec).as_ref() }.map(|time| {
         match (duration(*time), is_absolute) {
             (time, false) => turn::now() + time,

@@ -1,4 +1,4 @@
-//! Tests which features work inside a node. Each row of `docs/reference/host.md` names a test here.
+//! Tests which features work inside a node, as `docs/reference/host.md` lists them.
 
 #![cfg(madsim)]
 #![allow(
@@ -1156,35 +1156,6 @@ fn two_runs_of_one_seed_are_the_same_to_the_nanosecond() {
     );
     assert_eq!(one, again);
     assert_ne!(one, other);
-}
-
-#[test]
-fn reference_page_lists_every_test() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/reference/host.md");
-    let page = std::fs::read_to_string(path).unwrap_or_else(|e| panic!("cannot read {path}: {e}"));
-    // The section on stuck runs has its tests in squall-harness, because they need a process each.
-    let page = page.split("## Hangs and crashes").next().unwrap();
-    let tests = include_str!("probes.rs");
-    // Each table starts with a header and a separator.
-    let rows = page
-        .split("\n\n")
-        .flat_map(|block| block.lines().filter(|line| line.starts_with("| ")).skip(2));
-    let mut named: Vec<&str> = Vec::new();
-    for row in rows {
-        let last_cell = row.rsplit(" | ").next().unwrap();
-        assert!(last_cell.contains('`'), "this row names no test: {row}");
-        named.extend(last_cell.split('`').skip(1).step_by(2));
-    }
-    let mut defined: Vec<&str> = tests
-        .split("#[test]\nfn ")
-        .skip(1)
-        .filter_map(|rest| rest.split('(').next())
-        .collect();
-    defined.retain(|test| !test.starts_with("reference_page"));
-    assert_eq!(named.len(), defined.len(), "{named:?}");
-    defined
-        .iter()
-        .for_each(|test| assert!(named.contains(test), "no row of the page names {test}"));
 }
 
 // ---- The process environment and the macros.

@@ -2,6 +2,7 @@
 //! module of the crate that contains `unsafe` code.
 
 #![allow(unsafe_code)]
+#![deny(clippy::undocumented_unsafe_blocks)]
 
 pub(crate) mod cores;
 pub(crate) mod faulting;
