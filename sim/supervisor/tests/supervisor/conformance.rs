@@ -158,9 +158,13 @@ fn specific_listener_takes_precedence_over_a_wildcard_on_the_same_port() {
 #[test]
 fn ipv6() {
     let program = program("sockets", "ipv6");
-    // Many containers have no IPv6 to compare with.
-    match std::net::UdpSocket::bind("[::1]:0") {
-        Ok(_) => assert_conforms(&program, Exit::Code(0)),
-        Err(_) => assert_eq!(run_twice(1, &program).exit, Exit::Code(0)),
+    // Many containers have no IPv6, so the output of a native run is stored.
+    let stored = Output {
+        lines: include_str!("ipv6.txt").lines().map(String::from).collect(),
+        exit: Exit::Code(0),
+    };
+    assert_eq!(run_twice(1, &program), stored);
+    if std::net::UdpSocket::bind("[::1]:0").is_ok() {
+        assert_conforms(&program, Exit::Code(0));
     }
 }
