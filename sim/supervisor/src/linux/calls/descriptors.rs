@@ -16,12 +16,14 @@ const F_GETOWN_EX: i32 = 16;
 
 pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
     let id = k.file_id(fd)?;
-    let status = k.file(fd)?.status(id)?;
+    let status = k.file(fd)?.status(id);
     if k.file(fd)?.is_writable() && k.files.is_last_reference(id) {
         report_descriptor(k, fd, libc::IN_CLOSE_WRITE);
     }
     k.fds().remove(fd);
     let was_last = k.files.release(id);
+    // This fails if the host has just died. The descriptor must be released even then.
+    let status = status?;
     k.locks.on_close(
         k.pid(),
         (status.volume.is_some(), status.inode),
@@ -210,9 +212,6 @@ pub(super) fn eventfd2(k: &mut Kernel, count: u32, flags: FdFlags) -> Reply {
         is_semaphore: flags.has(libc::EFD_SEMAPHORE),
         edges: k.new_edges(),
     };
-    Ok(k.open(
-        Object::EventFd(event),
-        libc::O_RDWR | flags.0 & CREATION_FLAGS,
-    )?
-    .into())
+    let flags = libc::O_RDWR | flags.0 & CREATION_FLAGS;
+    Ok(k.open(Object::EventFd(event), flags)?.into())
 }
