@@ -95,6 +95,9 @@ macro_rules! formats {
     ($($type:ty: |$value:ident| $format:literal $(, $field:expr)*;)*) => {$(
         impl Pointee for $type {
             fn show_at(address: u64, memory: &Excerpts, out: &mut String) -> fmt::Result {
+                if memory[&address].is_empty() {
+                    return write!(out, "[]");
+                }
                 let $value = <$type>::from_prefix(&memory[&address]);
                 write!(out, $format $(, { $field })*)
             }
