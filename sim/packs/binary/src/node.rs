@@ -117,10 +117,10 @@ fn describe(kind: &NodeKind) -> String {
     }
 }
 
-/// Returns a sentence that lists the unavailable calls, or nothing if there were none.
+/// Returns text that lists the unavailable calls, or nothing if there were none.
 fn describe_unavailable(calls: &UnavailableCalls) -> String {
-    let sentence = |list| format!("It tried system calls that Squall does not provide: {list}. ");
-    calls.summary().map(sentence).unwrap_or_default()
+    let describe = |list| format!("It tried system calls that Squall does not provide: {list}. ");
+    calls.summary().map(describe).unwrap_or_default()
 }
 
 impl Launcher {
