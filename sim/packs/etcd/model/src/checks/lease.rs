@@ -33,7 +33,10 @@
 //! Background renewals are not in the history, so an automatically renewed lease counts as granted
 //! once and may live longer.
 
-use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard, private, slack::Slack};
+use crate::checks::{
+    Checker, Verdict, Witness, applies, check_each_shard, private,
+    slack::{GRACE, MAX_RENEWAL_DELAY, Slack},
+};
 use crate::events::EXPIRY_LIMIT;
 use crate::ops::{
     CompletedOp, Entry, EntryKind, LEASE_NOT_FOUND, LeaseId, LeaseOp, LeaseOutput, Observation, Op,
@@ -59,13 +62,6 @@ pub(crate) const CHECKER: Checker = Checker {
     },
     check: &|view| private::check_after(check_each_shard(view, check), view, Family::Lease),
 };
-
-/// The extra time that a lease may take to expire after its TTL. The server checks leases only
-/// periodically, and a revocation must go through the Raft log.
-pub(super) const GRACE: Duration = Duration::from_secs(4);
-
-/// The longest time that a renewal with an unknown outcome may take to reach the server.
-pub(super) const MAX_RENEWAL_DELAY: Duration = Duration::from_secs(30);
 
 /// The longest time that the last background renewal of a stopped client may be in flight, once all
 /// faults have ended.

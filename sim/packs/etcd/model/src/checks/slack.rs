@@ -1,8 +1,15 @@
-//! The time that is added to fixed deadlines if the cluster is configured to be slow.
+//! The time that checkers add to deadlines: fixed margins, and the slack of a slow cluster.
 
 use squall_history::Entry;
 use squall_judge::{DEADLINE_SLACK, time_until};
 use std::time::Duration;
+
+/// The extra time that a lease may take to expire after its TTL. The server checks leases only
+/// periodically, and a revocation must go through the Raft log.
+pub(super) const GRACE: Duration = Duration::from_secs(4);
+
+/// The longest time that a renewal with an unknown outcome may take to reach the server.
+pub(super) const MAX_RENEWAL_DELAY: Duration = Duration::from_secs(30);
 
 /// The slack of a run. It is zero for ordinary timeouts, links and disks.
 #[derive(Clone, Copy, Default)]

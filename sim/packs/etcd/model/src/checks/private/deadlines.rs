@@ -6,7 +6,7 @@ use crate::{
     checks::{
         Witness,
         facts::Facts,
-        lease::{GRACE, MAX_RENEWAL_DELAY},
+        slack::{GRACE, MAX_RENEWAL_DELAY},
         witness,
     },
     ops::{
