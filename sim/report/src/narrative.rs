@@ -94,10 +94,21 @@ struct Candidate<'h> {
 
 enum Subject<'h> {
     Node(NodeId, &'h Observation),
-    Operation(&'h CompletedOp),
+    /// An operation, and its error if it had one before the violation.
+    Operation(&'h CompletedOp, Option<&'h str>),
     Effect(&'h Impact<'h>),
     EffectEnd(&'h Impact<'h>),
     Heal,
+}
+
+impl<'h> Subject<'h> {
+    fn at(self, index: usize, reason: Reason) -> Candidate<'h> {
+        Candidate {
+            reason,
+            index,
+            subject: self,
+        }
+    }
 }
 
 fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
@@ -160,145 +171,34 @@ pub(crate) fn narrative(
         .rposition(|entry| entry.t <= witness.at)
         .map_or(0, |last| last + 1);
     let view = View::new(history);
-    let mut errors: Lookup<OpId, (usize, &str)> = Lookup::default();
-    let mut candidates = Vec::new();
-    for (index, entry) in history[..end].iter().enumerate() {
-        match &entry.what {
-            EntryKind::Node {
-                node,
-                saw: observed,
-            } if !is_initial(observed) => {
-                let is_involved = involved.is_empty() || involved.contains(node);
-                // If operations show the violation, a node's routine work does not explain it.
-                let is_culprit = entry.t == witness.at && is_involved && witness.ops.is_empty();
-                let reason = node_reason(observed, is_involved)
-                    .filter(|reason| *reason != Reason::Routine || witness.ops.is_empty());
-                let reason = if is_culprit {
-                    Some(Reason::Culprit)
-                } else {
-                    reason
-                };
-                candidates.extend(reason.map(|reason| Candidate {
-                    reason,
-                    index,
-                    subject: Subject::Node(*node, observed),
-                }));
-            }
-            EntryKind::Healed { .. } => candidates.push(Candidate {
-                reason: Reason::Heal,
-                index,
-                subject: Subject::Heal,
-            }),
-            EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } => {
-                _ = errors.insert(*op, (index, why.as_str()))
-            }
-            _ => {}
-        }
-    }
-    // Other traffic helps only if there is little of it, or if nothing else shows the violation.
-    let has_culprit = candidates
-        .iter()
-        .any(|candidate| candidate.reason == Reason::Culprit);
-    let ops: Vec<&CompletedOp> = view.ops().iter().filter(|op| op.invoked_at < end).collect();
-    let shows_traffic = witness.ops.is_empty() && (!has_culprit || ops.len() <= LINES_MAX / 2);
-    for op in ops {
-        let error = errors.get(&op.id);
-        let index = error.map_or(
-            if op.ended_at < end {
-                op.ended_at
-            } else {
-                op.invoked_at
-            },
-            |(index, _)| *index,
-        );
-        let reason = match (witness.ops.contains(&op.id), shows_traffic, error) {
-            (true, ..) => Reason::WitnessOperation,
-            (false, true, Some(_)) => Reason::FailedOperation,
-            (false, true, None) => Reason::Operation,
-            (false, false, _) => continue,
-        };
-        // An operation with an unknown outcome may take effect at any time after its invocation.
-        let index = if reason == Reason::WitnessOperation && op.end == OpEnd::Open {
-            op.invoked_at
-        } else {
-            index
-        };
-        candidates.push(Candidate {
-            reason,
-            index,
-            subject: Subject::Operation(op),
-        });
-    }
-    let shown = &suspects[..suspects.len().min(SUSPECTS_SHOWN)];
-    for suspect in shown {
-        // Every suspect gets a line. If a fault has many effects, the last ones are shown.
-        let effects = impacts
-            .iter()
-            .filter(|impact| impact.index < end && impact.fault().id == suspect.id);
-        for impact in effects
-            .rev()
-            .take(if shown.len() == 1 { 3 } else { 1 } + usize::from(suspect.id == shown[0].id))
-        {
-            candidates.push(Candidate {
-                reason: Reason::Fault,
-                index: impact.index,
-                subject: Subject::Effect(impact),
-            });
-            let ends = impact
-                .to
-                .filter(|to| *to > impact.from && *to <= witness.at);
-            if let Some(to) = ends {
-                let index = history.partition_point(|entry| entry.t < to);
-                candidates.push(Candidate {
-                    reason: Reason::FaultEnd,
-                    index,
-                    subject: Subject::EffectEnd(impact),
-                });
-            }
-        }
-    }
+    let before = &history[..end];
+    let mut candidates = node_candidates(before, witness, involved);
+    let has_culprit = candidates.iter().any(|c| c.reason == Reason::Culprit);
+    candidates.extend(operation_candidates(
+        before,
+        view.ops(),
+        witness,
+        has_culprit,
+    ));
+    candidates.extend(fault_candidates(before, witness.at, impacts, suspects));
 
     let nodes = target_nodes(history);
     let line = |candidate: Candidate<'_>| {
-        let (actor, text, kind) = match candidate.subject {
-            Subject::Node(node, observation) => {
-                let kind = if candidate.reason == Reason::Culprit {
-                    LineKind::Witness
-                } else {
-                    LineKind::Context
-                };
-                (
-                    node.to_string(),
-                    one_line(&describe(observation), 2 * TEXT_MAX),
-                    kind,
-                )
-            }
-            Subject::Operation(op) => {
-                let kind = if candidate.reason == Reason::WitnessOperation {
-                    LineKind::Witness
-                } else {
-                    LineKind::Context
-                };
-                let error = errors.get(&op.id).map(|(_, why)| *why);
-                (
-                    op.client.to_string(),
-                    operation(op, nodes.get(&op.id), error, op.ended_at < end),
-                    kind,
-                )
-            }
-            Subject::Effect(impact) => (
-                impact.fault().id.clone(),
-                one_line(&impact.text(), 2 * TEXT_MAX),
-                LineKind::Fault,
+        let short = |text: String| one_line(&text, 2 * TEXT_MAX);
+        let (actor, text) = match candidate.subject {
+            Subject::Node(node, observation) => (node.to_string(), short(describe(observation))),
+            Subject::Operation(op, error) => (
+                op.client.to_string(),
+                operation(op, nodes.get(&op.id), error, op.ended_at < end),
             ),
-            Subject::EffectEnd(impact) => {
-                (impact.fault().id.clone(), ending(impact), LineKind::Context)
-            }
-            Subject::Heal => (
-                "heal".to_string(),
-                "the fault phase ends".to_string(),
-                LineKind::Context,
-            ),
+            Subject::Effect(impact) => (impact.fault().id.clone(), short(impact.text())),
+            Subject::EffectEnd(impact) => (impact.fault().id.clone(), ending(impact)),
+            Subject::Heal => ("heal".to_string(), "the fault phase ends".to_string()),
+        };
+        let kind = match candidate.reason {
+            Reason::Culprit | Reason::WitnessOperation => LineKind::Witness,
+            Reason::Fault => LineKind::Fault,
+            _ => LineKind::Context,
         };
         StoryLine {
             at_ns: history[candidate.index].t.0,
@@ -315,6 +215,99 @@ pub(crate) fn narrative(
         kind: LineKind::Violation,
     });
     lines
+}
+
+/// Returns the heal and the notable observations among the entries `before` a violation.
+fn node_candidates<'h>(
+    before: &'h [Entry],
+    witness: &Witness,
+    involved: &BTreeSet<NodeId>,
+) -> Vec<Candidate<'h>> {
+    let candidate = |(index, entry): (usize, &'h Entry)| match &entry.what {
+        EntryKind::Node { node, saw } if !is_initial(saw) => {
+            let is_involved = involved.is_empty() || involved.contains(node);
+            // If operations show the violation, a node's routine work does not explain it.
+            let reason = if !witness.ops.is_empty() {
+                node_reason(saw, is_involved).filter(|reason| *reason != Reason::Routine)?
+            } else if entry.t == witness.at && is_involved {
+                Reason::Culprit
+            } else {
+                node_reason(saw, is_involved)?
+            };
+            Some(Subject::Node(*node, saw).at(index, reason))
+        }
+        EntryKind::Healed { .. } => Some(Subject::Heal.at(index, Reason::Heal)),
+        _ => None,
+    };
+    before.iter().enumerate().filter_map(candidate).collect()
+}
+
+/// Returns the witness's operations or, if it has none, the other operations before the violation.
+fn operation_candidates<'h>(
+    before: &'h [Entry],
+    ops: &'h [CompletedOp],
+    witness: &Witness,
+    has_culprit: bool,
+) -> Vec<Candidate<'h>> {
+    let mut errors: Lookup<OpId, (usize, &str)> = Lookup::default();
+    for (index, entry) in before.iter().enumerate() {
+        if let EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } = &entry.what {
+            errors.insert(*op, (index, why.as_str()));
+        }
+    }
+    let ops = Vec::from_iter(ops.iter().filter(|op| op.invoked_at < before.len()));
+    // Other traffic helps only if there is little of it, or if nothing else shows the violation.
+    let shows_traffic = witness.ops.is_empty() && (!has_culprit || ops.len() <= LINES_MAX / 2);
+    let candidate = |op: &'h CompletedOp| {
+        let (failed_at, error) = errors.get(&op.id).copied().unzip();
+        let reason = match (witness.ops.contains(&op.id), shows_traffic, error) {
+            (true, ..) => Reason::WitnessOperation,
+            (false, true, Some(_)) => Reason::FailedOperation,
+            (false, true, None) => Reason::Operation,
+            (false, false, _) => return None,
+        };
+        let index = match failed_at {
+            // An operation with an unknown outcome may take effect at any time after its invocation.
+            _ if reason == Reason::WitnessOperation && op.end == OpEnd::Open => op.invoked_at,
+            Some(index) => index,
+            None if op.ended_at < before.len() => op.ended_at,
+            None => op.invoked_at,
+        };
+        Some(Subject::Operation(op, error).at(index, reason))
+    };
+    ops.into_iter().filter_map(candidate).collect()
+}
+
+/// Returns the starts and the ends of the effects of the likeliest triggers.
+fn fault_candidates<'h>(
+    before: &[Entry],
+    violated_at: SimTime,
+    impacts: &'h [Impact<'h>],
+    suspects: &[Suspect],
+) -> Vec<Candidate<'h>> {
+    let mut candidates = Vec::new();
+    for suspect in suspects.iter().take(SUSPECTS_SHOWN) {
+        // Every suspect gets a line. If a fault has many effects, the last ones are shown.
+        let quota = match suspects {
+            [_] => 4,
+            [first, ..] if first.id == suspect.id => 2,
+            _ => 1,
+        };
+        let effects = impacts
+            .iter()
+            .filter(|impact| impact.index < before.len() && impact.fault().id == suspect.id);
+        for impact in effects.rev().take(quota) {
+            candidates.push(Subject::Effect(impact).at(impact.index, Reason::Fault));
+            if let Some(to) = impact.to
+                && impact.from < to
+                && to <= violated_at
+            {
+                let index = before.partition_point(|entry| entry.t < to);
+                candidates.push(Subject::EffectEnd(impact).at(index, Reason::FaultEnd));
+            }
+        }
+    }
+    candidates
 }
 
 /// Keeps the most important candidates, and returns them in the order of the history.

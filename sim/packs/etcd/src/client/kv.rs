@@ -8,8 +8,8 @@ use squall_cluster::{
     pb::{
         KeyValue as PbKeyValue,
         etcdserverpb::{
-            CompactionRequest, Compare, DeleteRangeRequest, PutRequest, RangeRequest, RequestOp,
-            ResponseOp, TxnRequest,
+            CompactionRequest, Compare, DeleteRangeRequest, DeleteRangeResponse, PutRequest,
+            RangeRequest, RangeResponse, RequestOp, ResponseOp, TxnRequest, TxnResponse,
             compare::{CompareResult, CompareTarget, TargetUnion},
             kv_client::KvClient,
             request_op::Request as OpRequest,
@@ -121,8 +121,8 @@ fn range(prefix: &str, at: Option<u64>) -> RangeRequest {
     }
 }
 
-fn to_key_value(kv: &PbKeyValue) -> KeyValue {
-    KeyValue {
+fn key_values(kvs: &[PbKeyValue]) -> Vec<KeyValue> {
+    let convert = |kv: &PbKeyValue| KeyValue {
         key: text(&kv.key),
         value: text(&kv.value),
         revision: Some(to_unsigned(kv.mod_revision)),
@@ -130,17 +130,15 @@ fn to_key_value(kv: &PbKeyValue) -> KeyValue {
             created: to_unsigned(kv.create_revision),
             version: to_unsigned(kv.version),
         }),
-    }
+    };
+    kvs.iter().map(convert).collect()
 }
 
-fn txn_request_op(act: &TxnStep) -> RequestOp {
-    let request = match act {
+fn step_request(step: &TxnStep) -> OpRequest {
+    match step {
         TxnStep::Get { key } => OpRequest::RequestRange(get(key)),
         TxnStep::Put { key, value } => OpRequest::RequestPut(put(key, value)),
         TxnStep::Delete { key } => OpRequest::RequestDeleteRange(delete(key)),
-    };
-    RequestOp {
-        request: Some(request),
     }
 }
 
@@ -181,58 +179,116 @@ fn compare_value(key: &str, expect: Option<&str>) -> Compare {
     }
 }
 
+/// Returns the result of each step of the branch that a transaction took. If the responses do not
+/// match the steps, there are no results, so that the checkers see the mismatch.
+fn txn_output(reply: &TxnResponse, then: &[TxnStep], otherwise: &[TxnStep]) -> Output {
+    let steps = if reply.succeeded { then } else { otherwise };
+    let result = |(i, step): (usize, _)| txn_op_output(step, reply.responses.get(i)?);
+    let results: Option<Vec<Output>> = steps.iter().enumerate().map(result).collect();
+    Output::Txn {
+        succeeded: reply.succeeded,
+        results: results.unwrap_or_default(),
+    }
+}
+
+/// A KV client that applies [`SendOptions`] to its requests.
+struct Sender<'o, E: Env> {
+    kv: KvClient<Channel<E>>,
+    options: &'o SendOptions,
+}
+
+impl<E: Env> Sender<'_, E> {
+    async fn range(&mut self, request: RangeRequest) -> Result<RangeResponse, Status> {
+        let reply = self.kv.range(self.options.request(request)).await?;
+        Ok(self.options.unwrap_response(reply))
+    }
+
+    async fn delete(&mut self, request: DeleteRangeRequest) -> Result<DeleteRangeResponse, Status> {
+        let reply = self.kv.delete_range(self.options.request(request)).await?;
+        Ok(self.options.unwrap_response(reply))
+    }
+
+    async fn txn(
+        &mut self,
+        compare: Vec<Compare>,
+        branches: [Vec<OpRequest>; 2],
+    ) -> Result<TxnResponse, Status> {
+        let to_op = |step| RequestOp {
+            request: Some(step),
+        };
+        let [success, failure] = branches.map(|steps| steps.into_iter().map(to_op).collect());
+        let request = TxnRequest {
+            compare,
+            success,
+            failure,
+        };
+        let reply = self.kv.txn(self.options.request(request)).await?;
+        Ok(self.options.unwrap_response(reply))
+    }
+
+    /// Reads several ranges and then applies `write`, all in one request.
+    async fn read_all(
+        &mut self,
+        reads: &[Read],
+        write: Option<PutRequest>,
+        serializable: bool,
+    ) -> Result<Answer, Status> {
+        let to_request = |read: &Read| RangeRequest {
+            serializable,
+            ..range(&read.prefix, read.at)
+        };
+        // A single range without a write needs no transaction.
+        if let ([read], None) = (reads, &write) {
+            let reply = self.range(to_request(read)).await?;
+            let ranges = vec![key_values(&reply.kvs)];
+            return Ok(with_revision(Output::ReadAll { ranges }, reply.header));
+        }
+        let steps = reads.iter().map(to_request).map(OpRequest::RequestRange);
+        let steps = steps.chain(write.map(OpRequest::RequestPut)).collect();
+        let reply = self.txn(vec![], [steps, vec![]]).await?;
+        let to_range = |step: &ResponseOp| match &step.response {
+            Some(OpResponse::ResponseRange(range)) => Some(key_values(&range.kvs)),
+            _ => None,
+        };
+        let responses = reply.responses.iter().take(reads.len());
+        let ranges = responses.map_while(to_range).collect();
+        Ok(with_revision(Output::ReadAll { ranges }, reply.header))
+    }
+}
+
 /// Sends a KV operation to one node, once.
 pub(super) async fn attempt<E: Env>(
     node: Channel<E>,
     op: &Op,
     options: &SendOptions,
 ) -> Result<Answer, Status> {
-    let mut kv = KvClient::new(node).max_decoding_message_size(usize::MAX);
-    match op {
+    let kv = KvClient::new(node).max_decoding_message_size(usize::MAX);
+    let mut sender = Sender { kv, options };
+    let (output, header) = match op {
         Op::Get { key } => {
-            let reply = options.unwrap_response(kv.range(options.request(get(key))).await?);
-            Ok(with_revision(get_output(&reply.kvs), reply.header))
+            let reply = sender.range(get(key)).await?;
+            (get_output(&reply.kvs), reply.header)
         }
         Op::Put { key, value } => {
-            let reply = options.unwrap_response(kv.put(options.request(put(key, value))).await?);
-            Ok(with_revision(Output::Done, reply.header))
+            let reply = sender.kv.put(options.request(put(key, value))).await?;
+            (Output::Done, options.unwrap_response(reply).header)
         }
         Op::Cas { key, expect, value } => {
-            let success = vec![RequestOp {
-                request: Some(OpRequest::RequestPut(put(key, value))),
-            }];
-            let txn = TxnRequest {
-                compare: vec![compare_value(key, expect.as_deref())],
-                success,
-                failure: vec![],
-            };
-            let reply = options.unwrap_response(kv.txn(options.request(txn)).await?);
-            Ok(with_revision(
-                Output::Swapped {
-                    yes: reply.succeeded,
-                },
-                reply.header,
-            ))
+            let compare = vec![compare_value(key, expect.as_deref())];
+            let then = vec![OpRequest::RequestPut(put(key, value))];
+            let reply = sender.txn(compare, [then, vec![]]).await?;
+            let yes = reply.succeeded;
+            (Output::Swapped { yes }, reply.header)
         }
         Op::Delete { key } => {
-            let reply =
-                options.unwrap_response(kv.delete_range(options.request(delete(key))).await?);
-            Ok(with_revision(
-                Output::Deleted {
-                    count: reply.deleted as u64,
-                },
-                reply.header,
-            ))
+            let reply = sender.delete(delete(key)).await?;
+            let count = reply.deleted as u64;
+            (Output::Deleted { count }, reply.header)
         }
         Op::Range { prefix, at } => {
-            let reply =
-                options.unwrap_response(kv.range(options.request(range(prefix, *at))).await?);
-            Ok(with_revision(
-                Output::Ranged {
-                    kvs: reply.kvs.iter().map(to_key_value).collect(),
-                },
-                reply.header,
-            ))
+            let reply = sender.range(range(prefix, *at)).await?;
+            let kvs = key_values(&reply.kvs);
+            (Output::Ranged { kvs }, reply.header)
         }
         Op::Txn {
             compare,
@@ -243,129 +299,35 @@ pub(super) async fn attempt<E: Env>(
                 .iter()
                 .map(|c| compare_value(&c.key, c.holds.as_deref()))
                 .collect();
-            let branch = |acts: &[TxnStep]| acts.iter().map(txn_request_op).collect();
-            let txn = TxnRequest {
-                compare,
-                success: branch(then),
-                failure: branch(otherwise),
-            };
-            let reply = options.unwrap_response(kv.txn(options.request(txn)).await?);
-            let acts = if reply.succeeded { then } else { otherwise };
-            let results: Option<Vec<Output>> = acts
-                .iter()
-                .zip(&reply.responses)
-                .map(|(act, r)| txn_op_output(act, r))
-                .collect();
-            match results {
-                Some(results) if results.len() == acts.len() => Ok(with_revision(
-                    Output::Txn {
-                        succeeded: reply.succeeded,
-                        results,
-                    },
-                    reply.header,
-                )),
-                // The transaction ran, but its responses do not match its requests. Record it
-                // without results, so that the checkers see the mismatch.
-                _ => Ok(with_revision(
-                    Output::Txn {
-                        succeeded: reply.succeeded,
-                        results: vec![],
-                    },
-                    reply.header,
-                )),
-            }
+            let branches = [then, otherwise].map(|steps| steps.iter().map(step_request).collect());
+            let reply = sender.txn(compare, branches).await?;
+            (txn_output(&reply, then, otherwise), reply.header)
         }
         Op::DeleteRange { from, to } => {
-            let req = DeleteRangeRequest {
+            let request = DeleteRangeRequest {
                 key: bytes(from),
                 range_end: bytes(to),
                 prev_kv: true,
             };
-            let reply = options.unwrap_response(kv.delete_range(options.request(req)).await?);
-            let kvs = reply.prev_kvs.iter().map(to_key_value).collect();
-            Ok(with_revision(
-                Output::Removed {
-                    kvs,
-                    count: to_unsigned(reply.deleted),
-                },
-                reply.header,
-            ))
-        }
-        // A single range without a write needs no transaction.
-        Op::Reads {
-            reads,
-            put: None,
-            serializable,
-        } if reads.len() == 1 => {
-            let req = RangeRequest {
-                serializable: *serializable,
-                ..range(&reads[0].prefix, reads[0].at)
-            };
-            let reply = options.unwrap_response(kv.range(options.request(req)).await?);
-            Ok(with_revision(
-                Output::ReadAll {
-                    ranges: vec![reply.kvs.iter().map(to_key_value).collect()],
-                },
-                reply.header,
-            ))
+            let reply = sender.delete(request).await?;
+            let (kvs, count) = (key_values(&reply.prev_kvs), to_unsigned(reply.deleted));
+            (Output::Removed { kvs, count }, reply.header)
         }
         Op::Reads {
             reads,
             put: write,
             serializable,
         } => {
-            let to_request = |Read { prefix, at }: &Read| {
-                OpRequest::RequestRange(RangeRequest {
-                    serializable: *serializable,
-                    ..range(prefix, *at)
-                })
-            };
-            let puts = write
-                .iter()
-                .map(|write| OpRequest::RequestPut(put(&write.key, &write.value)));
-            let success = reads
-                .iter()
-                .map(to_request)
-                .chain(puts)
-                .map(|step| RequestOp {
-                    request: Some(step),
-                })
-                .collect();
-            let reply = options.unwrap_response(
-                kv.txn(options.request(TxnRequest {
-                    compare: vec![],
-                    success,
-                    failure: vec![],
-                }))
-                .await?,
-            );
-            let ranges =
-                reply
-                    .responses
-                    .iter()
-                    .take(reads.len())
-                    .map_while(|r| match &r.response {
-                        Some(OpResponse::ResponseRange(range)) => {
-                            Some(range.kvs.iter().map(to_key_value).collect())
-                        }
-                        _ => None,
-                    });
-            Ok(with_revision(
-                Output::ReadAll {
-                    ranges: ranges.collect(),
-                },
-                reply.header,
-            ))
+            let write = write.as_ref().map(|write| put(&write.key, &write.value));
+            return sender.read_all(reads, write, *serializable).await;
         }
         Op::Compact { revision } => {
-            let reply = options.unwrap_response(
-                kv.compact(options.request(CompactionRequest {
-                    revision: *revision as i64,
-                    physical: false,
-                }))
-                .await?,
-            );
-            Ok(with_revision(Output::Compacted, reply.header))
+            let request = CompactionRequest {
+                revision: *revision as i64,
+                physical: false,
+            };
+            let reply = sender.kv.compact(options.request(request)).await?;
+            (Output::Compacted, options.unwrap_response(reply).header)
         }
         Op::Kv(_)
         | Op::Once { .. }
@@ -374,8 +336,7 @@ pub(super) async fn attempt<E: Env>(
         | Op::Line(_)
         | Op::Member(_)
         | Op::Call(_)
-        | Op::Hello { .. } => {
-            unreachable!("{op} is not a KV operation")
-        }
-    }
+        | Op::Hello { .. } => unreachable!("{op} is not a KV operation"),
+    };
+    Ok(with_revision(output, header))
 }

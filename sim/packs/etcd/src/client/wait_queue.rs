@@ -4,7 +4,7 @@ use super::{EtcdClient, bytes, text, to_unsigned, with_revision};
 use squall_client::request_with_timeout;
 use squall_cluster::pb::{
     etcdserverpb::{
-        Compare, PutRequest, RangeRequest, RequestOp, TxnRequest,
+        Compare, PutRequest, RangeRequest, RequestOp, ResponseHeader, TxnRequest,
         compare::{CompareResult, CompareTarget, TargetUnion},
         kv_client::KvClient,
         request_op::Request as OpRequest,
@@ -17,8 +17,8 @@ use squall_cluster::pb::{
 };
 use squall_env::{Env, timeout_at};
 use squall_etcd_model::ops::{
-    Answer, LeaderInfo, Output, StreamEvent, Ticket, WaitQueueKind, WaitQueueOp, WaitQueueOutput,
-    work_key,
+    Answer, LeaderInfo, LeaseId, Output, StreamEvent, Ticket, WaitQueueKind, WaitQueueOp,
+    WaitQueueOutput, work_key,
 };
 use squall_rpc::Channel;
 use std::time::Duration;
@@ -43,6 +43,147 @@ fn to_leader(reply: LeaderResponse) -> Option<LeaderInfo> {
     })
 }
 
+/// The output of an operation, and the header that has its revision.
+type Outcome = Result<(WaitQueueOutput, Option<ResponseHeader>), Status>;
+
+/// Sends the requests of one operation to a node.
+struct Sender<E: Env> {
+    node: Channel<E>,
+    time_left: Duration,
+}
+
+impl<E: Env> Sender<E> {
+    fn request<T>(&self, message: T) -> Request<T> {
+        request_with_timeout(self.time_left, message)
+    }
+
+    async fn lock(self, name: &str, lease: LeaseId) -> Outcome {
+        let request = self.request(LockRequest {
+            name: bytes(name),
+            lease: lease.0,
+        });
+        let mut locks = LockClient::new(self.node.clone());
+        let reply = locks.lock(request).await?.into_inner();
+        // The response has no fencing token, so read the lock's key at the response's revision. The
+        // key must have existed then. If it did not, record token 0 for the checker to report.
+        let read = self.request(RangeRequest {
+            key: reply.key.clone(),
+            revision: reply.header.map_or(0, |header| header.revision),
+            ..Default::default()
+        });
+        let found = KvClient::new(self.node).range(read).await;
+        let kvs = found.map_err(token_read_failed)?.into_inner().kvs;
+        let place = Ticket {
+            key: text(&reply.key),
+            token: kvs.first().map_or(0, |kv| to_unsigned(kv.create_revision)),
+            lease,
+        };
+        Ok((WaitQueueOutput::Held { place }, reply.header))
+    }
+
+    async fn campaign(self, name: &str, lease: LeaseId, value: &str) -> Outcome {
+        let request = self.request(CampaignRequest {
+            name: bytes(name),
+            lease: lease.0,
+            value: bytes(value),
+        });
+        let reply = ElectionClient::new(self.node).campaign(request).await?;
+        let Some(leader) = reply.into_inner().leader else {
+            return Err(Status::unknown("a campaign's answer without a leader"));
+        };
+        let place = Ticket {
+            key: text(&leader.key),
+            token: to_unsigned(leader.rev),
+            lease,
+        };
+        // The header is from when the candidate joined the queue, not from when it was elected.
+        Ok((WaitQueueOutput::Held { place }, None))
+    }
+
+    /// Writes to the key that the lock protects. With a `fence`, that entry must still exist.
+    async fn write(self, name: &str, value: &str, fence: Option<&Ticket>) -> Outcome {
+        let mut kv = KvClient::new(self.node.clone());
+        let put = PutRequest {
+            key: bytes(&work_key(name)),
+            value: bytes(value),
+            ..Default::default()
+        };
+        let Some(fence) = fence else {
+            let reply = kv.put(self.request(put)).await?.into_inner();
+            return Ok((WaitQueueOutput::Worked { yes: true }, reply.header));
+        };
+        let still_held = Compare {
+            result: CompareResult::Equal.into(),
+            target: CompareTarget::Create.into(),
+            key: bytes(&fence.key),
+            target_union: Some(TargetUnion::CreateRevision(fence.token as i64)),
+            ..Default::default()
+        };
+        let request = Some(OpRequest::RequestPut(put));
+        let txn = TxnRequest {
+            compare: vec![still_held],
+            success: vec![RequestOp { request }],
+            failure: vec![],
+        };
+        let reply = kv.txn(self.request(txn)).await?.into_inner();
+        let yes = reply.succeeded;
+        Ok((WaitQueueOutput::Worked { yes }, reply.header))
+    }
+
+    async fn proclaim(self, leader: Option<LeaderKey>, value: &str) -> Outcome {
+        let value = bytes(value);
+        let request = self.request(ProclaimRequest { leader, value });
+        let reply = ElectionClient::new(self.node).proclaim(request).await?;
+        Ok((WaitQueueOutput::Proclaimed, reply.into_inner().header))
+    }
+
+    async fn unlock(self, key: &str) -> Outcome {
+        let request = self.request(UnlockRequest { key: bytes(key) });
+        let reply = LockClient::new(self.node).unlock(request).await?;
+        Ok((WaitQueueOutput::Released, reply.into_inner().header))
+    }
+
+    async fn resign(self, leader: Option<LeaderKey>) -> Outcome {
+        let request = self.request(ResignRequest { leader });
+        let reply = ElectionClient::new(self.node).resign(request).await?;
+        Ok((WaitQueueOutput::Released, reply.into_inner().header))
+    }
+
+    async fn leader(self, name: &str) -> Outcome {
+        let request = self.request(LeaderRequest { name: bytes(name) });
+        let (header, leader) = match ElectionClient::new(self.node).leader(request).await {
+            Ok(reply) => (reply.get_ref().header, to_leader(reply.into_inner())),
+            Err(status) if status.message() == "election: no leader" => (None, None),
+            Err(status) => return Err(status),
+        };
+        Ok((WaitQueueOutput::Led { leader }, header))
+    }
+
+    /// Records the leaders of an election for `duration_ms`, as events of `client`.
+    async fn observe(self, name: &str, duration_ms: u64, client: &mut EtcdClient) -> Outcome {
+        let duration = Duration::from_millis(duration_ms).min(self.time_left);
+        let until = E::now() + duration;
+        // On slow links, opening the stream can take longer than the observation lasts.
+        let open_by = E::now() + duration.max(self.time_left - duration);
+        let mut elections = ElectionClient::new(self.node);
+        let observing = elections.observe(Request::new(LeaderRequest { name: bytes(name) }));
+        let Ok(responses) = timeout_at::<E, _>(open_by, observing).await else {
+            return Err(Status::unavailable("nothing was observed"));
+        };
+        let mut responses = responses?.into_inner();
+        client.sink.record_event(StreamEvent::Observing.into());
+        while let Ok(reply) = timeout_at::<E, _>(until, responses.message()).await {
+            let Some(reply) = reply? else { break };
+            if let Some(leader) = to_leader(reply) {
+                client
+                    .sink
+                    .record_event(StreamEvent::Leader { leader }.into());
+            }
+        }
+        Ok((WaitQueueOutput::Observed, None))
+    }
+}
+
 impl EtcdClient {
     pub(super) async fn wait_queue<E: Env>(
         &mut self,
@@ -50,223 +191,35 @@ impl EtcdClient {
         op: &WaitQueueOp,
         time_left: Duration,
     ) -> Result<Answer, Status> {
-        let mut elections = ElectionClient::new(node.clone());
-        let mut kv = KvClient::new(node.clone());
-        match op {
+        let sender = Sender { node, time_left };
+        let (output, header) = match op {
             WaitQueueOp::Acquire {
-                kind: WaitQueueKind::Lock,
-                name,
-                lease,
-                ..
-            } => {
-                let req = LockRequest {
-                    name: bytes(name),
-                    lease: lease.0,
-                };
-                let reply = LockClient::new(node.clone())
-                    .lock(request_with_timeout(time_left, req))
-                    .await?
-                    .into_inner();
-                // The response has no fencing token, so read the lock's key at the response's
-                // revision. The key must have existed then. If it did not, record token 0 for the
-                // checker to report.
-                let revision = reply.header.map_or(0, |h| h.revision);
-                let read_token = RangeRequest {
-                    key: reply.key.clone(),
-                    revision,
-                    ..Default::default()
-                };
-                let found = kv
-                    .range(request_with_timeout(time_left, read_token))
-                    .await
-                    .map_err(token_read_failed)?
-                    .into_inner();
-                let token = found
-                    .kvs
-                    .first()
-                    .map_or(0, |kv| to_unsigned(kv.create_revision));
-                let place = Ticket {
-                    key: text(&reply.key),
-                    token,
-                    lease: *lease,
-                };
-                Ok(with_revision(
-                    Output::Line(WaitQueueOutput::Held { place }),
-                    reply.header,
-                ))
-            }
-            WaitQueueOp::Acquire {
-                kind: WaitQueueKind::Election,
+                kind,
                 name,
                 lease,
                 value,
                 ..
-            } => {
-                let req = CampaignRequest {
-                    name: bytes(name),
-                    lease: lease.0,
-                    value: bytes(value),
-                };
-                let reply = elections
-                    .campaign(request_with_timeout(time_left, req))
-                    .await?
-                    .into_inner();
-                let leader = reply
-                    .leader
-                    .ok_or_else(|| Status::unknown("a campaign's answer without a leader"))?;
-                let place = Ticket {
-                    key: text(&leader.key),
-                    token: to_unsigned(leader.rev),
-                    lease: *lease,
-                };
-                // Omit the revision: the header is from when the candidate joined the queue, not
-                // from when it was elected.
-                Ok(Answer::from(Output::Line(WaitQueueOutput::Held { place })))
-            }
+            } => match kind {
+                WaitQueueKind::Lock => sender.lock(name, *lease).await,
+                WaitQueueKind::Election => sender.campaign(name, *lease, value).await,
+            },
             WaitQueueOp::Work {
                 name,
                 place,
                 value,
                 fenced,
-            } => {
-                let put = PutRequest {
-                    key: bytes(&work_key(name)),
-                    value: bytes(value),
-                    ..Default::default()
-                };
-                if !fenced {
-                    let reply = kv
-                        .put(request_with_timeout(time_left, put))
-                        .await?
-                        .into_inner();
-                    return Ok(with_revision(
-                        Output::Line(WaitQueueOutput::Worked { yes: true }),
-                        reply.header,
-                    ));
-                }
-                let still_held = Compare {
-                    result: CompareResult::Equal.into(),
-                    target: CompareTarget::Create.into(),
-                    key: bytes(&place.key),
-                    target_union: Some(TargetUnion::CreateRevision(place.token as i64)),
-                    ..Default::default()
-                };
-                let success = vec![RequestOp {
-                    request: Some(OpRequest::RequestPut(put)),
-                }];
-                let txn = TxnRequest {
-                    compare: vec![still_held],
-                    success,
-                    failure: vec![],
-                };
-                let reply = kv
-                    .txn(request_with_timeout(time_left, txn))
-                    .await?
-                    .into_inner();
-                Ok(with_revision(
-                    Output::Line(WaitQueueOutput::Worked {
-                        yes: reply.succeeded,
-                    }),
-                    reply.header,
-                ))
-            }
+            } => sender.write(name, value, fenced.then_some(place)).await,
             WaitQueueOp::Proclaim { name, place, value } => {
-                let req = ProclaimRequest {
-                    leader: leader_key(name, place),
-                    value: bytes(value),
-                };
-                let reply = elections
-                    .proclaim(request_with_timeout(time_left, req))
-                    .await?
-                    .into_inner();
-                Ok(with_revision(
-                    Output::Line(WaitQueueOutput::Proclaimed),
-                    reply.header,
-                ))
+                sender.proclaim(leader_key(name, place), value).await
             }
-            WaitQueueOp::Release {
-                kind: WaitQueueKind::Lock,
-                place,
-                ..
-            } => {
-                let reply = LockClient::new(node.clone())
-                    .unlock(request_with_timeout(
-                        time_left,
-                        UnlockRequest {
-                            key: bytes(&place.key),
-                        },
-                    ))
-                    .await?
-                    .into_inner();
-                Ok(with_revision(
-                    Output::Line(WaitQueueOutput::Released),
-                    reply.header,
-                ))
-            }
-            WaitQueueOp::Release {
-                kind: WaitQueueKind::Election,
-                name,
-                place,
-            } => {
-                let reply = elections
-                    .resign(request_with_timeout(
-                        time_left,
-                        ResignRequest {
-                            leader: leader_key(name, place),
-                        },
-                    ))
-                    .await?
-                    .into_inner();
-                Ok(with_revision(
-                    Output::Line(WaitQueueOutput::Released),
-                    reply.header,
-                ))
-            }
-            WaitQueueOp::Leader { name } => match elections
-                .leader(request_with_timeout(
-                    time_left,
-                    LeaderRequest { name: bytes(name) },
-                ))
-                .await
-            {
-                Ok(reply) => {
-                    let (header, leader) = (reply.get_ref().header, to_leader(reply.into_inner()));
-                    Ok(with_revision(
-                        Output::Line(WaitQueueOutput::Led { leader }),
-                        header,
-                    ))
-                }
-                Err(status) if status.message() == "election: no leader" => {
-                    Ok(Answer::from(Output::Line(WaitQueueOutput::Led {
-                        leader: None,
-                    })))
-                }
-                Err(status) => Err(status),
+            WaitQueueOp::Release { kind, name, place } => match kind {
+                WaitQueueKind::Lock => sender.unlock(&place.key).await,
+                WaitQueueKind::Election => sender.resign(leader_key(name, place)).await,
             },
-            WaitQueueOp::Observe { name, lasts_ms } => {
-                let duration = Duration::from_millis(*lasts_ms).min(time_left);
-                // On slow links, opening the stream can take longer than the observation lasts.
-                let (until, open_by) = (
-                    E::now() + duration,
-                    E::now() + duration.max(time_left - duration),
-                );
-                let observing =
-                    elections.observe(Request::new(LeaderRequest { name: bytes(name) }));
-                let Ok(responses) = timeout_at::<E, _>(open_by, observing).await else {
-                    return Err(Status::unavailable("nothing was observed"));
-                };
-                let mut responses = responses?.into_inner();
-                self.sink.record_event(StreamEvent::Observing.into());
-                while let Ok(reply) = timeout_at::<E, _>(until, responses.message()).await {
-                    let Some(reply) = reply? else { break };
-                    if let Some(leader) = to_leader(reply) {
-                        self.sink
-                            .record_event(StreamEvent::Leader { leader }.into());
-                    }
-                }
-                Ok(Answer::from(Output::Line(WaitQueueOutput::Observed)))
-            }
-        }
+            WaitQueueOp::Leader { name } => sender.leader(name).await,
+            WaitQueueOp::Observe { name, lasts_ms } => sender.observe(name, *lasts_ms, self).await,
+        }?;
+        Ok(with_revision(Output::Line(output), header))
     }
 }
 
