@@ -78,7 +78,7 @@ pub use nightly::{
     ScenarioTotals, findings, sort_nightly_entries,
 };
 pub use parse_error::ParseError;
-pub use plain::wrap_text;
+pub use plain::{escape_line, escape_markdown, wrap_text};
 pub use problems::Problem;
 pub use program::{
     CommandLine, command, program, set_program_path, set_system_options, system_options,

@@ -35,6 +35,37 @@ pub(crate) fn log_line(text: &str) -> String {
     flat(&text.trim_end_matches('\r').replace('\t', "  "))
 }
 
+/// Escapes line breaks, control characters and changes of text direction, so that untrusted text
+/// displays as one line.
+pub fn escape_line(text: &str) -> String {
+    let is_unsafe =
+        |c: char| c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    text.chars()
+        .map(|c| {
+            if is_unsafe(c) {
+                c.escape_default().to_string()
+            } else {
+                c.to_string()
+            }
+        })
+        .collect()
+}
+
+/// Escapes untrusted text so that it displays literally, as one line, in Markdown or a table cell.
+pub fn escape_markdown(text: &str) -> String {
+    let mut escaped = String::new();
+    for c in escape_line(text).chars() {
+        match c {
+            '<' => escaped.push_str("&lt;"),
+            '>' => escaped.push_str("&gt;"),
+            '&' => escaped.push_str("&amp;"),
+            _ if "\\`*_[]|~$@#!".contains(c) => escaped.extend(['\\', c]),
+            _ => escaped.push(c),
+        }
+    }
+    escaped
+}
+
 /// Replaces the characters that XML 1.0 forbids even when escaped.
 pub(crate) fn xml(text: &str) -> String {
     let is_forbidden = |c| match c {
@@ -100,6 +131,14 @@ pub(crate) fn one_line(text: &str, columns: usize) -> String {
 #[cfg(test)]
 mod tests {
     use super::wrap_text;
+
+    #[test]
+    fn text_cannot_add_markdown_or_table_cells() {
+        assert_eq!(
+            super::escape_markdown("a|<b>\n[c] $x$ \u{202e}"),
+            r"a\|&lt;b&gt;\\n\[c\] \$x\$ \\u{202e}"
+        );
+    }
 
     #[test]
     fn wraps_long_lines_but_not_commands() {

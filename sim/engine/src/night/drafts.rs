@@ -2,7 +2,9 @@
 //! being resolved.
 
 use crate::{Error, artifacts::SavedRun, project::Project};
-use squall_report::{CommandLine, Finding, FindingStatus, NightlyHistory};
+use squall_report::{
+    CommandLine, Finding, FindingStatus, NightlyHistory, escape_line, escape_markdown,
+};
 use std::{
     collections::BTreeSet,
     fs,
@@ -18,37 +20,6 @@ const MAX_EXCERPT_LINES: usize = 120;
 /// Abbreviates a commit hash.
 pub fn short_commit(commit: &str) -> &str {
     commit.get(..10).unwrap_or(commit)
-}
-
-/// Escapes line breaks, control characters and changes of text direction, so that untrusted text
-/// displays as one line.
-pub fn escape_line(text: &str) -> String {
-    let is_unsafe =
-        |c: char| c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
-    text.chars()
-        .map(|c| {
-            if is_unsafe(c) {
-                c.escape_default().to_string()
-            } else {
-                c.to_string()
-            }
-        })
-        .collect()
-}
-
-/// Escapes untrusted text so that it displays literally, as one line, in Markdown. Markdown and
-/// HTML syntax is escaped, as well as everything that [`escape_line`] escapes.
-fn escape_markdown(text: &str) -> String {
-    escape_line(text)
-        .chars()
-        .map(|c| {
-            if "\\`*_[]<>&#!|~@".contains(c) {
-                format!("\\{c}")
-            } else {
-                c.to_string()
-            }
-        })
-        .collect()
 }
 
 /// The issue drafts that [`write_drafts`] wrote, and the number that it skipped.

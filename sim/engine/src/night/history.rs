@@ -2,7 +2,6 @@
 //! and two histories can be merged by concatenating their files.
 
 use super::{
-    drafts::escape_line,
     error::NightError,
     warning::{NightWarning, OnWarning},
 };
@@ -13,7 +12,9 @@ use crate::{
     known::{self, KnownSources},
     sweep::{manifest::MANIFEST_FILE, records::read_sweep},
 };
-use squall_report::{KnownFailure, KnownIssue, NightlyEntry, NightlyHistory, NightlyRun};
+use squall_report::{
+    KnownFailure, KnownIssue, NightlyEntry, NightlyHistory, NightlyRun, escape_line,
+};
 use std::{
     collections::BTreeSet,
     fs::{self, File},

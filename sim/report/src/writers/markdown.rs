@@ -4,7 +4,7 @@ use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CheckReport, CheckedBy, Sweep,
     known::NOTE,
-    plain::{one_line, printable},
+    plain::{escape_markdown, one_line, printable},
 };
 
 pub(super) const FORMAT: Format = Format {
@@ -27,21 +27,7 @@ const REASON_MAX: usize = 2_000;
 
 /// Shortens and escapes text for a cell of a table.
 fn cell(text: &str) -> String {
-    let flat = one_line(&printable(text), REASON_MAX);
-    let mut out = String::with_capacity(flat.len());
-    for c in flat.chars() {
-        match c {
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '&' => out.push_str("&amp;"),
-            '|' | '`' | '*' | '_' | '[' | ']' | '\\' | '#' | '!' | '~' | '@' => {
-                out.push('\\');
-                out.push(c);
-            }
-            c => out.push(c),
-        }
-    }
-    out
+    escape_markdown(&one_line(&printable(text), REASON_MAX))
 }
 
 /// Formats a sweep as a Markdown job summary. Failures that do not fit within the size limit are

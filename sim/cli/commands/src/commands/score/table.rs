@@ -1,6 +1,7 @@
 //! Renders a score as text or Markdown.
 
 use squall_engine::score::{Bound, BugScore, Comparison, FailedRun, Score, ScoreReport, Trial};
+use squall_report::escape_markdown;
 use tabled::{
     Table,
     builder::Builder,
@@ -221,26 +222,4 @@ fn indented(lines: &[String], prefix: &str) -> String {
 
 fn printable(text: &str) -> String {
     text.replace(char::is_control, "\u{fffd}")
-}
-
-fn escape_markdown(text: &str) -> String {
-    let mut escaped = String::new();
-    for c in printable(text).chars() {
-        if "\\`*_[]<>|&~$@#!".contains(c) {
-            escaped.push('\\');
-        }
-        escaped.push(c);
-    }
-    escaped
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn names_cannot_add_markup_or_table_cells() {
-        assert_eq!(
-            super::escape_markdown("a|<b>\n[c]"),
-            "a\\|\\<b\\>\u{fffd}\\[c\\]"
-        );
-    }
 }
