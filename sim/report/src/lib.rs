@@ -93,5 +93,5 @@ pub use traffic::format_client_traffic;
 pub use writers::nightly_page;
 pub use writers::{
     Format, REGISTRY, ReportKind, RunsWriter, UnsupportedReport, node_log_files, run_page,
-    saved_run_files, saved_run_files_detailed, saved_run_files_with,
+    saved_run_files, saved_run_files_detailed, saved_run_files_with, with_replay_command,
 };

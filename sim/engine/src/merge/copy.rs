@@ -5,15 +5,13 @@ use crate::{
     Error,
     sweep::{legacy, records::parse_record},
 };
-use squall_report::{AddResult, CommandLine, Record, Sweep};
+use squall_report::{AddResult, CommandLine, Record, Sweep, with_replay_command};
 use std::{
-    ffi::OsStr,
     fs::{self, File},
     io::{self, BufRead, BufReader, Write},
     path::Path,
     sync::mpsc::{SyncSender, sync_channel},
 };
-use walkdir::WalkDir;
 
 /// Lines of a record file, each with its parsed record.
 type Batch = Vec<(Vec<u8>, Record)>;
@@ -39,7 +37,7 @@ pub(super) fn copy_sweep(
             if legacy::upgrade(&mut record, &input.manifest.scenarios) {
                 line = record.to_line().into_bytes();
             }
-            if let Some(new_dir) = copy_saved_run(&record, &input.dir, dir)? {
+            if let Some(new_dir) = copy_saved_run(&record, input, dir)? {
                 // `record` has only the fields that the totals need, so the line is parsed again.
                 let mut full: Record = serde_json::from_slice(&line)
                     .map_err(|e| Error::invalid_file(&input.dir, format!("invalid record: {e}")))?;
@@ -85,7 +83,11 @@ fn send_records(path: &Path, sender: &SyncSender<Batch>) -> Result<(), Error> {
 
 /// Copies a record's saved run from one sweep directory to another. Returns the run's new
 /// directory, or `None` if there is no saved run.
-fn copy_saved_run(record: &Record, source: &Path, target: &Path) -> Result<Option<String>, Error> {
+fn copy_saved_run(
+    record: &Record,
+    input: &InputSweep,
+    target: &Path,
+) -> Result<Option<String>, Error> {
     // The recorded path is from the machine that ran the shard, so only its last part is used.
     let Some(old_dir) = &record.kept else {
         return Ok(None);
@@ -98,57 +100,32 @@ fn copy_saved_run(record: &Record, source: &Path, target: &Path) -> Result<Optio
         return Ok(None);
     }
     let relative = Path::new(&record.scenario).join(name);
-    let (from, to) = (source.join(&relative), target.join(&relative));
+    let (from, to) = (input.dir.join(&relative), target.join(&relative));
     let new_dir = to.display().to_string();
     if from.is_dir() && !to.exists() {
-        copy_dir(&from, &to, old_dir, &new_dir).map_err(Error::io(&to))?;
+        copy_dir(&from, &to, &input.manifest.system_options).map_err(Error::io(&to))?;
     }
     Ok(to.exists().then_some(new_dir))
 }
 
-/// Copies a saved run, and changes the `replay` commands in its reports from `old_dir` to
-/// `new_dir`. Symbolic links inside the run are skipped.
-fn copy_dir(from: &Path, to: &Path, old_dir: &str, new_dir: &str) -> io::Result<()> {
+/// Copies a saved run, whose reports get the command that replays the copy. Symbolic links inside
+/// the run are skipped.
+fn copy_dir(from: &Path, to: &Path, system_options: &[(String, String)]) -> io::Result<()> {
     fs::create_dir_all(to)?;
-    for entry in WalkDir::new(from).min_depth(1) {
+    let replay = CommandLine::replay(to).with_recorded_system(system_options);
+    for entry in fs::read_dir(from)? {
         let entry = entry?;
-        let source = entry.path();
-        let target = to.join(source.strip_prefix(from).map_err(io::Error::other)?);
-        if entry.file_type().is_dir() {
-            fs::create_dir_all(target)?;
-        } else if entry.file_type().is_file() {
-            let escape = match source.extension().and_then(OsStr::to_str) {
-                Some("html") => escape_html,
-                Some("txt") => str::to_string,
-                _ => {
-                    fs::copy(source, target)?;
-                    continue;
-                }
-            };
-            let text = fs::read_to_string(source)?;
-            fs::write(target, relocate(&text, old_dir, new_dir, escape))?;
+        let (name, file_type) = (entry.file_name(), entry.file_type()?);
+        let (source, target) = (entry.path(), to.join(&name));
+        if file_type.is_dir() {
+            copy_dir(&source, &target, system_options)?;
+        } else if file_type.is_file() && (name == "report.txt" || name == "report.html") {
+            let report = fs::read_to_string(source)?;
+            let moved = with_replay_command(&report, &replay);
+            fs::write(target, moved.unwrap_or(report))?;
+        } else if file_type.is_file() {
+            fs::copy(source, target)?;
         }
     }
     Ok(())
-}
-
-/// Replaces `old_dir` with `new_dir` in the `replay` commands of `text`. `escape` encodes text for
-/// the file's format.
-fn relocate(text: &str, old_dir: &str, new_dir: &str, escape: fn(&str) -> String) -> String {
-    // The command's last argument. If that is quoted, the suffix is inside the quotes.
-    let argument = |dir: &str, suffix: &str| {
-        let command = CommandLine::replay(format!("{dir}{suffix}")).to_string();
-        escape(&command[CommandLine::new("replay").to_string().len()..])
-    };
-    let (old, new) = (argument(old_dir, ""), argument(new_dir, ""));
-    let (old_shrunk, new_shrunk) = (argument(old_dir, "/small"), argument(new_dir, "/small"));
-    let pieces = text.split(&old_shrunk).map(|p| p.replace(&old, &new));
-    pieces.collect::<Vec<_>>().join(&new_shrunk)
-}
-
-fn escape_html(text: &str) -> String {
-    text.replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
-        .replace('"', "&quot;")
 }

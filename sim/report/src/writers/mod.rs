@@ -9,6 +9,7 @@ mod json;
 mod junit;
 mod markdown;
 mod nodes;
+mod replay_field;
 mod shiviz;
 mod svg;
 mod text;
@@ -17,6 +18,7 @@ mod verdicts;
 mod wide;
 
 pub use html::{nightly_page, run_page};
+pub use replay_field::with_replay_command;
 
 #[cfg(test)]
 mod tests;

@@ -10,6 +10,7 @@ use crate::{
     failure::Violation,
     moment::node_table,
     plain::{flat, one_line},
+    writers::replay_field,
 };
 use maud::{Markup, PreEscaped, html};
 use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, target_nodes};
@@ -242,7 +243,7 @@ pub(in super::super) fn run_page_detailed(
             h1 { span class=(word) { (word) } " " (title) }
             @if let Some(replay) = &report.replay {
                 p class="command" {
-                    code id="replay" { (flat(replay)) }
+                    (replay_field::element(replay))
                     " " button type="button" id="copy" hidden { "Copy" }
                 }
             }

@@ -193,7 +193,7 @@ pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDet
         writeln!(out, "warning: {warning}").expect(infallible);
     }
     if let Some(replay) = &r.replay {
-        writeln!(out, "replay      {}", flat(replay)).expect(infallible);
+        out += &super::replay_field::line(replay);
     }
     printable(&out)
 }
