@@ -1,6 +1,7 @@
 //! The `hello` workload: calls to the example greeting service.
 
-use crate::ops::{Answer, Op, Output, stream};
+use super::random::op_stream;
+use crate::ops::{Answer, Op, Output};
 use squall_scenario::{
     language::arguments,
     values::{Number, Seed},
@@ -58,10 +59,7 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
-        let mut rng = stream(
-            self.workload.seed,
-            &format!("{} op {}", self.client, self.ordinal),
-        );
+        let mut rng = op_stream(self.workload.seed, self.client, self.ordinal);
         Some((
             self.workload.pace.pace(&mut rng, self.workload.clients.0),
             Op::Hello {

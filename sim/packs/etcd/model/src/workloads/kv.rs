@@ -8,9 +8,10 @@
 use super::{
     Requests,
     kv_api::{self, Generator, Shape},
+    random::op_stream,
     values::{PREFIX, ValueSize, ValueSizes},
 };
-use crate::ops::{Answer, Compare, Op, Output, Put, Read, SeededStream, TxnStep, stream};
+use crate::ops::{Answer, Compare, Op, Output, Put, Read, SeededStream, TxnStep};
 use squall_scenario::{
     language::arguments,
     values::{Number, Probability, Seed},
@@ -438,10 +439,7 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
-        let mut rng = stream(
-            self.writes.seed,
-            &format!("{} op {}", self.client, self.ordinal),
-        );
+        let mut rng = op_stream(self.writes.seed, self.client, self.ordinal);
         let key = self.key(&mut rng);
         let shape = Shape::ALL[self.mix.choose(&mut rng)];
         let replacement = self
@@ -600,7 +598,7 @@ mod tests {
             };
             let (source, mut rng) = (
                 Source::new(&load, &workload.mix, &workload.writes, (1, "c1"), PREFIX),
-                stream(1, "ranges"),
+                squall_history::stream(1, "ranges"),
             );
             let all: Vec<String> = (1..=keys).map(|n| format!("{PREFIX}{n}")).collect();
             let covered =

@@ -1,11 +1,9 @@
 //! The `lease` workload: clients grant, renew, revoke and abandon leases, attach keys to them, and
 //! check whether the leases and keys still exist.
 
-use super::{Requests, calls};
+use super::{Requests, calls, random::op_stream};
 use crate::events::EXPIRY_LIMIT;
-use crate::ops::{
-    Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, call::Family, stream,
-};
+use crate::ops::{Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, call::Family};
 use squall_history::Event;
 use squall_scenario::{
     language::{Check, arguments},
@@ -167,10 +165,7 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
-        let mut rng = stream(
-            self.workload.seed,
-            &format!("{} op {}", self.client, self.ordinal),
-        );
+        let mut rng = op_stream(self.workload.seed, self.client, self.ordinal);
         let pace = OpTiming::AfterLast(self.workload.think.0.draw(&mut rng));
         // Sometimes abandon the lease without revoking it.
         if rng.ratio(1, 12) {

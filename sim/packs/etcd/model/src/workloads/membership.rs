@@ -3,8 +3,8 @@
 //! They add learners that never start, try to promote them, and remove them. Voters are changed
 //! only by the faults `grow`, `shrink` and `replace`.
 
-use super::{Requests, calls};
-use crate::ops::{Answer, MemberId, MemberOp, MemberOutput, Op, Output, stream};
+use super::{Requests, calls, random::op_stream};
+use crate::ops::{Answer, MemberId, MemberOp, MemberOutput, Op, Output};
 use squall_scenario::{
     language::arguments,
     values::{Number, SampledSpan, Seed, Span},
@@ -86,10 +86,7 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
-        let mut rng = stream(
-            self.workload.seed,
-            &format!("{} op {}", self.client, self.ordinal),
-        );
+        let mut rng = op_stream(self.workload.seed, self.client, self.ordinal);
         let pace = OpTiming::AfterLast(self.workload.think.0.draw(&mut rng));
         let op = match rng.below(8) {
             0..3 => MemberOp::List,

@@ -6,6 +6,7 @@ mod kv;
 mod kv_api;
 mod lease;
 mod membership;
+mod random;
 mod register;
 mod requests;
 mod script;

@@ -1,7 +1,8 @@
 //! The `register` workload: gets, puts and compare-and-swaps on a few keys, with unique values.
 
+use super::random::op_stream;
 use super::values::{ValueSize, sized};
-use crate::ops::{Answer, Op, Output, stream};
+use crate::ops::{Answer, Op, Output};
 use squall_collections::Lookup;
 use squall_scenario::{
     language::arguments,
@@ -91,10 +92,7 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
-        let mut rng = stream(
-            self.workload.seed,
-            &format!("{} op {}", self.client, self.ordinal),
-        );
+        let mut rng = op_stream(self.workload.seed, self.client, self.ordinal);
         let key = format!("k{}", rng.in_range(1..=self.workload.keys.0));
         let kind = self.workload.mix.choose(&mut rng);
         let mut value = || {

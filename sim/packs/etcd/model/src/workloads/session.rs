@@ -2,8 +2,8 @@
 //!
 //! Clients resend a request until they get a response, and sometimes resend it after that too.
 
-use super::{Requests, calls, values::PREFIX};
-use crate::ops::{Answer, Compare, Op, Output, SeededStream, TxnStep, call::Family, stream};
+use super::{Requests, calls, random::op_stream, values::PREFIX};
+use crate::ops::{Answer, Compare, Op, Output, SeededStream, TxnStep, call::Family};
 use squall_collections::Lookup;
 use squall_scenario::{
     language::arguments,
@@ -136,10 +136,7 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
-        let mut rng = stream(
-            self.workload.seed,
-            &format!("{} op {}", self.client, self.ordinal),
-        );
+        let mut rng = op_stream(self.workload.seed, self.client, self.ordinal);
         let pace = OpTiming::AfterLast(self.workload.think.0.draw(&mut rng));
         if rng.ratio(1, 6) {
             return Some((

@@ -3,10 +3,10 @@
 //! Each client obtains a lease, joins the wait queue of a lock or election, and writes while it is
 //! at the head of the queue. It then leaves the queue and joins again.
 
-use super::{Requests, calls};
+use super::{Requests, calls, random::op_stream};
 use crate::ops::{
     Answer, LeaseId, LeaseOp, LeaseOutput, Op, Output, SeededStream, Ticket, WaitQueueKind,
-    WaitQueueOp, WaitQueueOutput, stream,
+    WaitQueueOp, WaitQueueOutput,
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -298,10 +298,7 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
-        let mut rng = stream(
-            self.workload.seed,
-            &format!("{} op {}", self.client, self.ordinal),
-        );
+        let mut rng = op_stream(self.workload.seed, self.client, self.ordinal);
         let pace = OpTiming::AfterLast(self.workload.think.0.draw(&mut rng));
         let kind = self.kind;
         let random_queue = self.queue_name(rng.in_range(1..=self.workload.names.0));

@@ -6,8 +6,8 @@
 
 pub(super) mod streams;
 
-use super::Requests;
-use crate::ops::{Answer, ChangeKind as EventKind, Op, Output, stream};
+use super::{Requests, random::op_stream};
+use crate::ops::{Answer, ChangeKind as EventKind, Op, Output};
 use squall_scenario::{
     language::arguments,
     values::{Number, Prefix, SampledSpan, Seed, Span},
@@ -101,10 +101,7 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
-        let mut rng = stream(
-            self.workload.seed,
-            &format!("{} op {}", self.client, self.ordinal),
-        );
+        let mut rng = op_stream(self.workload.seed, self.client, self.ordinal);
         let from = match rng.below(10) {
             0 => None,
             1 | 2 => self

@@ -9,7 +9,7 @@ use crate::{
         call::{Body, Call, WatchCreate, WatchProgress, WatchRequest, WatchStep, WatchStream},
         stream,
     },
-    workloads::{Requests, calls::Weights},
+    workloads::{Requests, calls::Weights, random::op_stream},
 };
 use squall_scenario::workloads::OpTiming;
 use std::time::Duration;
@@ -397,10 +397,7 @@ impl squall_scenario::workloads::Source for Source {
 
     fn next(&mut self) -> Option<(OpTiming, Op)> {
         self.ordinal += 1;
-        let mut rng = stream(
-            self.workload.seed,
-            &format!("{} op {}", self.client, self.ordinal),
-        );
+        let mut rng = op_stream(self.workload.seed, self.client, self.ordinal);
         let is_new = self.remaining_ms == 0;
         if is_new {
             self.remaining_ms = (self.workload.lasts.0.draw(&mut rng).as_millis() as u64).max(1);
