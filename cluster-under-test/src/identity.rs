@@ -16,8 +16,8 @@ const TEMPORARY: &str = "member/identity.tmp";
 pub enum IdentityError {
     /// The directory belongs to another cluster.
     #[error(
-        "the data directory is of cluster {theirs:x}, and this member is of cluster {ours:x}: use \
-         another --data-dir, or the right --initial-cluster"
+        "the data directory belongs to cluster {theirs:x}, but this member is in cluster \
+         {ours:x}: use another --data-dir, or the right --initial-cluster"
     )]
     Cluster {
         /// The cluster id stored in the directory.
@@ -27,8 +27,8 @@ pub enum IdentityError {
     },
     /// The directory belongs to another member.
     #[error(
-        "the data directory is member {theirs:x}'s, and this is member {ours:x}: use another \
-         --data-dir, or the right --name"
+        "the data directory belongs to member {theirs:x}, but this is member {ours:x}: use \
+         another --data-dir, or the right --name"
     )]
     Member {
         /// The member id stored in the directory.
@@ -37,7 +37,7 @@ pub enum IdentityError {
         ours: u64,
     },
     /// The identity file cannot be read or written.
-    #[error("the data directory's identity: {0}")]
+    #[error("cannot access the data directory's identity file: {0}")]
     Io(#[from] io::Error),
 }
 

@@ -33,7 +33,7 @@ pub(crate) fn requested_group<T>(request: &Request<T>) -> Result<Option<usize>, 
     let number = value.to_str().ok().and_then(|value| value.parse().ok());
     number.map(Some).ok_or_else(|| {
         Status::invalid_argument(format!(
-            "squall: {GROUP_HEADER} is the number of a Raft group"
+            "squall: {GROUP_HEADER} must be the number of a Raft group"
         ))
     })
 }
@@ -65,8 +65,8 @@ impl<S> ByGroup<S> {
         let group = self.0.get(requested_group(request)?.unwrap_or(0));
         group.ok_or_else(|| {
             Status::failed_precondition(
-                "squall: this member has no such Raft group: start all with the same number of \
-                 shards",
+                "squall: this member has no such Raft group: start all members with the same \
+                 number of shards",
             )
         })
     }
@@ -131,7 +131,7 @@ pub(crate) fn cluster_guard(
     move |headers| match headers.get(CLUSTER_HEADER) {
         Some(peer_id) if peer_id.as_bytes() != own_id.as_bytes() => {
             Err(Status::failed_precondition(
-                "squall: this member is of another cluster: check the peers' addresses",
+                "squall: this member belongs to a different cluster: check the peers' addresses",
             ))
         }
         Some(_) | None => Ok(()),
@@ -155,7 +155,7 @@ pub fn url_addr(url: &str) -> Result<SocketAddr, String> {
         .and_then(|bare| bare.strip_prefix("localhost:"))
         .map(|port| format!("127.0.0.1:{port}"));
     let addr = local.as_deref().or(bare).and_then(|addr| addr.parse().ok());
-    addr.ok_or_else(|| format!("{url:?} is no address: give http://ADDRESS:PORT"))
+    addr.ok_or_else(|| format!("{url:?} is not a valid URL: expected http://ADDRESS:PORT"))
 }
 
 /// Returns the address of the first of these comma-separated peer URLs.

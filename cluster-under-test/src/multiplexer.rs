@@ -128,7 +128,7 @@ impl<Q, A> Multiplexer<Q, A> {
         }
         response_rx
             .await
-            .unwrap_or_else(|_| Err(Status::unavailable("nobody reads the answers any more")))
+            .unwrap_or_else(|_| Err(Status::unavailable("the response stream is closed")))
     }
 
     /// Implements the planted bug `forward-number-reused`: numbers the next request after the last

@@ -18,7 +18,7 @@ pub const REFUSALS: RejectionRules = RejectionRules {
 };
 
 /// The start of the error message for a request whose keys span several shards.
-pub(crate) const CROSS_SHARD_PREFIX: &str = "squall: a request is about one shard, and";
+pub(crate) const CROSS_SHARD_PREFIX: &str = "squall: a request must stay within one shard, but";
 
 /// The cancel reason of a watch whose keys have moved to another Raft group. The client should
 /// create the watch again.

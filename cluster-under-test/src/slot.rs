@@ -71,13 +71,13 @@ fn describe_range(key: &[u8], range_end: &[u8]) -> String {
     let text = |bytes: &[u8]| bytes.escape_ascii().to_string();
     match range_end {
         [] => format!("{:?}", text(key)),
-        [0] => format!("all from {:?} on", text(key)),
+        [0] => format!("the range from {:?}", text(key)),
         end => format!("{:?} to {:?}", text(key), text(end)),
     }
 }
 
 const ROUTING_HINT: &str =
-    "keys stay together that have one leading {tag}, or the same beginning up to their first /";
+    "keys share a shard if they have the same leading {tag}, or the same prefix up to the first /";
 
 fn cross_shard_error(keys: String) -> Status {
     Status::failed_precondition(format!("{CROSS_SHARD_PREFIX} {keys}: {ROUTING_HINT}"))
@@ -93,7 +93,7 @@ impl<'r> SingleSlot<'r> {
         let Some(slot) = slot_of_range(key, range_end) else {
             let range = describe_range(key, range_end);
             return Err(cross_shard_error(format!(
-                "{range} may have keys of several"
+                "{range} may span several shards"
             )));
         };
         let (first_slot, first_key) = *self.first.get_or_insert((slot, key));
@@ -105,7 +105,7 @@ impl<'r> SingleSlot<'r> {
             describe_range(key, range_end),
         );
         Err(cross_shard_error(format!(
-            "{one} and {another} are of different ones"
+            "{one} and {another} are in different shards"
         )))
     }
 
@@ -227,7 +227,7 @@ mod tests {
             all.add(b"x", b"\0")
                 .unwrap_err()
                 .message()
-                .contains("all from \"x\" on")
+                .contains("the range from \"x\"")
         );
     }
 }

@@ -1,8 +1,8 @@
-# A leader lost its power, and with it a write that the others had acknowledged. It led on in its old term, and wrote another one in its place.
+# The leader lost power, and lost a write that its followers had acknowledged. It resumed its old term and reused the log ID.
 # Messages: 2.45s..2.56s
 format: 1
 name: a-leader-that-never-left
-about: "One power loss of the leader, with openraft's defaults: two acknowledged writes get one place in the log."
+about: With openraft's defaults, one power loss on the leader gives two acknowledged writes the same log ID.
 world_seed: 22
 bugs: [leader-restore]
 cluster: { nodes: 3, disk: { sync: 20ms..60ms } }

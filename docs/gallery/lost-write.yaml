@@ -1,8 +1,8 @@
-# A write was acknowledged before it was on any disk, and is gone when the power fails.
+# A write was acknowledged before it was durable, and was lost in a power loss.
 # Messages: 1.45s..1.51s
 format: 1
 name: lost-write
-about: "A write is acknowledged before it is on any disk; then the power of all nodes fails."
+about: A write is acknowledged before it is durable, and then all nodes lose power.
 seed: "1"
 world_seed: 8467144129071614358
 bugs: [ack-before-sync]

@@ -1,8 +1,8 @@
-# A node forgot for whom it had voted when its power failed: two leaders shared a term.
+# A node lost its vote in a power loss, so one term had two leaders.
 # Messages: 0.6s..0.8s
 format: 1
 name: split-brain
-about: "A node forgets for whom it voted when its power fails, votes again, and two leaders share a term."
+about: A node loses its vote in a power loss and votes again, so one term has two leaders.
 seed: "224"
 world_seed: 5743812775493877192
 bugs: [forget-vote]

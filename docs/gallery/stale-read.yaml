@@ -1,8 +1,8 @@
-# A read goes back in time: a leader that was cut off answers from what it has.
+# An isolated leader served a stale read from its local state.
 # Messages: 3.05s..3.2s
 format: 1
 name: stale-read
-about: "A leader is cut off from its peers, not from its clients, and answers reads from what it has."
+about: A leader is isolated from its peers but not from its clients, and serves reads from its local state.
 seed: "5"
 world_seed: 7
 bugs: [retained-leader]

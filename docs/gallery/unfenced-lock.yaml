@@ -1,8 +1,8 @@
-# Whoever held a lock slept for longer than its lease lived, and went on working.
+# A lock holder was paused until its lease expired, and then continued to write.
 # Messages: 4s..4.12s
 format: 1
 name: unfenced-lock
-about: "Whoever holds a lock sleeps for longer than its lease lives, and goes on as if it still had the lock."
+about: A lock holder is paused until its lease expires, and then writes as if it still held the lock.
 seed: "2"
 world_seed: 7
 bugs: [no-fencing]

@@ -465,7 +465,7 @@ fn membership_and_maintenance(ctl: &mut Ctl, cluster: &Cluster, dir: &Path) {
     ctl.endpoints = all_endpoints;
     assert_eq!(std::fs::metadata(&file).unwrap().len() % 512, 32);
     ctl.assert_prints(&["alarm", "list"], "");
-    ctl.assert_fails(&["user", "list"], "there are no users and roles here");
+    ctl.assert_fails(&["user", "list"], "users and roles are not supported");
     // A member that never starts can be added, updated and removed.
     let url = format!("http://{}", free_ports(1)[0]);
     let added = ctl.run(&["member", "add", "n4", "--peer-urls", &url]);

@@ -274,7 +274,7 @@ async fn rejects_peer_of_another_cluster() {
         .await
         .unwrap_err();
     assert_eq!(status.code(), Code::FailedPrecondition);
-    assert!(status.message().contains("another cluster"), "{status:?}");
+    assert!(status.message().contains("different cluster"), "{status:?}");
 }
 
 /// On SIGTERM, the node responds to the requests in flight and exits successfully.

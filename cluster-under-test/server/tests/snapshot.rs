@@ -406,7 +406,7 @@ async fn sharded_cluster_rejects_snapshot() {
         .unwrap_err();
     assert_eq!(error.code(), tonic::Code::Unimplemented);
     assert!(
-        error.message().contains("no snapshot of data in shards"),
+        error.message().contains("snapshot a sharded cluster"),
         "{error}"
     );
 }

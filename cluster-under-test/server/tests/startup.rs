@@ -56,7 +56,7 @@ fn invalid_flags_give_clear_errors() {
     );
     assert_contains(
         &with(&["--name", "n1", "--initial-cluster", "n1=http://example"]),
-        &["no address", "http://ADDRESS:PORT"],
+        &["not a valid URL", "http://ADDRESS:PORT"],
     );
     // etcd also rejects other schemes, and peers could not dial such a URL.
     assert_contains(

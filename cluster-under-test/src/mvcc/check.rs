@@ -58,15 +58,14 @@ pub enum RequestError {
     #[error("etcdserver: too large lease TTL")]
     LeaseTtlTooLarge,
     /// The session was evicted or never opened.
-    #[error("squall: session not found: it was closed for want of use, or never opened")]
+    #[error("squall: session not found: it was evicted or never opened")]
     SessionNotFound,
     /// The client has already acknowledged the response to this request.
-    #[error("squall: this request of the session is answered, its client said")]
+    #[error("squall: the client has already acknowledged this session request")]
     SessionPast,
     /// The session has too many unacknowledged responses.
     #[error(
-        "squall: too many requests of the session stand open: say up to which number they are \
-         answered"
+        "squall: too many unacknowledged requests in this session: acknowledge earlier responses"
     )]
     SessionFull,
     /// The keys now belong to another Raft group.
@@ -74,7 +73,7 @@ pub enum RequestError {
     ShardMoved,
     /// The shard cannot be moved, because it is already moving or is already in the target Raft
     /// group.
-    #[error("squall: the shard moves already, or is there")]
+    #[error("squall: the shard is already moving, or is already in that group")]
     ShardMoving,
 }
 

@@ -44,9 +44,7 @@ impl<E: Env> Admin<E> {
     /// this node is not the leader.
     pub async fn transfer_leader(&self, to: u64) -> Result<bool, String> {
         if to == self.replica().id {
-            return Err(format!(
-                "node {to} is no voter that node {to} could hand over to"
-            ));
+            return Err(format!("node {to} cannot transfer leadership to itself"));
         }
         match move_leader(self.replica(), to, self.transfer_timeout).await {
             Ok(()) => Ok(true),
@@ -76,7 +74,7 @@ impl<E: Env> Admin<E> {
         let slot = key
             .map(slot_of)
             .or_else(|| self.shards.pick_used_slot(seed))
-            .ok_or("no shard has any key")?;
+            .ok_or("all shards are empty")?;
         let to = to.unwrap_or_else(|| self.shards.another_group(slot, seed));
         self.shards
             .begin_move(slot.0.into(), to)

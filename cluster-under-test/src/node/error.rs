@@ -7,7 +7,7 @@ use std::{io, net::SocketAddr};
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The configuration is invalid.
-    #[error("bad configuration: {0}")]
+    #[error("invalid configuration: {0}")]
     Config(String),
     /// The address is in use or does not belong to this host.
     #[error("cannot listen on {0}: {1}")]
@@ -23,14 +23,14 @@ pub enum StartError {
     Identity(#[from] identity::IdentityError),
     /// The cluster has removed this member.
     #[error(
-        "member {0:x} was removed from its cluster: it cannot come back, but a new member with an \
-         empty data directory can be added"
+        "member {0:x} was removed from its cluster and cannot rejoin: add a new member with an \
+         empty data directory"
     )]
     Removed(u64),
     /// The member has voted or acknowledged entries before, but its disk is now empty.
     #[error(
-        "member {0:x} votes in its cluster, or acknowledged entries, and its disk is empty: what \
-         it promised is lost. Remove it from the cluster, and add a new member in its place"
+        "member {0:x} is a voter or has acknowledged entries, but its disk is empty, so its \
+         votes and entries are lost. Remove it from the cluster, and add a new member"
     )]
     Lost(u64),
     /// Raft failed to start, or stopped.

@@ -186,7 +186,7 @@ impl<E: Env> Node<E> {
                 (reason, _, _) = raft_stopped => StartError::Raft(reason),
                 id = removal => StartError::Removed(id),
                 served = serving => match served {
-                    Ok(()) => StartError::Raft("the listener ended".to_string()),
+                    Ok(()) => StartError::Raft("the listener closed".to_string()),
                     Err(e) => StartError::Listen(clients, e),
                 },
             }

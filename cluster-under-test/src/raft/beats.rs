@@ -144,11 +144,11 @@ async fn drive_stream<E: Env>(
                 for pb::BeatReply { number, reply } in replies {
                     multiplexer.complete(
                         number,
-                        reply.ok_or_else(|| Status::internal("an answer without one")),
+                        reply.ok_or_else(|| Status::internal("empty heartbeat response")),
                     );
                 }
             }
-            Status::unavailable("the heartbeats' stream ended")
+            Status::unavailable("the heartbeat stream ended")
         }
     };
     multiplexer.fail_all(&error);

@@ -87,8 +87,9 @@ pub fn membership_from_pb(
         .iter()
         .map(|n| (n.id, PeerUrls::new(&n.addr)))
         .collect();
-    Membership::new(configs, nodes)
-        .map_err(|e| Status::invalid_argument(format!("raft message with a bad membership: {e}")))
+    Membership::new(configs, nodes).map_err(|e| {
+        Status::invalid_argument(format!("raft message with an invalid membership: {e}"))
+    })
 }
 
 pub fn entry_to_pb<E: Env>(entry: &Entry<E>) -> pb::Entry {

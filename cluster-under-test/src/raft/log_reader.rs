@@ -108,7 +108,7 @@ impl<E: Env> RaftLogReader<Types<E>> for LogReader<E> {
         // entries.
         match found.first() {
             Some(entry) if entry.log_id.index != first => Err(io::Error::other(format!(
-                "log entries from {first} are asked for, the first one here is {}",
+                "log entries from index {first} were requested, but the log starts at {}",
                 entry.log_id.index
             ))),
             _ => Ok(found),

@@ -349,7 +349,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
     ) -> Result<SnapshotResponse<Types<E>>, StreamingError<Types<E>>> {
         if self.0.snapshot_failed && E::bug(Bug::SnapshotNeverAgain) {
             return Err(StreamingError::Network(NetworkError::from_string(
-                "it has refused one before",
+                "the peer rejected an earlier snapshot",
             )));
         }
         // This is reset when the response arrives.
@@ -384,7 +384,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         let vote = reply.get_ref().vote.as_ref();
         let vote = vote.ok_or_else(|| {
             StreamingError::Network(NetworkError::from_string(
-                "a snapshot's answer without a vote",
+                "the snapshot response has no vote",
             ))
         })?;
         Ok(SnapshotResponse {
@@ -399,7 +399,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
     ) -> Result<TransferLeaderResponse<Types<E>>, RPCError<Types<E>>> {
         if E::bug(Bug::OpenraftTransfer) {
             return Err(rpc_error::<E>(Status::unimplemented(
-                "no member takes over",
+                "leadership transfer is not supported",
             )));
         }
         let reply = self

@@ -132,7 +132,7 @@ where
                     let outstanding = !self.sent_at.is_empty();
                     return outstanding.then(|| {
                         Err(rpc_error::<E>(Status::unavailable(
-                            "the stream ended without an answer",
+                            "the stream ended without a response",
                         )))
                     });
                 }
@@ -143,7 +143,7 @@ where
                 Step::TimedOut => {
                     self.finished = true;
                     return Some(Err(rpc_error::<E>(Status::deadline_exceeded(
-                        "an append was not answered in time",
+                        "the append request timed out",
                     ))));
                 }
             }

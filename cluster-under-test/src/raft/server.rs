@@ -207,7 +207,7 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
             AppendEntriesResponse::PartialSuccess(matched) => Ok(matched),
             AppendEntriesResponse::Conflict => {
                 let at =
-                    prev.ok_or_else(|| Status::internal("a conflict before the log's beginning"))?;
+                    prev.ok_or_else(|| Status::internal("log conflict before the first entry"))?;
                 Err(StreamAppendError::<Types<E>>::Conflict(at))
             }
             AppendEntriesResponse::HigherVote(vote) => Err(StreamAppendError::HigherVote(vote)),
@@ -254,24 +254,24 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         let head = chunks
             .message()
             .await?
-            .ok_or_else(|| Status::invalid_argument("a snapshot without its head"))?;
+            .ok_or_else(|| Status::invalid_argument("the snapshot has no header"))?;
         let (Some(vote), Some(meta)) = (&head.vote, &head.meta) else {
             return Err(Status::invalid_argument(
-                "a snapshot whose first chunk lacks vote or place",
+                "the snapshot's first chunk has no vote or no metadata",
             ));
         };
         let (vote, meta) = (vote_from_pb::<E>(vote), meta_from_pb::<E>(meta)?);
         let mut data = BytesMut::new();
         while let Some(chunk) = chunks.message().await? {
             if data.len() + chunk.data.len() > SNAPSHOT_BYTES_MAX {
-                return Err(Status::resource_exhausted("a snapshot that is too long"));
+                return Err(Status::resource_exhausted("the snapshot is too large"));
             }
             data.extend_from_slice(&chunk.data);
         }
         // Check the length, because tonic ends a cancelled request stream just like a complete one.
         if data.len() as u64 != head.length && !E::bug(Bug::SnapshotCutShort) {
             return Err(Status::data_loss(format!(
-                "a snapshot of {} bytes of which {} came",
+                "incomplete snapshot: expected {} bytes, received {}",
                 head.length,
                 data.len()
             )));
@@ -394,7 +394,7 @@ mod planted {
             ..request
         };
         let _ = raft.vote(forced).await;
-        raft_error("a vote for whoever is no member")
+        raft_error("the candidate is not a member")
     }
 
     /// Implements the planted bug `stale-snapshot-installs`: installs a snapshot without letting

@@ -118,14 +118,14 @@ pub(super) fn encode_file(snapshot: &internal::Snapshot) -> Bytes {
 fn verified_body(file_bytes: &Bytes) -> io::Result<Bytes> {
     let (sum, length) = match (file_bytes.get(..4), file_bytes.get(4..12)) {
         (Some(sum), Some(length)) => (sum, length),
-        _ => return Err(bad_data("a snapshot that is cut short")),
+        _ => return Err(bad_data("the snapshot is truncated")),
     };
     let body = file_bytes.slice(HEADER_LEN..);
     let length = u64::from_le_bytes(length.try_into().map_err(bad_data)?);
     if length != body.len() as u64
         || crc32c::crc32c(&body) != u32::from_le_bytes(sum.try_into().map_err(bad_data)?)
     {
-        return Err(bad_data("a snapshot whose checksum does not fit"));
+        return Err(bad_data("the snapshot's checksum does not match"));
     }
     Ok(body)
 }
@@ -134,7 +134,7 @@ fn decode_file(file_bytes: &Bytes) -> io::Result<internal::Snapshot> {
     let snapshot = internal::Snapshot::decode(verified_body(file_bytes)?).map_err(bad_data)?;
     if snapshot.format > 3 {
         return Err(bad_data(format!(
-            "a snapshot of format {}, newer than this program: use a newer one",
+            "the snapshot has the unsupported format {}: use a newer squall-node",
             snapshot.format
         )));
     }
@@ -147,7 +147,7 @@ pub(super) fn load_store<E: Env>(file_bytes: &Bytes) -> io::Result<(SnapshotMeta
     let meta = snapshot
         .meta
         .take()
-        .ok_or_else(|| bad_data("a snapshot without its place in the log"))?;
+        .ok_or_else(|| bad_data("the snapshot has no log metadata"))?;
     let meta = meta_from_pb::<E>(&meta).map_err(|status| bad_data(status.message()))?;
     Ok((meta, Store::from_snapshot(snapshot)))
 }

@@ -412,7 +412,7 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
                             (store.revision(), store.compacted(), store.slot_changes());
                         let applied = apply_once::<E>(store, &command, term);
                         let applied =
-                            applied.ok_or_else(|| bad_data("an empty command in the log"))?;
+                            applied.ok_or_else(|| bad_data("the log contains an empty command"))?;
                         if store.slot_changes() != slots
                             && let Some(internal::command::Request::SlotStep(step)) =
                                 &command.request

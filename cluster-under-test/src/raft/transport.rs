@@ -77,7 +77,7 @@ pub(super) async fn open_append_stream<E: Env>(
     let (requests, mut outgoing) = mpsc::channel(PIPELINE_DEPTH + 1);
     requests
         .try_send(first)
-        .map_err(|_| rpc_error::<E>(Status::internal("an empty channel is full")))?;
+        .map_err(|_| rpc_error::<E>(Status::internal("cannot queue the first append request")))?;
     let outgoing = stream::poll_fn(move |cx| outgoing.poll_recv(cx));
     let replies = client
         .append(with_deadline(outgoing, limit))

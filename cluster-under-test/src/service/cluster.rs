@@ -83,7 +83,7 @@ fn check_peer_urls(urls: &[String]) -> Result<(), LeaderError> {
         )))
     };
     if urls.is_empty() {
-        return Err(bad("there is none".to_string()));
+        return Err(bad("the list is empty".to_string()));
     }
     urls.iter().try_for_each(|url| match member::url_addr(url) {
         Ok(_) if url.contains(',') => Err(bad(format!("{url:?} has a comma"))),

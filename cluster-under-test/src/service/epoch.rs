@@ -60,14 +60,14 @@ impl ShardTarget {
         };
         if slot.is_none() {
             return Err(Status::invalid_argument(format!(
-                "squall: this request is about no shard that could move: leave {HEADER} out of \
-                 the metadata"
+                "squall: this request does not address a movable shard: remove {HEADER} from the \
+                 metadata"
             )));
         }
         let epoch = value.to_str().ok().and_then(|value| value.parse().ok());
         let wrong = || {
             Status::invalid_argument(format!(
-                "squall: {HEADER} is a number, from the metadata of an earlier answer"
+                "squall: {HEADER} must be a number from the metadata of an earlier response"
             ))
         };
         epoch

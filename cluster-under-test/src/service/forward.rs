@@ -31,7 +31,7 @@ const CONCURRENCY_MAX: usize = 4096;
 
 /// Returns the error for a response that does not match its request.
 fn unexpected_response() -> Status {
-    Status::internal("a leader's answer that makes no sense")
+    Status::internal("invalid response from the leader")
 }
 
 impl<E: Env> Replica<E> {
@@ -95,7 +95,8 @@ impl<E: Env> Replica<E> {
             forwarder.reuse_numbers();
         }
         let response = timeout::<E, _>(within, forwarder.call(question, open)).await;
-        response.map_err(|_| Status::deadline_exceeded(format!("no answer from {addr} in time")))?
+        response
+            .map_err(|_| Status::deadline_exceeded(format!("the request to {addr} timed out")))?
     }
 
     /// Handles the requests that another member forwards. Responses are sent in completion order.
@@ -140,7 +141,7 @@ impl<E: Env> Replica<E> {
                 let request = command
                     .request
                     .as_ref()
-                    .ok_or_else(|| Status::invalid_argument("an empty command"))?;
+                    .ok_or_else(|| Status::invalid_argument("the command is empty"))?;
                 check_command(request)?;
                 if E::bug(Bug::StarvedWrite) && self.leader_term().is_some() {
                     planted::wait_until_log_is_idle(self).await;
@@ -168,9 +169,7 @@ impl<E: Env> Replica<E> {
                     .and_then(|term| self.commit_notice(term, index));
                 Ok(PeerResponse::Index(ReadIndexReply { index, committed }))
             }
-            None => Err(Status::unimplemented(
-                "a question that this member does not know",
-            )),
+            None => Err(Status::unimplemented("unknown request type")),
         }
     }
 }
@@ -207,7 +206,7 @@ async fn drive_stream<E: Env>(
                         },
                     ),
                     // Requests in flight may have taken effect, so their outcome is unknown.
-                    Ok(None) => break Status::unavailable("the stream ended without an answer"),
+                    Ok(None) => break Status::unavailable("the stream ended without a response"),
                     Err(status) => break Status::unavailable(status.message()),
                 }
             }

@@ -34,8 +34,8 @@ const CHUNK_BYTES: usize = 32 << 10;
 
 /// The error for a snapshot of a sharded cluster. etcd's format needs one revision history for all
 /// keys.
-const NO_SNAPSHOT_OF_SHARDS: &str = "squall: there is no snapshot of data in shards: each has \
-    revisions of its own, which an etcd could not go on with";
+const NO_SNAPSHOT_OF_SHARDS: &str = "squall: cannot snapshot a sharded cluster: each shard has its own revisions, which etcd \
+     cannot restore";
 
 /// The Maintenance service of one node.
 pub(crate) struct MaintenanceService<E: Env> {
@@ -173,7 +173,7 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
                 alarms: vec![],
             })),
             AlarmAction::Activate => Err(Status::unimplemented(
-                "squall: this server raises no alarms, and lets none be raised",
+                "squall: activating an alarm is not supported",
             )),
         }
     }

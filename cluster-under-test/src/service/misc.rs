@@ -125,7 +125,7 @@ macro_rules! unimplemented_methods {
                 _: Request<AuthRequest>,
             ) -> Result<Response<AuthResponse>, Status> {
                 Err(Status::unimplemented(
-                    "squall: there are no users and roles here; restrict access with TLS and \
+                    "squall: users and roles are not supported; restrict access with TLS and \
                      client certificates",
                 ))
             })*

@@ -35,12 +35,12 @@ impl<E: Env> Shards<E> {
         let last = self.groups.len() as u64 - 1;
         if last == 0 {
             return Err(Status::failed_precondition(
-                "squall: the data is in one Raft group: start the cluster with two shards or more",
+                "squall: the cluster is not sharded: start it with two shards or more",
             ));
         }
         if slot >= SLOTS.into() || !(1..=last).contains(&to) {
             return Err(Status::invalid_argument(format!(
-                "squall: slots are numbered from 0 to {}, groups with data from 1 to {last}",
+                "squall: the slot must be from 0 to {}, and the group from 1 to {last}",
                 SLOTS - 1
             )));
         }

@@ -71,7 +71,7 @@ impl<E: Env> peer_server::Peer for PeerService<E> {
         let change = request
             .into_inner()
             .change
-            .ok_or_else(|| Status::invalid_argument("a change of nothing"))?;
+            .ok_or_else(|| Status::invalid_argument("the membership change is empty"))?;
         Ok(Response::new(
             self.members
                 .change_as_leader(&change)

@@ -57,7 +57,7 @@ impl<E: Env> Replica<E> {
         }
         let no_quorum = |_| {
             Err(LeaderError::Status(Status::unavailable(
-                "etcdserver: no majority says that this member still leads",
+                "etcdserver: cannot confirm leadership with a quorum",
             )))
         };
         timeout::<E, _>(2 * self.election_timeout, self.confirmed_index(requester))

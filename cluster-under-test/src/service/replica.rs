@@ -163,7 +163,7 @@ pub(crate) fn timed_out() -> Status {
 /// Returns the error for a state machine response that does not match its request.
 pub(crate) fn unexpected<T>(response: AppliedResponse) -> Result<T, Status> {
     Err(Status::internal(format!(
-        "an answer of another kind than the request: {response:?}"
+        "the response type does not match the request: {response:?}"
     )))
 }
 
@@ -339,8 +339,8 @@ impl<E: Env> Replica<E> {
             async move {
                 let reply = self.forward_proposal(leader, request, time_left).await?;
                 let applied = reply.applied.and_then(Applied::from_wire);
-                let applied = applied
-                    .ok_or_else(|| Status::internal("a leader's answer that makes no sense"))?;
+                let applied =
+                    applied.ok_or_else(|| Status::internal("invalid response from the leader"))?;
                 Ok(AppliedEntry {
                     applied,
                     index: reply.index,
@@ -383,10 +383,9 @@ impl<E: Env> Replica<E> {
         E::failpoint(Failpoint::BeforeReply)
             .await
             .map_err(|e| LeaderError::Status(Status::unavailable(e.to_string())))?;
-        let applied = entry
-            .data
-            .0
-            .ok_or_else(|| LeaderError::Status(Status::internal("a command without an answer")))?;
+        let applied = entry.data.0.ok_or_else(|| {
+            LeaderError::Status(Status::internal("the command produced no response"))
+        })?;
         Ok(AppliedEntry {
             applied,
             index: entry.log_id.index,

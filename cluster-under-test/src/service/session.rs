@@ -51,8 +51,8 @@ pub(super) fn session_mark(metadata: &MetadataMap) -> Result<Option<SessionMark>
             answered: *answered,
         })),
         _ => Err(Status::invalid_argument(format!(
-            "squall: {HEADER} is `SESSION SEQUENCE ANSWERED`, three numbers of which the third is \
-             no larger than the second"
+            "squall: {HEADER} is invalid: expected three numbers, `SESSION SEQUENCE ANSWERED`, \
+             with ANSWERED at most SEQUENCE"
         ))),
     }
 }

@@ -121,12 +121,12 @@ impl<E: Env> Shards<E> {
             .and_then(|group| self.groups.get(group))
             .ok_or_else(|| {
                 Status::invalid_argument(match last {
-                    0 => "squall: there is one Raft group, 0: leave squall-group out of the \
-                          metadata"
+                    0 => "squall: the cluster has only Raft group 0: remove squall-group from the \
+                         metadata"
                         .to_string(),
                     _ => format!(
-                        "squall: each Raft group has revisions of its own: say which, from 1 \
-                         to {last}, in the metadata squall-group"
+                        "squall: each Raft group has its own revisions: set the metadata \
+                         squall-group to a group from 1 to {last}"
                     ),
                 })
             })
@@ -285,7 +285,8 @@ impl<E: Env> Shards<E> {
                 .ok()
                 .and_then(|group| self.groups.get(group));
             self.lease_step(
-                replica.ok_or_else(|| Status::internal("a lease in a group that is not there"))?,
+                replica
+                    .ok_or_else(|| Status::internal("the lease refers to an unknown Raft group"))?,
                 step(Step::End, group),
             )
             .await?;

@@ -151,7 +151,7 @@ impl<E: Env> WaitQueues<E> {
             let queue = prefix(&name);
             let waited = tokio::select! {
                 biased;
-                () = sender.closed() => Err(Status::cancelled("nobody waits any more")),
+                () = sender.closed() => Err(Status::cancelled("the caller stopped waiting")),
                 waited = queues.wait_for_head(&queue, &ticket) => waited,
             };
             // The key was written, so later errors must not look as if the request had no effect.
@@ -219,8 +219,8 @@ impl<E: Env> WaitQueues<E> {
             Some(OpResponse::ResponseRange(range)) => range.kvs.first().cloned(),
             _ => None,
         };
-        let existing =
-            existing.ok_or_else(|| Status::internal("a key that is there and is not"))?;
+        let existing = existing
+            .ok_or_else(|| Status::internal("the queue key exists, but was not returned"))?;
         let ticket = Ticket {
             key,
             revision: existing.create_revision,

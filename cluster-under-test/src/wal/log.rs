@@ -155,7 +155,7 @@ impl<E: Env> Wal<E> {
             };
             if i > 0 && sequence != sequences[i - 1] + 1 {
                 return corrupt(format!(
-                    "the segment before it is {}, one is missing",
+                    "a segment is missing after {}",
                     file_name(sequences[i - 1])
                 ));
             }
@@ -179,7 +179,7 @@ impl<E: Env> Wal<E> {
                 && head.before != end
             {
                 return corrupt(format!(
-                    "the segment before it ends at {end}, and ended at {}",
+                    "the previous segment ends at byte {end}, expected {}",
                     head.before
                 ));
             }
@@ -318,7 +318,7 @@ impl<E: Env> Wal<E> {
         };
         self.flusher
             .send(FlusherRequest::Activate(begin))
-            .map_err(|_| io::Error::other("the log's flusher is gone"))
+            .map_err(|_| io::Error::other("the log's flush task has stopped"))
     }
 
     /// Appends records, and rotates to a new segment when the current one is full. The records are
@@ -392,7 +392,7 @@ impl<E: Env> Wal<E> {
         {
             finish(
                 flush.on_flushed,
-                Err(io::Error::other("the log's flusher is gone")),
+                Err(io::Error::other("the log's flush task has stopped")),
             );
         }
     }
@@ -403,7 +403,7 @@ impl<E: Env> Wal<E> {
         self.flush(OnFlushed::Notify(sender));
         receiver
             .await
-            .unwrap_or_else(|_| Err(io::Error::other("the log's flusher is gone")))
+            .unwrap_or_else(|_| Err(io::Error::other("the log's flush task has stopped")))
     }
 
     /// Stops tracking the old segments that have no entry after `index`, and returns their sequence

@@ -38,8 +38,8 @@ pub enum WalError {
     Io(#[from] io::Error),
     /// The log is damaged in a way that a power loss cannot explain.
     #[error(
-        "the log is corrupt: {file} at byte {offset}: {what}; this node must not go on with it: \
-         restore the file, or replace the node"
+        "the log is corrupt: {file} at byte {offset}: {what}; restore the file, or replace the \
+         node"
     )]
     Corrupt {
         /// The path of the segment file.

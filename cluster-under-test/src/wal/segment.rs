@@ -59,12 +59,12 @@ pub(super) fn scan(
         Some(Record::Head(head)) if head.bytes == file.len() as u64 => {}
         Some(Record::Head(head)) => {
             return corrupt(&format!(
-                "the file has {} bytes, and had {}",
+                "the file has {} bytes, expected {}",
                 file.len(),
                 head.bytes
             ));
         }
-        _ => return corrupt("there is no head, although it was written before anything else"),
+        _ => return corrupt("the segment header is missing"),
     }
     let empty_beyond = |guard: &Guard| *guard == Guard::Empty;
     if is_zero(&stream[at..])
@@ -74,7 +74,7 @@ pub(super) fn scan(
     {
         return match (at as u64) < durable {
             true => corrupt(&format!(
-                "nothing is there, although the first {durable} bytes were durable"
+                "data is missing, although the first {durable} bytes were durable"
             )),
             false => Ok(Scanned { records, end: at }),
         };
@@ -83,28 +83,31 @@ pub(super) fn scan(
         return Ok(Scanned { records, end: at });
     }
     if !is_last {
-        return corrupt("a broken record, and later segments exist, so this one was whole");
+        return corrupt("invalid record in a segment that is not the last");
     }
     // Valid records after the broken one may show that more of the segment was durable.
     for beyond in at + 1..stream.len() {
         match Record::decode(sequence, &stream, beyond, Validation::Checksum) {
             Some(found) if found.offset == beyond as u64 => durable = durable.max(found.durable),
             Some(found) => {
-                return corrupt(&format!("at {beyond} is what belongs to {}", found.offset));
+                return corrupt(&format!(
+                    "the record at byte {beyond} belongs at byte {}",
+                    found.offset
+                ));
             }
             None => {}
         }
     }
     if (at as u64) < durable {
         return corrupt(&format!(
-            "a broken record, although the first {durable} bytes were durable"
+            "invalid record, although the first {durable} bytes were durable"
         ));
     }
     if guards[sector_of(at)..].contains(&Guard::Foreign) {
-        return corrupt("a sector that belongs somewhere else, or is damaged");
+        return corrupt("a sector is misplaced or damaged");
     }
     match was_written_whole(&stream, &guards, at) {
-        true => corrupt("a record that was written to its end, and is damaged"),
+        true => corrupt("a fully written record is damaged"),
         false => Ok(Scanned { records, end: at }),
     }
 }
@@ -368,7 +371,7 @@ mod tests {
         assert!(
             scan_summary(&torn, false)
                 .unwrap_err()
-                .contains("later segments exist")
+                .contains("not the last")
         );
         // The records are invalid under another segment's sequence number.
         assert!(scan(8, &file, true, Validation::Checksum).is_err());

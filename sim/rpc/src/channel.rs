@@ -131,12 +131,15 @@ impl<E: Env> Channel<E> {
             return Ok(requests.clone());
         }
         if E::now() < link.not_before {
-            return Err(format!("{} was unreachable a moment ago", self.authority));
+            return Err(format!(
+                "backing off after a failed connection to {}",
+                self.authority
+            ));
         }
         let limit = E::now() + self.options.dial_timeout;
         let dialled = match timeout_at::<E, _>(limit, self.dial()).await {
             Ok(dialled) => dialled,
-            Err(_) => Err("no answer".to_string()),
+            Err(_) => Err("timed out".to_string()),
         };
         match dialled {
             Ok(requests) => {
@@ -227,7 +230,7 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
                 None => {
                     return Err(never_sent(
                         Code::DeadlineExceeded,
-                        format!("deadline passed while dialling {}", channel.addr),
+                        format!("timed out connecting to {}", channel.addr),
                     ));
                 }
             };
@@ -251,7 +254,7 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
                 Some(Ok(response)) => Ok(response.map(|body| Reply::new(body, whole, call))),
                 Some(Err(e)) => Err(status_of(&e)),
                 None => Err(Status::deadline_exceeded(format!(
-                    "no answer from {} in time",
+                    "the request to {} timed out",
                     channel.addr
                 ))),
             }

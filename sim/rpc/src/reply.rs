@@ -74,9 +74,9 @@ impl<E: Env> Body for Reply<E> {
         };
         let timer = self.timer.get_or_insert_with(|| E::sleep_until(deadline));
         match Pin::new(timer).poll(cx) {
-            Poll::Ready(()) => self.abort(Status::deadline_exceeded(
-                "the answer began, and did not end in time",
-            )),
+            Poll::Ready(()) => {
+                self.abort(Status::deadline_exceeded("timed out reading the response"))
+            }
             Poll::Pending => Poll::Pending,
         }
     }

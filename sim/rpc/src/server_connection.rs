@@ -177,7 +177,7 @@ async fn send_until<E: Env>(sending: &mut Outgoing, deadline: Option<LocalInstan
 }
 
 fn deadline_exceeded() -> Status {
-    Status::deadline_exceeded("the server's deadline passed")
+    Status::deadline_exceeded("deadline exceeded on the server")
 }
 
 /// Parses the timeout in the header `name`, if the request has one.

@@ -287,7 +287,7 @@ impl Membership {
             None => {
                 let change = Change::Admin {
                     ask: request.to_string(),
-                    said: Some("nobody is up to ask".to_string()),
+                    said: Some("no member is running".to_string()),
                 };
                 self.context
                     .record_effect(fault, vec![], change, EffectResult::NoTarget);
@@ -315,13 +315,13 @@ impl Membership {
             (None, _) => self.context.record_effect(
                 fault,
                 on,
-                change(Some("it is down")),
+                change(Some("the node is down")),
                 EffectResult::NoTarget,
             ),
             (Some(_), None) => self.context.record_effect(
                 fault,
                 on,
-                change(Some("it has no administration, or not yet")),
+                change(Some("the node has no admin handler yet")),
                 EffectResult::NoTarget,
             ),
             (Some(process), Some(pending)) => {

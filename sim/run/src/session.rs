@@ -218,8 +218,8 @@ impl<E: Env> Session<E> {
         .await;
         self.current.set(None);
         self.shared.lock().in_flight.remove(&self.id);
-        let outcome = called
-            .unwrap_or_else(|_| Outcome::Info("the client never said how it ended".to_string()));
+        let outcome =
+            called.unwrap_or_else(|_| Outcome::Info("the client reported no outcome".to_string()));
         let (what, answer) = match outcome {
             Outcome::Ok(answer) => (
                 EntryKind::Ok {

@@ -113,7 +113,7 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
         _ => "It is new.".to_string(),
     };
     let mut text = format!(
-        "# {} in {}\n\n{}\nIn {} of {runs} runs at commit {}, this failure occurred. It has \
+        "# {} in {}\n\n{}\nThis failure occurred in {} of {runs} runs at commit {}. It has \
          occurred {count} times across all recorded sweeps. {origin}\n\n",
         escape_markdown(&last.fingerprint),
         escape_markdown(&last.scenario),

@@ -94,7 +94,7 @@ pub(crate) fn run_with_overrides(
 }
 
 impl Recording {
-    /// Like [`run_until`], and records the run.
+    /// Like [`run_until`], but also stores the nodes' output and system calls in this recording.
     pub fn run_until(
         &self,
         plan: &Plan,
@@ -104,7 +104,7 @@ impl Recording {
         run_with(plan, self.options(), stop_at, systems)
     }
 
-    /// Like [`run_traced`], and records the run.
+    /// Like [`run_traced`], but also stores the nodes' output and system calls in this recording.
     pub fn run_traced(
         &self,
         plan: &Plan,

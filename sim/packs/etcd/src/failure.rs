@@ -8,7 +8,7 @@ use tonic::Status;
 /// The message of the status that the client makes up for a call that it cancels on purpose.
 pub(crate) const ABANDONED_MESSAGE: &str = "the client abandoned the call";
 
-/// The error messages that have their own failure code. Those that start with `etcdserver` are from
+/// The start of each error message that has its own failure code. Those with `etcdserver` are from
 /// etcd's `api/v3rpc/rpctypes`.
 const KNOWN_ERRORS: [(&str, &str); 5] = [
     (ABANDONED_MESSAGE, ABANDONED),
@@ -21,10 +21,7 @@ const KNOWN_ERRORS: [(&str, &str); 5] = [
         "etcdserver: mvcc: database space exceeded",
         Failure::NO_SPACE,
     ),
-    (
-        "squall: session not found: it was closed for want of use, or never opened",
-        SESSION_NOT_FOUND,
-    ),
+    ("squall: session not found", SESSION_NOT_FOUND),
 ];
 
 /// Converts a status to a failure. Uses the code from [`KNOWN_ERRORS`] if the message is listed
@@ -33,7 +30,7 @@ pub(crate) fn failure(status: &Status) -> Failure {
     let generic = squall_client::status_to_failure(status);
     let known = KNOWN_ERRORS
         .iter()
-        .find(|(message, _)| status.message() == *message)
+        .find(|(message, _)| status.message().starts_with(message))
         .map(|(_, code)| *code);
     Failure {
         code: known.unwrap_or(generic.code),
@@ -105,6 +102,10 @@ mod tests {
             ),
             (
                 Status::from(squall_cluster::mvcc::RequestError::SessionNotFound),
+                SESSION_NOT_FOUND,
+            ),
+            (
+                Status::not_found("squall: session not found: an older wording"),
                 SESSION_NOT_FOUND,
             ),
             (Status::unavailable("etcdserver: no leader"), "unavailable"),

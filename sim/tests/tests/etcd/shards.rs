@@ -170,7 +170,7 @@ fn rejects_multi_slot_requests_and_names_the_keys() {
             let rejection = kv.range(all).await.unwrap_err();
             assert!(
                 rejection.code() == Code::FailedPrecondition
-                    && rejection.message().contains(r#"all from "a" on"#),
+                    && rejection.message().contains(r#"the range from "a""#),
                 "{rejection}"
             );
         })
@@ -205,7 +205,7 @@ fn hash_kv_requires_a_group_only_in_a_sharded_cluster() {
                     revision_of(addrs[0], group)
                         .await
                         .unwrap_err()
-                        .contains("say which, from 1 to 3")
+                        .contains("a group from 1 to 3")
                 );
             }
         })
@@ -218,7 +218,7 @@ fn hash_kv_requires_a_group_only_in_a_sharded_cluster() {
                 revision_of(addrs[0], Some(2))
                     .await
                     .unwrap_err()
-                    .contains("there is one Raft group")
+                    .contains("only Raft group 0")
             );
         })
         .await;
@@ -336,7 +336,7 @@ fn one_stream_watches_keys_of_several_groups() {
             create("0", "9");
             let rejection = next().await;
             assert!(
-                rejection.canceled && rejection.cancel_reason.contains("keys of several"),
+                rejection.canceled && rejection.cancel_reason.contains("several shards"),
                 "{rejection:?}"
             );
             let mut kv = KvClient::new(channel(addrs[1]));

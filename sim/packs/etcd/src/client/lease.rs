@@ -145,7 +145,7 @@ async fn renew<E: Env>(
     let reply = responses
         .message()
         .await?
-        .ok_or_else(|| Status::unknown("the stream ended without an answer"))?;
+        .ok_or_else(|| Status::unknown("the stream ended without a response"))?;
     Ok(to_unsigned(reply.ttl))
 }
 

@@ -56,7 +56,7 @@ pub(super) async fn attempt<E: Env>(
             let member = reply
                 .member
                 .map(|m| MemberId(m.id))
-                .ok_or_else(|| Status::unknown("an answer without the member"))?;
+                .ok_or_else(|| Status::unknown("the response does not include the member"))?;
             Ok(with_revision(
                 Output::Member(MemberOutput::Added { member }),
                 reply.header,

@@ -96,7 +96,7 @@ async fn open_session<E: Env>(
         };
         if status.code() == Code::Unimplemented || E::now() + RESEND_DELAY >= deadline {
             return Err(Status::not_found(format!(
-                "no session was opened: {}",
+                "cannot open a session: {}",
                 describe_status(&status)
             )));
         }
@@ -140,7 +140,7 @@ impl EtcdClient {
                     if mismatch.is_some() || attempts.responses >= wanted_responses {
                         return attempts
                             .take_result(mismatch)
-                            .ok_or_else(|| Status::internal("an answer that is none"));
+                            .ok_or_else(|| Status::internal("no response was recorded"));
                     }
                     None
                 }
@@ -163,9 +163,12 @@ impl EtcdClient {
                 if is_final || E::now() + RESEND_DELAY >= deadline {
                     return match attempts.take_result(None) {
                         Some(answer) => Ok(answer),
-                        None if attempts.maybe_applied && (session_expired || !is_final) => Err(
-                            Status::unknown(format!("sent before: {}", describe_status(&status))),
-                        ),
+                        None if attempts.maybe_applied && (session_expired || !is_final) => {
+                            Err(Status::unknown(format!(
+                                "an earlier attempt may have been applied: {}",
+                                describe_status(&status)
+                            )))
+                        }
                         None => Err(status),
                     };
                 }

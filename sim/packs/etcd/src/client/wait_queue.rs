@@ -89,7 +89,7 @@ impl<E: Env> Sender<E> {
         });
         let reply = ElectionClient::new(self.node).campaign(request).await?;
         let Some(leader) = reply.into_inner().leader else {
-            return Err(Status::unknown("a campaign's answer without a leader"));
+            return Err(Status::unknown("the campaign response has no leader"));
         };
         let place = Ticket {
             key: text(&leader.key),
@@ -168,7 +168,7 @@ impl<E: Env> Sender<E> {
         let mut elections = ElectionClient::new(self.node);
         let observing = elections.observe(Request::new(LeaderRequest { name: bytes(name) }));
         let Ok(responses) = timeout_at::<E, _>(open_by, observing).await else {
-            return Err(Status::unavailable("nothing was observed"));
+            return Err(Status::unavailable("timed out opening the observe stream"));
         };
         let mut responses = responses?.into_inner();
         client.sink.record_event(StreamEvent::Observing.into());
@@ -227,7 +227,7 @@ impl EtcdClient {
 /// unknown. The operation must not count as failed, because the lock has already been acquired.
 fn token_read_failed(status: Status) -> Status {
     Status::unknown(format!(
-        "the lock was held, and its token could not be read: {}",
+        "the lock was acquired, but its token could not be read: {}",
         status.message()
     ))
 }

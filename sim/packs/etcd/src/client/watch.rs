@@ -142,7 +142,7 @@ pub(super) async fn watch<E: Env>(
         + time_left
             .saturating_sub(duration)
             .max(Duration::from_millis(50));
-    let timed_out = || Status::unavailable("the watch did not come about in time");
+    let timed_out = || Status::unavailable("timed out creating the watch");
     let mut client = WatchClient::new(node).max_decoding_message_size(usize::MAX);
     let mut responses = timeout_at::<E, _>(create_deadline, client.watch(Request::new(requests)))
         .await
@@ -163,7 +163,7 @@ pub(super) async fn watch<E: Env>(
             Ok(Ok(None) | Err(_)) if created => break,
             Ok(Ok(None)) => {
                 return Err(Status::unavailable(
-                    "the stream ended before the watch was there",
+                    "the stream ended before the watch was created",
                 ));
             }
             Ok(Err(status)) => return Err(status),

@@ -154,7 +154,7 @@ impl fmt::Display for WaitQueueOp {
                 };
                 write!(
                     f,
-                    "work on {name}: {value}, {fencing} token {}",
+                    "write {value} under {name}, {fencing} token {}",
                     place.token
                 )
             }

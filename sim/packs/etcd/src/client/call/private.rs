@@ -95,7 +95,7 @@ pub(super) async fn send<E: Env>(
     time_left: Duration,
 ) -> Result<Reply, Status> {
     use PrivateRequest as R;
-    let timed_out = |_| Status::deadline_exceeded("the stream had no response in time");
+    let timed_out = |_| Status::deadline_exceeded("timed out waiting for a response on the stream");
     Ok(match &call.request {
         R::Grant { lease, ttl } => {
             let grant = LeaseGrantRequest {

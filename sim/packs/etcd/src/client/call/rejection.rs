@@ -6,7 +6,7 @@ use squall_etcd_model::ops::call::{Body, Rejection, Reply};
 use tonic::{Code, Status};
 
 /// The start of each error's message. The first match counts.
-const MESSAGES: [(&str, Rejection); 20] = [
+const MESSAGES: [(&str, Rejection); 21] = [
     (
         "etcdserver: requested lease not found",
         Rejection::LeaseNotFound,
@@ -19,6 +19,11 @@ const MESSAGES: [(&str, Rejection); 20] = [
     ("election: no leader", Rejection::NoCandidate),
     ("\"leader\" field must be provided", Rejection::NoLeaderKey),
     ("squall: session not found", Rejection::SessionNotFound),
+    (
+        "squall: the client has already acknowledged",
+        Rejection::Acknowledged,
+    ),
+    // `squall record` may talk to a `squall-node` of eedefd9c or earlier.
     (
         "squall: this request of the session is answered",
         Rejection::Acknowledged,

@@ -85,7 +85,8 @@ fn check_ids(context: &Context<'_>, headers: &[Received<'_>]) -> Checked {
             return wrong(
                 &[],
                 format!(
-                    "has cluster id {cluster_id:x} and member id {member_id:x}, but no id is 0"
+                    "has cluster id {cluster_id:x} and member id {member_id:x}, but both ids \
+                     must be nonzero"
                 ),
             );
         }
