@@ -35,4 +35,5 @@ mod system_files;
 mod targets;
 mod tidy;
 mod verdicts;
+mod violation_kinds;
 mod watchdog;

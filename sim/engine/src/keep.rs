@@ -113,8 +113,7 @@ pub fn keep_measured(
     let (name, out) = destination(&plan, options)?;
 
     let mut attempts = Attempts::new(systems, limits.jobs, on_progress);
-    let recorded = plan.regression.clone();
-    let mut recorded = recorded.unwrap_or_else(|| header::settings(&source));
+    let mut recorded = header::recorded(&plan, &source);
     if let Some(target) = saved_target(&file) {
         recorded.violation = Some(target.to_string());
     }

@@ -167,10 +167,7 @@ pub fn verify(
     let opened = RunInput::open(path)?;
     let file = smallest_plan_path(&opened.path)?;
     let plan = load_plan(&file, systems)?;
-    let before = match plan.regression.clone() {
-        Some(written) => written,
-        None => header::settings(&input::read(&file)?),
-    };
+    let before = header::recorded(&plan, &input::read(&file)?);
     let has_bug = |record: &Record| match &before.violation {
         Some(violation) => record.broken.contains_key(violation),
         None => record.verdict == RunStatus::Invalid,

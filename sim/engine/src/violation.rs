@@ -109,7 +109,10 @@ pub(crate) fn save_target(record: &Record) -> Result<(), Error> {
 /// Returns the violation that a sweep found to be new in the saved run of this plan file, if it is
 /// not the run's main one.
 pub(crate) fn saved_target(plan: &Path) -> Option<Violation> {
-    serde_json::from_slice(&fs::read(plan.with_file_name(TARGET_FILE)).ok()?).ok()
+    let json = fs::read(plan.with_file_name(TARGET_FILE)).ok()?;
+    let Violation { checker, kind } = serde_json::from_slice(&json).ok()?;
+    let kind = squall_judge::current_kind(&checker, &kind).to_string();
+    Some(Violation { checker, kind })
 }
 
 impl Selection {

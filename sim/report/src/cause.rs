@@ -5,7 +5,7 @@
 //! seeds.
 
 use sha2::{Digest, Sha256};
-use squall_judge::Verdict;
+use squall_judge::{Verdict, current_fingerprint};
 
 /// The number of words of an error message that appear in a fingerprint. The hash in the
 /// fingerprint covers all the words.
@@ -30,10 +30,10 @@ pub(crate) const NO_PANIC: &str = "no-panic";
 pub(crate) const NOT_CAUGHT: &str = "canary/not-caught";
 
 /// Returns whether the fingerprint `stored` equals `current` or is a prefix of it. Earlier releases
-/// stored fingerprints without the final `/CAUSE` part.
+/// stored fingerprints without the final `/CAUSE` part, and named some kinds differently.
 pub(crate) fn covers(stored: &str, current: &str) -> bool {
-    current
-        .strip_prefix(stored)
+    current_fingerprint(current)
+        .strip_prefix(&*current_fingerprint(stored))
         .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 

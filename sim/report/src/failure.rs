@@ -13,6 +13,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{Entry, SimTime};
+use squall_judge::current_kind;
 
 /// The version of the JSON format in which a summary is stored.
 const FORMAT: u32 = 1;
@@ -118,14 +119,18 @@ impl FailureSummary {
         let malformed = |error: serde_json::Error| ParseError::Malformed(error.to_string());
         let value: serde_json::Value = serde_json::from_str(text).map_err(malformed)?;
         let supported = u64::from(FORMAT);
-        match value["format"].as_u64() {
-            Some(found) if found > supported => Err(ParseError::NewerFormat {
+        if let Some(found) = value["format"].as_u64().filter(|found| *found > supported) {
+            return Err(ParseError::NewerFormat {
                 line: 1,
                 found,
                 supported,
-            }),
-            _ => serde_json::from_str(text).map_err(malformed),
+            });
         }
+        let mut summary: FailureSummary = serde_json::from_str(text).map_err(malformed)?;
+        for violation in &mut summary.violations {
+            violation.kind = current_kind(&violation.checker, &violation.kind).to_string();
+        }
+        Ok(summary)
     }
 
     /// Serializes the summary as JSON.

@@ -53,6 +53,7 @@ mod problems;
 mod program;
 mod record;
 mod recovery;
+mod renamed;
 mod reproduce;
 mod states;
 mod suspects;

@@ -13,6 +13,7 @@ use crate::{
     CommandLine, KnownFailure, KnownFailures, ParseError, Record, Sweep,
     cause::{NOT_CAUGHT, covers},
     recovery::leaderless,
+    renamed,
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
@@ -77,6 +78,7 @@ pub struct NightlyFailure {
     /// The path of the scenario's file.
     pub file: String,
     /// The fingerprint, such as `liveness/not-served`.
+    #[serde(deserialize_with = "renamed::fingerprint")]
     pub fingerprint: String,
     /// The number of failed runs.
     pub count: u64,
@@ -94,6 +96,7 @@ pub struct NightlyFailure {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownIssue {
     /// The finding's fingerprint, such as `liveness/not-served`.
+    #[serde(deserialize_with = "renamed::fingerprint")]
     pub fingerprint: String,
     /// A link to the issue that tracks the finding.
     pub link: String,
@@ -334,6 +337,7 @@ impl StoredIssue {
 #[derive(Serialize, Deserialize)]
 struct StoredCommand {
     scenario: String,
+    #[serde(deserialize_with = "renamed::fingerprint")]
     fingerprint: String,
     arguments: CommandLine,
 }
@@ -521,7 +525,10 @@ impl NightlyHistory {
         };
         if let NightlyEntry::Night(night) = &line {
             let consequences = Vec::<Consequence>::deserialize(&value["night"]["consequences"]);
-            self.consequences.extend(consequences.unwrap_or_default());
+            for (scenario, cause, kind) in consequences.unwrap_or_default() {
+                let [cause, kind] = [cause, kind].map(renamed::current);
+                self.consequences.insert((scenario, cause, kind));
+            }
             for stored in
                 Vec::<StoredCommand>::deserialize(&value["night"]["commands"]).unwrap_or_default()
             {

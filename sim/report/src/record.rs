@@ -1,6 +1,6 @@
 //! The summary of one run, which a sweep stores for each seed and `--json` prints.
 
-use crate::{RunReport, cause};
+use crate::{RunReport, cause, renamed};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use squall_history::{Latency, OpCounts, Recovery};
@@ -114,15 +114,16 @@ pub struct Record {
     pub checkers: BTreeMap<String, String>,
     /// The reason for each verdict other than `valid`, by checker. A sweep adds the violations that
     /// follow a checker's first one, by `CHECKER/KIND/CAUSE`.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "renamed::keys")]
     pub reasons: BTreeMap<String, String>,
     /// The key that groups failures with the same probable cause: `CHECKER/KIND`, followed by
     /// `/CAUSE` for a panic, a fatal error or a crash. It is `unknown/CHECKER` if a checker could
     /// not decide.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "renamed::optional")]
     pub fingerprint: Option<String>,
     /// The time of each violation in virtual seconds, by `CHECKER/KIND`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(deserialize_with = "renamed::keys")]
     pub broken: BTreeMap<String, f64>,
     /// The number of occurrences of each event that the scenario lists under `sometimes`.
     pub sometimes: BTreeMap<String, u64>,

@@ -3,7 +3,8 @@
 //! wording is therefore a stored format, and must not change.
 
 use super::confidence::attempts_needed;
-use squall_scenario::{ATTEMPTS_MAX, Regression};
+use squall_judge::current_fingerprint;
+use squall_scenario::{ATTEMPTS_MAX, Plan, Regression};
 
 /// The number of attempts of a regression whose failure rate is unknown.
 pub(crate) const DEFAULT_ATTEMPTS: u64 = 20;
@@ -35,6 +36,15 @@ pub(crate) fn comments(source: &str) -> impl Iterator<Item = &str> {
 /// Returns true if `keep` wrote the plan.
 pub(super) fn is_kept(source: &str) -> bool {
     comments(source).any(|line| line.starts_with(KEPT))
+}
+
+/// Returns the `regression` section of `plan`, or else what the comments in its `source` say. The
+/// violation has its current name.
+pub(crate) fn recorded(plan: &Plan, source: &str) -> Regression {
+    let mut recorded = plan.regression.clone().unwrap_or_else(|| settings(source));
+    let violation = recorded.violation.as_deref();
+    recorded.violation = violation.map(|stored| current_fingerprint(stored).into_owned());
+    recorded
 }
 
 /// Returns the settings for a plan that has no `regression` section.

@@ -32,7 +32,7 @@ fn check(view: &View<'_>) -> Verdict {
                 op.client, op.id
             );
             return Verdict::Invalid(Box::new(Witness {
-                kind: "not-by-name",
+                kind: "wrong-greeting",
                 summary,
                 details: vec![],
                 at: *at,

@@ -13,15 +13,15 @@
 //! * `early`: unless a client revokes it, a lease exists for its TTL after the *invocation* of its
 //!   last successful renewal.
 //! * `revived`: once a client has found a lease gone, no later operation finds it alive.
-//! * `not-at-once`: watches see all of a lease's keys deleted in one revision.
+//! * `non-atomic-deletion`: watches see all of a lease's keys deleted in one revision.
 //! * `wrong-keys`: a query lists every key that was attached before it, and no key that was never
 //!   attached. (A real etcd responds from its leader's memory, which may not yet reflect a put that
 //!   another member acknowledged.)
-//! * `left-too-little`, `left-too-much`: the reported remaining time is at least what the last
-//!   renewal guarantees, rounded down to seconds, and at most the TTL. While the leader does not
-//!   change, it also counts down from earlier renewals and reports.
-//! * `never-ends`: once no renewal is possible and the leader is stable, the lease expires within
-//!   its TTL plus a grace period.
+//! * `remaining-ttl-too-low`, `remaining-ttl-too-high`: the reported remaining time is at least
+//!   what the last renewal guarantees, rounded down to seconds, and at most the TTL. While the
+//!   leader does not change, it also counts down from earlier renewals and reports.
+//! * `never-expires`: once no renewal is possible and the leader is stable, the lease expires
+//!   within its TTL plus a grace period.
 //! * `overdue`: if a workload sets `expires_within`, the lease expires within its TTL plus that
 //!   limit after its last possible renewal, whatever the faults and leader changes.
 //!
@@ -458,7 +458,7 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
                 evidence.op,
                 ttl.as_secs()
             );
-            return witness("left-too-much", evidence, &[evidence.op], text);
+            return witness("remaining-ttl-too-high", evidence, &[evidence.op], text);
         }
         let leapt = |from: SimTime| {
             clocks
@@ -491,7 +491,7 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
                     evidence.returned
                 );
                 return witness(
-                    "left-too-little",
+                    "remaining-ttl-too-low",
                     evidence,
                     &[renewed.op, evidence.op],
                     text,
@@ -530,7 +530,12 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
                     evidence.op,
                     evidence.returned
                 );
-                return witness("left-too-much", evidence, &[from.op, evidence.op], text);
+                return witness(
+                    "remaining-ttl-too-high",
+                    evidence,
+                    &[from.op, evidence.op],
+                    text,
+                );
             }
         }
     }
@@ -624,7 +629,7 @@ fn check_lifetime(
              {other} at revision {second}"
         );
         return witness(
-            "not-at-once",
+            "non-atomic-deletion",
             *at_first.max(at_second),
             &[*by, *by_other],
             text,
@@ -647,7 +652,7 @@ fn check_lifetime(
         late.op,
         format_duration(late.returned.since(renewable))
     );
-    witness("never-ends", late.returned, &[late.op], text)
+    witness("never-expires", late.returned, &[late.op], text)
 }
 
 /// Checks that no operation found `lease` alive more than `limit` after its TTL had run out.
@@ -839,8 +844,11 @@ mod tests {
         let granted = "0 call 1 grant; 10 1 granted; 4000 slack; 5000 healed; 5000 finals";
         for (script, expect) in [
             ("15000 call 2 left; 15010 2 left 8", "valid"),
-            ("15000 call 2 left; 15010 2 left 9", "left-too-much"),
-            ("15001 call 2 left; 15010 2 alive", "never-ends"),
+            (
+                "15000 call 2 left; 15010 2 left 9",
+                "remaining-ttl-too-high",
+            ),
+            ("15001 call 2 left; 15010 2 alive", "never-expires"),
         ] {
             assert_eq!(verdict(&format!("{granted}; {script}")), expect, "{script}");
         }
@@ -931,7 +939,7 @@ mod tests {
             (
                 "100 call 2 attach k; 110 2 attached; 120 call 3 attach l; 130 3 attached; \
                  2100 deleted 9 k 5; 2200 deleted 9 l 6",
-                "not-at-once",
+                "non-atomic-deletion",
             ),
             (
                 "100 call 2 attach k; 110 2 attached; 120 call 3 left; 130 3 lists k",
@@ -951,22 +959,22 @@ mod tests {
                 "wrong-keys",
             ),
             ("500 call 2 left; 510 2 left 1", "valid"),
-            ("500 call 2 left; 510 2 left 0", "left-too-little"),
+            ("500 call 2 left; 510 2 left 0", "remaining-ttl-too-low"),
             ("100 leap 500; 500 call 2 left; 510 2 left 0", "valid"),
             ("1200 call 2 left; 1210 2 left 0", "valid"),
             (
                 "1200 call 2 keep; 1300 2 renewed; 1400 call 3 left; 1410 3 left 0",
-                "left-too-little",
+                "remaining-ttl-too-low",
             ),
             ("500 call 2 left; 510 2 left 2", "valid"),
-            ("500 call 2 left; 510 2 left 5", "left-too-much"),
+            ("500 call 2 left; 510 2 left 5", "remaining-ttl-too-high"),
             (
                 "100 call 2 left; 110 2 left 1; 1500 call 3 left; 1510 3 left 0",
                 "valid",
             ),
             (
                 "100 call 2 left; 110 2 left 1; 1500 call 3 left; 1510 3 left 1",
-                "left-too-much",
+                "remaining-ttl-too-high",
             ),
             (
                 "100 call 2 left; 110 2 left 1; 1000 leader; 1500 call 3 left; 1510 3 left 1",
@@ -982,7 +990,7 @@ mod tests {
             ),
             (
                 "1000 call 2 keep; 1010 2 renewed; 1500 call 3 left; 1510 3 left 2",
-                "left-too-much",
+                "remaining-ttl-too-high",
             ),
             (
                 "1000 call 2 keep; 1010 2 renewed; 1500 call 3 left; 1510 3 left 1",
@@ -994,11 +1002,11 @@ mod tests {
             ),
             (
                 "1000 call 2 keep; 1010 2 renewed; 2190 call 3 left; 2200 3 left 1",
-                "left-too-much",
+                "remaining-ttl-too-high",
             ),
             (
                 "100 leader; 900 healed; 1000 finals; 7000 call 3 left; 7010 3 alive",
-                "never-ends",
+                "never-expires",
             ),
             (
                 "100 leader; 900 healed; 1000 finals; 6000 call 3 left; 6010 3 alive",

@@ -130,7 +130,7 @@ fn check_unique_revisions(ops: &[CompletedOp]) -> Option<Verdict> {
                 op.id, op.ask
             );
             return Some(invalid(
-                "one-request-a-revision",
+                "duplicate-revision",
                 end_time(op),
                 vec![other, op.id],
                 text,
@@ -220,7 +220,7 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
                      {reported}"
                 );
                 return Some(invalid(
-                    "one-revision-a-request",
+                    "revision-mismatch",
                     returned,
                     vec![writer, op],
                     text,
@@ -256,12 +256,7 @@ fn check_key_metadata(view: &View<'_>, ops: &[CompletedOp]) -> Option<Verdict> {
                      returned revision {revision}",
                     event.key, event.revision
                 );
-                return Some(invalid(
-                    "one-revision-a-request",
-                    at,
-                    vec![writer, op],
-                    text,
-                ));
+                return Some(invalid("revision-mismatch", at, vec![writer, op], text));
             }
             let state = KeyState {
                 value: value.clone(),
@@ -456,10 +451,10 @@ mod tests {
     fn classifies_revisions_and_versions() {
         for (script, expect) in [
             ("c1 put 2; c2 put 3; c1 get 3", "valid"),
-            ("c1 put 2; c2 put 2", "one-request-a-revision"),
+            ("c1 put 2; c2 put 2", "duplicate-revision"),
             ("c1 put 3; c1 get 2", "monotonic"),
             ("c1 write 3 w3; c1 see 5 a@3,2,2", "valid"),
-            ("c1 write 4 w3; c1 see 5 a@3,2,2", "one-revision-a-request"),
+            ("c1 write 4 w3; c1 see 5 a@3,2,2", "revision-mismatch"),
             ("c1 write 4 w3; c1 write 5 w3; c1 see 5 a@3,2,2", "valid"),
             ("c1 put 3; c2 get 2", "valid"),
             (

@@ -71,7 +71,7 @@ impl Writes {
         );
         let details = vec![format!("the first write was observed at {first_seen}")];
         Err(Box::new(Witness {
-            kind: "done-twice",
+            kind: "applied-twice",
             summary,
             details,
             at,
@@ -146,7 +146,7 @@ fn check_response(
     {
         let summary = format!("`{request}` returned `{first}`, but `{then}` when it was resent");
         return Err(Box::new(Witness {
-            kind: "answered-otherwise",
+            kind: "retry-response-differs",
             summary,
             details: vec![],
             at,
@@ -270,19 +270,19 @@ mod tests {
         );
         assert_eq!(
             verdict_of(vec![invoke(1, once("a")), event(7), event(8)]),
-            "done-twice",
+            "applied-twice",
             "a double write is detected even without a response"
         );
         assert_eq!(
             verdict_of(vec![invoke(1, once("a")), ok(done(None), 8), event(7)]),
-            "done-twice"
+            "applied-twice"
         );
         assert_eq!(
             verdict_of(vec![
                 invoke(1, once("a")),
                 ok(done(Some("ok at revision 9")), 8)
             ]),
-            "answered-otherwise"
+            "retry-response-differs"
         );
         let [request, response] = range(7);
         assert_eq!(
@@ -302,7 +302,7 @@ mod tests {
                 request,
                 response
             ]),
-            "done-twice"
+            "applied-twice"
         );
         // Another operation wrote the same value.
         let put = || Op::Put {

@@ -140,7 +140,7 @@ fn check(view: &View<'_>) -> Verdict {
     if let Some((at, op)) = first_cross_shard_success(view) {
         let summary = format!("{op} spans several shards, but succeeded instead of being rejected");
         return Verdict::Invalid(Box::new(Witness {
-            kind: "not-refused",
+            kind: "cross-shard-accepted",
             summary,
             details: vec![],
             at,
@@ -187,7 +187,7 @@ fn check(view: &View<'_>) -> Verdict {
                  contents than it had when it left group {}",
                 left.group
             );
-            return invalid("not-whole", at, text);
+            return invalid("changed-in-transit", at, text);
         }
         known.insert((shard, epoch, arrived), event);
     }
@@ -214,7 +214,7 @@ fn check(view: &View<'_>) -> Verdict {
             "shard {} left group {} in epoch {}, but never arrived at another group",
             lost.shard, lost.group, lost.epoch
         );
-        return invalid("nowhere", end, text);
+        return invalid("lost-shard", end, text);
     }
     Verdict::Valid
 }
@@ -270,7 +270,7 @@ mod tests {
             code: "".into(),
             why: String::new(),
         };
-        assert_eq!(verdict_of("a", response(), true), "not-refused");
+        assert_eq!(verdict_of("a", response(), true), "cross-shard-accepted");
         assert_eq!(verdict_of("a/", response(), true), "valid");
         assert_eq!(verdict_of("a", response(), false), "valid");
         assert_eq!(verdict_of("a", rejection, true), "valid");
@@ -326,9 +326,9 @@ mod tests {
             ),
             ("1 7 2 away 5; 2 7 2 here 5; 3 7 2 here 5", "two-owners"),
             ("1 7 2 away 5; 1 7 2 away 6", "disagreement"),
-            ("1 7 2 away 5; 2 7 2 here 6", "not-whole"),
+            ("1 7 2 away 5; 2 7 2 here 6", "changed-in-transit"),
             ("healed; 1 7 2 away 5; end", "valid"),
-            ("healed; 1 7 2 away 5; 1 8 2 away 5; end", "nowhere"),
+            ("healed; 1 7 2 away 5; 1 8 2 away 5; end", "lost-shard"),
         ] {
             assert_eq!(verdict(script), expect, "{script}");
         }

@@ -662,7 +662,7 @@ mod tests {
         );
         assert_eq!(
             verdict_of(vec![reads(true, None), seen(vec![kv("k1", "a")], 3)]),
-            "wrong-past"
+            "wrong-historical-read"
         );
         assert_eq!(
             verdict_of(vec![reads(false, None), seen(vec![kv("k1", "a")], 2)]),
@@ -697,7 +697,7 @@ mod tests {
                 reads(false, Some(2)),
                 seen(vec![kv("k1", "c"), kv("k2", "b")], 4)
             ]),
-            "wrong-past"
+            "wrong-historical-read"
         );
     }
 }

@@ -450,7 +450,10 @@ mod tests {
                 "valid",
             ),
             (vec![removed(), removed()], wrong),
-            (vec![removed(), (query(true), at("a"))], "came-back"),
+            (
+                vec![removed(), (query(true), at("a"))],
+                "removed-member-listed",
+            ),
             (vec![removed(), (add(vec![]), list(None, false))], wrong),
             (
                 vec![(promote(LEARNER), rejected(Rejection::LearnerNotReady))],

@@ -197,7 +197,7 @@ fn check_listing(
                 ..
             },
         ) if *end < list.invoked_at => (
-            "came-back",
+            "removed-member-listed",
             *by,
             "listed",
             "had already shown that it was removed",
@@ -313,7 +313,10 @@ mod tests {
             ("add 1 7; list 2; listed 2", "lost"),
             ("add 1 7; remove 3 7; list 2; listed 2", "valid"),
             ("add 1 7; remove 3 7; list 2; listed 2 7", "valid"),
-            ("add 1 7; remove 3 7; ok 3; list 2; listed 2 7", "came-back"),
+            (
+                "add 1 7; remove 3 7; ok 3; list 2; listed 2 7",
+                "removed-member-listed",
+            ),
             ("add 1 7; remove 3 7; list 2; ok 3; listed 2 7", "valid"),
             ("list 2; add 1 7; listed 2", "valid"),
             ("list 2; listed 2 7 8", "valid"),
@@ -326,7 +329,7 @@ mod tests {
             ),
             (
                 "list 2; listed 2 7; remove 4 7; list 3; listed 3; list 5; listed 5 7",
-                "came-back",
+                "removed-member-listed",
             ),
             ("add 1 7; promote 2 7; list 3; listed 3 7+", "valid"),
             ("add 1 7; promote 2 7; list 3; listed 3 7", "demoted"),

@@ -55,7 +55,7 @@ pub(super) fn lost_work(view: &View<'_>, ops: &[CompletedOp]) -> Option<Witness>
                  acknowledged write ({}) set it to {what} at revision {revision}",
                 last.id
             );
-            return violation("lost-work", *at, &[last.id, read.id], text);
+            return violation("lost-holder-write", *at, &[last.id, read.id], text);
         }
     }
     None
@@ -124,6 +124,6 @@ pub(super) fn lost_ticket(ops: &[CompletedOp]) -> Option<Witness> {
              the entry was never released, and {} later found the entry's lease alive",
             op.id, ticket.key, later.id
         );
-        violation("lost-place", *at, &[op.id, later.id], text)
+        violation("lost-queue-entry", *at, &[op.id, later.id], text)
     })
 }

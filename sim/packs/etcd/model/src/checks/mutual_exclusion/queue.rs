@@ -83,9 +83,9 @@ impl LockQueue {
                 );
                 return violation(
                     if is_grant == 1 {
-                        "held-too-late"
+                        "stale-token-granted"
                     } else {
-                        "stale-work"
+                        "stale-token-write"
                     },
                     usage.at,
                     &[by, usage.op],
@@ -108,7 +108,7 @@ impl LockQueue {
                 "{} acquired {name}{when}, but its queue entry {key} did not exist",
                 usage.op
             );
-            return violation("held-without-place", usage.at, &[usage.op], text);
+            return violation("missing-queue-entry", usage.at, &[usage.op], text);
         }
         let mut keys: Lookup<u64, (&str, OpId)> = Lookup::default();
         for (usage, _, key) in &self.held {
@@ -142,7 +142,7 @@ impl LockQueue {
                     "{} {action} {name} with token {}, although {} had already released that token",
                     usage.op, usage.token, released.op
                 );
-                return violation("returns", usage.at, &[released.op, usage.op], text);
+                return violation("token-reused", usage.at, &[released.op, usage.op], text);
             }
         }
         let work = self.work.values().map(|usage| (usage, "wrote under"));
@@ -162,7 +162,7 @@ impl LockQueue {
                      because that token was no longer valid",
                     usage.op, usage.token, rejected.op
                 );
-                return violation("returns", usage.at, &[rejected.op, usage.op], text);
+                return violation("token-reused", usage.at, &[rejected.op, usage.op], text);
             }
         }
         // Once a holder has been observed, no later operation may write or acquire with a lower
@@ -196,7 +196,7 @@ impl LockQueue {
                      had observed token {}",
                     work.op, work.token, latest.op, latest.token
                 );
-                return violation("stale-work", work.at, &[latest.op, work.op], text);
+                return violation("stale-token-write", work.at, &[latest.op, work.op], text);
             }
         }
         // A query must not return an older leader than any grant or query that completed before it.

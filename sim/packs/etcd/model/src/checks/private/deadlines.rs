@@ -42,7 +42,7 @@ pub(super) fn check_expiry(round: &Round<'_>) -> Option<Witness> {
     overdue.or_else(|| {
         find_late_lease(
             round,
-            "never-ends",
+            "never-expires",
             calm_since?,
             round.facts.slack.step(GRACE),
         )
@@ -183,7 +183,7 @@ pub(super) fn check_cancelled_calls(round: &Round<'_>) -> Option<Witness> {
             "{} cancelled {} `{}` before {seen}, but {} still found its key in the queue at {}",
             started.client, started.id, started.ask, read.id, read.invoked
         );
-        Some(witness("left-behind", &[started, read], summary))
+        Some(witness("leaked-queue-entry", &[started, read], summary))
     })
 }
 

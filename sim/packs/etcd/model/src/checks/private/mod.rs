@@ -411,7 +411,7 @@ impl<'v> Round<'v> {
                     revision(original),
                     revision(reply)
                 );
-                witness("answered-otherwise", &[other, op], summary)
+                witness("retry-response-differs", &[other, op], summary)
             })
         })
     }

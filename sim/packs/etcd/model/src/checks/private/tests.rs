@@ -203,7 +203,7 @@ fn a_lease_expires_neither_early_nor_never() {
     );
     expect(
         attached().healed().wait(7_000).query(A, (0, 2), &["k"]),
-        "never-ends",
+        "never-expires",
     );
 }
 
@@ -234,7 +234,7 @@ fn a_session_repeats_responses_until_they_are_acknowledged() {
     expect(resend(first(), keys(&[key(B, 2)])), WRONG);
     expect(
         resend(first().with(|it| it.revision = 7), keys(&[key(A, 1)])),
-        "answered-otherwise",
+        "retry-response-differs",
     );
     expect(resend(first(), rejected(Rejection::Acknowledged)), WRONG);
     let acknowledged = || first().send_in(mark(2, 2), R::Revoke { lease: A }, Body::Done);
@@ -391,7 +391,7 @@ fn a_cancelled_call_leaves_the_queue_unless_its_node_stops() {
     };
     let late = |script: Script, keys: &[StoredKey]| script.healed().wait(13_000).read(keys);
     expect(late(cancelled(leading()), &both[..1]), VALID);
-    expect(late(cancelled(leading()), &both), "left-behind");
+    expect(late(cancelled(leading()), &both), "leaked-queue-entry");
     expect(
         late(cancelled(leading()).node(Observation::Stopped), &both),
         VALID,
@@ -416,7 +416,7 @@ fn an_abandoned_call_on_the_leader_leaves_the_queue() {
             .wait(13_000)
     };
     expect(abandoned(1).read(&both[..1]), VALID);
-    expect(abandoned(1).read(&both), "left-behind");
+    expect(abandoned(1).read(&both), "leaked-queue-entry");
     expect(abandoned(2).read(&both), VALID);
 }
 

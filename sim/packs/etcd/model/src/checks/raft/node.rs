@@ -375,7 +375,7 @@ impl NodeState {
             let name = |n: Option<NodeId>| n.map_or("no node".to_string(), |n| n.to_string());
             let action = if granted { "followed" } else { "voted for" };
             return Err((
-                "one-vote-a-term",
+                "double-vote",
                 format!(
                     "{id} {action} {} and then {}, both in term {term}",
                     name(earlier),

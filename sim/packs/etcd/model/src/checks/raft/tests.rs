@@ -170,13 +170,13 @@ fn classifies_raft_histories() {
         ("n1 vote 2>n2; n1 boot; n1 up", "vote-lost"),
         ("n1 vote 2>n2; n1 boot; n1 vote 2>n2; n1 up", "valid"),
         ("n1 vote 2>n2; n1 damaged; n1 boot; n1 up", "valid"),
-        ("n1 vote 2>n2; n1 boot; n1 vote 2>n3", "one-vote-a-term"),
+        ("n1 vote 2>n2; n1 boot; n1 vote 2>n3", "double-vote"),
         (
             "n3 vote 2>n3; n3 vote 2>n5!; n3 boot; n3 vote 2>n5!",
             "valid",
         ),
-        ("n3 vote 2>n5!; n3 vote 2>n4!", "one-vote-a-term"),
-        ("n3 vote 2>n5!; n3 vote 2>n4", "one-vote-a-term"),
+        ("n3 vote 2>n5!; n3 vote 2>n4!", "double-vote"),
+        ("n3 vote 2>n5!; n3 vote 2>n4", "double-vote"),
         ("n1 append 0:1 1:1; n2 append 0:1 1:1", "valid"),
         ("n1 append 0:1 1:1; n2 append 0:1 1:1x", "log-matching"),
         (

@@ -245,7 +245,7 @@ impl<'h> Watches<'h> {
             |kind, summary: String| Err(violation(kind, at, &[op], format!("{label} {summary}")));
         if watch.is_canceled {
             return fail(
-                "told-after-the-end",
+                "response-after-cancel",
                 format!("received a response after it was canceled: {response}"),
             );
         }
@@ -263,7 +263,7 @@ impl<'h> Watches<'h> {
             StreamEvent::Progress { .. } if !watch.is_created => {}
             StreamEvent::Events { .. } if !watch.is_created => {
                 return fail(
-                    "told-before-created",
+                    "event-before-created",
                     format!("received events before its creation was confirmed: {response}"),
                 );
             }
@@ -273,7 +273,7 @@ impl<'h> Watches<'h> {
                 if *revision < watch.progress {
                     let before = watch.progress;
                     return fail(
-                        "progress-goes-back",
+                        "progress-regressed",
                         format!(
                             "received a progress notification for revision {revision} after one \
                              for revision {before}"
@@ -290,7 +290,7 @@ impl<'h> Watches<'h> {
                 watch.is_canceled = true;
                 if *compacted == 0 && watch.is_created {
                     return fail(
-                        "ended-for-nothing",
+                        "spurious-cancel",
                         format!("was canceled, but not because of a compaction: {response}"),
                     );
                 }
@@ -300,14 +300,14 @@ impl<'h> Watches<'h> {
                         "was canceled by a compaction at revision {compacted}, although the \
                          next revision that it needed was {next}"
                     );
-                    return fail("ended-for-nothing", text);
+                    return fail("spurious-cancel", text);
                 }
                 if let Some(highest) = self.compacted.filter(|highest| compacted > highest) {
                     let text = format!(
                         "was canceled by a compaction at revision {compacted}, but no node has \
                          compacted beyond revision {highest}"
                     );
-                    return fail("ended-for-nothing", text);
+                    return fail("spurious-cancel", text);
                 }
                 // The watch still needed a compacted revision, so its progress notification was
                 // premature.
@@ -317,7 +317,7 @@ impl<'h> Watches<'h> {
                         "was canceled by a compaction at revision {compacted}, after a progress \
                          notification for revision {progress}"
                     );
-                    return fail("overtaken", text);
+                    return fail("event-after-progress", text);
                 }
             }
             StreamEvent::Events { revision, events } => {
@@ -367,7 +367,7 @@ impl<'h> Watches<'h> {
             }
             if event.revision <= watch.progress {
                 return fail(
-                    "overtaken",
+                    "event-after-progress",
                     format!(
                         "after a progress notification for revision {}",
                         watch.progress
@@ -376,7 +376,7 @@ impl<'h> Watches<'h> {
             }
             if event.revision > header {
                 return fail(
-                    "ahead-of-itself",
+                    "event-newer-than-header",
                     format!("in a response with header revision {header}"),
                 );
             }
@@ -402,7 +402,7 @@ impl<'h> Watches<'h> {
                 && event.before.is_none()
                 && self.compacted.is_some_and(|floor| event.revision > floor)
             {
-                return fail("without-before", "without its previous value".to_string());
+                return fail("missing-prev-kv", "without its previous value".to_string());
             }
             let known = self
                 .deliveries
@@ -498,7 +498,7 @@ impl<'h> Watches<'h> {
                      changed the key",
                     before.revision
                 );
-                return Err(violation("wrong-before", self.last, &[*by], text));
+                return Err(violation("wrong-prev-kv", self.last, &[*by], text));
             }
             if let Some(before) = &event.before
                 && let Some(known) = self.deliveries.get(&(before.revision, key))
@@ -509,7 +509,12 @@ impl<'h> Watches<'h> {
                      value for that earlier revision",
                     known.by
                 );
-                return Err(violation("wrong-before", self.last, &[*by, known.by], text));
+                return Err(violation(
+                    "wrong-prev-kv",
+                    self.last,
+                    &[*by, known.by],
+                    text,
+                ));
             }
         }
         self.check_create_revisions(&written)?;
@@ -596,7 +601,7 @@ impl<'h> Watches<'h> {
                     "{label} reached revision {upto}, but missed the change to {key} at \
                      revision {revision} (see {by})"
                 );
-                return Err(violation("left-out", self.last, &[*id, *by], text));
+                return Err(violation("missed-event", self.last, &[*id, *by], text));
             }
         }
         Ok(())
@@ -923,7 +928,7 @@ mod tests {
             ),
             (
                 "put 3 a x; watch 1 a 3; created 1 3; progress 1 3; events 1 3 a=x@3",
-                "overtaken",
+                "event-after-progress",
             ),
             (
                 "put 3 a x; watch 1 a 3; created 1 3; progress 1 2; events 1 3 a=x@3",
@@ -945,7 +950,7 @@ mod tests {
             ),
             (
                 "put 3 a x; put 4 ab y; watch 1 ab 3 single; created 1 4; progress 1 4",
-                "left-out",
+                "missed-event",
             ),
             (
                 "put 3 a x; del 4 a; watch 1 a 3 -deletes; created 1 4; events 1 3 a=x@3; \
@@ -959,35 +964,35 @@ mod tests {
             ),
             (
                 "put 3 a x; del 4 a; watch 1 a 3 -puts; created 1 4; progress 1 4",
-                "left-out",
+                "missed-event",
             ),
             (
                 "watch 1 a 3; created 1 3; progress 1 5; progress 1 4",
-                "progress-goes-back",
+                "progress-regressed",
             ),
-            ("watch 1 a 3; created 1 3; end 1 0", "ended-for-nothing"),
-            ("watch 1 a 3; created 1 3; moved 1", "ended-for-nothing"),
+            ("watch 1 a 3; created 1 3; end 1 0", "spurious-cancel"),
+            ("watch 1 a 3; created 1 3; moved 1", "spurious-cancel"),
             ("watch 1 a 3; created 1 3; leaves 7; moved 1", "valid"),
             (
                 "put 3 a x; put 4 a y; watch 1 a 3; created 1 5; events 1 3 a=x@3; \
                  events 1 5 a=z@5; \
                  try a z",
-                "wrong-before",
+                "wrong-prev-kv",
             ),
             (
                 "put 3 a x; put 4 a y; watch 1 a 3; created 1 4; events 1 4 a=y@4",
-                "left-out",
+                "missed-event",
             ),
             (
                 "put 3 a x; watch 1 a 3; created 1 4; progress 1 4",
-                "left-out",
+                "missed-event",
             ),
             ("put 3 a x; watch 1 a 4; created 1 4; progress 1 4", "valid"),
             ("put 3 a x; watch 1 a 3; created 1 4", "valid"),
             (
                 "try a x; watch 1 a 2; created 1 4; watch 2 a 2; created 2 4; events 1 4 a=x@3; \
                  progress 2 4",
-                "left-out",
+                "missed-event",
             ),
             (
                 "put 3 a x; watch 1 a 2; created 1 4; events 1 3 a=y@3; try a y",
@@ -1000,37 +1005,37 @@ mod tests {
             ),
             (
                 "put 3 a x; watch 1 a 2; created 1 4; events 1 2 a=x@3",
-                "ahead-of-itself",
+                "event-newer-than-header",
             ),
             ("watch 1 a 2; created 1 9; end 1 7", "valid"),
-            ("watch 1 a 8; created 1 9; end 1 7", "ended-for-nothing"),
-            ("watch 1 a 7; created 1 9; end 1 7", "ended-for-nothing"),
+            ("watch 1 a 8; created 1 9; end 1 7", "spurious-cancel"),
+            ("watch 1 a 7; created 1 9; end 1 7", "spurious-cancel"),
             (
                 "compact 6; watch 1 a 2; created 1 9; end 1 7",
-                "ended-for-nothing",
+                "spurious-cancel",
             ),
             ("watch 1 a 5; created 1 5; bare 1 a=-@5,3,2", "versions"),
             ("watch 1 a 2; created 1 9; progress 1 6; end 1 9", "valid"),
             // etcd issue 15220: the compaction reveals a premature progress notification.
             (
                 "watch 1 a 2; created 1 9; progress 1 9; end 1 7",
-                "overtaken",
+                "event-after-progress",
             ),
             (
                 "watch 1 a 2; created 1 9; progress 1 7; end 1 7",
-                "overtaken",
+                "event-after-progress",
             ),
             (
                 "put 8 a x; watch 1 a 2; created 1 9; events 1 8 a=x@8; progress 1 9; end 1 7",
-                "ended-for-nothing",
+                "spurious-cancel",
             ),
             (
                 "watch 1 a 2; created 1 9; end 1 7; progress 1 9",
-                "told-after-the-end",
+                "response-after-cancel",
             ),
             (
                 "put 3 a x; watch 1 a 2; events 1 3 a=x@3",
-                "told-before-created",
+                "event-before-created",
             ),
             // A progress notification may overtake the created response and the events buffered
             // behind it.
@@ -1046,7 +1051,7 @@ mod tests {
             ),
             (
                 "compact 2; put 3 a x; watch 1 a 5; created 1 5; try a y; bare 1 a=y@5,3,2",
-                "without-before",
+                "missing-prev-kv",
             ),
             (
                 "compact 5; put 3 a x; watch 1 a 5; created 1 5; try a y; bare 1 a=y@5,3,2",
@@ -1058,7 +1063,7 @@ mod tests {
             ),
             (
                 "compact 2; put 3 a x; watch 1 a 5; created 1 5; del 5 a; bare 1 a=-@5,0,0",
-                "without-before",
+                "missing-prev-kv",
             ),
             // A recreated key must have a new create revision.
             (

@@ -425,7 +425,7 @@ impl<'h> Stream<'h> {
         let revision = response.envelope.header.map_or(0, |it| it.revision);
         if revision < floor && !watches.have_moved {
             let why = format!("although it had received revision {floor} before its request");
-            return response.fail("progress-goes-back", &why);
+            return response.fail("progress-regressed", &why);
         }
         let is_spaced = sent >= self.last_round_trip + ROUND_TRIP_GAP;
         if is_spaced {
@@ -469,7 +469,7 @@ impl<'h> Stream<'h> {
         let Some(watch) = self.running.get_mut(&id) else {
             return match is_relayed {
                 true => Ok(()),
-                false => response.fail("told-after-the-end", "but no running watch has that id"),
+                false => response.fail("response-after-cancel", "but no running watch has that id"),
             };
         };
         watch.quiet_round_trips = 0;
@@ -679,14 +679,17 @@ mod tests {
                 "cancel 0; canceled 0; event 7 a; event 7 b; progress?; progress -1 4",
                 "valid",
             ),
-            ("cancel 0; canceled 0; progress?; progress -1 4", "left-out"),
+            (
+                "cancel 0; canceled 0; progress?; progress -1 4",
+                "missed-event",
+            ),
             ("cancel 0; event 0 a; canceled 0", "valid"),
-            ("cancel 0; canceled 0; event 0 a", "told-after-the-end"),
-            ("cancel 0; canceled 7", "ended-for-nothing"),
-            ("cancel 5; canceled 5", "told-after-the-end"),
+            ("cancel 0; canceled 0; event 0 a", "response-after-cancel"),
+            ("cancel 0; canceled 7", "spurious-cancel"),
+            ("cancel 5; canceled 5", "response-after-cancel"),
             (
                 "cancel 0; cancel 0; canceled 0; canceled 0",
-                "told-after-the-end",
+                "response-after-cancel",
             ),
             ("cancel 5; create 5; created 5", "valid"),
             ("cancel 7; create 5; created 5", "no-response"),
@@ -705,7 +708,7 @@ mod tests {
             ("event 0 a leased", "wrong-value"),
             ("progress 0 2", "unrequested"),
             ("progress -1 2", "unrequested"),
-            ("event 0 a; progress?; progress -1 2", "progress-goes-back"),
+            ("event 0 a; progress?; progress -1 2", "progress-regressed"),
             ("ended unavailable", "valid"),
             ("cancel 5; ended not-found", "stream-ended"),
         ] {

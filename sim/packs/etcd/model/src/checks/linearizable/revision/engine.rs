@@ -147,7 +147,7 @@ impl<'o> Engine<'o> {
                     );
                     return self.reject(
                         i,
-                        "two-writes-of-one-revision",
+                        "duplicate-revision",
                         summary,
                         (vec![], vec![op.id]),
                         revision - 1,
@@ -163,13 +163,7 @@ impl<'o> Engine<'o> {
                         vec![describe_op(other), describe_op(op)],
                         vec![other.id, op.id],
                     );
-                    return self.reject(
-                        i,
-                        "two-writes-of-one-revision",
-                        summary,
-                        shown,
-                        revision - 1,
-                    );
+                    return self.reject(i, "duplicate-revision", summary, shown, revision - 1);
                 }
             } else {
                 self.readers.entry(revision).or_default().push(i);

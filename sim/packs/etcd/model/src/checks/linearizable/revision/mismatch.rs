@@ -98,7 +98,11 @@ impl Engine<'_> {
                 op.output().expect("a checked read must have a response"),
             ) || (!past && reached != revision)
             {
-                let kind = if past { "wrong-past" } else { "wrong-answer" };
+                let kind = if past {
+                    "wrong-historical-read"
+                } else {
+                    "wrong-answer"
+                };
                 return Err(DeadEnd::Wrong {
                     kind,
                     culprit: i,

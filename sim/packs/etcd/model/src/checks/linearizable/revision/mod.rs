@@ -210,7 +210,7 @@ fn impossible(ops: &[CompletedOp], log: &Log, why: &Impossible) -> CheckFailure 
     }
     let ids = last.map(|o| o.id).into_iter().chain([op.id]).collect();
     let kind = if matches!(op.ask, Op::Range { at: Some(_), .. }) {
-        "wrong-past"
+        "wrong-historical-read"
     } else {
         "wrong-answer"
     };

@@ -137,7 +137,7 @@ fn each_kind_of_violation_is_named() {
             ],
         ),
         (
-            "wrong-past",
+            "wrong-historical-read",
             vec![
                 first(),
                 second(),
@@ -145,7 +145,7 @@ fn each_kind_of_violation_is_named() {
             ],
         ),
         (
-            "wrong-past",
+            "wrong-historical-read",
             vec![
                 first(),
                 second(),
@@ -185,7 +185,7 @@ fn each_kind_of_violation_is_named() {
             ],
         ),
         (
-            "two-writes-of-one-revision",
+            "duplicate-revision",
             vec![
                 first(),
                 completed(2, put("b", "2"), Output::Done, 2, (0, 3)),

@@ -1,0 +1,119 @@
+//! Tests the reference of violation kinds, and that files with their former names keep working.
+
+use crate::support::{expect_exit, files_below, scenarios, squall, text};
+use squall_etcd_model::rule;
+use squall_judge::{RENAMED_KINDS, current_fingerprint};
+use squall_report::FailureSummary;
+use std::{fs, path::Path};
+
+const FORMER: &str = "left-out";
+const CURRENT: &str = "missed-event";
+
+fn read(path: impl AsRef<Path>) -> String {
+    fs::read_to_string(scenarios().join("..").join(path)).unwrap()
+}
+
+/// Runs a command, checks its exit code and that it prints no former name, and returns its output.
+fn command(dir: &Path, line: &str, code: i32) -> String {
+    let output = squall(dir, &line.split(' ').collect::<Vec<_>>());
+    let shown = expect_exit(&output, code) + &text(&output.stderr);
+    assert!(!shown.contains(FORMER), "{line}: {shown}");
+    shown
+}
+
+fn use_former_name(file: &Path) {
+    fs::write(file, read(file).replace(CURRENT, FORMER)).unwrap();
+}
+
+#[test]
+fn the_reference_page_is_current() {
+    let path = scenarios().join("../docs/reference/violations.md");
+    let (saved, rules) = (read(&path), read("sim/packs/etcd/model/src/rules.txt"));
+    let mut page = saved.split("\n## ").next().unwrap().to_string();
+    let mut section = "";
+    for line in rules.lines() {
+        let (name, sentence) = line.split_once(": ").unwrap();
+        let (checker, kind) = name.split_once('/').unwrap();
+        assert_eq!(rule(checker, kind), Some(sentence));
+        if std::mem::replace(&mut section, checker) != checker {
+            page += &format!("\n## `{checker}`\n\n");
+            page += "| Kind | Rule | Former name |\n| --- | --- | --- |\n";
+        }
+        let renamed = RENAMED_KINDS.iter().find(|r| (r.0, r.2) == (checker, kind));
+        let former = renamed.map_or(String::new(), |r| format!(" `{}`", r.1));
+        page += &format!("| `{kind}` | {sentence} |{former} |\n");
+    }
+    if std::env::var("INSTA_UPDATE").is_ok_and(|mode| mode == "always") {
+        return fs::write(path, page).unwrap();
+    }
+    assert!(page == saved, "stale page: rerun with INSTA_UPDATE=always");
+}
+
+#[test]
+fn former_names_lead_to_current_kinds_of_the_same_checker() {
+    for (checker, former, current) in RENAMED_KINDS {
+        assert!(rule(checker, former).is_some(), "{checker}/{former}");
+        for cause in ["", "/cause"] {
+            let [stored, expected] = [former, current].map(|k| format!("{checker}/{k}{cause}"));
+            assert_eq!(current_fingerprint(&stored), expected);
+            assert_eq!(current_fingerprint(&expected), expected);
+        }
+    }
+    for other in ["", "watch", "custom/left-out", "watch/left-out-twice"] {
+        assert_eq!(current_fingerprint(other), other);
+    }
+}
+
+/// Returns a plan that fails with `watch/missed-event`.
+fn failing_plan() -> String {
+    read("docs/gallery/watch-that-skips.yaml").replace("\nexpect:", "\n# expect:")
+}
+
+#[test]
+fn sweeps_nights_and_known_failures_may_use_former_names() {
+    let project = tempfile::tempdir().unwrap();
+    let dir = project.path();
+    fs::write(dir.join("plan.yaml"), failing_plan()).unwrap();
+    command(dir, "sweep plan.yaml --recheck 0%", 1);
+    for file in files_below(&dir.join("reports/runs")) {
+        let before = read(&file);
+        use_former_name(&file);
+        if file.ends_with("failure.json") {
+            let summary = FailureSummary::from_json(&read(&file)).unwrap();
+            assert_eq!(summary.to_json(), before);
+        }
+    }
+    assert!(read(dir.join("reports/latest/records.jsonl")).contains(FORMER));
+    let merge = "merge reports/latest --reports merged";
+    assert!(command(dir, merge, 1).contains("A watch must deliver every change"));
+    assert!(command(dir, &format!("{merge} --json"), 1).contains(CURRENT));
+
+    let entry = format!("{{ fingerprint: watch/{FORMER}, link: T-1, until: 2999-01-01 }}");
+    let list = format!("format: 1\nknown_failures: [{entry}]\n");
+    fs::write(dir.join("list.yaml"), list).unwrap();
+    command(dir, &format!("{merge} --known-failures list.yaml"), 0);
+
+    command(dir, "night add reports", 1);
+    use_former_name(&dir.join("nights.jsonl"));
+    let mark = format!("night mark-known watch/{FORMER} --link T-1 --until 2999-01-01");
+    command(dir, &format!("{mark} --history nights.jsonl"), 0);
+    command(
+        dir,
+        "sweep plan.yaml --recheck 0% --known-failures nights.jsonl",
+        0,
+    );
+    assert!(command(dir, "night add reports", 0).contains("ongoing"));
+}
+
+#[test]
+fn a_regression_may_use_a_former_name() {
+    let (project, plan) = (tempfile::tempdir().unwrap(), failing_plan());
+    for stored in [
+        format!("{plan}regression: {{ attempts: 1, violation: watch/{FORMER} }}\n"),
+        format!("# Shrunk from `a`, seed 0: the violation is watch/{FORMER}.\n{plan}"),
+    ] {
+        fs::write(project.path().join("plan.yaml"), stored).unwrap();
+        let shown = command(project.path(), "verify plan.yaml --timings 1", 1);
+        assert!(shown.contains("NOT FIXED"), "{shown}");
+    }
+}
