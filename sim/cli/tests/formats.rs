@@ -1,7 +1,9 @@
 //! Tests of `--format NAME`. The commands `run`, `replay`, `check` and `sweep` all look the name up
 //! in the same registry of formats.
 
-use crate::support::{binary, broken_store, expect_exit, quick, squall, text, write_short_first};
+use crate::support::{
+    binary, broken_store, expect_exit, quick, scenario, squall, text, write_short_first,
+};
 use squall_report::{REGISTRY, ReportKind};
 use std::{
     fs,
@@ -385,4 +387,27 @@ fn check_exports_edn_and_rejects_conflicting_flags() {
             text(&out.stderr)
         );
     }
+}
+
+#[test]
+fn the_json_of_a_sweep_is_documented_and_keeps_its_deprecated_keys() {
+    let (dir, file) = (
+        tempfile::tempdir().unwrap(),
+        scenario("tutorial/00-broken-store.yaml"),
+    );
+    let output = squall(
+        dir.path(),
+        &["sweep", &file, "--count", "1", "--no-regressions", "--json"],
+    );
+    let json: serde_json::Value = serde_json::from_str(&expect_exit(&output, 0)).unwrap();
+    let page = include_str!("../../../docs/reference/sweep-json.md");
+    let totals = &json["scenarios"][0];
+    for object in [&json, totals, &totals["recovery"]] {
+        for key in object.as_object().unwrap().keys() {
+            assert!(page.contains(&format!("`{key}`")), "{key} is undocumented");
+        }
+    }
+    assert_eq!(json["checkers"]["tickets"]["invalid"], 1);
+    assert_eq!(json["promises"]["tickets"]["broken"], 1);
+    assert!(json["violations"].is_array() && json["violations"] == json["broken"]);
 }

@@ -1,19 +1,39 @@
 //! Aggregates recovery times over many runs.
 
+use serde_json::{Value, json};
 use squall_history::Recovery;
 
 /// The measured recovery times in milliseconds, with one list for each kind in [`KINDS`].
 #[derive(Clone, Debug, Default)]
 pub(crate) struct RecoveryTimes([Vec<u32>; 3]);
 
-/// The label of each kind of recovery time. The labels are also keys in the JSON report.
-const KINDS: [&str; 3] = [
-    "without a leader",
-    "from the heal to the first write",
-    "a client's longest wait",
+/// The label of each kind of recovery time, and its current and deprecated keys in the JSON report.
+const KINDS: [(&str, [&str; 2]); 3] = [
+    ("without a leader", ["leaderless", "without a leader"]),
+    (
+        "first write after the faults end",
+        ["first_write", "from the heal to the first write"],
+    ),
+    (
+        "longest wait per client",
+        ["longest_client_wait", "a client's longest wait"],
+    ),
 ];
 
 impl RecoveryTimes {
+    /// Returns the statistics of each kind that was measured, under each of its keys.
+    pub(crate) fn to_json(&self) -> Value {
+        let mut all = json!({});
+        for (kind, (_, keys)) in KINDS.into_iter().enumerate() {
+            if let Some([n, p50, p90, max]) = spread([self].into_iter(), kind) {
+                for key in keys {
+                    all[key] = json!({ "n": n, "p50_s": p50, "p90_s": p90, "max_s": max });
+                }
+            }
+        }
+        all
+    }
+
     pub(crate) fn add(&mut self, run: &Recovery) {
         let ms = |s: &f64| (s * 1e3).round() as u32;
         let [leaderless, first_write, longest_gaps] = &mut self.0;
@@ -43,7 +63,7 @@ pub(crate) fn distributions<'t>(
     KINDS
         .into_iter()
         .enumerate()
-        .filter_map(|(kind, name)| Some((name, spread(all.clone(), kind)?)))
+        .filter_map(|(kind, (name, _))| Some((name, spread(all.clone(), kind)?)))
         .collect()
 }
 
@@ -64,12 +84,15 @@ mod tests {
             first_write: None,
             longest_gaps: vec![1.0, 6.0, 2.0],
         });
+        for key in ["longest_client_wait", "a client's longest wait"] {
+            assert_eq!(times.to_json()[key]["max_s"], 6.0);
+        }
         let lines = distributions([&times].into_iter());
         assert_eq!(
             lines,
             [
                 ("without a leader", [2.0, 4.0, 4.0, 4.0]),
-                ("a client's longest wait", [3.0, 2.0, 6.0, 6.0])
+                ("longest wait per client", [3.0, 2.0, 6.0, 6.0])
             ]
         );
     }

@@ -3,7 +3,7 @@
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CheckReport, CheckedBy, ModelCheck, Record, RunReport, SelectedScenario, Sweep,
-    recovery::distributions, tally::Frequency,
+    tally::Frequency,
 };
 use serde_json::{Map, Value, json};
 use squall_history::Entry;
@@ -75,13 +75,6 @@ fn scenario(sweep: &Sweep, selected: &SelectedScenario) -> Value {
             .map(|(name, frequency)| (name.clone(), frequency.total.into()))
             .collect()
     };
-    let recovery: Map<String, Value> = distributions([&tally.times].into_iter())
-        .into_iter()
-        .map(|(name, [n, p50, p90, max])| {
-            let times = json!({ "n": n, "p50_s": p50, "p90_s": p90, "max_s": max });
-            (name.to_string(), times)
-        })
-        .collect();
     json!({
         "scenario": selected.scenario,
         "canary": selected.canary,
@@ -91,11 +84,21 @@ fn scenario(sweep: &Sweep, selected: &SelectedScenario) -> Value {
         "events": totals(&tally.events),
         "faults": totals(&tally.faults),
         "ops": tally.ok,
-        "recovery": recovery,
+        "recovery": tally.times.to_json(),
         "sim_s": tally.sim_ms as f64 / 1e3,
         "cpu_s": tally.cpu_s(),
     })
 }
+
+/// The deprecated keys of a sweep that are copies of a current key.
+const SWEEP_ALIASES: [(&str, &str); 6] = [
+    ("broken", "violations"),
+    ("mute_canaries", "missed_canaries"),
+    ("vacuous", "missing_events"),
+    ("unjudged", "idle_checkers"),
+    ("unanswered", "operations_without_success"),
+    ("unfired", "unfired_faults"),
+];
 
 fn sweep(sweep: &Sweep) -> String {
     let scenarios = sweep
@@ -123,10 +126,9 @@ fn sweep(sweep: &Sweep) -> String {
         .checkers_without_verdict()
         .into_iter()
         .map(|(name, checker, runs)| json!({ "scenario": name, "checker": checker, "runs": runs }));
-    let failing_verbs = sweep
-        .verbs_without_success()
-        .into_iter()
-        .map(|(scenario, verb, n)| json!({ "scenario": scenario, "verb": verb, "asked": n }));
+    let failing_verbs = sweep.verbs_without_success().into_iter().map(
+        |(name, verb, n)| json!({ "scenario": name, "verb": verb, "attempts": n, "asked": n }),
+    );
     let unfired_faults = sweep
         .unfired_faults()
         .into_iter()
@@ -144,7 +146,11 @@ fn sweep(sweep: &Sweep) -> String {
             "commands": strings(&sweep.commands(&group.sample.example)),
         })
     });
-    let all = json!({
+    let checkers = sweep.verdict_counts().into_iter().map(|(name, runs)| {
+        let runs = json!({ "valid": runs.held, "invalid": runs.broken, "unknown": runs.undecided });
+        (name, runs)
+    });
+    let mut all = json!({
         "format": 1,
         "passed": sweep.passed(),
         "runs": sweep.runs(),
@@ -153,18 +159,22 @@ fn sweep(sweep: &Sweep) -> String {
         "cut_short": sweep.cut_short,
         "scenarios": Value::from_iter(scenarios),
         "fingerprints": Value::from_iter(groups),
-        "broken": Value::from_iter(violations),
-        "mute_canaries": sweep.missed_canaries().iter().map(|s| &s.scenario).collect::<Vec<_>>(),
-        "vacuous": Value::from_iter(missing_events),
+        "violations": Value::from_iter(violations),
+        "missed_canaries": Vec::from_iter(sweep.missed_canaries().iter().map(|s| &s.scenario)),
+        "missing_events": Value::from_iter(missing_events),
+        "checkers": Value::from_iter(checkers),
         "promises": sweep.verdict_counts(),
-        "unjudged": Value::from_iter(idle_checkers),
-        "unanswered": Value::from_iter(failing_verbs),
-        "unfired": Value::from_iter(unfired_faults),
+        "idle_checkers": Value::from_iter(idle_checkers),
+        "operations_without_success": Value::from_iter(failing_verbs),
+        "unfired_faults": Value::from_iter(unfired_faults),
         "coverage": sweep.coverage().into_iter().collect::<BTreeMap<_, _>>(),
         "failures": sweep.failures(),
         "known_runs": sweep.known_runs(),
         "known_failures": Value::from_iter(known),
     });
+    for (deprecated, current) in SWEEP_ALIASES {
+        all[deprecated] = all[current].clone();
+    }
     format!("{all}\n")
 }
 
@@ -250,6 +260,7 @@ fn counterexample(why: &Counterexample) -> Value {
         "why": why.why,
         "minimal": ids(&why.minimal),
         "one_minimal": why.one_minimal,
+        "relaxed_calls": why.relaxed,
         "whatever_became_of": why.relaxed,
         "looked_at": strings(&why.looked_at),
         "surviving": why.surviving.iter().map(surviving).collect::<Vec<_>>(),

@@ -116,14 +116,15 @@ fn known_cases(sweep: &Sweep, scenario: &str) -> Vec<TestCase> {
 }
 
 fn problem_case(suite: &str, problem: &Problem) -> TestCase {
-    let (name, kind) = match problem.kind {
-        "mute-canary" => ("canary".to_string(), NonSuccessKind::Failure),
-        "undecided-canary" => ("canary".to_string(), NonSuccessKind::Error),
+    use NonSuccessKind::{Error, Failure};
+    let (name, kind, type_name) = match problem.kind {
+        "mute-canary" => ("canary".to_string(), Failure, "missed-canary"),
+        "undecided-canary" => ("canary".to_string(), Error, problem.kind),
         // Servers merge cases that have the same name, and a scenario can have several gaps.
-        "coverage-gap" => (one_line(&problem.message, 200), NonSuccessKind::Error),
-        kind => (kind.to_string(), NonSuccessKind::Error),
+        "coverage-gap" => (one_line(&problem.message, 200), Error, problem.kind),
+        other => (other.to_string(), Error, other),
     };
-    let mut case = case(suite, name, failed(kind, problem.kind, &problem.message));
+    let mut case = case(suite, name, failed(kind, type_name, &problem.message));
     if let Some(command) = &problem.command {
         case.set_system_out(command.to_string());
     }
