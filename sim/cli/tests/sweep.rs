@@ -1415,7 +1415,7 @@ fn nightly_findings_are_new_ongoing_resolved_or_regressed() {
     );
     let issue = fs::read_to_string(dir.path().join(table.lines().last().unwrap())).unwrap();
     assert!(
-        issue.contains("In 4 of 4 runs at commit two")
+        issue.contains("in 4 of 4 runs at commit two")
             && issue.contains("run store.yaml --seed ")
             && issue.contains("world_seed"),
         "{issue}"
