@@ -4,24 +4,24 @@ format: 1
 known_failures:
   # Seen only in 3.4.
   - about: A lock is granted after its lease has expired.
-    fingerprint: mutual-exclusion/held-without-place
+    fingerprint: mutual-exclusion/missing-queue-entry
     event: version-3-4
     link: https://github.com/etcd-io/etcd/issues/11456
     until: 2027-12-31
   - about: A node that is not the leader reports an unbounded time to live.
-    fingerprint: lease/left-too-much
+    fingerprint: lease/remaining-ttl-too-high
     witness: reported 922337203
     event: version-3-4
     link: https://github.com/etcd-io/etcd/pull/17642
     until: 2027-12-31
   - about: Lease expiry follows the wall clock.
-    fingerprint: [lease/never-ends, lease/left-too-much, lease/early]
+    fingerprint: [lease/never-expires, lease/remaining-ttl-too-high, lease/early]
     fault: [clock-jump, clock-reset, clock-skew, clock-strobe]
     event: version-3-4
     link: https://github.com/etcd-io/etcd/issues/12291
     until: 2027-12-31
   - about: A progress notification overtakes events.
-    fingerprint: [watch/overtaken, watch/left-out]
+    fingerprint: [watch/event-after-progress, watch/missed-event]
     scenario: binaries-watches
     event: version-3-4
     link: https://github.com/etcd-io/etcd/issues/15220
@@ -33,7 +33,7 @@ known_failures:
     link: https://github.com/etcd-io/etcd/issues/15271
     until: 2027-12-31
   - about: Compaction drops a delete event.
-    fingerprint: watch/left-out
+    fingerprint: watch/missed-event
     fault: compact
     event: version-3-4
     link: https://github.com/etcd-io/etcd/issues/18089
@@ -67,7 +67,7 @@ known_failures:
     link: https://github.com/etcd-io/etcd/issues/18667
     until: 2027-12-31
   - about: A restarted member applies a transaction that it had rejected.
-    fingerprint: [linearizable/wrong-answer, linearizable/unexplained-revision, revisions/one-revision-a-request, durable/invented-value]
+    fingerprint: [linearizable/wrong-answer, linearizable/unexplained-revision, revisions/revision-mismatch, durable/invented-value]
     scenario: binaries-single-node
     event: version-3-5
     link: https://github.com/etcd-io/etcd/issues/18667
@@ -89,7 +89,7 @@ known_failures:
     link: docs/findings/etcd-swarm/README.md
     until: 2027-12-31
   - about: An ignored membership change extends every lease.
-    fingerprint: lease/left-too-much
+    fingerprint: lease/remaining-ttl-too-high
     event: conf-change-ignored
     link: docs/findings/etcd-swarm/ignored-conf-change.yaml
     until: 2027-12-31

@@ -42,12 +42,12 @@ expect_exit 0 "${watches[@]}"
 
 echo "The plans of the findings still fail"
 etcd34=("${etcd[@]}" --node-binary "$SQUALL_ETCD_34/etcd")
-reproduce watch/overtaken etcd-watch-bugs/progress.yaml "${etcd34[@]}"
-reproduce watch/left-out etcd-watch-bugs/compaction.yaml "${etcd34[@]}"
-reproduce mutual-exclusion/held-without-place etcd-lock-after-expiry/plan.yaml "${etcd34[@]}"
-reproduce lease/left-too-much etcd-swarm/unbounded-ttl.yaml "${etcd34[@]}"
-reproduce lease/never-ends etcd-swarm/wall-clock-lease.yaml "${etcd34[@]}"
-reproduce lease/left-too-much etcd-swarm/ignored-conf-change.yaml "${etcd[@]}"
+reproduce watch/event-after-progress etcd-watch-bugs/progress.yaml "${etcd34[@]}"
+reproduce watch/missed-event etcd-watch-bugs/compaction.yaml "${etcd34[@]}"
+reproduce mutual-exclusion/missing-queue-entry etcd-lock-after-expiry/plan.yaml "${etcd34[@]}"
+reproduce lease/remaining-ttl-too-high etcd-swarm/unbounded-ttl.yaml "${etcd34[@]}"
+reproduce lease/never-expires etcd-swarm/wall-clock-lease.yaml "${etcd34[@]}"
+reproduce lease/remaining-ttl-too-high etcd-swarm/ignored-conf-change.yaml "${etcd[@]}"
 reproduce replicas-equal/divergence-at-the-end etcd-txn-divergence/plan.yaml "${etcd[@]}"
 install_debian redis-server python3-redis
 reproduce durable/lost-write redis-sentinel-lost-writes/plan.yaml --system systems/redis/system.yaml

@@ -1,4 +1,4 @@
-# Shrunk from `binaries-locks`, seed 2: the violation is mutual-exclusion/held-without-place.
+# Shrunk from `binaries-locks`, seed 2: the violation is mutual-exclusion/missing-queue-entry.
 # Original failure: op54 acquired lock-1 at revision 53, but its queue entry lock-1/6d709b76daa80f1c did not exist
 # This plan fails with the timing seed in `world_seed` below; 4 of 20 other timing seeds fail too.
 format: 1

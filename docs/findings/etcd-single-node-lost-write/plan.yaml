@@ -1,4 +1,4 @@
-# Shrunk from `binaries-single-node`, seed 19: the violation is linearizable/two-writes-of-one-revision.
+# Shrunk from `binaries-single-node`, seed 19: the violation is linearizable/duplicate-revision.
 # Original failure: op207 and op215 were both acknowledged as the write of revision 71
 # This plan fails with the timing seed in `world_seed` below; 8 of 20 other timing seeds fail too.
 format: 1

@@ -1,4 +1,4 @@
-# Shrunk from `binaries-swarm`, seed 53: the violation is lease/left-too-much.
+# Shrunk from `binaries-swarm`, seed 53: the violation is lease/remaining-ttl-too-high.
 # Original failure: lease 6d709b76daa8342d (TTL 1 s) had at most 1 s remaining, according to op137 at 10.254348s. The lease was not renewed since, but op173 at 11.806317s reported 1 s remaining
 # This plan fails with the timing seed in `world_seed` below; 9 of 20 other timing seeds fail too.
 format: 1

@@ -1,4 +1,4 @@
-# Reduced from a failure of `binaries-swarm`: the violation is lease/left-too-much.
+# Reduced from a failure of `binaries-swarm`: the violation is lease/remaining-ttl-too-high.
 format: 1
 name: etcd-unbounded-ttl
 world_seed: 1

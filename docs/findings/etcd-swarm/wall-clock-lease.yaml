@@ -1,4 +1,4 @@
-# Shrunk from `binaries-swarm`, seed 64: the violation is lease/never-ends.
+# Shrunk from `binaries-swarm`, seed 64: the violation is lease/never-expires.
 # Original failure: lease 1d479b76daa96404 (TTL 1 s) still existed at 16.125983s, according to op278. That is 8.443 s after the last possible renewal of the lease
 # This plan fails with the timing seed in `world_seed` below; 5 of 20 other timing seeds fail too.
 format: 1

@@ -1,4 +1,4 @@
-# Shrunk from `binaries-compaction`, seed 1: the violation is watch/left-out.
+# Shrunk from `binaries-compaction`, seed 1: the violation is watch/missed-event.
 # Original failure: op72 (watch kv/* by c4, from 16) reached revision 27, but missed the change to kv/4 at revision 16 (see op42)
 # This plan fails with the timing seed in `world_seed` below; 5 of 20 other timing seeds fail too.
 format: 1

@@ -1,4 +1,4 @@
-# Shrunk from `binaries-watches`, seed 17: the violation is watch/overtaken.
+# Shrunk from `binaries-watches`, seed 17: the violation is watch/event-after-progress.
 # Original failure: op7 (watch kv/1 by c5) received kv/1 at revision 3, after a progress notification for revision 3
 # This plan fails with the timing seed in `world_seed` below; 13 of 20 other timing seeds fail too.
 format: 1

@@ -1,9 +1,7 @@
 //! Tests of `--format NAME`. The commands `run`, `replay`, `check` and `sweep` all look the name up
 //! in the same registry of formats.
 
-use crate::support::{
-    binary, broken_store, expect_exit, quick, scenario, squall, text, write_short_first,
-};
+use crate::support::{binary, broken_store, expect_exit, quick, squall, text, write_short_first};
 use squall_report::{REGISTRY, ReportKind};
 use std::{
     fs,
@@ -391,15 +389,10 @@ fn check_exports_edn_and_rejects_conflicting_flags() {
 
 #[test]
 fn the_json_of_a_sweep_is_documented_and_keeps_its_deprecated_keys() {
-    let (dir, file) = (
-        tempfile::tempdir().unwrap(),
-        scenario("tutorial/00-broken-store.yaml"),
-    );
-    let output = squall(
-        dir.path(),
-        &["sweep", &file, "--count", "1", "--no-regressions", "--json"],
-    );
-    let json: serde_json::Value = serde_json::from_str(&expect_exit(&output, 0)).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("a.yaml"), broken_store("a", "")).unwrap();
+    let output = squall(dir.path(), &["sweep", "a.yaml", "--count", "1", "--json"]);
+    let json: serde_json::Value = serde_json::from_str(&expect_exit(&output, 1)).unwrap();
     let page = include_str!("../../../docs/reference/sweep-json.md");
     let totals = &json["scenarios"][0];
     for object in [&json, totals, &totals["recovery"]] {

@@ -499,6 +499,7 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "sim/effect/src/effect.rs",
         "describes admin requests as histories record them",
     ),
+    ("sim/judge/src/renamed.rs", "translates stored fingerprints"),
     ("sim/report/src/record.rs", "ranks checkers by name"),
 ];
 
