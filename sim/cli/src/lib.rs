@@ -8,6 +8,7 @@
 //! | test your tokio service, from a `#[test]` or a command line | `Harness`, `Scenario`, `kv` | `harness` |
 //! | test an unmodified program with a Rust client and model | `Harness::binary` | `binary` |
 //! | run, sweep, shrink or explain from your own program | [`engine`] | |
+//! | build the `squall` binary for system files only | | `cli` |
 //! | control every detail of a system under test | [`Pack`] and [`main`] | |
 //!
 //! The default feature, `etcd`, builds the `squall` binary and its built-in systems. Libraries

@@ -7,8 +7,11 @@ fn main() -> ExitCode {
     // Lets `squall ... | head` exit quietly when the pipe closes.
     sigpipe::reset();
     squall_commands::main(vec![
+        #[cfg(feature = "etcd")]
         Arc::new(squall_etcd::Etcd),
+        #[cfg(feature = "etcd")]
         Arc::new(squall_primary_backup::PrimaryBackup),
+        #[cfg(feature = "etcd")]
         Arc::new(squall_primary_backup::PrimaryBackupKv),
         Arc::new(squall_generic::Generic),
     ])

@@ -468,14 +468,6 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "uses the feature `etcd`",
     ),
     (
-        "sim/cli/commands/src/system_file.rs",
-        "uses the feature `etcd`",
-    ),
-    (
-        "sim/cli/commands/src/commands/schema.rs",
-        "uses the feature `etcd`",
-    ),
-    (
         "sim/cli/commands/src/commands/check.rs",
         "checks the records of etcd's robustness tests",
     ),

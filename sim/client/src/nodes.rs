@@ -1,4 +1,4 @@
-//! The nodes that a client can contact.
+//! A client's channels to the nodes.
 
 use squall_env::Env;
 use squall_rpc::{Channel, ChannelOptions};
@@ -57,10 +57,10 @@ impl<E: Env> Nodes<E> {
         self.channels[self.current].with_sent_flag(self.sent.clone())
     }
 
-    /// Starts a new attempt, which has not sent anything yet. Requests on channels that were
+    /// Starts an attempt at the node with this index. Requests on channels that were
     /// returned earlier, such as background renewals, do not count as sent by the new attempt.
-    pub(crate) fn begin_attempt(&mut self) {
-        self.sent = Arc::default();
+    pub(crate) fn begin_attempt(&mut self, index: usize) {
+        (self.current, self.sent) = (index, Arc::default());
     }
 
     /// Returns whether the current attempt has sent a request.
@@ -78,7 +78,7 @@ impl<E: Env> Nodes<E> {
         self.channels.len()
     }
 
-    /// Switches to the next node.
+    /// Switches this copy to the next node, for requests that a stub sends besides the attempt's.
     pub fn rotate(&mut self) {
         self.current = (self.current + 1) % self.channels.len();
     }

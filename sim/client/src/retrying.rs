@@ -4,15 +4,16 @@ use crate::{
     nodes::Nodes,
     status::{describe_status, status_to_failure},
 };
-use squall_env::{Env, LocalInstant};
-use squall_history::{Failure, NodeId, Op, OpRequest, OpResponse, Outcome, Payload};
+use squall_env::Env;
+use squall_history::{Failure, Op, OpRequest, OpResponse, Outcome, Output, Payload};
 use squall_rpc::{
     ChannelOptions, RejectionRules,
     outcome::{Certainty, NeverSent, classify},
 };
 use squall_run::{
-    BoxFuture, Client, ClientContext, RealContext, SimEnv, TargetTracker,
-    retry::{Attempt, AttemptError, RetryError, RetryPolicy, retry},
+    BoxFuture, Client, ClientContext, RealContext, SimEnv,
+    retry::{AttemptError, RetryError},
+    router::{Attempted, Route, Router, Sender},
 };
 use std::{future::Future, time::Duration};
 use tonic::{Code, Status};
@@ -49,13 +50,7 @@ pub trait Stub<E: Env>: Send + 'static {
 
 /// A client that makes attempts with a [`Stub`] until an operation succeeds, cannot be retried
 /// safely, or times out.
-pub struct Retrying<E: Env, S> {
-    nodes: Nodes<E>,
-    stub: S,
-    op_timeout: Duration,
-    retries: Option<u32>,
-    tracker: TargetTracker,
-}
+pub struct Retrying<E: Env, S>(Router<E, GrpcSender<E, S>>);
 
 impl<S: Stub<SimEnv>> Retrying<SimEnv, S> {
     /// Creates a client of a simulated cluster.
@@ -81,14 +76,7 @@ impl<S: Stub<SimEnv>> Retrying<SimEnv, S> {
             context.ordinal,
             &options,
         );
-        let tracker = TargetTracker::new(context.members.keys().copied(), context.sink.clone());
-        Box::new(Retrying {
-            nodes,
-            stub,
-            op_timeout: context.op_timeout,
-            retries: context.retries,
-            tracker,
-        })
+        Box::new(Retrying(Router::new(context, GrpcSender { nodes, stub })))
     }
 }
 
@@ -106,68 +94,32 @@ impl<E: Env, S: Stub<E>> Retrying<E, S> {
             context.ordinal,
             options,
         );
-        let tracker = TargetTracker::new(
-            (1..=context.endpoints.len() as u32).map(NodeId),
-            context.sink.clone(),
-        );
-        Box::new(Retrying {
-            nodes,
-            stub,
-            op_timeout: context.op_timeout,
-            retries: context.retries,
-            tracker,
-        })
-    }
-
-    async fn execute(
-        &mut self,
-        request: &S::Ask,
-    ) -> Result<OpResponse<S::Answer>, RetryError<Status>> {
-        let timeout = self.op_timeout + request.max_duration();
-        let policy = RetryPolicy {
-            timeout,
-            retries: self.retries,
-            may_write: request.may_write(),
-        };
-        retry::<E, _>(
-            &mut Call {
-                client: self,
-                request,
-                timeout,
-            },
-            policy,
-        )
-        .await
+        Box::new(Retrying(Router::new(context, GrpcSender { nodes, stub })))
     }
 }
 
-/// An operation in progress.
-struct Call<'a, E: Env, S: Stub<E>> {
-    client: &'a mut Retrying<E, S>,
-    request: &'a S::Ask,
-    /// The time allowed for all attempts together.
-    timeout: Duration,
+struct GrpcSender<E: Env, S> {
+    nodes: Nodes<E>,
+    stub: S,
 }
 
-impl<E: Env, S: Stub<E>> Attempt for Call<'_, E, S> {
-    type Output = OpResponse<S::Answer>;
+impl<E: Env, S: Stub<E>> Sender for GrpcSender<E, S> {
     type Error = Status;
 
-    async fn attempt(
-        &mut self,
-        deadline: LocalInstant,
-    ) -> Result<Self::Output, AttemptError<Status>> {
-        let Retrying {
-            nodes,
-            stub,
-            tracker,
-            ..
-        } = &mut *self.client;
-        let left = deadline.since(E::now());
-        tracker.set_target(nodes.position());
-        nodes.begin_attempt();
-        let status = match stub.attempt(nodes, self.request, left).await {
-            Ok(response) => return Ok(response),
+    /// A stub may keep streams to its node between operations.
+    const OPERATIONS_PER_NODE: Option<u64> = None;
+
+    async fn attempt(&mut self, op: &Op, route: &mut Route) -> Attempted<Status> {
+        let GrpcSender { nodes, stub } = self;
+        let request = op
+            .get()
+            .expect("the stub must accept the workload's operations");
+        nodes.begin_attempt(route.index);
+        let status = match stub.attempt(nodes, request, route.timeout).await {
+            Ok(OpResponse { output, position }) => {
+                let output = Output::new(output);
+                return Ok(OpResponse { output, position });
+            }
             Err(status) => status,
         };
         let refusals = stub.refusals();
@@ -176,38 +128,40 @@ impl<E: Env, S: Stub<E>> Attempt for Call<'_, E, S> {
         let partly_sent = nodes.has_sent()
             && std::error::Error::source(&status).is_some_and(|source| source.is::<NeverSent>());
         if !partly_sent && refusals.is_permanent(&status) {
+            route.keep_node = true;
             return Err(AttemptError::Permanent(status));
         }
         // A node that had too little time stays current. Otherwise, dead nodes before it could use
         // up the timeout of every operation.
-        let had_no_time = status.code() == Code::DeadlineExceeded && left * 2 < self.timeout;
-        if !had_no_time && !(refusals.everywhere)(&status) {
-            nodes.rotate();
-        }
+        let had_no_time =
+            status.code() == Code::DeadlineExceeded && route.timeout * 2 < route.op_timeout;
+        route.keep_node = had_no_time || (refusals.everywhere)(&status);
         if partly_sent || classify(&status, refusals) == Certainty::Unknown {
             Err(AttemptError::Unknown(status))
         } else {
             Err(AttemptError::Retryable(status))
         }
     }
-}
 
-impl<E: Env, S: Stub<E>> Client for Retrying<E, S> {
-    fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
-        let request: &S::Ask = op
-            .get()
-            .expect("the operation's type must match the request type of the client stub");
-        Box::pin(async move {
-            match self.execute(request).await {
-                Ok(answer) => Outcome::Ok(answer).untyped(),
-                Err(RetryError::Failed(status)) => Outcome::Fail(self.stub.failure(&status)),
-                Err(RetryError::Unknown(status)) => Outcome::Info(describe_status(&status)),
-            }
-        })
+    fn outcome(&self, error: RetryError<Status>) -> Outcome {
+        match error {
+            RetryError::Failed(status) => Outcome::Fail(self.stub.failure(&status)),
+            RetryError::Unknown(status) => Outcome::Info(describe_status(&status)),
+        }
     }
 
     fn close(&mut self) {
         self.stub.close();
+    }
+}
+
+impl<E: Env, S: Stub<E>> Client for Retrying<E, S> {
+    fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
+        self.0.call(op)
+    }
+
+    fn close(&mut self) {
+        self.0.close();
     }
 }
 
@@ -217,7 +171,7 @@ mod tests {
     use serde::Serialize;
     use squall_env::real::{RealNet, TokioEnv};
     use squall_run::{StreamSink, retry::RETRY_PAUSE};
-    use std::fmt;
+    use std::{fmt, sync::mpsc};
 
     const REFUSALS: RejectionRules = RejectionRules {
         before_proposing: &[
@@ -253,7 +207,7 @@ mod tests {
     /// nodes it was asked to contact.
     struct ScriptedStub {
         responses: Vec<Result<u8, Status>>,
-        contacted: Vec<usize>,
+        contacted: mpsc::Sender<usize>,
         /// The fraction of the remaining time that an attempt takes.
         time_fraction: f64,
     }
@@ -272,7 +226,7 @@ mod tests {
             _ask: &TestOp,
             left: Duration,
         ) -> Result<OpResponse<u8>, Status> {
-            self.contacted.push(nodes.position());
+            self.contacted.send(nodes.position()).unwrap();
             TokioEnv::sleep(left.mul_f64(self.time_fraction)).await;
             let output = if self.responses.len() > 1 {
                 self.responses.remove(0)
@@ -286,26 +240,38 @@ mod tests {
         }
     }
 
-    /// Returns a client for three nodes, to which it never opens a connection.
+    /// Returns the context of a client for three nodes, to which it never opens a connection.
+    fn context(op_timeout: Duration, retries: Option<u32>) -> RealContext {
+        RealContext {
+            endpoints: (1..=3).map(|port| ([127, 0, 0, 1], port).into()).collect(),
+            op_timeout,
+            retries,
+            ordinal: 3,
+            sink: StreamSink::new(|_| {}),
+        }
+    }
+
+    /// Returns a function that performs a write or a read, and returns its outcome and the nodes that
+    /// it contacted.
     fn client(
-        ordinal: u32,
-        op_timeout: Duration,
+        context: RealContext,
         time_fraction: f64,
         responses: Vec<Result<u8, Status>>,
-    ) -> Retrying<TokioEnv, ScriptedStub> {
-        let nodes = (1..=3).map(|port| ([127, 0, 0, 1], port).into());
-        let nodes = Nodes::new(&RealNet, nodes, ordinal, &ChannelOptions::default());
-        let tracker = TargetTracker::new((1..=3).map(NodeId), StreamSink::new(|_| {}));
-        Retrying {
-            nodes,
-            stub: ScriptedStub {
-                responses,
-                contacted: vec![],
-                time_fraction,
-            },
-            op_timeout,
-            retries: None,
-            tracker,
+    ) -> impl AsyncFnMut(bool) -> (&'static str, Vec<usize>) {
+        let (contacted, log) = mpsc::channel();
+        let stub = ScriptedStub {
+            responses,
+            contacted,
+            time_fraction,
+        };
+        let mut client = Retrying::real(&RealNet, &context, &ChannelOptions::default(), stub);
+        async move |may_write| {
+            let outcome = match client.call(&Op::new(TestOp(may_write))).await {
+                Outcome::Ok(_) => "ok",
+                Outcome::Fail(_) => "failed",
+                Outcome::Info(_) => "unknown",
+            };
+            (outcome, log.try_iter().collect())
         }
     }
 
@@ -335,51 +301,27 @@ mod tests {
             // No time is left for the pause before a retry.
             (false, RETRY_PAUSE, vec![reset(), Ok(1)], "failed", vec![0]),
         ] {
-            let mut client = client(0, timeout, 0.0, responses);
-            let outcome = match client.execute(&TestOp(may_write)).await {
-                Ok(_) => "ok",
-                Err(RetryError::Failed(_)) => "failed",
-                Err(RetryError::Unknown(_)) => "unknown",
-            };
-            assert_eq!(
-                (outcome, client.stub.contacted),
-                (expected, contacted),
-                "writes: {may_write}"
-            );
+            let result = client(context(timeout, None), 0.0, responses)(may_write).await;
+            assert_eq!(result, (expected, contacted), "writes: {may_write}");
         }
     }
 
     #[tokio::test]
     async fn retries_stop_at_the_deadline() {
-        let mut client = client(
-            0,
-            3 * RETRY_PAUSE,
-            0.0,
-            vec![Err(Status::unavailable("connection reset"))],
-        );
-        assert!(matches!(
-            client.execute(&TestOp(false)).await,
-            Err(RetryError::Failed(_))
-        ));
+        let reset = vec![Err(Status::unavailable("connection reset"))];
+        let (outcome, contacted) = client(context(3 * RETRY_PAUSE, None), 0.0, reset)(false).await;
+        assert_eq!(outcome, "failed");
         // Only two pauses fit. A slow machine makes fewer attempts, never more.
-        assert!(
-            [0, 1, 2].starts_with(&client.stub.contacted),
-            "{:?}",
-            client.stub.contacted
-        );
+        assert!([0, 1, 2].starts_with(&contacted), "{contacted:?}");
     }
 
     #[tokio::test]
     async fn honours_the_retry_limit() {
         let refused = Err(Status::failed_precondition("test: not leader"));
         for (retries, contacted) in [(0, vec![0]), (2, vec![0, 1, 2])] {
-            let mut client = client(0, Duration::from_secs(3600), 0.0, vec![refused.clone()]);
-            client.retries = Some(retries);
-            assert!(matches!(
-                client.execute(&TestOp(true)).await,
-                Err(RetryError::Failed(_))
-            ));
-            assert_eq!(client.stub.contacted, contacted);
+            let context = context(Duration::from_secs(3600), Some(retries));
+            let result = client(context, 0.0, vec![refused.clone()])(true).await;
+            assert_eq!(result, ("failed", contacted));
         }
     }
 
@@ -387,19 +329,12 @@ mod tests {
     async fn stays_with_a_node_that_had_too_little_time() {
         // The first node uses most of the timeout. On a slow machine it uses all of it, with the
         // same result.
-        let mut client = client(
-            1,
-            Duration::from_millis(500),
-            0.7,
-            vec![Err(Status::deadline_exceeded("no answer"))],
-        );
-        assert!(matches!(
-            client.execute(&TestOp(false)).await,
-            Err(RetryError::Failed(_))
-        ));
+        let late = vec![Err(Status::deadline_exceeded("timed out"))];
+        let mut call = client(context(Duration::from_millis(500), None), 0.7, late);
+        assert_eq!(call(false).await.0, "failed");
         // The first node had the whole timeout and the second had too little, so the second is
         // current.
-        assert_eq!(client.nodes.position(), 2);
+        assert_eq!(call(true).await.1, [1]);
     }
 
     /// A stub whose attempt sends `requests` requests to a server that hangs up, and then fails to
@@ -442,12 +377,10 @@ mod tests {
         use tokio::io::AsyncReadExt as _;
         for (requests, definite) in [(0, true), (1, false)] {
             let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await.unwrap();
-            let nodes = Nodes::new(
-                &RealNet,
-                [listener.local_addr().unwrap()],
-                0,
-                &ChannelOptions::default(),
-            );
+            let context = RealContext {
+                endpoints: vec![listener.local_addr().unwrap()],
+                ..context(Duration::from_secs(3600), Some(0))
+            };
             drop(TokioEnv::spawn(async move {
                 // The connection preface and the start of the first frame.
                 listener
@@ -459,23 +392,10 @@ mod tests {
                     .await
                     .unwrap();
             }));
-            let (stub, tracker) = (
-                Resending { requests },
-                TargetTracker::new([NodeId(1)], StreamSink::new(|_| {})),
-            );
-            let mut client = Retrying {
-                nodes,
-                stub,
-                op_timeout: Duration::from_secs(3600),
-                retries: Some(0),
-                tracker,
-            };
-            let outcome = client.execute(&TestOp(true)).await.map(drop).unwrap_err();
-            assert_eq!(
-                matches!(outcome, RetryError::Failed(_)),
-                definite,
-                "{outcome:?}"
-            );
+            let stub = Resending { requests };
+            let mut client = Retrying::real(&RealNet, &context, &ChannelOptions::default(), stub);
+            let outcome = client.call(&Op::new(TestOp(true))).await;
+            assert_eq!(matches!(outcome, Outcome::Fail(_)), definite, "{outcome:?}");
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Compares what two runs depend on besides their plans, such as the hashes of binaries.
 
+use squall_history::DependencyKind;
 use squall_run::Pack;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -32,9 +33,8 @@ pub(crate) fn of_all<'a>(packs: impl Iterator<Item = &'a Arc<dyn Pack>>) -> Envi
 
 /// Returns the entries that identify the software under test rather than the computer.
 fn software(environment: &Environment) -> Environment {
-    let is_of_computer = |key: &str| key.split(' ').any(|word| matches!(word, "cpu" | "kernel"));
     let mut software = environment.clone();
-    software.retain(|key, _| !is_of_computer(key));
+    software.retain(|key, _| DependencyKind::of_key(key) != DependencyKind::Computer);
     software
 }
 

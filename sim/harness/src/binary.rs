@@ -2,18 +2,7 @@
 
 use serde_json::{Value as Json, json};
 use squall_binary::{BinaryNodes, Error, Overrides, SystemFile};
-use squall_history::Codec;
-use squall_judge::Checker;
-use squall_run::{
-    BoxFuture, Capabilities, Client, ClientContext, FinalReads, NodeContext, Pack, RealContext,
-    Schema, ServiceEvents,
-};
-use squall_scenario::{BinarySystem, EventInfo, workloads::WorkloadKind};
-use std::{
-    collections::BTreeMap,
-    path::{Path, PathBuf},
-    sync::Arc,
-};
+use std::path::{Path, PathBuf};
 
 /// A Linux program to run as the nodes of a harness. See
 /// [`Harness::binary`](crate::Harness::binary).
@@ -96,104 +85,16 @@ impl From<Binary> for BinaryService {
     }
 }
 
-/// A pack whose nodes are binaries, and whose clients, workloads and checkers are a harness's.
-pub(crate) struct BinaryServicePack {
-    nodes: BinaryNodes,
-    clients: Arc<dyn Pack>,
-    events: &'static [EventInfo],
-}
-
-impl BinaryServicePack {
-    /// Replaces the nodes of the pack `clients`. Fails if the system file has errors.
-    pub(crate) fn new(service: BinaryService, clients: Arc<dyn Pack>) -> Result<Self, Error> {
-        let file = match service.0 {
+impl BinaryService {
+    /// Returns the nodes of the harness called `name`. Fails if the description has errors.
+    pub(crate) fn nodes(self, name: &'static str) -> Result<BinaryNodes, Error> {
+        let file = match self.0 {
             Source::File(path) => SystemFile::load(&path)?,
             Source::Keys(mut keys) => {
-                keys["name"] = clients.name().into();
+                keys["name"] = name.into();
                 SystemFile::parse("Binary".as_ref(), &format!("{keys:#}"))?
             }
         };
-        let nodes = BinaryNodes::new(file, &Overrides::default(), clients.name());
-        let events: Vec<EventInfo> = nodes.events().collect();
-        Ok(BinaryServicePack {
-            nodes,
-            clients,
-            events: events.leak(),
-        })
-    }
-}
-
-impl Pack for BinaryServicePack {
-    fn name(&self) -> &'static str {
-        self.clients.name()
-    }
-
-    fn about(&self) -> &'static str {
-        self.clients.about()
-    }
-
-    fn gives(&self) -> Capabilities {
-        Capabilities {
-            leaders: self.nodes.has_leaders(),
-            tuning: self.nodes.has_tuning(),
-            ..self.clients.gives()
-        }
-    }
-
-    fn binary_system(&self) -> Option<Arc<BinarySystem>> {
-        Some(self.nodes.binary_system())
-    }
-
-    fn workloads(&self) -> &'static [WorkloadKind] {
-        self.clients.workloads()
-    }
-
-    fn checkers(&self) -> &'static [Checker] {
-        self.clients.checkers()
-    }
-
-    fn dialect(&self) -> Codec {
-        self.clients.dialect()
-    }
-
-    fn schema(&self) -> Option<Schema> {
-        self.clients.schema()
-    }
-
-    fn events(&self) -> &'static [EventInfo] {
-        self.events
-    }
-
-    fn service_events(&self) -> Box<dyn ServiceEvents> {
-        self.nodes.service_events(self.clients.service_events())
-    }
-
-    fn leftovers(&self) -> Box<dyn FinalReads> {
-        self.clients.leftovers()
-    }
-
-    fn tracks_io(&self) -> bool {
-        self.clients.tracks_io()
-    }
-
-    fn runs_binaries(&self) -> bool {
-        true
-    }
-
-    fn environment(&self) -> BTreeMap<String, String> {
-        self.nodes.environment()
-    }
-
-    fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
-        self.nodes.boot(node)
-    }
-
-    fn client(&self, mut client: ClientContext) -> Box<dyn Client> {
-        self.nodes.set_client_ports(&mut client.members);
-        self.clients.client(client)
-    }
-
-    fn connect(&self, client: RealContext) -> Option<Box<dyn Client>> {
-        self.clients.connect(client)
+        Ok(BinaryNodes::new(file, &Overrides::default(), name))
     }
 }

@@ -2,12 +2,34 @@
 
 use crate::operation::{Operation, Response};
 use squall_run::BoxFuture;
-use std::{future::Future, net::SocketAddr, sync::Arc};
+use std::{
+    cell::Cell,
+    future::Future,
+    net::SocketAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering::Relaxed},
+    },
+};
 
-/// The message prefix of a [`CallError::Refused`] that was converted from a refused connection.
-/// Such an error proves only that one connection carried no data, whereas [`CallError::refused`]
-/// asserts that the whole operation had no effect.
-pub(crate) const NOT_CONNECTED: &str = "could not connect: ";
+tokio::task_local! {
+    /// Whether the current call has converted a refused connection to a [`CallError`].
+    static COULD_NOT_CONNECT: Cell<bool>;
+}
+
+/// The number of such conversions in other tasks, which may be working for any call.
+static UNATTRIBUTED: AtomicU64 = AtomicU64::new(0);
+
+/// Runs a client call, and also returns whether its error may stem from a refused connection.
+///
+/// That proves only that one connection carried no data, whereas [`CallError::refused`] asserts that
+/// the whole operation had no effect. The enum is exhaustive, so it cannot gain a variant for this.
+pub(crate) async fn detect_refused_connection<T>(call: impl Future<Output = T>) -> (T, bool) {
+    let before = UNATTRIBUTED.load(Relaxed);
+    let call = async { (call.await, COULD_NOT_CONNECT.with(Cell::get)) };
+    let (result, in_call) = COULD_NOT_CONNECT.scope(Cell::new(false), call).await;
+    (result, in_call || UNATTRIBUTED.load(Relaxed) != before)
+}
 
 /// A client that sends operations to one node, and may keep a connection between them.
 ///
@@ -94,11 +116,18 @@ impl<O: Operation, A: Response> Client for FnClient<O, A> {
     }
 }
 
-/// Returns whether `error` or one of its sources is a refused connection.
-fn never_connected(error: &(dyn std::error::Error + 'static)) -> bool {
-    std::iter::successors(Some(error), |error| error.source())
+/// Converts `error`, which is `Refused` if it or one of its sources is a refused connection.
+fn classify(error: &(dyn std::error::Error + 'static), why: String) -> CallError {
+    let is_refused = std::iter::successors(Some(error), |error| error.source())
         .filter_map(|error| error.downcast_ref::<std::io::Error>())
-        .any(|error| error.kind() == std::io::ErrorKind::ConnectionRefused)
+        .any(|error| error.kind() == std::io::ErrorKind::ConnectionRefused);
+    if !is_refused {
+        return CallError::Unknown(why);
+    }
+    if COULD_NOT_CONNECT.try_with(|flag| flag.set(true)).is_err() {
+        UNATTRIBUTED.fetch_add(1, Relaxed);
+    }
+    CallError::Refused(format!("could not connect: {why}"))
 }
 
 impl From<std::io::Error> for CallError {
@@ -106,11 +135,7 @@ impl From<std::io::Error> for CallError {
     /// call had already sent data before the connection was refused, the harness still treats the
     /// call's outcome as unknown.
     fn from(error: std::io::Error) -> CallError {
-        if never_connected(&error) {
-            CallError::Refused(format!("{NOT_CONNECTED}{error}"))
-        } else {
-            CallError::unknown(error)
-        }
+        classify(&error, error.to_string())
     }
 }
 
@@ -120,10 +145,6 @@ impl From<tonic::Status> for CallError {
     /// [`CallError::refused`] for the statuses with which your service rejects a request.
     fn from(status: tonic::Status) -> CallError {
         let why = format!("{:?}: {}", status.code(), status.message());
-        if never_connected(&status) {
-            CallError::Refused(format!("{NOT_CONNECTED}{why}"))
-        } else {
-            CallError::Unknown(why)
-        }
+        classify(&status, why)
     }
 }

@@ -2,11 +2,11 @@
 
 use crate::{
     client::{CallError, CallFuture, Client, FnClient},
-    client_task::ClientFactory,
     leak::leak,
     node::Node,
-    operation::{OpPayload, Operation, Response, ResponsePayload},
-    shared_memory::check_isolated,
+    operation::{OpPayload, Operation, Payloads, Response, ResponsePayload},
+    sender::{self, ClientFactory},
+    service::ServiceFn,
     workload::Generator,
 };
 use squall_history::{CompletedOp, OpEnd, SeededStream as Rng, View};
@@ -20,13 +20,8 @@ use std::{
     hash::Hash,
     marker::PhantomData,
     net::SocketAddr,
-    pin::Pin,
     sync::Arc,
 };
-
-/// Starts the service on a node. The future runs as long as the node's process.
-pub(crate) type ServiceFn =
-    dyn Fn(Node) -> Pin<Box<dyn Future<Output = Result<(), String>> + Send>> + Send + Sync;
 
 /// A service under test, together with its client, workloads and checkers.
 ///
@@ -79,7 +74,8 @@ pub struct Harness<O: Operation, A: Response> {
     pub(crate) boot: Option<Box<ServiceFn>>,
     #[cfg(feature = "binary")]
     pub(crate) binary: Option<crate::binary::BinaryService>,
-    pub(crate) clients: Option<Arc<dyn ClientFactory<O, A>>>,
+    pub(crate) clients: Option<ClientFactory>,
+    pub(crate) payloads: &'static Payloads<O, A>,
     pub(crate) workloads: Vec<Generator<O>>,
     pub(crate) checkers: Vec<Checker>,
     pub(crate) bugs: Vec<NamedItem>,
@@ -100,6 +96,7 @@ impl<O: Operation, A: Response> Harness<O, A> {
             #[cfg(feature = "binary")]
             binary: None,
             clients: None,
+            payloads: &Payloads::CUSTOM,
             workloads: vec![],
             checkers: vec![],
             bugs: vec![],
@@ -191,12 +188,13 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// Sets the function that creates a [`Client`] for the node at an address.
     ///
     /// Each simulated client holds one `Client` value for each node, and moves to the next node
-    /// after an error. Client code can use the same parts of tokio, tonic and std as the service.
+    /// after an error and every 32 operations. Client code can use the same parts of tokio, tonic
+    /// and std as the service.
     pub fn client<C: Client<Op = O, Answer = A>>(
         mut self,
         client: impl Fn(SocketAddr) -> C + Send + Sync + 'static,
     ) -> Self {
-        self.clients = Some(Arc::new(client));
+        self.clients = Some(sender::factory(client, self.payloads));
         self
     }
 
@@ -241,27 +239,19 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// `model` executing each operation at some instant between its invocation and its response.
     /// Each [object](Operation::object) has its own state.
     pub fn model<M: Model<Input = O, Output = A> + Send + Sync + 'static>(self, model: M) -> Self {
+        let Payloads {
+            request, response, ..
+        } = *self.payloads;
         let check = move |ops: &[&CompletedOp]| {
             let mut objects: BTreeMap<Option<String>, Vec<&CompletedOp>> = BTreeMap::new();
             for &op in ops {
-                let object = op
-                    .ask
-                    .get::<OpPayload<O>>()
-                    .and_then(|request| request.0.object());
+                let object = request(&op.ask).and_then(O::object);
                 objects.entry(object).or_default().push(op);
             }
             let mut worst = Verdict::Valid;
             for ops in objects.into_values() {
-                let input = |request: &squall_history::Op| {
-                    request
-                        .get::<OpPayload<O>>()
-                        .map(|request| request.0.clone())
-                };
-                let response = |output: &squall_history::Output| {
-                    output
-                        .get::<ResponsePayload<A>>()
-                        .map(|payload| payload.0.clone())
-                };
+                let input = |op: &squall_history::Op| request(op).cloned();
+                let response = |output: &squall_history::Output| response(output).cloned();
                 let verdict = check_linearizable_with(&ops, &model, input, response);
                 if verdict.kind() > worst.kind() {
                     worst = verdict;
@@ -305,12 +295,11 @@ impl<O: Operation, A: Response> Harness<O, A> {
         about: &str,
         check: impl Fn(&[CompletedOp<O, A>]) -> Verdict + Send + Sync + 'static,
     ) -> Self {
+        let payloads = self.payloads;
         self.checker(name, about, false, move |ops| {
             let typed = |op: &CompletedOp| {
                 let end = match &op.end {
-                    OpEnd::Ok(at, output) => {
-                        OpEnd::Ok(*at, output.get::<ResponsePayload<A>>()?.0.clone())
-                    }
+                    OpEnd::Ok(at, output) => OpEnd::Ok(*at, (payloads.response)(output)?.clone()),
                     OpEnd::Fail(at) => OpEnd::Fail(*at),
                     OpEnd::Open => OpEnd::Open,
                 };
@@ -323,7 +312,7 @@ impl<O: Operation, A: Response> Harness<O, A> {
                     position,
                     ..
                 } = *op;
-                let request = op.ask.get::<OpPayload<O>>()?.0.clone();
+                let request = (payloads.request)(&op.ask)?.clone();
                 Some(CompletedOp {
                     id,
                     client,
@@ -351,18 +340,16 @@ impl<O: Operation, A: Response> Harness<O, A> {
         prefix: bool,
         check: impl Fn(&[&CompletedOp]) -> Verdict + Send + Sync + 'static,
     ) -> Self {
+        let request = self.payloads.request;
+        let applies = move |view: &View<'_>| view.requests().any(|op| request(op).is_some());
+        let check = move |view: &View<'_>| check(&Vec::from_iter(view.ops()));
         self.checkers.push(Checker {
             name: leak(name),
             about: leak(about),
             client_side: true,
             prefix,
-            applies: &|view| {
-                view.requests()
-                    .any(|request| request.get::<OpPayload<O>>().is_some())
-            },
-            check: Box::leak(Box::new(move |view: &View<'_>| {
-                check_isolated(view, &check)
-            })),
+            applies: Box::leak(Box::new(applies)),
+            check: Box::leak(Box::new(check)),
         });
         self
     }

@@ -31,7 +31,6 @@
 mod binary;
 mod canonical;
 mod client;
-mod client_task;
 mod compat;
 mod final_ops;
 mod harness;
@@ -41,8 +40,12 @@ mod node;
 mod operation;
 mod pack;
 mod scenario;
+mod sender;
+mod service;
 mod shared_memory;
+mod suite;
 mod test;
+mod transport;
 mod workload;
 
 #[cfg(feature = "binary")]

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::Value as Json;
-use squall_history::OpRequest;
+use squall_history::{NodeId, Op, OpRequest, Output};
 use std::{
     collections::BTreeSet,
     fmt::{Debug, Display, Formatter, Result},
@@ -64,6 +64,25 @@ pub(crate) struct OpPayload<O>(pub(crate) O);
 #[derive(Clone, PartialEq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub(crate) struct ResponsePayload<A>(pub(crate) A);
+
+/// The conversions between a harness's types and the values in a history.
+pub(crate) struct Payloads<O, A> {
+    pub(crate) request: fn(&Op) -> Option<&O>,
+    pub(crate) response: fn(&Output) -> Option<&A>,
+    /// Converts a client's response, or explains why it does not fit the operation.
+    pub(crate) store: fn(&O, A) -> std::result::Result<Output, String>,
+    /// Returns the only node that may serve an operation, if there is one.
+    pub(crate) replica: fn(&Op) -> Option<NodeId>,
+}
+
+impl<O: Operation, A: Response> Payloads<O, A> {
+    pub(crate) const CUSTOM: Self = Payloads {
+        request: |op| Some(&op.get::<OpPayload<O>>()?.0),
+        response: |output| Some(&output.get::<ResponsePayload<A>>()?.0),
+        store: |_, response| Ok(Output::new(ResponsePayload(response))),
+        replica: |_| None,
+    };
+}
 
 /// Formats a JSON value for reports, such as `put key a, value 3`.
 fn describe(json: &Json) -> String {

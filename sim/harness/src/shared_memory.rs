@@ -7,8 +7,8 @@
 //! must pass the check by themselves. If they pass only together with those of other lifetimes,
 //! data moved between lifetimes by a path that the simulation does not model.
 
-use squall_history::{ClientId, CompletedOp, EntryKind, NodeId, Observation, OpEnd, OpId, View};
-use squall_judge::{Verdict, without_minimization};
+use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpId, View};
+use squall_judge::{Checker, Verdict, without_minimization};
 use squall_run::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,23 +19,27 @@ type Group = Option<NodeId>;
 /// the number of times that the group lost all its state before this period.
 type Lifetime = (Group, u32);
 
-/// Applies `check` to all operations. Returns `unknown` instead of `valid` if the operations are
-/// valid only because nodes share statics or thread-locals.
-pub(crate) fn check_isolated(
-    view: &View<'_>,
-    check: &dyn Fn(&[&CompletedOp]) -> Verdict,
-) -> Verdict {
-    let verdict = check(&view.ops().iter().collect::<Vec<_>>());
+/// Returns a checker like `checker`, whose verdict is `unknown` instead of `valid` if the operations
+/// are valid only because nodes share statics or thread-locals.
+pub(crate) fn isolated(checker: &Checker) -> Checker {
+    let inner = Checker { ..*checker };
+    let check = Box::leak(Box::new(move |view: &View<'_>| check(view, &inner)));
+    Checker { check, ..*checker }
+}
+
+fn check(view: &View<'_>, checker: &Checker) -> Verdict {
+    let verdict = (checker.check)(view);
     if verdict != Verdict::Valid {
         return verdict;
     }
     // The first lifetime of a connected cluster has nothing to inherit from.
-    for ((group, resets), ops) in lifetimes(view)
+    for ((group, resets), entries) in lifetimes(view)
         .into_iter()
         .filter(|(lifetime, _)| *lifetime != (None, 0))
     {
-        if let Verdict::Invalid(witness) =
-            without_minimization(|| check(&ops.iter().collect::<Vec<_>>()))
+        let part = View::new(&entries);
+        if (checker.applies)(&part)
+            && let Verdict::Invalid(witness) = without_minimization(|| (checker.check)(&part))
         {
             let target = group.map_or("the service".to_string(), |node| node.to_string());
             let source = match (group, resets) {
@@ -57,10 +61,10 @@ pub(crate) fn check_isolated(
     Verdict::Valid
 }
 
-/// Groups the operations by [`Lifetime`], a period during which a group of nodes keeps its state.
+/// Groups the invocations and outcomes of the operations by [`Lifetime`].
 /// Returns an empty map if messages and disk reads could have carried data between all nodes and
 /// across all restarts.
-fn lifetimes(view: &View<'_>) -> BTreeMap<Lifetime, Vec<CompletedOp>> {
+fn lifetimes(view: &View<'_>) -> BTreeMap<Lifetime, Vec<Entry>> {
     let (mut no_messages, mut routed) = (false, false);
     let (mut restarted, mut never_read) = (BTreeSet::new(), BTreeSet::new());
     for (_, entry) in view.entries() {
@@ -95,22 +99,26 @@ fn lifetimes(view: &View<'_>) -> BTreeMap<Lifetime, Vec<CompletedOp>> {
         .map(|node| group_of(*node))
         .collect();
     let spans = spans(view, &group_of, &persistent);
-    let mut lifetimes: BTreeMap<Lifetime, Vec<CompletedOp>> = BTreeMap::new();
-    for op in view.ops() {
-        let Some(&(group, first, last)) = spans.get(&op.id) else {
+    let mut lifetimes: BTreeMap<Lifetime, Vec<Entry>> = BTreeMap::new();
+    for (_, entry) in view.entries() {
+        let (EntryKind::Invoke { op, .. }
+        | EntryKind::Ok { op, .. }
+        | EntryKind::Fail { op, .. }
+        | EntryKind::Info { op, .. }) = &entry.what
+        else {
             continue;
         };
-        let mut op = op.clone();
-        if first != last && op.output().is_some() {
-            // It took effect in one of these lifetimes, but the history does not show in which.
-            (op.end, op.ended_at) = (OpEnd::Open, usize::MAX);
+        let Some(&(group, first, last)) = spans.get(op) else {
+            continue;
+        };
+        // It took effect in one of these lifetimes, but the history does not show in which.
+        if first != last && matches!(entry.what, EntryKind::Ok { .. }) {
+            continue;
         }
-        (first..=last).for_each(|resets| {
-            lifetimes
-                .entry((group, resets))
-                .or_default()
-                .push(op.clone())
-        });
+        for resets in first..=last {
+            let entries = lifetimes.entry((group, resets)).or_default();
+            entries.push(entry.clone());
+        }
     }
     lifetimes
 }

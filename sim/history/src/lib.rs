@@ -30,6 +30,7 @@
 
 mod codec;
 mod compat;
+mod dependency;
 mod digest;
 mod effect;
 mod entry;
@@ -49,6 +50,7 @@ mod view;
 
 pub use codec::{Codec, FORMAT, ReadError, read_jsonl, to_line, write_jsonl};
 pub use compat::*;
+pub use dependency::{Dependency, DependencyKind};
 pub use digest::digest_of;
 pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, Party, PowerLoss};
 pub use entry::{AvailableUntil, Entry, EntryKind, EventLimit, History};

@@ -1,7 +1,7 @@
 //! The parts of reports that exist only for runs of unmodified binaries.
 
 use crate::plain::{flat, log_line, one_line};
-use squall_history::{NodeId, Party, SimTime};
+use squall_history::{DependencyKind, NodeId, Party, SimTime};
 use squall_wire::TraceEvent;
 use std::collections::BTreeMap;
 
@@ -65,7 +65,7 @@ impl BinaryDetails {
 pub(crate) fn executable_lines(environment: &BTreeMap<String, String>) -> String {
     let executables = environment
         .iter()
-        .filter(|(key, _)| key.split(' ').any(|word| word == "executable"));
+        .filter(|(key, _)| DependencyKind::of_key(key) == DependencyKind::Executable);
     executables
         .map(|(key, value)| format!("{:<11} {}\n", flat(key), flat(value)))
         .collect()

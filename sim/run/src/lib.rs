@@ -2,8 +2,9 @@
 //!
 //! [`run`] boots the nodes, applies the load and the faults, heals the cluster, waits for it to
 //! recover, and performs the final reads. The other `run_*` functions also trace the run or stop it
-//! early. A [`Pack`] supplies everything that is specific to the system under test. [`Driver`] runs
-//! the clients, and also works in real time against a real cluster.
+//! early. A [`Pack`] supplies everything that is specific to the system under test, and a [`System`]
+//! composes one from [`Nodes`], a [`Suite`] and a [`Transport`]. [`Driver`] runs the clients,
+//! and also works in real time against a real cluster.
 //!
 //! # Example
 //!
@@ -113,13 +114,16 @@ mod overlap;
 mod overrides;
 mod pack;
 mod progress;
+pub mod protocol;
 mod quorum;
 mod recorder;
 mod restarts;
 pub mod retry;
+pub mod router;
 mod service_events;
 mod session;
 mod settle;
+mod system;
 mod target_tracker;
 mod time_limits;
 mod timeouts;
@@ -143,7 +147,8 @@ pub use pack::{
     RealContext, Reporter, StreamSink, StreamingCheck, service,
 };
 pub use recorder::{ContinueFn, HISTORY_MAX};
-pub use service_events::{FinalReads, ServiceEvents};
+pub use service_events::{FinalReads, ServiceEvents, with_reported_events};
+pub use system::{AsSystem, Nodes, Suite, System, Transport};
 pub use target_tracker::TargetTracker;
 pub use time_limits::record_time_limits;
 

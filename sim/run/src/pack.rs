@@ -40,7 +40,8 @@ pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 ///
 /// This is the low-level way to add a system. For an ordinary tokio service, `squall-harness`
 /// builds the pack for you. The [crate documentation](crate) has a minimal implementation, and
-/// `squall-primary-backup` is a small complete one.
+/// `squall-primary-backup` is a small complete one. To reuse the nodes, workloads or clients of
+/// another system, compose a [`System`](crate::System) instead.
 ///
 /// # Required methods
 ///

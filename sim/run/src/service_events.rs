@@ -1,7 +1,7 @@
 //! The traits through which a pack observes a run. [`ServiceEvents`] detects the service's own
 //! events, and [`FinalReads`] chooses the final reads.
 
-use squall_history::{ClientId, EntryKind, Event, NodeId, Op, OpResponse};
+use squall_history::{ClientId, EntryKind, Event, NodeId, Observation, Op, OpResponse};
 use std::time::Duration;
 
 /// Detects the events that are specific to a service, by inspecting history entries as they are
@@ -18,6 +18,43 @@ pub trait ServiceEvents: Send {
     /// Returns the client that believes it holds the exclusive resource, such as a lock.
     fn holder(&self) -> Option<ClientId> {
         None
+    }
+}
+
+/// Returns a detector of the events that nodes report by name, as [`Observation::Reached`]. It
+/// passes all other entries to `others`.
+pub fn with_reported_events(
+    reported: Vec<Event>,
+    others: Box<dyn ServiceEvents>,
+) -> Box<dyn ServiceEvents> {
+    if reported.is_empty() {
+        return others;
+    }
+    Box::new(Detector { reported, others })
+}
+
+struct Detector {
+    reported: Vec<Event>,
+    others: Box<dyn ServiceEvents>,
+}
+
+impl ServiceEvents for Detector {
+    fn of(&mut self, what: &EntryKind, client: Option<ClientId>) -> Option<Event> {
+        match what {
+            EntryKind::Node {
+                saw: Observation::Reached { place },
+                ..
+            } => self
+                .reported
+                .iter()
+                .copied()
+                .find(|event| event.name() == place),
+            _ => self.others.of(what, client),
+        }
+    }
+
+    fn holder(&self) -> Option<ClientId> {
+        self.others.holder()
     }
 }
 

@@ -1,13 +1,13 @@
 //! Records which node a client sends its requests to.
 
-use crate::StreamSink;
+use crate::pack::StreamSink;
 use squall_history::NodeId;
 
 /// A tracker of a client's target node, which records each change in the history.
 pub struct TargetTracker {
-    nodes: Vec<NodeId>,
+    pub(crate) nodes: Vec<NodeId>,
     sink: StreamSink,
-    current: Option<usize>,
+    current: Option<NodeId>,
 }
 
 impl TargetTracker {
@@ -30,9 +30,12 @@ impl TargetTracker {
     /// # Panics
     /// If `index` is out of range.
     pub fn set_target(&mut self, index: usize) {
-        if self.current != Some(index) {
-            self.current = Some(index);
-            self.sink.record_target(self.nodes[index]);
+        self.record(self.nodes[index]);
+    }
+
+    pub(crate) fn record(&mut self, node: NodeId) {
+        if self.current.replace(node) != Some(node) {
+            self.sink.record_target(node);
         }
     }
 }

@@ -81,7 +81,7 @@ enum Command {
     #[cfg(feature = "etcd")]
     Bench(commands::bench::Args),
     /// Check that this computer can run unmodified binaries, and suggest fixes
-    #[cfg(feature = "etcd")]
+    #[cfg(feature = "binary")]
     Doctor(WithSystem<commands::doctor::Args>),
     /// Print a shell completion script
     Completions {
@@ -185,7 +185,7 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         Command::List(with) => commands::list::run(&with.args, &systems),
         #[cfg(feature = "etcd")]
         Command::Bench(args) => commands::bench::run(&args, &systems),
-        #[cfg(feature = "etcd")]
+        #[cfg(feature = "binary")]
         Command::Doctor(with) => commands::doctor::run(&with, &systems),
         Command::Completions { shell } => {
             clap_complete::generate(shell, &mut Cli::command(), "squall", &mut std::io::stdout());

@@ -3,7 +3,7 @@
 //! This option is the only way to start a binary. No file or environment variable selects one.
 
 use squall_engine::{Error, Systems, night::JobExtras};
-#[cfg(feature = "etcd")]
+#[cfg(feature = "binary")]
 use {
     squall_binary::{BinaryPack, HostNeeds, Overrides, SystemFile},
     squall_run::Pack,
@@ -22,11 +22,11 @@ pub(crate) struct WithSystem<A: clap::Args> {
 #[derive(clap::Args)]
 pub(crate) struct SystemOptions {
     /// Use the unmodified binaries that this system file describes as the nodes
-    #[cfg(feature = "etcd")]
+    #[cfg(feature = "binary")]
     #[arg(long, value_name = "FILE", help_heading = "Binaries")]
     system: Option<PathBuf>,
     /// Run this executable instead of the system file's `binary`, or of one role's
-    #[cfg(feature = "etcd")]
+    #[cfg(feature = "binary")]
     #[arg(
         long,
         value_name = "[ROLE=]PATH",
@@ -35,7 +35,7 @@ pub(crate) struct SystemOptions {
     )]
     node_binary: Vec<PathBuf>,
     /// Upgrade to this executable instead of the system file's `upgrade.binary`, or of one role's
-    #[cfg(feature = "etcd")]
+    #[cfg(feature = "binary")]
     #[arg(
         long,
         value_name = "[ROLE=]PATH",
@@ -64,7 +64,7 @@ pub(crate) fn of_worker(builtin: &Systems) -> Result<Systems, Error> {
     parsed.options.apply(builtin, false)
 }
 
-#[cfg(not(feature = "etcd"))]
+#[cfg(not(feature = "binary"))]
 impl SystemOptions {
     /// Returns nothing to install, because this build cannot run binaries.
     pub(crate) fn job_extras(&self) -> Result<JobExtras, Error> {
@@ -77,7 +77,7 @@ impl SystemOptions {
     }
 }
 
-#[cfg(feature = "etcd")]
+#[cfg(feature = "binary")]
 impl SystemOptions {
     fn overrides(&self) -> Result<Overrides, Error> {
         let mut overrides = Overrides::default();
@@ -143,7 +143,7 @@ impl SystemOptions {
 }
 
 /// Separates the values of `flag` into the one without a role and those of the form `ROLE=PATH`.
-#[cfg(feature = "etcd")]
+#[cfg(feature = "binary")]
 fn by_role(
     flag: &str,
     values: &[PathBuf],
@@ -176,7 +176,7 @@ pub(crate) fn note_omitted_faults(scenario: &squall_scenario::Scenario) {
 }
 
 /// Checks the file at `path` if it is a system file. Returns `None` if it is not.
-#[cfg(feature = "etcd")]
+#[cfg(feature = "binary")]
 pub(crate) fn lint(path: &std::path::Path) -> Option<Result<(), Error>> {
     let source = squall_engine::scenario::read_source(path).ok()?;
     let parse = || SystemFile::parse(path, &source).map(drop).map_err(convert);
@@ -184,12 +184,12 @@ pub(crate) fn lint(path: &std::path::Path) -> Option<Result<(), Error>> {
 }
 
 /// Returns `None`, because this build has no system files.
-#[cfg(not(feature = "etcd"))]
+#[cfg(not(feature = "binary"))]
 pub(crate) fn lint(_path: &std::path::Path) -> Option<Result<(), Error>> {
     None
 }
 
-#[cfg(feature = "etcd")]
+#[cfg(feature = "binary")]
 fn convert(error: squall_binary::Error) -> Error {
     match error {
         squall_binary::Error::Invalid(diagnostics) => Error::Scenario(diagnostics),

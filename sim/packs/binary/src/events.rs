@@ -1,8 +1,7 @@
 //! The events of nodes that are binaries. A node reports each as an [`Observation::Reached`] with
 //! the event's name.
 
-use squall_history::{ClientId, EntryKind, Event, EventKind, EventSubject, Observation};
-use squall_run::{EventInfo, ServiceEvents};
+use squall_history::{Event, EventKind, EventSubject, Observation};
 
 pub(crate) const NODE_READY: Event = Event::custom(&EventKind {
     name: "node-ready",
@@ -23,18 +22,7 @@ pub(crate) const NODE_EXITED: Event = Event::custom(&EventKind {
 });
 
 /// The events that every system file has.
-pub(crate) const ALL: &[EventInfo] = &[
-    always_possible(NODE_READY),
-    always_possible(NODE_UPGRADED),
-    always_possible(NODE_EXITED),
-];
-
-pub(crate) const fn always_possible(event: Event) -> EventInfo {
-    EventInfo {
-        event,
-        never: |_| None,
-    }
-}
+pub(crate) const ALL: [Event; 3] = [NODE_READY, NODE_UPGRADED, NODE_EXITED];
 
 /// Returns the built-in event with this name, or else creates a custom event, which is leaked.
 pub(crate) fn declare(name: &str) -> Event {
@@ -51,30 +39,4 @@ pub(crate) fn declare(name: &str) -> Event {
 pub(crate) fn observation(name: &str) -> Observation {
     let place = name.to_string();
     Observation::Reached { place }
-}
-
-/// Detects the events of the nodes, in addition to those of the client protocol.
-pub(crate) struct Detector {
-    pub(crate) of_nodes: Vec<Event>,
-    pub(crate) of_protocol: Box<dyn ServiceEvents>,
-}
-
-impl ServiceEvents for Detector {
-    fn of(&mut self, what: &EntryKind, client: Option<ClientId>) -> Option<Event> {
-        match what {
-            EntryKind::Node {
-                saw: Observation::Reached { place },
-                ..
-            } => self
-                .of_nodes
-                .iter()
-                .copied()
-                .find(|event| event.name() == place),
-            _ => self.of_protocol.of(what, client),
-        }
-    }
-
-    fn holder(&self) -> Option<ClientId> {
-        self.of_protocol.holder()
-    }
 }

@@ -13,6 +13,7 @@
 //! # Ok::<(), squall_binary::Error>(())
 //! ```
 
+mod compat;
 mod error;
 mod events;
 mod exception;
@@ -27,7 +28,6 @@ mod output;
 mod pack;
 mod programs;
 mod protocol;
-mod readiness;
 mod startup;
 mod template;
 #[cfg(test)]

@@ -6,18 +6,20 @@ use crate::{
     file::{Boot, Document, NodeKind, Pattern, Restart, Topology},
     output::{Cause, OutputSummary, observations},
     programs::RolePrograms,
-    protocol::{Ports, Protocol},
-    readiness::{Readiness, until_listening},
     startup,
-    template::{Member, Values},
+    template::Values,
 };
-use squall_env::Env;
+use squall_env::{Env, Net};
 use squall_history::{Observation, Role};
 use squall_machine::{AbortKind, Process};
-use squall_run::{BoxFuture, Lifecycle, NodeContext, Reporter, SimDisk, SimEnv};
+use squall_run::{
+    BoxFuture, Lifecycle, NodeContext, Reporter, SimDisk, SimEnv,
+    protocol::{Member, Ports, Protocol, Readiness},
+};
 use squall_supervisor::{Exit, UnavailableCalls};
 use std::{
     io,
+    net::SocketAddr,
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
@@ -28,11 +30,14 @@ const SETTLING_TIME: Duration = Duration::from_secs(1);
 /// The time without faults for which a restart policy applies to a node that has never been ready.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The interval between attempts to connect to a node that is starting.
+const CONNECT_INTERVAL: Duration = Duration::from_millis(50);
+
 /// Everything that is needed to boot the nodes of one system file.
 pub(crate) struct Launcher {
     pub(crate) document: Document,
     pub(crate) kinds: Vec<NodeKind>,
-    /// The client protocol, or `None` if a harness supplies the clients.
+    /// The API through which the nodes are administered, if they have one.
     pub(crate) protocol: Option<&'static dyn Protocol>,
     /// The programs of each of `kinds`, or else the reason why they cannot run.
     pub(crate) programs: Result<Vec<RolePrograms>, String>,
@@ -131,7 +136,11 @@ impl Launcher {
         topology
             .nodes
             .retain(|other| node.members.contains_key(&other.id) || other.id == node.id);
-        let (kind, ports, lifecycle) = (&self.kinds[own.kind], Ports::of(&own), &node.lifecycle);
+        let (kind, ports, lifecycle) = (
+            &self.kinds[own.kind],
+            own.ports.of_protocol(),
+            &node.lifecycle,
+        );
         let programs = match &self.programs {
             Ok(programs) => &programs[own.kind],
             Err(reason) => return abort(reason).await,
@@ -149,8 +158,10 @@ impl Launcher {
             unavailable: UnavailableCalls::default(),
         };
         progress.set_starting(kind);
-        if let Some(protocol) = self.protocol {
-            protocol.attach(&node, ports, progress.ready.clone());
+        match self.protocol {
+            Some(protocol) => protocol.attach(&node, ports, progress.ready.clone()),
+            // There is no state to compare, so the run need not wait for the nodes to converge.
+            None => node.on_probe(Vec::new),
         }
 
         if !node.joins && lifecycle.is_first_boot() {
@@ -216,6 +227,16 @@ impl Launcher {
             None => until_listening(node, ports.client),
         }
     }
+}
+
+/// Returns a future that completes once the node accepts a connection to `port` from its own host.
+fn until_listening(node: &NodeContext, port: u16) -> BoxFuture<'static, ()> {
+    let (net, ip) = (node.net.clone(), node.hosts[&node.id].ip());
+    Box::pin(async move {
+        while Net::connect(&net, SocketAddr::new(ip, port)).await.is_err() {
+            SimEnv::sleep(CONNECT_INTERVAL).await;
+        }
+    })
 }
 
 /// Writes the system file's `files` if the disk is new.

@@ -3,32 +3,24 @@
 use crate::{
     error::Error,
     events,
-    file::{Document, NodeKind, ProtocolName, Restart, SystemFile, Topology},
+    file::{Document, NodeKind, Restart, SystemFile, Topology},
     node::Launcher,
     programs::{Overrides, node_programs},
-    protocol::Protocol,
 };
-use squall_history::{Event, NodeId};
-use squall_run::{BoxFuture, EventInfo, NodeContext, ServiceEvents};
+use squall_history::{Dependency, DependencyKind, Event, NodeId};
+use squall_run::{BoxFuture, Capabilities, NodeContext, Nodes, protocol::Protocol};
 use squall_scenario::{
     BinarySystem, NodeRole,
     faults::{Family, REGISTRY},
 };
-use std::{
-    collections::BTreeMap,
-    net::SocketAddr,
-    sync::{Arc, OnceLock},
-};
+use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
 
-/// The part of a [`Pack`](squall_run::Pack) that runs the binaries of a system file as nodes. The
-/// pack adds clients, workloads and checkers.
+/// The [`Nodes`] that run the binaries of a system file.
 pub struct BinaryNodes {
     launcher: Arc<Launcher>,
-    limits: Arc<BinarySystem>,
+    pub(crate) limits: BinarySystem,
     /// The events that nodes report by name.
     events: Vec<Event>,
-    /// The hashes of the system file and of its binaries, which are computed on first use.
-    environment: OnceLock<BTreeMap<String, String>>,
 }
 
 impl BinaryNodes {
@@ -60,7 +52,7 @@ impl BinaryNodes {
                 events.push(events::declare(name));
             }
         }
-        let mut limits = limits(&file.document, &kinds, service);
+        let mut limits = limits(&file.document, &kinds, service, protocol.is_some());
         let builtin = events
             .iter()
             .filter(|event| !matches!(event, Event::Own(_)));
@@ -69,7 +61,8 @@ impl BinaryNodes {
             limits.reported_events.push(Event::NodeRestarted);
         }
         if let Some(protocol) = protocol {
-            protocol.restrict(&file.document, &mut limits);
+            let extensions = file.document.extensions.0.iter().map(|it| it.name());
+            protocol.restrict(&Vec::from_iter(extensions), &mut limits);
         }
         BinaryNodes {
             launcher: Arc::new(Launcher {
@@ -78,9 +71,8 @@ impl BinaryNodes {
                 protocol,
                 programs,
             }),
-            limits: Arc::new(limits),
+            limits,
             events,
-            environment: OnceLock::new(),
         }
     }
 
@@ -100,95 +92,72 @@ impl BinaryNodes {
             None => Ok(()),
         }
     }
+}
 
-    /// Returns the roles, and the faults and settings that scenarios can use.
-    pub fn binary_system(&self) -> Arc<BinarySystem> {
-        self.limits.clone()
-    }
-
-    /// Returns whether the nodes' output shows which of them is the leader.
-    pub fn has_leaders(&self) -> bool {
-        self.launcher.kinds.iter().any(|kind| kind.roles.is_some())
-    }
-
-    /// Returns whether the binaries receive all the `cluster` settings that a swarm varies together.
-    pub fn has_tuning(&self) -> bool {
-        let varied = ["heartbeat", "election_timeout", "snapshot_every"];
-        varied
-            .iter()
-            .all(|setting| self.limits.settings.contains(setting))
-    }
-
-    /// Returns the events that the nodes report, other than the built-in ones.
-    pub fn events(&self) -> impl Iterator<Item = EventInfo> {
-        let custom = self
-            .events
-            .iter()
-            .filter(|event| matches!(event, Event::Own(_)));
-        custom.copied().map(events::always_possible)
-    }
-
-    /// Returns a detector of the nodes' events, which passes all other entries to `of_clients`.
-    pub fn service_events(&self, of_clients: Box<dyn ServiceEvents>) -> Box<dyn ServiceEvents> {
-        Box::new(events::Detector {
-            of_nodes: self.events.clone(),
-            of_protocol: of_clients,
-        })
-    }
-
-    /// Returns the hashes of the system file and of its programs.
-    pub fn environment(&self) -> BTreeMap<String, String> {
-        let compute = || {
-            let launcher = &self.launcher;
-            let mut all = BTreeMap::from([("system file".to_string(), launcher.document.hash())]);
-            for (kind, programs) in launcher
-                .kinds
-                .iter()
-                .zip(launcher.programs.iter().flatten())
-            {
-                let role: String = kind.role.iter().map(|role| format!("{role} ")).collect();
-                let upgrade = programs.upgrade.iter().map(|it| (it, true, "upgrade "));
-                for (launch, upgraded, step) in upgrade.chain([(&programs.first, false, "")]) {
-                    for (key, value) in launch.fingerprint(kind.command(upgraded).0) {
-                        // All programs run on the same computer.
-                        let is_shared = ["cpu", "kernel"].contains(&key.as_str());
-                        let key = if is_shared {
-                            key
-                        } else {
-                            format!("{role}{step}{key}")
-                        };
-                        all.insert(key, value);
-                    }
-                }
-            }
-            all
-        };
-        self.environment.get_or_init(compute).clone()
-    }
-
-    /// Returns the main future of a node's process, which runs its program.
-    pub fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
+impl Nodes for BinaryNodes {
+    fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
         Box::pin(self.launcher.clone().boot(node))
     }
 
-    /// Sets each address to its node's client port.
-    ///
-    /// # Panics
-    /// If called outside a simulated process.
-    pub fn set_client_ports(&self, members: &mut BTreeMap<NodeId, SocketAddr>) {
-        let topology = self.topology();
+    fn capabilities(&self) -> Capabilities {
+        // A swarm varies these settings together.
+        let varied = ["heartbeat", "election_timeout", "snapshot_every"];
+        Capabilities {
+            leaders: self.launcher.kinds.iter().any(|kind| kind.roles.is_some()),
+            tuning: varied.iter().all(|it| self.limits.settings.contains(it)),
+            admin: self.launcher.protocol.is_some(),
+            durable: true,
+            retries: true,
+            ..Capabilities::NOTHING
+        }
+    }
+
+    fn binary_system(&self) -> Option<Arc<BinarySystem>> {
+        Some(Arc::new(self.limits.clone()))
+    }
+
+    fn reported_events(&self) -> Vec<Event> {
+        self.events.clone()
+    }
+
+    fn dependencies(&self) -> Vec<Dependency> {
+        let (document, kinds) = (&self.launcher.document, &self.launcher.kinds);
+        let name = "system file".to_string();
+        let mut all = vec![Dependency::new(DependencyKind::File, name, document.hash())];
+        for (kind, programs) in kinds.iter().zip(self.launcher.programs.iter().flatten()) {
+            let role = match kind.role.as_deref() {
+                // The client program's entries have the prefix `client`.
+                Some("client") if document.client.is_some() => "role client ".to_string(),
+                Some(role) => format!("{role} "),
+                None => String::new(),
+            };
+            if let Some(upgrade) = &programs.upgrade {
+                all.extend(upgrade.dependencies(&format!("{role}upgrade "), kind.command(true).0));
+            }
+            all.extend(programs.first.dependencies(&role, kind.command(false).0));
+        }
+        all
+    }
+
+    fn use_client_ports(&self, members: &mut BTreeMap<NodeId, SocketAddr>) {
+        let topology = Topology::current(&self.launcher.document);
         for (id, address) in members {
             address.set_port(topology.node(*id).ports.client());
         }
     }
 
-    pub(crate) fn topology(&self) -> Topology {
-        Topology::current(&self.launcher.document)
+    fn may_share_process(&self) -> bool {
+        true
     }
 }
 
 /// Returns the roles, and the faults and settings that scenarios can use with the system file.
-fn limits(document: &Document, kinds: &[NodeKind], service: &'static str) -> BinarySystem {
+fn limits(
+    document: &Document,
+    kinds: &[NodeKind],
+    service: &'static str,
+    has_admin: bool,
+) -> BinarySystem {
     let mut limits = BinarySystem::new(&document.name.0, service);
     let roles = kinds.iter().filter_map(|kind| {
         Some(NodeRole::new(
@@ -198,16 +167,13 @@ fn limits(document: &Document, kinds: &[NodeKind], service: &'static str) -> Bin
         ))
     });
     limits.roles = roles.collect();
-    let (is_etcd, has_roles) = (
-        document.protocol == ProtocolName::Etcd,
-        !limits.roles.is_empty(),
-    );
+    let has_roles = !limits.roles.is_empty();
     let can_join = document.passes("peers") && document.passes("cluster_state");
     let has_leaders = kinds.iter().any(|kind| kind.roles.is_some());
     let reason = |name: &str, family: Family| match (name, family) {
         (_, Family::Failpoint) => Some("an unmodified binary has no failpoints"),
         (_, Family::Http2) => Some("Squall cannot reach into the HTTP/2 library of a binary"),
-        _ if !is_etcd => None,
+        _ if !has_admin => None,
         ("wipe", _) | (_, Family::Membership) if has_roles => {
             Some("the members of a cluster with roles cannot change")
         }
@@ -223,7 +189,7 @@ fn limits(document: &Document, kinds: &[NodeKind], service: &'static str) -> Bin
     let faults = REGISTRY.iter();
     let unsupported = faults.filter_map(|kind| Some((kind.name, reason(kind.name, kind.family)?)));
     limits.unsupported_faults = unsupported.collect();
-    if !is_etcd {
+    if !has_admin {
         limits.opt_in_faults.push((
             "wipe",
             "few services allow a node to return with an empty disk; name it in `swarm.kinds` if \

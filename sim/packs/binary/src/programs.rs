@@ -3,13 +3,14 @@
 use crate::{
     executable,
     file::{
-        CpuModelName, Document, HostPath, Map, MountPoint, NodeKind, ProtocolName, SYSTEM_DIR,
-        SystemFile, Topology,
+        CpuModelName, Document, HostPath, Map, MountPoint, NodeKind, SYSTEM_DIR, SystemFile,
+        Topology,
     },
     interpreter,
     template::{Template, Values},
 };
 use sha2::{Digest, Sha256};
+use squall_history::{Dependency, DependencyKind};
 use squall_machine::DiskGuarantees;
 use squall_scenario::yaml::suggest;
 use squall_supervisor::{CpuModel, Program};
@@ -49,8 +50,8 @@ impl Launch {
         let search_path = std::env::var_os("PATH").unwrap_or_default();
         let found = executable::find(binary, base, &search_path)?;
         let mut program = interpreter::program(&found, base, &search_path)?;
-        // etcd's runs must not depend on the name of a link, such as `etcd-3.5`.
-        if file.document.protocol == ProtocolName::Etcd && found.interpreter.is_none() {
+        // These servers ignore their own name, so runs must not depend on that of a link.
+        if file.document.protocol.is_native() && found.interpreter.is_none() {
             program.executable.clone_from(&found.real);
         }
         program.date = file.document.date.as_ref().map(|date| date.time);
@@ -117,8 +118,9 @@ impl Launch {
     }
 
     /// Returns the hashes of what the program's behavior depends on: its executable, its libraries,
-    /// its script, and the files that `args` names below `{system_dir}`.
-    pub(crate) fn fingerprint(&self, args: &[Template]) -> BTreeMap<String, String> {
+    /// its script, and the files that `args` names below `{system_dir}`. Their names start with
+    /// `prefix`, except for those of the computer, which all programs share.
+    pub(crate) fn dependencies(&self, prefix: &str, args: &[Template]) -> Vec<Dependency> {
         let named = args.iter().filter_map(|arg| {
             let (_, path) = arg.source().rsplit_once("{system_dir}/")?;
             Some((format!("file {path}"), self.dir.join(path)))
@@ -138,7 +140,15 @@ impl Launch {
                 all.insert(key, format!("sha256:{}", hex::encode(hasher.finalize())));
             }
         }
-        all
+        let typed = |(part, value): (String, String)| {
+            let (kind, prefix) = match part.as_str() {
+                "cpu" | "kernel" => (DependencyKind::Computer, ""),
+                "executable" => (DependencyKind::Executable, prefix),
+                _ => (DependencyKind::File, prefix),
+            };
+            Dependency::new(kind, format!("{prefix}{part}"), value)
+        };
+        all.into_iter().map(typed).collect()
     }
 }
 

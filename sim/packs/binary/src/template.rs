@@ -141,15 +141,6 @@ impl Template {
     }
 }
 
-/// A member of a running cluster, as the protocol reports it to a node that joins.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct Member {
-    pub(crate) name: String,
-    pub(crate) id: u64,
-    pub(crate) ip: String,
-    pub(crate) peer_port: u16,
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

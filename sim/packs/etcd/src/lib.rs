@@ -1,7 +1,8 @@
 //! The pack for the built-in etcd-style cluster (`cluster-under-test`), which speaks etcd's gRPC
 //! API.
 //!
-//! [`Etcd`] implements [`Pack`]: it boots simulated nodes and creates clients. [`EtcdClient`] sends
+//! [`Etcd`] combines the cluster's nodes with [`EtcdSuite`] and [`EtcdTransport`], and
+//! [`EtcdProtocol`] offers the same API to unmodified binaries. [`EtcdClient`] sends
 //! the operations, to either a simulated or a real cluster. The operations, workloads and checkers
 //! are in [`squall_etcd_model`], which needs neither gRPC nor a cluster.
 
@@ -11,53 +12,49 @@ mod contents;
 mod failure;
 mod final_reads;
 mod final_rounds;
+mod protocol;
+mod suite;
+mod transport;
 
 pub use client::EtcdClient;
 pub use compat::*;
+pub use protocol::EtcdProtocol;
+pub use suite::EtcdSuite;
+pub use transport::{EtcdTransport, simulated_client};
 
 use base2histogram::Histogram;
-use client::{channel_options, revision};
 use contents::contents;
-use squall_client::{Nodes, Retrying};
-
-use final_reads::EtcdFinalReads;
-use squall_etcd_model as model;
-
 use squall_cluster::{
     Bug, Failpoint as ClusterFailpoint, LogMark as Mark, Node, NodeConfig, Observer, RaftRole,
     StartError,
-    pb::admin::{ShardsRequest, admin_client::AdminClient},
 };
-use squall_env::{
-    Env,
-    real::{RealNet, TokioEnv},
-    timeout,
-};
-use squall_history::{
-    ClientId, Codec, EntryKind, Event, LogEntryMeta, NodeId, Observation, Ownership, Role, View,
-};
-use squall_linear::{CheckResult, HistoryVerdict, RawHistory};
+use squall_env::Env;
+use squall_history::{LogEntryMeta, NodeId, Observation, Role};
 use squall_run::{
-    Admin, BoxFuture, Checker, Client, ClientContext, EventInfo, Failpoint, FinalReads,
-    HolderTarget, NamedItem, NodeContext, Pack, PackModel, RealContext, Reporter, Schema,
-    ServiceEvents, SimEnv,
+    Admin, AsSystem, BoxFuture, Capabilities, Failpoint, NamedItem, NodeContext, Nodes, Reporter,
+    SimEnv, System,
 };
-use squall_scenario::workloads::WorkloadKind;
-use std::{net::SocketAddr, sync::Arc, time::Duration};
-
-/// The time without data from a node after which a simulated client sends an HTTP/2 ping.
-const PING_AFTER: Duration = Duration::from_secs(1);
-
-/// The time without data from a real node after which a client sends an HTTP/2 ping. It is longer
-/// than [`PING_AFTER`] because etcd closes connections that ping more often than every 5 s.
-const REAL_PING_AFTER: Duration = Duration::from_secs(30);
-
-/// The timeout for each request that checks, before a recording starts, that a real cluster is
-/// suitable.
-const PREFLIGHT_TIMEOUT: Duration = Duration::from_secs(2);
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 /// The pack for the built-in etcd-style cluster.
 pub struct Etcd;
+
+impl AsSystem for Etcd {
+    // Inlined for the same reason as `EtcdTransport::connect`.
+    #[inline]
+    fn as_system(&self) -> &System {
+        static SYSTEM: OnceLock<System> = OnceLock::new();
+        SYSTEM.get_or_init(|| {
+            let about = "the etcd-style cluster: openraft, a write-ahead log, an MVCC store, \
+                         etcd's KV service";
+            let (nodes, suite) = (Arc::new(ClusterNodes), Arc::new(EtcdSuite));
+            System::new("etcd", about, nodes, suite, Arc::new(EtcdTransport))
+        })
+    }
+}
 
 /// The cluster's failpoints. Randomly chosen faults inject only delays at `BeforeLeaseEnd`, because
 /// a crash there is no different from a crash elsewhere.
@@ -92,57 +89,11 @@ const FAILPOINTS: [Failpoint; ClusterFailpoint::ALL.len()] = {
     all
 };
 
-/// The model for `squall check --model kv`, which checks all keys together.
-static KV_MODEL: PackModel = PackModel {
-    name: "kv",
-    about: "an etcd-style key-value store with revisions (get, put, cas, delete, range, txn); \
-            checks all keys together",
-    judge: |view, options| {
-        let judged = model::ops::View::with_typed(view, |view| {
-            model::checks::linearizable::check_kv(view.ops(), options)
-        });
-        judged.unwrap_or_else(|| {
-            let reason = "the history is not from an etcd-style service".to_string();
-            CheckResult {
-                calls: 0,
-                keys: 0,
-                verdict: HistoryVerdict::Unknown(reason),
-                remarks: vec![],
-            }
-        })
-    },
-    at_once: Some(|file, on_loaded, should_continue| {
-        let Some(columns) = model::checks::linearizable::read_columns(file)? else {
-            return Ok(None);
-        };
-        on_loaded();
-        let decision = columns.decide(should_continue);
-        // Freeing a long history takes as long as checking it, and the process is about to exit.
-        std::mem::forget(columns);
-        Ok(Some(decision))
-    }),
-};
+struct ClusterNodes;
 
-/// An adapter from the etcd model's event tracker to the [`ServiceEvents`] trait.
-struct ModelEvents(model::ServiceEvents);
-
-impl ServiceEvents for ModelEvents {
-    fn of(&mut self, entry: &EntryKind, client: Option<ClientId>) -> Option<Event> {
-        self.0.observe(entry, client)
-    }
-
-    fn holder(&self) -> Option<ClientId> {
-        self.0.holder()
-    }
-}
-
-impl Pack for Etcd {
-    fn name(&self) -> &'static str {
-        "etcd"
-    }
-
-    fn about(&self) -> &'static str {
-        "the etcd-style cluster: openraft, a write-ahead log, an MVCC store, etcd's KV service"
+impl Nodes for ClusterNodes {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities::EVERYTHING
     }
 
     fn prepare(&self) {
@@ -153,45 +104,6 @@ impl Pack for Etcd {
 
     fn may_share_process(&self) -> bool {
         true
-    }
-
-    fn workloads(&self) -> &'static [WorkloadKind] {
-        model::workloads::ALL
-    }
-
-    fn checkers(&self) -> &'static [Checker] {
-        model::checks::ALL
-    }
-
-    fn dialect(&self) -> Codec {
-        model::DIALECT
-    }
-
-    fn schema(&self) -> Option<Schema> {
-        /// Fields of type `bytes` that hold an encoded message, each with that message's type.
-        const EMBEDDED_MESSAGES: &[(&str, &str)] = &[
-            ("squall.raft.Entry.command", "squall.internal.Command"),
-            (
-                "squall.peer.ProposeRequest.command",
-                "squall.internal.Command",
-            ),
-        ];
-        Some(
-            Schema::new(squall_cluster::DESCRIPTORS, EMBEDDED_MESSAGES)
-                .expect("the generated protobuf descriptors must be valid"),
-        )
-    }
-
-    fn events(&self) -> &'static [EventInfo] {
-        model::EVENTS
-    }
-
-    fn holder(&self) -> Option<&'static HolderTarget> {
-        Some(&model::LEASE_HOLDER)
-    }
-
-    fn service_events(&self) -> Box<dyn ServiceEvents> {
-        Box::new(ModelEvents(model::ServiceEvents::default()))
     }
 
     fn bugs(&self) -> Vec<NamedItem> {
@@ -210,30 +122,6 @@ impl Pack for Etcd {
 
     fn failpoints(&self) -> &'static [Failpoint] {
         &FAILPOINTS
-    }
-
-    fn leftovers(&self) -> Box<dyn FinalReads> {
-        Box::new(EtcdFinalReads::default())
-    }
-
-    fn rule(&self, checker: &str, kind: &str) -> Option<&'static str> {
-        model::rule(checker, kind)
-    }
-
-    fn calls(&self) -> fn(&View<'_>) -> Option<RawHistory> {
-        |view| {
-            model::ops::View::with_typed(view, |view| {
-                model::checks::linearizable::raw_history(view.ops())
-            })
-        }
-    }
-
-    fn owners(&self) -> fn(&View<'_>) -> Vec<Ownership> {
-        model::owners
-    }
-
-    fn model(&self) -> Option<&'static PackModel> {
-        Some(&KV_MODEL)
     }
 
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
@@ -356,78 +244,6 @@ impl Pack for Etcd {
             Ok(())
         })
     }
-
-    fn client(&self, client: ClientContext) -> Box<dyn Client> {
-        simulated_client(&client, Vec::new())
-    }
-
-    // `connect` and `is_new` mostly wait for a real network, so they need no optimization.
-    // `#[inline]` moves their code generation to the unoptimized CLI crate, which shortens the
-    // build.
-    #[inline]
-    fn connect(&self, client: RealContext) -> Option<Box<dyn Client>> {
-        let stub = EtcdClient::new(client.op_timeout, client.sink.clone());
-        Some(Retrying::<TokioEnv, _>::real(
-            &RealNet,
-            &client,
-            &channel_options(client.op_timeout, REAL_PING_AFTER),
-            stub,
-        ))
-    }
-
-    #[inline]
-    fn is_new<'a>(&'a self, endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {
-        Box::pin(async move {
-            let nodes = Nodes::<TokioEnv>::new(
-                &RealNet,
-                endpoints.iter().copied(),
-                1,
-                &channel_options(PREFLIGHT_TIMEOUT, REAL_PING_AFTER),
-            );
-            // Each shard has its own revisions, and a client-only history does not record which
-            // shard a revision belongs to.
-            let mut admin = AdminClient::new(nodes.current());
-            let shards = admin.shards(ShardsRequest {});
-            if timeout::<TokioEnv, _>(PREFLIGHT_TIMEOUT, shards)
-                .await
-                .is_ok_and(|response| {
-                    response.is_ok_and(|response| !response.get_ref().shards.is_empty())
-                })
-            {
-                return Err(
-                    "a sharded cluster cannot be recorded yet: start the members without \
-                                            --shards"
-                        .to_string(),
-                );
-            }
-            match revision(nodes.current(), PREFLIGHT_TIMEOUT).await {
-                Ok(1) => Ok(()),
-                Ok(revision) => Err(format!(
-                    "the store is at revision {revision}, but recording needs an empty store \
-                                         (revision 1): start the cluster with new data directories"
-                )),
-                Err(status) => Err(format!(
-                    "the cluster is not responding: {}",
-                    status.message()
-                )),
-            }
-        })
-    }
-}
-
-/// Creates a client of a simulated cluster.
-///
-/// The member lists that it returns omit any member whose peer URL is in `hidden_peers`. Pass the
-/// URLs of the run's nodes if their member ids differ from their node ids. Otherwise the
-/// `membership` checker cannot recognize the members that faults add and remove.
-pub fn simulated_client(client: &ClientContext, hidden_peers: Vec<String>) -> Box<dyn Client> {
-    let mut stub = EtcdClient::new(client.op_timeout, client.sink.clone());
-    stub.hidden_peers = hidden_peers;
-    Retrying::simulated(
-        client,
-        &channel_options(client.op_timeout, PING_AFTER),
-        stub,
-    )
 }
 
 /// Performs a membership change. An error that contains `already_done` counts as success: the change

@@ -2,7 +2,7 @@
 //!
 //! The workloads generate [`Request`]s. A client performs each one and returns a [`Response`], and
 //! the checkers test the history against the models of `squall-linear`. This crate has no nodes and
-//! no client: `squall-binary` builds them from a system file, around [`Generic`].
+//! no client: a system file or a harness combines its own with [`GenericSuite`].
 //!
 //! ```
 //! use squall_generic::{Request, Response, WorkloadSpec};
@@ -38,7 +38,7 @@ mod workloads {
 }
 
 pub use compat::{Verb, Workload};
-pub use pack::Generic;
+pub use pack::{Generic, GenericSuite};
 pub use request::{Request, Step};
 pub use response::{ClientEvent, Response};
 pub use script::is_placeholder;

@@ -9,11 +9,11 @@ use crate::{
 use squall_history::{Codec, Failure, Op, Outcome, Ownership, View};
 use squall_linear::RawHistory;
 use squall_run::{
-    BoxFuture, Capabilities, Checker, Client, ClientContext, EventInfo, FinalReads, HolderTarget,
-    NodeContext, Pack, ServiceEvents,
+    AsSystem, BoxFuture, Capabilities, Checker, Client, ClientContext, EventInfo, FinalReads,
+    HolderTarget, NodeContext, Nodes, ServiceEvents, Suite, System, Transport,
 };
 use squall_scenario::workloads::WorkloadKind;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
 static KINDS: LazyLock<Vec<WorkloadKind>> = LazyLock::new(|| {
     let script = WorkloadKind::script(&script::SYNTAX);
@@ -27,31 +27,22 @@ const NO_SYSTEM_FILE: &str = "the system `generic` needs a system file: pass `--
 /// nodes and a client can run it.
 pub struct Generic;
 
-impl Pack for Generic {
-    fn name(&self) -> &'static str {
-        "generic"
+impl AsSystem for Generic {
+    fn as_system(&self) -> &System {
+        static SYSTEM: LazyLock<System> = LazyLock::new(|| {
+            let about = "any service whose system file has a client program or HTTP templates; \
+                         needs --system";
+            let (missing, suite) = (Arc::new(Missing), Arc::new(GenericSuite));
+            System::new("generic", about, missing.clone(), suite, missing)
+        });
+        &SYSTEM
     }
+}
 
-    fn about(&self) -> &'static str {
-        "any service whose system file has a client program or HTTP templates; needs --system"
-    }
+/// The generic workloads and their checkers, for any nodes and any transport of [`Request`]s.
+pub struct GenericSuite;
 
-    fn gives(&self) -> Capabilities {
-        Capabilities {
-            durable: true,
-            retries: true,
-            ..Capabilities::NOTHING
-        }
-    }
-
-    fn needs_system_file(&self) -> bool {
-        true
-    }
-
-    fn may_share_process(&self) -> bool {
-        true
-    }
-
+impl Suite for GenericSuite {
     fn workloads(&self) -> &'static [WorkloadKind] {
         &KINDS
     }
@@ -60,7 +51,7 @@ impl Pack for Generic {
         &checks::ALL
     }
 
-    fn dialect(&self) -> Codec {
+    fn codec(&self) -> Codec {
         Codec::of::<Request, Response, ClientEvent>(&[])
     }
 
@@ -76,7 +67,7 @@ impl Pack for Generic {
         Box::new(lock_events::Detector::default())
     }
 
-    fn leftovers(&self) -> Box<dyn FinalReads> {
+    fn final_reads(&self) -> Box<dyn FinalReads> {
         Box::new(final_reads::Tracker::default())
     }
 
@@ -91,20 +82,40 @@ impl Pack for Generic {
     fn rule(&self, checker: &str, kind: &str) -> Option<&'static str> {
         checks::rule(checker, kind)
     }
+}
+
+/// A placeholder for the nodes and the client, which both fail.
+struct Missing;
+
+impl Nodes for Missing {
+    fn capabilities(&self) -> Capabilities {
+        Capabilities {
+            durable: true,
+            retries: true,
+            ..Capabilities::NOTHING
+        }
+    }
+
+    fn needs_system_file(&self) -> bool {
+        true
+    }
+
+    fn may_share_process(&self) -> bool {
+        true
+    }
 
     fn boot(&self, _node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
         Box::pin(async { Err(NO_SYSTEM_FILE.to_string()) })
     }
+}
 
+impl Transport for Missing {
     fn client(&self, _client: ClientContext) -> Box<dyn Client> {
-        Box::new(NoClient)
+        Box::new(Missing)
     }
 }
 
-/// A client whose operations all fail, because there is no service.
-struct NoClient;
-
-impl Client for NoClient {
+impl Client for Missing {
     fn call<'a>(&'a mut self, _op: &'a Op) -> BoxFuture<'a, Outcome> {
         Box::pin(async {
             Outcome::Fail(Failure {

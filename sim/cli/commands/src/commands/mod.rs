@@ -4,7 +4,7 @@
 pub(crate) mod bench;
 pub(crate) mod bisect;
 pub(crate) mod check;
-#[cfg(feature = "etcd")]
+#[cfg(feature = "binary")]
 pub(crate) mod doctor;
 #[cfg(feature = "etcd")]
 pub(crate) mod examples;

@@ -5,17 +5,17 @@ use squall_engine::{Error, Exit, Systems, reference};
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// Print the schema for system files instead
-    #[cfg(feature = "etcd")]
+    #[cfg(feature = "binary")]
     #[arg(long)]
     system_file: bool,
 }
 
 #[cfg_attr(
-    not(feature = "etcd"),
+    not(feature = "binary"),
     allow(unused_variables, reason = "there are no arguments")
 )]
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
-    #[cfg(feature = "etcd")]
+    #[cfg(feature = "binary")]
     if args.system_file {
         println!("{:#}", squall_binary::SystemFile::schema());
         return Ok(Exit::Ok);

@@ -1,7 +1,10 @@
 //! The `client` section, which names a client program, and the checks that tie the client's
 //! sections to `protocol`.
 
-use super::values::{HostPath, List, Map, MountPoint, VariableName};
+use super::{
+    protocols::ProtocolName,
+    values::{HostPath, List, Map, MountPoint, VariableName},
+};
 use crate::template::Template;
 use squall_generic::WorkloadSpec;
 use squall_scenario::language::{Check, arguments, word_value};
@@ -44,7 +47,8 @@ word_value!(
 );
 
 /// Reports a section that `protocol` needs but the file lacks, or one that it does not use.
-pub(super) fn check_sections(protocol: &str, check: &mut Check<'_>) {
+pub(super) fn check_sections(protocol: ProtocolName, check: &mut Check<'_>) {
+    let (is_native, protocol) = (protocol.is_native(), protocol.name());
     for (key, needed_by, example) in [
         (
             "client",
@@ -66,7 +70,7 @@ pub(super) fn check_sections(protocol: &str, check: &mut Check<'_>) {
                 Some(format!("remove it, or write `protocol: {needed_by}`"));
         }
     }
-    if protocol != "etcd" && check.is_given("extensions") {
+    if !is_native && check.is_given("extensions") {
         let message = format!("`extensions` has no effect with `protocol: {protocol}`");
         check.error("extensions", message).help = Some("remove it".to_string());
     }

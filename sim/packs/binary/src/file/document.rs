@@ -6,6 +6,7 @@ use super::{
     http::Http,
     nodes::{NodeKind, Role, RoleName},
     ports::Ports,
+    protocols::{Extension, ProtocolName},
     sections::{CpuModelName, Disk, Peers, Restart, Roles, Upgrade},
     values::{Date, EventName, HostPath, List, Map, MountPoint, Name, Pattern, Text, VariableName},
 };
@@ -13,7 +14,7 @@ use crate::template::Template;
 use sha2::{Digest, Sha256};
 use squall_scenario::{
     Number,
-    language::{Check, Value, arguments, canonical, default_arguments, words},
+    language::{Check, Value, arguments, canonical, default_arguments},
 };
 use std::time::Duration;
 
@@ -99,7 +100,8 @@ arguments! {
 const NODES_MAX: u32 = 9;
 
 fn check(document: &Document, check: &mut Check<'_>) {
-    check_sections(document.protocol.name(), check);
+    check_sections(document.protocol, check);
+    check_event_names(document, check);
     let mut error = |key, message: String, help: &str| {
         check.error(key, message).help = Some(help.to_string());
     };
@@ -137,11 +139,24 @@ fn check(document: &Document, check: &mut Check<'_>) {
         error("nodes", message, "let clients contact at least one role");
     }
     let ports = |kind: &NodeKind| (kind.ports.client(), kind.ports.peer());
-    if document.protocol == ProtocolName::Etcd
-        && kinds.iter().any(|kind| ports(kind) != ports(&kinds[0]))
-    {
-        let message = "with `protocol: etcd`, all roles must have the same ports".to_string();
+    if document.protocol.is_native() && kinds.iter().any(|kind| ports(kind) != ports(&kinds[0])) {
+        let protocol = document.protocol.name();
+        let message = format!("with `protocol: {protocol}`, all roles must have the same ports");
         error("nodes", message, "give `ports` only at the top level");
+    }
+}
+
+/// Reports each event that has the name of one that the protocol's operations cause.
+fn check_event_names(document: &Document, check: &mut Check<'_>) {
+    let reserved = document.protocol.suite().events();
+    let roles = document.nodes.0.iter().map(|it| ("nodes", &it.1.events));
+    for (key, events) in roles.chain([("events", &document.events)]) {
+        for (name, _) in &events.0 {
+            if reserved.iter().any(|info| info.event.name() == name) {
+                let message = format!("Squall detects `{name}` itself: choose another name");
+                check.error(key, message);
+            }
+        }
     }
 }
 
@@ -220,29 +235,5 @@ impl Document {
         let passes =
             |kind: &NodeKind| kind.uses(placeholder, false) && kind.uses(placeholder, true);
         self.kinds().iter().any(passes)
-    }
-}
-
-words! {
-    /// A client protocol.
-    pub(crate) enum ProtocolName, "a client protocol" {
-        /// Version 3 of etcd's gRPC API, without TLS.
-        Etcd = "etcd",
-        /// A client program that reads operations and prints outcomes, as lines of JSON.
-        JsonLines = "json-lines",
-        /// HTTP/1.1 without TLS, with a template for each request.
-        Http = "http",
-        /// The protocol of the clients in a Rust harness.
-        Custom = "custom",
-    }
-}
-
-words! {
-    /// A workload that needs a service of `squall-node` which etcd lacks.
-    pub(crate) enum Extension, "an extension" {
-        /// Requests that are applied once, however often they are sent.
-        Session = "session",
-        /// The greeting service.
-        Hello = "hello",
     }
 }

@@ -6,12 +6,13 @@ mod files;
 mod http;
 mod nodes;
 mod ports;
+mod protocols;
 mod sections;
 mod topology;
 mod validate;
 mod values;
 
-pub(crate) use document::{Document, Extension, ProtocolName};
+pub(crate) use document::Document;
 pub(crate) use http::{Escape, Extractor, Fields, Http, Meaning, RequestTemplate};
 pub(crate) use nodes::NodeKind;
 pub(crate) use sections::{CpuModelName, Restart};
@@ -19,6 +20,7 @@ pub(crate) use topology::{Boot, NodeInfo, SYSTEM_DIR, Topology};
 pub(crate) use values::{HostPath, Map, MountPoint, Pattern};
 
 use crate::error::Error;
+use protocols::ProtocolName;
 use serde_json::json;
 use squall_scenario::{Vocabulary, language::Value};
 use std::path::{Path, PathBuf};
@@ -63,15 +65,20 @@ impl SystemFile {
     /// Checks that the file describes its clients, as a [`BinaryPack`](crate::BinaryPack) requires.
     ///
     /// # Errors
-    /// If the file has `protocol: custom`.
+    /// If the file has `protocol: custom`, or a protocol that this build lacks.
     pub fn check_has_clients(&self) -> Result<(), Error> {
-        if self.document.protocol != ProtocolName::Custom {
+        let protocol = self.document.protocol;
+        let problem = if protocol == ProtocolName::Custom {
+            "so it has no clients: pass it to `Harness::binary` in Rust, or choose `http` or \
+             `json-lines`"
+        } else if protocol.is_native() && protocol.registered().is_none() {
+            "which this build lacks: enable the Cargo feature of that name"
+        } else {
             return Ok(());
-        }
+        };
+        let (name, protocol) = (&self.document.name.0, protocol.name());
         Err(Error::Missing(format!(
-            "the system file `{}` has `protocol: custom`, so it has no clients: pass it to \
-             `Harness::binary` in Rust, or choose `http` or `json-lines`",
-            self.document.name.0
+            "the system file `{name}` has `protocol: {protocol}`, {problem}"
         )))
     }
 

@@ -2,6 +2,7 @@
 
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_run::protocol;
 use squall_scenario::{
     Decoder, Number, Vocabulary,
     language::{Value, as_written},
@@ -37,6 +38,13 @@ impl Ports {
 
     pub(crate) fn peer(&self) -> u16 {
         self.0.get("peer").copied().unwrap_or(DEFAULTS[1].1)
+    }
+
+    /// Returns the two ports that a protocol uses.
+    pub(crate) fn of_protocol(&self) -> protocol::Ports {
+        let mut ports = protocol::Ports::default();
+        (ports.client, ports.peer) = (self.client(), self.peer());
+        ports
     }
 
     /// Returns these ports, with those of `other` added or replacing them.

@@ -1,9 +1,10 @@
 //! The nodes of a run with their roles and addresses, and the placeholders that describe them.
 
 use super::{document::Document, nodes::NodeKind, ports::Ports, sections::Peers};
-use crate::template::{Member, Values};
+use crate::template::Values;
 use squall_history::NodeId;
 use squall_machine::Process;
+use squall_run::protocol::Member;
 use squall_scenario::Cluster;
 use std::net::{IpAddr, Ipv4Addr};
 

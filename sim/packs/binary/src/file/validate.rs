@@ -1,7 +1,7 @@
 //! The checks of a system file that need the whole document, such as those of placeholders.
 
 use super::{
-    document::{Document, ProtocolName},
+    document::Document,
     nodes::NodeKind,
     topology::{Boot, Topology},
 };
@@ -53,8 +53,8 @@ pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
             errors.extend(check_argument(template, &values, kind.role.as_deref()));
         }
         errors.extend(check_files(kind, &values));
-        if document.protocol == ProtocolName::Etcd {
-            errors.extend(require_terms(kind));
+        if document.protocol.is_native() {
+            errors.extend(require_terms(kind, document.protocol.name()));
         }
     }
     errors
@@ -128,16 +128,17 @@ fn check_files(kind: &NodeKind, values: &Values) -> Vec<Diagnostic> {
     errors
 }
 
-/// Returns an error for each pattern in `roles` without a term, which etcd's checkers compare.
-fn require_terms(kind: &NodeKind) -> impl Iterator<Item = Diagnostic> {
+/// Returns an error for each pattern of a leader change without a term, which checkers compare.
+fn require_terms(kind: &NodeKind, protocol: &str) -> impl Iterator<Item = Diagnostic> {
     let patterns = kind.roles.iter().flat_map(|roles| {
         let optional = roles.candidate.iter().chain(&roles.follower);
         optional.chain([&roles.leader])
     });
     patterns
         .filter(|pattern| !pattern.has_term())
-        .filter_map(|pattern| {
-            let message = "with `protocol: etcd`, this pattern needs a group named `term`";
+        .filter_map(move |pattern| {
+            let message =
+                format!("with `protocol: {protocol}`, this pattern needs a group named `term`");
             Some(
                 Diagnostic::new(pattern.place?, message)
                     .help(r"match the term with `(?<term>\d+)`"),

@@ -368,8 +368,7 @@ impl KeyRule for EventName {
             ));
         }
         let is_builtin = Event::from_name(key).is_some_and(|e| !REPORTABLE_EVENTS.contains(&e));
-        let mut others = squall_etcd_model::EVENTS.iter().chain(crate::events::ALL);
-        (is_builtin || others.any(|info| info.event.name() == key))
+        (is_builtin || crate::events::ALL.iter().any(|event| event.name() == key))
             .then(|| format!("Squall detects `{key}` itself: choose another name"))
     }
 }

@@ -6,7 +6,7 @@ mod render;
 #[cfg(test)]
 mod tests;
 
-use super::node_choice::{Attempted, Transport};
+use super::sender::{Attempted, RequestClient};
 use crate::file::{Fields, Http, Meaning, NodeInfo, RequestTemplate};
 use connection::{Connection, HttpResponse};
 use render::HttpRequest;
@@ -28,7 +28,7 @@ use std::{
 /// The number of redirects that one attempt follows.
 const REDIRECTS_MAX: usize = 5;
 
-pub(super) struct HttpTransport {
+pub(super) struct HttpClient {
     http: Arc<Http>,
     net: SimNet,
     client: String,
@@ -52,9 +52,9 @@ impl Reply {
     }
 }
 
-impl HttpTransport {
-    pub(super) fn new(http: Arc<Http>, context: &ClientContext) -> HttpTransport {
-        HttpTransport {
+impl HttpClient {
+    pub(super) fn new(http: Arc<Http>, context: &ClientContext) -> HttpClient {
+        HttpClient {
             http,
             net: context.net.clone(),
             client: ClientId(context.ordinal).to_string(),
@@ -203,7 +203,7 @@ impl HttpTransport {
     }
 }
 
-impl Transport for HttpTransport {
+impl RequestClient for HttpClient {
     fn begin_operation(&mut self) {
         // A counter would start again when the client is restarted.
         let now = SimEnv::now().since(LocalInstant::default());

@@ -1,6 +1,6 @@
 //! The lines that a client program reads and prints.
 
-use crate::{file::NodeInfo, protocol::node_choice::Attempted};
+use crate::{file::NodeInfo, protocol::sender::Attempted};
 use serde_json::{Map, Value as Json, json};
 use squall_generic::{Request, Response, Returns};
 use squall_history::NodeId;

@@ -4,7 +4,7 @@
 mod messages;
 mod process;
 
-use super::node_choice::{Attempted, Transport, shorten};
+use super::sender::{Attempted, RequestClient, shorten};
 use crate::file::{NodeInfo, Topology};
 use process::{ClientProcess, Event, abort};
 use serde_json::Value as Json;
@@ -32,7 +32,7 @@ const FLUSH_WAIT: Duration = Duration::from_millis(100);
 /// The number of exits in a row, without an outcome between them, that ends the run.
 const EXITS_MAX: u32 = 5;
 
-pub(super) struct ProgramTransport {
+pub(super) struct ProgramClient {
     /// The program, or the reason why it cannot run.
     program: Result<Program, String>,
     /// The process, while it waits for an operation.
@@ -51,12 +51,12 @@ pub(super) struct ProgramTransport {
     seems_buffered: bool,
 }
 
-impl ProgramTransport {
+impl ProgramClient {
     pub(super) fn new(
         mut program: Result<Program, String>,
         topology: &Topology,
         context: &ClientContext,
-    ) -> ProgramTransport {
+    ) -> ProgramClient {
         if let Ok(program) = &mut program {
             let nodes: Json = topology.nodes.iter().map(messages::node).collect();
             for (name, value) in [
@@ -68,7 +68,7 @@ impl ProgramTransport {
                 }
             }
         }
-        ProgramTransport {
+        ProgramClient {
             program,
             idle: None,
             sink: context.sink.clone(),
@@ -129,7 +129,7 @@ impl ProgramTransport {
     }
 }
 
-impl Transport for ProgramTransport {
+impl RequestClient for ProgramClient {
     async fn attempt(&mut self, request: &Request, node: &NodeInfo, limit: Duration) -> Attempted {
         // If this future is dropped, so is the process, and no late outcome can be misattributed.
         let (mut process, allowed) = match self.idle.take().filter(ClientProcess::is_running) {

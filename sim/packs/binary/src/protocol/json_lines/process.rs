@@ -1,7 +1,7 @@
 //! One process of a client program.
 
 use super::messages::is_outcome;
-use crate::protocol::node_choice::shorten;
+use crate::protocol::sender::shorten;
 use squall_env::Env;
 use squall_machine::{AbortKind, Process};
 use squall_run::{BoxFuture, SimEnv};

@@ -1,12 +1,13 @@
 //! Joins nodes to a running cluster as an operator would, and reports the membership.
 
 use super::api::Api;
-use crate::readiness::Readiness;
-use crate::template::Member;
 use squall_cluster::pb::etcdserverpb as pb;
 use squall_env::Env;
 use squall_history::{NodeId, Observation};
-use squall_run::{Lifecycle, Reporter, SimDisk, SimEnv};
+use squall_run::{
+    Lifecycle, Reporter, SimDisk, SimEnv,
+    protocol::{Member, Readiness},
+};
 use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
@@ -67,12 +68,11 @@ fn describe(api: &Api, member: &pb::Member) -> Option<Member> {
     let (_, address) = member.peer_ur_ls.first()?.split_once("://")?;
     let (ip, port) = address.rsplit_once(':')?;
     let node = api.node_of(member);
-    Some(Member {
-        name: node.map_or_else(|| format!("m{:x}", member.id), |node| node.to_string()),
-        id: node.map_or(member.id, |node| node.0.into()),
-        ip: ip.to_string(),
-        peer_port: port.parse().ok()?,
-    })
+    let mut described = Member::default();
+    described.name = node.map_or_else(|| format!("m{:x}", member.id), |node| node.to_string());
+    described.id = node.map_or(member.id, |node| node.0.into());
+    (described.ip, described.peer_port) = (ip.to_string(), port.parse().ok()?);
+    Some(described)
 }
 
 /// The voters and the learners among the run's nodes.

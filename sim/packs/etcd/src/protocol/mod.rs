@@ -1,45 +1,61 @@
-//! Version 3 of etcd's gRPC API.
+//! Version 3 of etcd's gRPC API, as the `protocol` of a system file.
 
 mod admin;
 mod api;
 mod members;
 
-use super::{Ports, Protocol};
 use crate::{
-    file::{Document, Extension},
-    readiness::Readiness,
-    template::Member,
+    suite::EtcdSuite,
+    transport::{EtcdTransport, simulated_client},
 };
 use api::Api;
 use members::MemberMonitor;
 use squall_env::Env;
 use squall_etcd_model::ops::Op;
 use squall_machine::Process;
-use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, SimEnv};
+use squall_run::{
+    BoxFuture, Client, ClientContext, NodeContext, Schema, SimEnv, Suite, Transport,
+    protocol::{Member, Ports, Protocol, Readiness},
+};
 use squall_scenario::BinarySystem;
-use std::{sync::LazyLock, time::Duration};
+use std::{sync::Arc, time::Duration};
 
 /// The interval between status requests to a node that is starting.
 const SERVING_POLL: Duration = Duration::from_millis(50);
 
-pub(super) struct EtcdProtocol;
+/// The transport to binaries, whose member ids differ from their node ids.
+struct BinaryTransport(Ports);
+
+impl Transport for BinaryTransport {
+    fn schema(&self) -> Option<Schema> {
+        EtcdTransport.schema()
+    }
+
+    fn client(&self, client: ClientContext) -> Box<dyn Client> {
+        let process = Process::running().expect("a client runs in a simulated process");
+        let hosts = process.hosts().into_iter();
+        let peers = hosts.map(|(_, ip)| api::peer_url(ip, self.0));
+        simulated_client(&client, peers.collect())
+    }
+}
+
+/// The protocol of unmodified binaries that serve etcd's API.
+pub struct EtcdProtocol;
 
 impl Protocol for EtcdProtocol {
-    fn pack(&self) -> &'static dyn Pack {
-        &squall_etcd::Etcd
+    fn name(&self) -> &'static str {
+        "etcd"
     }
 
-    fn checkers(&self) -> &'static [Checker] {
-        static CLIENT_SIDE: LazyLock<Vec<Checker>> = LazyLock::new(|| {
-            let all = squall_etcd::Etcd.checkers().iter();
-            all.filter(|checker| checker.client_side)
-                .map(|checker| Checker { ..*checker })
-                .collect()
-        });
-        &CLIENT_SIDE
+    fn suite(&self) -> Arc<dyn Suite> {
+        Arc::new(EtcdSuite)
     }
 
-    fn restrict(&self, document: &Document, limits: &mut BinarySystem) {
+    fn transport(&self, ports: Ports) -> Arc<dyn Transport> {
+        Arc::new(BinaryTransport(ports))
+    }
+
+    fn restrict(&self, extensions: &[&str], limits: &mut BinarySystem) {
         limits.unsupported_faults.push((
             "snapshot",
             "etcd's API has no request that makes a node write a Raft snapshot; lower \
@@ -49,32 +65,23 @@ impl Protocol for EtcdProtocol {
         workloads.push(("shard", "etcd's API has no shards"));
         for (extension, reason) in [
             (
-                Extension::Session,
+                "session",
                 "etcd's API has no sessions, and `extensions` does not list `session`",
             ),
             (
-                Extension::Hello,
+                "hello",
                 "etcd's API has no greetings, and `extensions` does not list `hello`",
             ),
         ] {
-            if !document.extensions.0.contains(&extension) {
-                workloads.push((extension.name(), reason));
+            if !extensions.contains(&extension) {
+                workloads.push((extension, reason));
             }
         }
         limits.workload_of = |op| match op.get()? {
-            Op::Once { .. } => Some(Extension::Session.name()),
-            Op::Hello { .. } => Some(Extension::Hello.name()),
+            Op::Once { .. } => Some("session"),
+            Op::Hello { .. } => Some("hello"),
             _ => None,
         };
-    }
-
-    fn client(&self, client: &ClientContext, ports: Ports) -> Box<dyn Client> {
-        let process = Process::running().expect("a client runs in a simulated process");
-        let hosts = process.hosts().into_iter();
-        squall_etcd::simulated_client(
-            client,
-            hosts.map(|(_, ip)| api::peer_url(ip, ports)).collect(),
-        )
     }
 
     fn join(&self, node: &NodeContext, ports: Ports) -> BoxFuture<'static, Option<Vec<Member>>> {

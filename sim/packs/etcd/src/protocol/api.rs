@@ -1,6 +1,5 @@
 //! Requests to etcd's Cluster, Maintenance and KV services, sent from a node's host.
 
-use crate::protocol::Ports;
 use squall_client::request_with_timeout;
 use squall_cluster::pb::etcdserverpb::{
     self as pb, cluster_client::ClusterClient, kv_client::KvClient,
@@ -8,7 +7,7 @@ use squall_cluster::pb::etcdserverpb::{
 };
 use squall_history::NodeId;
 use squall_rpc::{Channel, ChannelOptions};
-use squall_run::{NodeContext, SimEnv};
+use squall_run::{NodeContext, SimEnv, protocol::Ports};
 use std::{
     collections::BTreeMap,
     net::{IpAddr, SocketAddr},

@@ -1,49 +1,32 @@
-//! Detects that a node's program is ready, and lets tasks wait for that.
+//! Lets tasks wait until a node's program is ready.
 
-use squall_env::{Env, Net};
-use squall_run::{BoxFuture, NodeContext, SimEnv};
-use std::{
-    net::SocketAddr,
-    sync::{
-        Arc,
-        atomic::{AtomicBool, Ordering},
-    },
-    time::Duration,
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
 };
 use tokio::sync::Notify;
-
-/// The interval between attempts to connect to a node that is starting.
-const CONNECT_INTERVAL: Duration = Duration::from_millis(50);
-
-/// Returns a future that completes once the node accepts a connection to `port` from its own host.
-pub(crate) fn until_listening(node: &NodeContext, port: u16) -> BoxFuture<'static, ()> {
-    let (net, ip) = (node.net.clone(), node.hosts[&node.id].ip());
-    Box::pin(async move {
-        while Net::connect(&net, SocketAddr::new(ip, port)).await.is_err() {
-            SimEnv::sleep(CONNECT_INTERVAL).await;
-        }
-    })
-}
 
 /// The readiness of one process.
 ///
 /// This does not use `tokio::sync::watch`. That wakes its waiters in a random order, which it seeds
 /// from a process-wide counter, so a run would depend on the earlier runs in its process.
 #[derive(Clone, Default)]
-pub(crate) struct Readiness(Arc<(AtomicBool, Notify)>);
+pub struct Readiness(Arc<(AtomicBool, Notify)>);
 
 impl Readiness {
-    pub(crate) fn is_set(&self) -> bool {
+    /// Returns whether the process is ready.
+    pub fn is_set(&self) -> bool {
         self.0.0.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn set(&self) {
+    /// Marks the process as ready.
+    pub fn set(&self) {
         self.0.0.store(true, Ordering::Relaxed);
         self.0.1.notify_waiters();
     }
 
     /// Waits until the flag is set. Waiters are woken in the order in which they began to wait.
-    pub(crate) async fn wait(&self) {
+    pub async fn wait(&self) {
         let notified = self.0.1.notified();
         if !self.is_set() {
             notified.await;

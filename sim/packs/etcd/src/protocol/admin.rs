@@ -4,11 +4,10 @@ use super::{
     api::Api,
     members::{MemberMonitor, RETRY_INTERVAL},
 };
-use crate::readiness::Readiness;
 use squall_client::describe_status;
 use squall_env::{Env, timeout};
 use squall_history::{NodeId, Observation};
-use squall_run::{Admin, SimEnv};
+use squall_run::{Admin, SimEnv, protocol::Readiness};
 use std::time::Duration;
 use tonic::Status;
 

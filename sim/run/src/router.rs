@@ -1,0 +1,203 @@
+//! The client of every transport. It chooses the node for each attempt, and retries an operation
+//! when that is safe.
+
+use crate::{
+    pack::{BoxFuture, Client, ClientContext, RealContext},
+    retry::{Attempt, AttemptError, RetryError, RetryPolicy, retry},
+    target_tracker::TargetTracker,
+};
+use squall_env::{Env, LocalInstant};
+use squall_history::{Failure, NodeId, Op, OpResponse, Outcome};
+use std::{marker::PhantomData, time::Duration};
+
+/// The result of one attempt.
+pub type Attempted<E> = Result<OpResponse, AttemptError<E>>;
+
+/// The part of a client that makes one attempt at one node.
+pub trait Sender: Send {
+    /// The reason for an unsuccessful attempt.
+    type Error: Send;
+
+    /// The index, modulo the number of nodes, of the node at which client 1 starts. Each further
+    /// client starts at the next node.
+    const FIRST_NODE: usize = 1;
+
+    /// The number of operations after which a client moves to the next node. With `None`, faults
+    /// tend to leave all clients on the node that survived longest.
+    const OPERATIONS_PER_NODE: Option<u64> = Some(32);
+
+    /// Whether each attempt gets at least half of the operation's timeout. Attempts then start only
+    /// in the first half.
+    const RESERVES_TIME: bool = false;
+
+    /// Prepares for a new operation, and returns the only node that may serve it, if there is one.
+    ///
+    /// # Errors
+    /// If the operation cannot be attempted.
+    fn begin(&mut self, _op: &Op) -> Result<Option<NodeId>, Failure> {
+        Ok(None)
+    }
+
+    /// Sends `op` along `route`.
+    fn attempt(
+        &mut self,
+        op: &Op,
+        route: &mut Route,
+    ) -> impl Future<Output = Attempted<Self::Error>> + Send;
+
+    /// Returns the outcome of an operation that got no response.
+    fn outcome(&self, error: RetryError<Self::Error>) -> Outcome;
+
+    /// Releases all resources, after the client's last operation.
+    fn close(&mut self) {}
+}
+
+/// The destination and the time limit of one attempt.
+#[non_exhaustive]
+pub struct Route {
+    /// The node to contact. A sender that used another node stores that one here.
+    pub node: NodeId,
+    /// The position of that node among those that the client may contact.
+    pub index: usize,
+    /// The time within which the attempt should end.
+    pub timeout: Duration,
+    /// The time allowed for all attempts together.
+    pub op_timeout: Duration,
+    /// A sender sets this if its error is no reason to move to the next node.
+    pub keep_node: bool,
+}
+
+/// The nodes that a client may contact, and the limits on its operations.
+pub struct RouterConfig {
+    tracker: TargetTracker,
+    ordinal: u32,
+    op_timeout: Duration,
+    retries: Option<u32>,
+}
+
+impl From<&ClientContext> for RouterConfig {
+    fn from(context: &ClientContext) -> RouterConfig {
+        RouterConfig {
+            tracker: TargetTracker::new(context.members.keys().copied(), context.sink.clone()),
+            ordinal: context.ordinal,
+            op_timeout: context.op_timeout,
+            retries: context.retries,
+        }
+    }
+}
+
+impl From<&RealContext> for RouterConfig {
+    fn from(context: &RealContext) -> RouterConfig {
+        let nodes = (1..).map(NodeId).take(context.endpoints.len());
+        RouterConfig {
+            tracker: TargetTracker::new(nodes, context.sink.clone()),
+            ordinal: context.ordinal,
+            op_timeout: context.op_timeout,
+            retries: context.retries,
+        }
+    }
+}
+
+/// A client that moves to the next node after each unsuccessful attempt of its [`Sender`].
+pub struct Router<E, S> {
+    sender: S,
+    config: RouterConfig,
+    /// The index of the node for the next attempt, modulo the number of nodes.
+    cursor: usize,
+    operations: u64,
+    env: PhantomData<fn() -> E>,
+}
+
+impl<E: Env, S: Sender> Router<E, S> {
+    /// Creates a client. `config` is usually a reference to its context.
+    pub fn new(config: impl Into<RouterConfig>, sender: S) -> Router<E, S> {
+        let config = config.into();
+        Router {
+            sender,
+            cursor: (config.ordinal as usize + S::FIRST_NODE).saturating_sub(1),
+            config,
+            operations: 0,
+            env: PhantomData,
+        }
+    }
+
+    /// Chooses the first node for `op`, and returns the maximum number of retries.
+    fn begin(&mut self, op: &Op) -> Result<Option<u32>, Failure> {
+        let required = self.sender.begin(op)?;
+        self.operations += 1;
+        if S::OPERATIONS_PER_NODE.is_some_and(|count| self.operations.is_multiple_of(count)) {
+            self.cursor += 1;
+        }
+        let Some(required) = required else {
+            return Ok(self.config.retries);
+        };
+        let mut nodes = self.config.tracker.nodes.iter();
+        self.cursor = nodes.position(|node| *node == required).ok_or(Failure {
+            code: "unavailable",
+            why: "the client may not contact this node".to_string(),
+        })?;
+        // A retry would go to the next node.
+        Ok(Some(0))
+    }
+}
+
+impl<E: Env, S: Sender> Client for Router<E, S> {
+    fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
+        Box::pin(async move {
+            let retries = match self.begin(op) {
+                Ok(retries) => retries,
+                Err(failure) => return Outcome::Fail(failure),
+            };
+            let timeout = self.config.op_timeout + op.max_duration();
+            let reserve = timeout / 2 * u32::from(S::RESERVES_TIME);
+            let policy = RetryPolicy {
+                timeout: timeout - reserve,
+                retries,
+                may_write: op.may_write(),
+            };
+            let mut call = Call {
+                router: self,
+                op,
+                timeout,
+                reserve,
+            };
+            let result = retry::<E, _>(&mut call, policy).await;
+            result.map_or_else(|error| self.sender.outcome(error), Outcome::Ok)
+        })
+    }
+
+    fn close(&mut self) {
+        self.sender.close();
+    }
+}
+
+/// An operation in progress.
+struct Call<'a, E, S> {
+    router: &'a mut Router<E, S>,
+    op: &'a Op,
+    timeout: Duration,
+    /// The part of `timeout` in which no attempt starts.
+    reserve: Duration,
+}
+
+impl<E: Env, S: Sender> Attempt for Call<'_, E, S> {
+    type Output = OpResponse;
+    type Error = S::Error;
+
+    async fn attempt(&mut self, last_start: LocalInstant) -> Attempted<S::Error> {
+        let tracker = &mut self.router.config.tracker;
+        let index = self.router.cursor % tracker.nodes.len();
+        let mut route = Route {
+            node: tracker.nodes[index],
+            index,
+            timeout: last_start.since(E::now()) + self.reserve,
+            op_timeout: self.timeout,
+            keep_node: false,
+        };
+        tracker.record(route.node);
+        let result = self.router.sender.attempt(self.op, &mut route).await;
+        tracker.record(route.node);
+        self.router.cursor += usize::from(result.is_err() && !route.keep_node);
+        result
+    }
+}

@@ -1,0 +1,215 @@
+//! Composes a [`Pack`] from nodes, a suite and a transport.
+
+mod parts;
+
+pub use parts::{Nodes, Suite, Transport};
+
+use crate::{
+    pack::{BoxFuture, Client, ClientContext, NodeContext, Pack, PackModel, RealContext},
+    service_events::{FinalReads, ServiceEvents, with_reported_events},
+};
+use squall_history::{Codec, Dependency, Event, Ownership, View};
+use squall_judge::Checker;
+use squall_linear::RawHistory;
+use squall_scenario::{
+    BinarySystem, Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem,
+    workloads::WorkloadKind,
+};
+use squall_wire::Schema;
+use std::{
+    collections::BTreeMap,
+    net::SocketAddr,
+    sync::{Arc, OnceLock},
+};
+
+/// A [`Pack`] that consists of [`Nodes`], a [`Suite`] and a [`Transport`].
+pub struct System {
+    name: &'static str,
+    about: &'static str,
+    nodes: Arc<dyn Nodes>,
+    suite: Arc<dyn Suite>,
+    transport: Arc<dyn Transport>,
+    checkers: &'static [Checker],
+    events: &'static [EventInfo],
+    /// Hashing programs is slow, so this is computed on first use.
+    environment: OnceLock<BTreeMap<String, String>>,
+}
+
+impl System {
+    /// Creates the system that scenarios select as `name`. Its description and its lists of events
+    /// and checkers are leaked, because [`Pack`] needs them to be `'static`.
+    pub fn new(
+        name: &'static str,
+        about: &str,
+        nodes: Arc<dyn Nodes>,
+        suite: Arc<dyn Suite>,
+        transport: Arc<dyn Transport>,
+    ) -> System {
+        let mut events = suite.events().to_vec();
+        for event in nodes.reported_events() {
+            if matches!(event, Event::Own(_)) {
+                let never = |_: &_| None;
+                events.push(EventInfo { event, never });
+            }
+        }
+        let is_observable = nodes.binary_system().is_none();
+        let checkers = suite.checkers().iter().map(|it| Checker { ..*it });
+        let checkers = checkers.filter(|checker| is_observable || checker.client_side);
+        System {
+            name,
+            about: about.to_string().leak(),
+            checkers: Vec::from_iter(checkers).leak(),
+            events: events.leak(),
+            nodes,
+            suite,
+            transport,
+            environment: OnceLock::new(),
+        }
+    }
+
+    /// Replaces the suite's checkers.
+    #[must_use]
+    pub fn with_checkers(mut self, checkers: Vec<Checker>) -> System {
+        self.checkers = checkers.leak();
+        self
+    }
+}
+
+/// A type that stands for a [`System`], and is therefore a [`Pack`].
+pub trait AsSystem: Send + Sync {
+    /// Returns the system.
+    fn as_system(&self) -> &System;
+}
+
+impl AsSystem for System {
+    fn as_system(&self) -> &System {
+        self
+    }
+}
+
+#[diagnostic::do_not_recommend]
+impl<T: AsSystem> Pack for T {
+    fn name(&self) -> &'static str {
+        self.as_system().name
+    }
+
+    fn about(&self) -> &'static str {
+        self.as_system().about
+    }
+
+    fn gives(&self) -> Capabilities {
+        self.as_system().nodes.capabilities()
+    }
+
+    fn binary_system(&self) -> Option<Arc<BinarySystem>> {
+        self.as_system().nodes.binary_system()
+    }
+
+    fn needs_system_file(&self) -> bool {
+        self.as_system().nodes.needs_system_file()
+    }
+
+    fn workloads(&self) -> &'static [WorkloadKind] {
+        self.as_system().suite.workloads()
+    }
+
+    fn checkers(&self) -> &'static [Checker] {
+        self.as_system().checkers
+    }
+
+    fn dialect(&self) -> Codec {
+        self.as_system().suite.codec()
+    }
+
+    fn events(&self) -> &'static [EventInfo] {
+        self.as_system().events
+    }
+
+    fn holder(&self) -> Option<&'static HolderTarget> {
+        self.as_system().suite.holder()
+    }
+
+    fn service_events(&self) -> Box<dyn ServiceEvents> {
+        let System { nodes, suite, .. } = self.as_system();
+        with_reported_events(nodes.reported_events(), suite.service_events())
+    }
+
+    fn bugs(&self) -> Vec<NamedItem> {
+        self.as_system().nodes.bugs()
+    }
+
+    fn bug_settings(&self) -> Vec<&'static str> {
+        self.as_system().nodes.bug_settings()
+    }
+
+    fn failpoints(&self) -> &'static [Failpoint] {
+        self.as_system().nodes.failpoints()
+    }
+
+    fn leftovers(&self) -> Box<dyn FinalReads> {
+        self.as_system().suite.final_reads()
+    }
+
+    fn schema(&self) -> Option<Schema> {
+        self.as_system().transport.schema()
+    }
+
+    fn calls(&self) -> fn(&View<'_>) -> Option<RawHistory> {
+        self.as_system().suite.calls()
+    }
+
+    fn owners(&self) -> fn(&View<'_>) -> Vec<Ownership> {
+        self.as_system().suite.owners()
+    }
+
+    fn rule(&self, checker: &str, kind: &str) -> Option<&'static str> {
+        self.as_system().suite.rule(checker, kind)
+    }
+
+    fn model(&self) -> Option<&'static PackModel> {
+        self.as_system().suite.model()
+    }
+
+    fn prepare(&self) {
+        self.as_system().nodes.prepare();
+    }
+
+    fn may_share_process(&self) -> bool {
+        self.as_system().nodes.may_share_process() && !self.as_system().transport.runs_user_code()
+    }
+
+    fn tracks_io(&self) -> bool {
+        self.as_system().transport.runs_user_code()
+    }
+
+    fn runs_binaries(&self) -> bool {
+        self.binary_system().is_some()
+    }
+
+    fn environment(&self) -> BTreeMap<String, String> {
+        let system = self.as_system();
+        let compute = || {
+            // If both describe the computer, the nodes' entries are kept.
+            let all = [system.transport.dependencies(), system.nodes.dependencies()].concat();
+            all.into_iter().map(Dependency::into_stored).collect()
+        };
+        system.environment.get_or_init(compute).clone()
+    }
+
+    fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
+        self.as_system().nodes.boot(node)
+    }
+
+    fn client(&self, mut client: ClientContext) -> Box<dyn Client> {
+        self.as_system().nodes.use_client_ports(&mut client.members);
+        self.as_system().transport.client(client)
+    }
+
+    fn connect(&self, client: RealContext) -> Option<Box<dyn Client>> {
+        self.as_system().transport.connect(client)
+    }
+
+    fn is_new<'a>(&'a self, endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {
+        self.as_system().transport.is_new(endpoints)
+    }
+}
