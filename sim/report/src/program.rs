@@ -58,9 +58,7 @@ fn file_name(path: &str) -> &str {
 /// same file. Otherwise returns `started_as` unchanged.
 fn shortest_name<'a>(started_as: &'a str, search_path: &OsStr) -> &'a str {
     let name = file_name(started_as);
-    let found = std::env::split_paths(search_path)
-        .map(|dir| dir.join(name))
-        .find(|file| file.is_file());
+    let found = which::which_in(name, Some(search_path), ".");
     let is_same = |file: &Path| {
         file.canonicalize().is_ok_and(|file| {
             Path::new(started_as)
@@ -68,7 +66,7 @@ fn shortest_name<'a>(started_as: &'a str, search_path: &OsStr) -> &'a str {
                 .is_ok_and(|own| own == file)
         })
     };
-    if found.is_some_and(|file| is_same(&file)) {
+    if found.is_ok_and(|file| is_same(&file)) {
         name
     } else {
         started_as

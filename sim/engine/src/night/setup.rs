@@ -259,7 +259,7 @@ fn export_command(name: &str) -> Option<String> {
 }
 
 pub(super) fn find_on_path(name: &str) -> Option<PathBuf> {
-    env::split_paths(&env::var_os("PATH")?)
-        .map(|dir| dir.join(name))
-        .find(|file| file.is_absolute() && file.is_file())
+    which::which_all_global(name)
+        .ok()?
+        .find(|file| file.is_absolute())
 }

@@ -189,13 +189,11 @@ impl Command {
 fn find(root: &Path, working_dir: &Path, binary: &Path) -> Result<String, Error> {
     let path = working_dir.join(binary);
     let is_name = binary.components().count() == 1;
-    let search_path = std::env::var_os("PATH").unwrap_or_default();
-    let mut in_path = std::env::split_paths(&search_path).map(|dir| dir.join(binary));
     if is_executable(&path) && binary.is_absolute() {
         text(binary)
     } else if is_executable(&path) {
         text(&relative(root, &resolve_parent(&path)?))
-    } else if is_name && in_path.any(|path| is_executable(&path)) {
+    } else if is_name && which::which_global(binary).is_ok() {
         text(binary)
     } else if path.is_file() {
         Err(Error::NotExecutable(binary.to_path_buf()))

@@ -38,8 +38,8 @@ pub(crate) fn find(name: &Path, dir: &Path, search_path: &OsStr) -> Result<Execu
         let path = dir.join(name);
         return inspect(&resolve_shim(&path, dir)?.unwrap_or(path));
     }
-    let candidates = std::env::split_paths(search_path).map(|dir| dir.join(name));
-    for path in candidates.filter(|path| is_executable(path)) {
+    let candidates = which::which_in_global(name, Some(search_path));
+    for path in candidates.into_iter().flatten() {
         match resolve_shim(&path, dir)? {
             None => return inspect(&path),
             Some(selected) if is_executable(&selected) => return inspect(&selected),
