@@ -25,7 +25,7 @@ min_election_heartbeats: 5
 # A new member waits 1 s for each peer that listens but is still starting.
 stagger: 150ms
 ready: ready to serve client requests
-roles:
+leadership:
   leader: 'became leader at term (?<term>\d+)'
   candidate: 'became candidate at term (?<term>\d+)'
   follower: 'became follower at term (?<term>\d+)'

@@ -17,7 +17,7 @@ args:
   - --snapshot-count={snapshot_every}
 min_election_heartbeats: 5
 ready: ': serving name='
-roles:
+leadership:
   leader: 'term=(?<term>\d+) role=Leader'
   candidate: 'term=(?<term>\d+) role=Candidate'
   follower: 'term=(?<term>\d+) role=Follower'

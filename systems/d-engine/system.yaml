@@ -23,7 +23,7 @@ files:
     [raft.snapshot]
     enable = false
     snapshots_dir = "db/snapshots"
-roles:
+leadership:
   leader: '→ Leader \(term (?<term>\d+)'
   follower: '→ Follower \(term (?<term>\d+)'
 protocol: json-lines

@@ -324,3 +324,16 @@ mod supervised {
         project.expect(&line, 1, &["exited with code 2"]);
     }
 }
+
+#[test]
+fn check_accepts_a_system_file_or_a_name() {
+    let project = Project::new("", "");
+    project.expect("run small.yaml --save", 0, &[]);
+    let check = |system: &str, code, part| {
+        let line = format!("check reports/latest/small/0/history.jsonl --system {system}");
+        project.expect(&line, code, &[part]);
+    };
+    check("etcd", 0, "linearizable");
+    check("node.yaml", 0, "linearizable");
+    check("absent.yaml", USAGE, "cannot read the system file");
+}

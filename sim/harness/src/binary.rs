@@ -74,7 +74,7 @@ impl Binary {
     /// Sets the regular expression for the line that a node prints when it becomes the leader, so
     /// that faults can target the leader.
     pub fn leader(mut self, pattern: &str) -> Binary {
-        self.0["roles"]["leader"] = pattern.into();
+        self.0["leadership"]["leader"] = pattern.into();
         self
     }
 }

@@ -19,7 +19,7 @@ pub(crate) struct WithSystem<A: clap::Args> {
     pub(crate) options: SystemOptions,
 }
 
-#[derive(clap::Args)]
+#[derive(clap::Args, Default)]
 pub(crate) struct SystemOptions {
     /// Use the unmodified binaries that this system file describes as the nodes
     #[cfg(feature = "binary")]
@@ -140,6 +140,26 @@ impl SystemOptions {
         packs.insert(0, Arc::new(pack));
         Ok(Systems::new(packs))
     }
+}
+
+/// Resolves an argument that is a system's name or else a system file. Returns the system's name,
+/// and the systems to look it up in.
+pub(crate) fn name_or_file<'a>(
+    given: Option<&'a str>,
+    builtin: &Systems,
+) -> Result<(Option<&'a str>, Systems), Error> {
+    #[cfg(feature = "binary")]
+    if let Some(path) = given.filter(|name| builtin.get(name).is_err())
+        && (path.contains(['/', '.']) || PathBuf::from(path).is_file())
+    {
+        let options = SystemOptions {
+            system: Some(path.into()),
+            ..SystemOptions::default()
+        };
+        let systems = options.apply(builtin, false)?;
+        return Ok((Some(systems.all()[0].name()), systems));
+    }
+    Ok((given, builtin.clone()))
 }
 
 /// Separates the values of `flag` into the one without a role and those of the form `ROLE=PATH`.

@@ -182,7 +182,7 @@ fn limits(
              `{cluster_state}`",
         ),
         ("transfer-leader" | "compact", _) if !has_leaders => {
-            Some("the system file has no `roles`, so the leader is unknown")
+            Some("the system file has no `leadership`, so the leader is unknown")
         }
         _ => None,
     };

@@ -2,6 +2,7 @@
 
 use crate::{
     format::{EXPORTS, FormatOf},
+    system_file,
     terminal::Progress,
 };
 use squall_engine::{
@@ -36,9 +37,9 @@ pub(crate) struct Args {
     /// The history, or `-` for standard input: Squall's history.jsonl, EDN, JSON, or a Jepsen or
     /// Porcupine log; may be gzipped
     file: PathBuf,
-    /// The system under test that a Squall history came from [default: the first system that can
-    /// parse the history's operations]
-    #[arg(long, value_name = "NAME")]
+    /// The system that a Squall history came from, by its name or its system file [default: the
+    /// first system that can parse the history's operations]
+    #[arg(long, value_name = "NAME|FILE")]
     system: Option<String>,
     /// The model to check against (see `squall list models`). If omitted for a Squall history, all
     /// checkers are run
@@ -130,8 +131,9 @@ impl Args {
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let format = if args.json { Format::JSON } else { args.format };
+    let (system, systems) = &system_file::name_or_file(args.system.as_deref(), systems)?;
     let options = CheckOptions {
-        system: args.system.clone(),
+        system: system.map(str::to_string),
         model: args.model.clone(),
         witness: args.witness,
         omit_call_details: !format.shows_calls(),

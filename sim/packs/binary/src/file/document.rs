@@ -61,7 +61,7 @@ arguments! {
         /// responds to a status request
         ready: Option<Pattern>,
         /// the output lines that show whether a node is the leader
-        roles: Option<Roles>,
+        roles as "leadership": Option<Roles>,
         /// the output lines that explain a fatal exit. If a pattern has groups, the message
         /// consists of those that matched
         fatal: List<Pattern>,

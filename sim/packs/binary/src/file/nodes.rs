@@ -53,7 +53,7 @@ arguments! {
         /// the output line that shows that a node is ready
         ready: Option<Pattern>,
         /// the output lines that show whether a node is the leader
-        roles: Option<Roles>,
+        roles as "leadership": Option<Roles>,
         /// the output lines that explain a fatal exit
         fatal: Option<List<Pattern>>,
         /// the exits after which the program is started again

@@ -28,7 +28,7 @@ arguments! {
 
 arguments! {
     /// The output lines that report whether a node is the leader.
-    pub(crate) struct Roles, "`roles`" {
+    pub(crate) struct Roles, "`leadership`" {
         /// the line that a node prints when it becomes the leader
         leader: RolePattern,
         /// the line that a node prints when it starts an election
