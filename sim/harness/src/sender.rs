@@ -87,7 +87,7 @@ impl<E: Env, C: Client> Sender for RustSender<E, C> {
             Ok(Err(CallError::Refused(why) | CallError::Unknown(why))) => {
                 Err(AttemptError::Unknown(why))
             }
-            Err(_) => Err(AttemptError::Unknown("no answer in time".to_string())),
+            Err(_) => Err(AttemptError::Unknown("no response in time".to_string())),
         }
     }
 

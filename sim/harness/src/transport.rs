@@ -90,7 +90,7 @@ impl Client for Handle {
         Box::pin(async move {
             outcome.await.unwrap_or_else(|_| {
                 assert!(!self.is_real, "the client's code panicked");
-                Outcome::Info("the client has ended".to_string())
+                Outcome::Info("the client's task has exited".to_string())
             })
         })
     }

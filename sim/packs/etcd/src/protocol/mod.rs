@@ -70,7 +70,7 @@ impl Protocol for EtcdProtocol {
             ),
             (
                 "hello",
-                "etcd's API has no greetings, and `extensions` does not list `hello`",
+                "etcd's API has no Hello service, and `extensions` does not list `hello`",
             ),
         ] {
             if !extensions.contains(&extension) {
