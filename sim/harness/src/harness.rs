@@ -12,7 +12,7 @@ use crate::{
 use squall_history::{CompletedOp, OpEnd, SeededStream as Rng, View};
 use squall_judge::{Checker, Verdict, check_linearizable_with};
 use squall_linear::{Model, OpKind};
-use squall_run::{NamedItem, Schema};
+use squall_run::{NamedItem, Profile, Schema};
 use std::{
     collections::BTreeMap,
     fmt::{Debug, Display},
@@ -22,6 +22,9 @@ use std::{
     net::SocketAddr,
     sync::Arc,
 };
+
+/// A change to the profile that the nodes state.
+type ProfileChange = Box<dyn FnOnce(&mut Profile) + Send + Sync>;
 
 /// A service under test, together with its client, workloads and checkers.
 ///
@@ -79,6 +82,7 @@ pub struct Harness<O: Operation, A: Response> {
     pub(crate) workloads: Vec<Generator<O>>,
     pub(crate) checkers: Vec<Checker>,
     pub(crate) bugs: Vec<NamedItem>,
+    pub(crate) profile: Vec<ProfileChange>,
     pub(crate) probe: Option<O>,
     pub(crate) schema: Option<Schema>,
 }
@@ -100,6 +104,7 @@ impl<O: Operation, A: Response> Harness<O, A> {
             workloads: vec![],
             checkers: vec![],
             bugs: vec![],
+            profile: vec![],
             probe: None,
             schema: None,
         }

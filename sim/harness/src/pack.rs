@@ -36,7 +36,10 @@ impl<O: Operation, A: Response> Harness<O, A> {
         });
         let suite: Arc<dyn Suite> = Arc::new(CustomSuite::new::<A>(self.workloads, self.probe));
         let checkers = suite.checkers().iter().chain(&self.checkers);
-        let system = System::new(leak(&self.name), &self.about, nodes, suite, transport);
+        let mut system = System::new(leak(&self.name), &self.about, nodes, suite, transport);
+        for change in self.profile {
+            change(system.profile_mut());
+        }
         Ok(Arc::new(
             system.with_checkers(checkers.map(isolated).collect()),
         ))

@@ -3,7 +3,7 @@
 use crate::{leak::leak, node::Node};
 use squall_history::{Event, EventKind, EventSubject};
 use squall_host::named::{CodeSite, CodeSiteKind, code_sites};
-use squall_run::{BoxFuture, Capabilities, Failpoint, NamedItem, NodeContext, Nodes};
+use squall_run::{BoxFuture, Capabilities, Failpoint, NamedItem, NodeContext, Nodes, Profile};
 
 /// Starts the service on a node. The future runs as long as the node's process.
 pub(crate) type ServiceFn = dyn Fn(Node) -> BoxFuture<'static, Result<(), String>> + Send + Sync;
@@ -74,13 +74,14 @@ impl Nodes for ServiceNodes {
         }
     }
 
-    fn capabilities(&self) -> Capabilities {
-        Capabilities {
+    fn profile(&self) -> Profile {
+        let capabilities = Capabilities {
             leaders: self.has_leaders,
             durable: true,
             retries: true,
             ..Capabilities::NOTHING
-        }
+        };
+        Profile::new(capabilities, None)
     }
 
     fn bugs(&self) -> Vec<NamedItem> {

@@ -399,3 +399,24 @@ fn leadership_must_settle_unless_it_may_change_without_faults() {
         assert_eq!(found, expect, "{terms} terms in {text}");
     }
 }
+
+#[test]
+fn a_harness_states_its_profile() {
+    use squall_harness::{Framing, Tolerance};
+    let failover = std::time::Duration::from_secs(20);
+    let harness = holding(|_| 0).failover(failover).framing(Framing::Http2);
+    let harness = harness
+        .tolerates(Tolerance::AllButOne)
+        .unsupported_fault("pause");
+    let systems = squall_engine::Systems::new(vec![harness.pack()]);
+    let parse = |keys: &str| {
+        let text = format!("format: 1\nname: x\nduration: 2s\n{TWO_IDLE_NODES}\n{keys}");
+        squall_engine::scenario::parse("x", &text, &systems).map_err(|error| error.to_string())
+    };
+    let scenario = parse("").unwrap().scenario;
+    assert!(scenario.liveness.within > failover);
+    assert_eq!(scenario.profile().framing, Framing::Http2);
+    assert_eq!(scenario.profile().tolerance, Tolerance::AllButOne);
+    let error = parse("faults: [{ at: 1s, pause: { target: n1, for: 1s } }]").err();
+    assert!(error.unwrap().contains("`unsupported_fault`"));
+}

@@ -14,11 +14,11 @@ impl BinaryNodes {
     }
 
     pub fn has_leaders(&self) -> bool {
-        self.capabilities().leaders
+        self.profile().capabilities.leaders
     }
 
     pub fn has_tuning(&self) -> bool {
-        self.capabilities().tuning
+        self.profile().capabilities.tuning
     }
 
     pub fn events(&self) -> impl Iterator<Item = EventInfo> {

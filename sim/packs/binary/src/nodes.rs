@@ -8,11 +8,8 @@ use crate::{
     programs::{Overrides, node_programs},
 };
 use squall_history::{Dependency, DependencyKind, Event, NodeId};
-use squall_run::{BoxFuture, Capabilities, NodeContext, Nodes, protocol::Protocol};
-use squall_scenario::{
-    BinarySystem, NodeRole,
-    faults::{Family, REGISTRY},
-};
+use squall_run::{BoxFuture, Capabilities, NodeContext, Nodes, Profile, protocol::Protocol};
+use squall_scenario::{BinarySystem, NodeRole, faults::Requirement};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
 
 /// The [`Nodes`] that run the binaries of a system file.
@@ -99,21 +96,26 @@ impl Nodes for BinaryNodes {
         Box::pin(self.launcher.clone().boot(node))
     }
 
-    fn capabilities(&self) -> Capabilities {
+    fn profile(&self) -> Profile {
         // A swarm varies these settings together.
         let varied = ["heartbeat", "election_timeout", "snapshot_every"];
-        Capabilities {
+        let capabilities = Capabilities {
             leaders: self.launcher.kinds.iter().any(|kind| kind.roles.is_some()),
             tuning: varied.iter().all(|it| self.limits.settings.contains(it)),
             admin: self.launcher.protocol.is_some(),
             durable: true,
             retries: true,
             ..Capabilities::NOTHING
+        };
+        let mut profile = Profile::new(capabilities, Some(Arc::new(self.limits.clone())));
+        let document = &self.launcher.document;
+        (profile.failover, profile.framing) = (document.failover, document.framing);
+        profile.tolerance = document.tolerates;
+        for (name, role) in &document.nodes.0 {
+            let own = role.tolerates.map(|it| (name.clone(), it));
+            profile.role_tolerance.extend(own);
         }
-    }
-
-    fn binary_system(&self) -> Option<Arc<BinarySystem>> {
-        Some(Arc::new(self.limits.clone()))
+        profile
     }
 
     fn reported_events(&self) -> Vec<Event> {
@@ -167,35 +169,7 @@ fn limits(
         ))
     });
     limits.roles = roles.collect();
-    let has_roles = !limits.roles.is_empty();
-    let can_join = document.passes("peers") && document.passes("cluster_state");
-    let has_leaders = kinds.iter().any(|kind| kind.roles.is_some());
-    let reason = |name: &str, family: Family| match (name, family) {
-        (_, Family::Failpoint) => Some("an unmodified binary has no failpoints"),
-        (_, Family::Http2) => Some("Squall cannot reach into the HTTP/2 library of a binary"),
-        _ if !has_admin => None,
-        ("wipe", _) | (_, Family::Membership) if has_roles => {
-            Some("the members of a cluster with roles cannot change")
-        }
-        ("grow" | "replace" | "wipe", _) if !can_join => Some(
-            "a node can join a running cluster only if the system file uses `{peers}` and \
-             `{cluster_state}`",
-        ),
-        ("transfer-leader" | "compact", _) if !has_leaders => {
-            Some("the system file has no `leadership`, so the leader is unknown")
-        }
-        _ => None,
-    };
-    let faults = REGISTRY.iter();
-    let unsupported = faults.filter_map(|kind| Some((kind.name, reason(kind.name, kind.family)?)));
-    limits.unsupported_faults = unsupported.collect();
-    if !has_admin {
-        limits.opt_in_faults.push((
-            "wipe",
-            "few services allow a node to return with an empty disk; name it in `swarm.kinds` if \
-             this one does",
-        ));
-    }
+    restrict_faults(document, has_admin, &mut limits);
     for (setting, placeholder) in [
         ("heartbeat", "heartbeat_ms"),
         ("election_timeout", "election_timeout_ms"),
@@ -210,4 +184,35 @@ fn limits(
     limits.min_election_heartbeats = document.min_election_heartbeats.to_u32();
     limits.can_upgrade = kinds.iter().any(|kind| kind.upgrade.is_some());
     limits
+}
+
+/// Adds the faults that cannot apply to `limits`. `has_admin` is true if a protocol administers the
+/// nodes.
+fn restrict_faults(document: &Document, has_admin: bool, limits: &mut BinarySystem) {
+    use Requirement::*;
+    let unsupported = &mut limits.unsupported_faults;
+    unsupported.extend(Failpoints.faults("an unmodified binary has no failpoints"));
+    let reason = "Squall cannot reach into the HTTP/2 library of a binary";
+    unsupported.extend(Http2Hooks.faults(reason));
+    for fault in &document.unsupported_faults.0 {
+        unsupported.push((fault.0, "the system file lists it in `unsupported_faults`"));
+    }
+    if !has_admin {
+        let reason = "few services allow a node to return with an empty disk; name it in \
+                      `swarm.kinds` if this one does";
+        return limits.opt_in_faults.extend(EmptyRestart.faults(reason));
+    }
+    if !limits.roles.is_empty() {
+        let reason = "the members of a cluster with roles cannot change";
+        unsupported.extend(MemberChanges.faults(reason));
+    }
+    if !(document.passes("peers") && document.passes("cluster_state")) {
+        let reason = "a node can join a running cluster only if the system file uses `{peers}` \
+                      and `{cluster_state}`";
+        unsupported.extend(Joining.faults(reason));
+    }
+    if document.kinds().iter().all(|kind| kind.roles.is_none()) {
+        let reason = "the system file has no `leadership`, so the leader is unknown";
+        unsupported.extend(KnownLeader.faults(reason));
+    }
 }

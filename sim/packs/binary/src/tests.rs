@@ -77,6 +77,12 @@ fn errors_in_a_system_file_have_a_location() {
         ("mounts: { /etc/../data: a }", "must be an absolute path"),
         ("mounts: { /data/x: a }", "must be outside `/data`"),
         ("ports: { client: 70000 }", "`client` must be"),
+        ("failover: 0s", "`failover` must be from 10ms to 600s"),
+        ("unsupported_faults: [puase]", "did you mean `pause`"),
+        (
+            "events: { lock-acquired: a }",
+            "Squall detects `lock-acquired` itself",
+        ),
         ("cpus: 0", "`cpus` must be"),
         ("upgrade: { args: [] }", "needs the key `binary`"),
         ("min_election_heartbeats: 5", "has no effect here"),
@@ -223,6 +229,29 @@ fn plans_record_the_system_file_and_round_trip() {
             assert!(reread.cluster.election_timeout.0.min >= reread.cluster.heartbeat * 5);
         }
     }
+}
+
+#[test]
+fn a_system_file_states_its_profile() {
+    use squall_run::{Framing, Tolerance};
+    let system = format!(
+        "{MINIMAL}failover: 20s\ntolerates: all-but-one\nframing: http2
+unsupported_faults: [pause]\nnodes: {{ a: {{ count: 1, tolerates: 1 }}, b: {{}} }}"
+    );
+    let profile = pack(&system).profile();
+    assert_eq!(profile.failover.unwrap().as_secs(), 20);
+    assert_eq!(profile.framing, Framing::Http2);
+    assert_eq!(profile.tolerance, Tolerance::AllButOne);
+    assert_eq!(
+        profile.role_tolerance,
+        [("a".to_string(), Tolerance::Count(1))].into()
+    );
+    let pause = scenario("faults: [{ at: 1s, pause: { target: n1, for: 1s } }]");
+    assert!(
+        parse(&system, &pause)
+            .unwrap_err()
+            .contains("`unsupported_faults`")
+    );
 }
 
 #[test]

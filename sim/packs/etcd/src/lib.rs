@@ -31,7 +31,7 @@ use squall_cluster::{
 use squall_env::Env;
 use squall_history::{LogEntryMeta, NodeId, Observation, Role};
 use squall_run::{
-    Admin, AsSystem, BoxFuture, Capabilities, Failpoint, NamedItem, NodeContext, Nodes, Reporter,
+    Admin, AsSystem, BoxFuture, Failpoint, NamedItem, NodeContext, Nodes, Profile, Reporter,
     SimEnv, System,
 };
 use std::{
@@ -92,8 +92,8 @@ const FAILPOINTS: [Failpoint; ClusterFailpoint::ALL.len()] = {
 struct ClusterNodes;
 
 impl Nodes for ClusterNodes {
-    fn capabilities(&self) -> Capabilities {
-        Capabilities::EVERYTHING
+    fn profile(&self) -> Profile {
+        Profile::default()
     }
 
     fn prepare(&self) {

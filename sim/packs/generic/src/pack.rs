@@ -10,7 +10,7 @@ use squall_history::{Codec, Failure, Op, Outcome, Ownership, View};
 use squall_linear::RawHistory;
 use squall_run::{
     AsSystem, BoxFuture, Capabilities, Checker, Client, ClientContext, EventInfo, FinalReads,
-    HolderTarget, NodeContext, Nodes, ServiceEvents, Suite, System, Transport,
+    HolderTarget, NodeContext, Nodes, Profile, ServiceEvents, Suite, System, Transport,
 };
 use squall_scenario::workloads::WorkloadKind;
 use std::sync::{Arc, LazyLock};
@@ -88,12 +88,13 @@ impl Suite for GenericSuite {
 struct Missing;
 
 impl Nodes for Missing {
-    fn capabilities(&self) -> Capabilities {
-        Capabilities {
+    fn profile(&self) -> Profile {
+        let capabilities = Capabilities {
             durable: true,
             retries: true,
             ..Capabilities::NOTHING
-        }
+        };
+        Profile::new(capabilities, None)
     }
 
     fn needs_system_file(&self) -> bool {

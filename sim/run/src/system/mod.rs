@@ -12,7 +12,7 @@ use squall_history::{Codec, Dependency, Event, Ownership, View};
 use squall_judge::Checker;
 use squall_linear::RawHistory;
 use squall_scenario::{
-    BinarySystem, Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem,
+    BinarySystem, Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem, Profile,
     workloads::WorkloadKind,
 };
 use squall_wire::Schema;
@@ -29,6 +29,7 @@ pub struct System {
     nodes: Arc<dyn Nodes>,
     suite: Arc<dyn Suite>,
     transport: Arc<dyn Transport>,
+    profile: Profile,
     checkers: &'static [Checker],
     events: &'static [EventInfo],
     /// Hashing programs is slow, so this is computed on first use.
@@ -52,19 +53,25 @@ impl System {
                 events.push(EventInfo { event, never });
             }
         }
-        let is_observable = nodes.binary_system().is_none();
+        let profile = nodes.profile();
         let checkers = suite.checkers().iter().map(|it| Checker { ..*it });
-        let checkers = checkers.filter(|checker| is_observable || checker.client_side);
+        let checkers = checkers.filter(|checker| profile.binary.is_none() || checker.client_side);
         System {
             name,
             about: about.to_string().leak(),
             checkers: Vec::from_iter(checkers).leak(),
             events: events.leak(),
+            profile,
             nodes,
             suite,
             transport,
             environment: OnceLock::new(),
         }
+    }
+
+    /// Returns the profile, to override what the nodes state.
+    pub fn profile_mut(&mut self) -> &mut Profile {
+        &mut self.profile
     }
 
     /// Replaces the suite's checkers.
@@ -98,11 +105,15 @@ impl<T: AsSystem> Pack for T {
     }
 
     fn gives(&self) -> Capabilities {
-        self.as_system().nodes.capabilities()
+        self.as_system().profile.capabilities
     }
 
     fn binary_system(&self) -> Option<Arc<BinarySystem>> {
-        self.as_system().nodes.binary_system()
+        self.as_system().profile.binary.clone()
+    }
+
+    fn profile(&self) -> Profile {
+        self.as_system().profile.clone()
     }
 
     fn needs_system_file(&self) -> bool {

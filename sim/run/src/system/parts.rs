@@ -9,24 +9,18 @@ use squall_history::{Codec, Dependency, Event, NodeId, Ownership, View};
 use squall_judge::Checker;
 use squall_linear::RawHistory;
 use squall_scenario::{
-    BinarySystem, Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem,
-    workloads::WorkloadKind,
+    EventInfo, Failpoint, HolderTarget, NamedItem, Profile, workloads::WorkloadKind,
 };
 use squall_wire::Schema;
-use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
+use std::{collections::BTreeMap, net::SocketAddr};
 
 /// The servers of a system: how they start, and what faults can do to them.
 pub trait Nodes: Send + Sync {
     /// Returns the main future of a node's process, at every boot.
     fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>>;
 
-    /// Returns the optional features that scenarios can use.
-    fn capabilities(&self) -> Capabilities;
-
-    /// Returns the description of the system file, if the nodes are unmodified binaries.
-    fn binary_system(&self) -> Option<Arc<BinarySystem>> {
-        None
-    }
+    /// Returns the facts that faults and deadlines are fitted to.
+    fn profile(&self) -> Profile;
 
     /// Returns true for a placeholder, which the nodes of a system file must replace.
     fn needs_system_file(&self) -> bool {

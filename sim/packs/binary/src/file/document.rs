@@ -7,13 +7,13 @@ use super::{
     nodes::{NodeKind, Role, RoleName},
     ports::Ports,
     protocols::{Extension, ProtocolName},
-    sections::{CpuModelName, Disk, Peers, Restart, Roles, Upgrade},
+    sections::{CpuModelName, Disk, FaultName, Peers, Restart, Roles, Upgrade},
     values::{Date, EventName, HostPath, List, Map, MountPoint, Name, Pattern, Text, VariableName},
 };
 use crate::template::Template;
 use sha2::{Digest, Sha256};
 use squall_scenario::{
-    Number,
+    Framing, Number, Profile, Tolerance,
     language::{Check, Value, arguments, canonical, default_arguments},
 };
 use std::time::Duration;
@@ -53,6 +53,15 @@ arguments! {
         ports: Ports,
         /// the form of the `{peers}` placeholder
         peers: Peers = default_arguments(),
+        /// the longest time that the service normally needs to resume after losing a node. Random
+        /// outages and default deadlines scale with it
+        failover: Option<Duration>,
+        /// how many nodes, of each role if there are roles, may fail for good
+        tolerates: Tolerance = Tolerance::Minority,
+        /// the format of the bytes on all connections, which determines what `corrupt` does
+        framing: Framing = Framing::Opaque,
+        /// the kinds of fault that the service is not meant to survive
+        unsupported_faults: List<FaultName>,
         /// the shortest election timeout that the program accepts, in heartbeat intervals
         min_election_heartbeats: Number<1, 1_000> = Number(1),
         /// the time between the first start of one initial node and that of the next
@@ -106,6 +115,13 @@ fn check(document: &Document, check: &mut Check<'_>) {
         check.error(key, message).help = Some(help.to_string());
     };
     let kinds = document.kinds();
+    if let Some(time) = document.failover
+        && !Profile::FAILOVER_RANGE.contains(&time)
+    {
+        let (min, max) = Profile::FAILOVER_RANGE.into_inner();
+        let message = format!("`failover` must be from {min:?} to {max:?}, found {time:?}");
+        error("failover", message, "write a time such as `20s`");
+    }
     if document.min_election_heartbeats.0 > 1 && !document.may_pass("election_timeout_ms") {
         let key = "min_election_heartbeats";
         let help = "remove it, or use `{election_timeout_ms}` in `args`, `env` or `files`";

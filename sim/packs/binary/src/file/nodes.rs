@@ -10,7 +10,7 @@ use super::{
     },
 };
 use crate::template::Template;
-use squall_scenario::{Number, language::arguments};
+use squall_scenario::{Number, Tolerance, language::arguments};
 
 /// The keys of `nodes`.
 #[derive(Clone, Debug, PartialEq)]
@@ -36,6 +36,8 @@ arguments! {
         count: Option<Number<1, 9>>,
         /// whether clients send their requests to these nodes
         clients: bool = true,
+        /// how many of these nodes may fail for good
+        tolerates: Option<Tolerance>,
         /// the program. A role that has its own does not inherit `upgrade`
         binary: Option<HostPath>,
         /// the program's arguments

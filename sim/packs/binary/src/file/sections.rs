@@ -2,7 +2,10 @@
 
 use super::values::{HostPath, List, Map, RolePattern, Text, VariableName};
 use crate::template::Template;
-use squall_scenario::language::{arguments, words};
+use squall_scenario::{
+    faults::REGISTRY,
+    language::{arguments, word_value, words},
+};
 
 arguments! {
     /// The program that nodes are upgraded to.
@@ -70,3 +73,13 @@ words! {
         Always = "always",
     }
 }
+
+/// The name of a kind of fault.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct FaultName(pub(crate) &'static str);
+
+word_value!(
+    FaultName,
+    "a kind of fault",
+    Vec::from_iter(REGISTRY.iter().map(|it| (it.name, FaultName(it.name))))
+);

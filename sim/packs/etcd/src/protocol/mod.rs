@@ -17,7 +17,7 @@ use squall_run::{
     BoxFuture, Client, ClientContext, NodeContext, Schema, SimEnv, Suite, Transport,
     protocol::{Member, Ports, Protocol, Readiness},
 };
-use squall_scenario::BinarySystem;
+use squall_scenario::{BinarySystem, faults::Requirement::SnapshotRequest};
 use std::{sync::Arc, time::Duration};
 
 /// The interval between status requests to a node that is starting.
@@ -56,8 +56,7 @@ impl Protocol for EtcdProtocol {
     }
 
     fn restrict(&self, extensions: &[&str], limits: &mut BinarySystem) {
-        limits.unsupported_faults.push((
-            "snapshot",
+        limits.unsupported_faults.extend(SnapshotRequest.faults(
             "etcd's API has no request that makes a node write a Raft snapshot; lower \
              `cluster.snapshot_every` instead",
         ));
