@@ -12,7 +12,7 @@ use crate::{
 use squall_history::{CompletedOp, OpEnd, SeededStream as Rng, View};
 use squall_judge::{Checker, Verdict, check_linearizable_with};
 use squall_linear::{Model, OpKind};
-use squall_run::{NamedItem, Profile, Schema};
+use squall_run::{NamedItem, Profile, Schema, Suite};
 use std::{
     collections::BTreeMap,
     fmt::{Debug, Display},
@@ -31,7 +31,8 @@ type ProfileChange = Box<dyn FnOnce(&mut Profile) + Send + Sync>;
 /// `O` is the type of operations and `A` the type of responses. A harness needs a
 /// [service](Self::service), a [client](Self::client_fn) and a [workload](Self::workload). Finish
 /// it with [`test`](Self::test) in a test function, or with [`main`](Self::main) to get a program
-/// with all of `squall`'s commands. For a key-value store, start from [`Harness::kv`].
+/// with all of `squall`'s commands. For a key-value store, start from [`Harness::kv`], and for
+/// sets, queues or locks from [`Harness::generic`].
 ///
 /// ```no_run
 /// # use squall_harness as squall;
@@ -79,6 +80,8 @@ pub struct Harness<O: Operation, A: Response> {
     pub(crate) binary: Option<crate::binary::BinaryService>,
     pub(crate) clients: Option<ClientFactory>,
     pub(crate) payloads: &'static Payloads<O, A>,
+    /// The ready-made suite, if the harness has no workloads of its own.
+    pub(crate) suite: Option<Arc<dyn Suite>>,
     pub(crate) workloads: Vec<Generator<O>>,
     pub(crate) checkers: Vec<Checker>,
     pub(crate) bugs: Vec<NamedItem>,
@@ -101,6 +104,7 @@ impl<O: Operation, A: Response> Harness<O, A> {
             binary: None,
             clients: None,
             payloads: &Payloads::CUSTOM,
+            suite: None,
             workloads: vec![],
             checkers: vec![],
             bugs: vec![],

@@ -33,6 +33,7 @@ mod canonical;
 mod client;
 mod compat;
 mod final_ops;
+pub mod generic;
 mod harness;
 pub mod kv;
 mod leak;

@@ -9,7 +9,7 @@ use crate::{
     suite::CustomSuite,
     transport::RustTransport,
 };
-use squall_run::{Nodes, Pack, Suite, System};
+use squall_run::{Nodes, Pack, System};
 use std::{process::ExitCode, sync::Arc};
 
 impl<O: Operation, A: Response> Harness<O, A> {
@@ -34,7 +34,17 @@ impl<O: Operation, A: Response> Harness<O, A> {
             uses_env: self.use_env,
             schema: self.schema,
         });
-        let suite: Arc<dyn Suite> = Arc::new(CustomSuite::new::<A>(self.workloads, self.probe));
+        assert!(
+            self.suite.is_none() || (self.workloads.is_empty() && self.probe.is_none()),
+            "a generic harness cannot have a `workload` or a `probe`"
+        );
+        let suite = self
+            .suite
+            .unwrap_or_else(|| Arc::new(CustomSuite::new::<A>(self.workloads, self.probe)));
+        for name in self.checkers.iter().map(|checker| checker.name) {
+            let is_new = suite.checkers().iter().all(|known| known.name != name);
+            assert!(is_new, "a generic harness already has the checker `{name}`");
+        }
         let checkers = suite.checkers().iter().chain(&self.checkers);
         let mut system = System::new(leak(&self.name), &self.about, nodes, suite, transport);
         for change in self.profile {

@@ -4,6 +4,7 @@
 #[cfg(all(feature = "binary", target_os = "linux", target_arch = "x86_64"))]
 mod binary;
 mod features;
+mod generic;
 mod hazards;
 mod init;
 mod ledger;

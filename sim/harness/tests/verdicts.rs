@@ -10,8 +10,8 @@ use squall_harness::{
     },
 };
 use squall_history::{EntryKind, History};
-use squall_run::{Pack, RunError, run, service};
-use squall_scenario::{Vocabulary, parse, plan};
+use squall_run::{Pack, RunError, run};
+use squall_scenario::plan;
 use std::{
     collections::{BTreeMap, BinaryHeap},
     io,
@@ -91,20 +91,15 @@ fn register(one_in: u64) -> Harness<Op, u32> {
         })
 }
 
-fn simulate(pack: &Arc<dyn Pack>, body: &str) -> Result<History, RunError> {
+pub(crate) fn simulate(pack: &Arc<dyn Pack>, body: &str) -> Result<History, RunError> {
     let text = format!("format: 1\nname: x\nduration: 1s\nliveness: {{ within: 2s }}\n{body}\n");
     simulate_text(pack, &text)
 }
 
 fn simulate_text(pack: &Arc<dyn Pack>, text: &str) -> Result<History, RunError> {
-    let scenario = parse(
-        "x",
-        text,
-        &Vocabulary {
-            services: vec![Arc::new(service(&**pack))],
-        },
-    )
-    .unwrap_or_else(|e| panic!("{e}"));
+    let systems = squall_engine::Systems::new(vec![pack.clone()]);
+    let loaded = squall_engine::scenario::parse("x", text, &systems);
+    let scenario = loaded.unwrap_or_else(|e| panic!("{e}")).scenario;
     run(&plan(&scenario, 1), pack.clone()).map(|run| run.history)
 }
 
@@ -156,13 +151,24 @@ fn liveness_finds_stuck_writes_even_if_the_workload_offers_none_after_the_heal()
 
 #[test]
 fn a_refused_connection_is_a_failure_only_if_the_call_sent_nothing() {
-    for (sends_first, expect) in [(false, "fail"), (true, "info")] {
+    for (sends_first, connects, expect) in [
+        (false, true, "fail"),
+        (true, true, "info"),
+        (true, false, "fail"),
+    ] {
         let client = move |node: SocketAddr, op: Op| async move {
             if sends_first {
                 call(node, op.clone()).await?;
             }
+            // The outcome must not depend on the text of either error.
+            if !connects {
+                return Err(CallError::refused("could not connect: no backend"));
+            }
             // Nothing listens on this port of the simulated node.
-            call(SocketAddr::new(node.ip(), 1), op).await
+            match call(SocketAddr::new(node.ip(), 1), op).await {
+                Err(CallError::Refused(why)) => Err(CallError::Refused(format!("put: {why}"))),
+                other => other,
+            }
         };
         let pack = register(1)
             .service(|node| serve(node, Some))

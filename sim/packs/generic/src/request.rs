@@ -10,7 +10,7 @@ use squall_history::{NodeId, OpRequest, abbreviate};
 use std::{collections::BTreeMap, fmt};
 
 /// One step of a transaction: a read of a list, or an append to it.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Step {
@@ -26,7 +26,7 @@ pub struct Step {
 /// An operation. The fields that [`OpSpec::fields`] does not list are empty.
 ///
 /// Checkers see only the history, so each request also records how it is to be checked.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub struct Request {
     /// The kind of object, if [`Workload`] has a variant for it. Prefer [`Request::names`].

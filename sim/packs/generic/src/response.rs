@@ -63,10 +63,7 @@ impl Response {
             ),
             Returns::List | Returns::Set => (
                 value.and_then(list).map(|mut values| {
-                    if returns == Returns::Set {
-                        // Numeric order makes a gap visible.
-                        values.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
-                    }
+                    sort_if_set(&mut values, request);
                     Response::List(values)
                 }),
                 "a list of strings or numbers",
@@ -82,6 +79,38 @@ impl Response {
             Returns::Nothing | Returns::Removal => return Ok(Response::Done),
         };
         response.ok_or(expected)
+    }
+
+    /// Returns a response that a Rust client built for `request`, in the form that checkers expect.
+    ///
+    /// # Errors
+    /// If the operation cannot have such a response.
+    pub fn checked(mut self, request: &Request) -> Result<Response, String> {
+        use Response::*;
+        let (fits, expected) = match request.operation().returns {
+            Returns::Nothing => (self == Done, "`Done`"),
+            Returns::Removal => (matches!(self, Done | Absent), "`Done` or `Absent`"),
+            Returns::Value => (matches!(self, Value(_)), "`Value`"),
+            Returns::Count => (matches!(self, Count(_)), "`Count`"),
+            Returns::Counts => (matches!(self, Counts(_)), "`Counts`"),
+            Returns::List | Returns::Set => (matches!(self, List(_)), "`List`"),
+            Returns::Applied => (matches!(self, Applied(_)), "`Applied`"),
+            Returns::Grant => (
+                matches!(self, Applied(_) | Token(_)),
+                "`Applied` or `Token`",
+            ),
+            Returns::Steps => (
+                matches!(&self, Steps(lists) if lists.len() == request.steps.len()),
+                "`Steps` with one list per step",
+            ),
+        };
+        if !fits {
+            return Err(format!("the response must be {expected}, found `{self}`"));
+        }
+        if let List(values) = &mut self {
+            sort_if_set(values, request);
+        }
+        Ok(self)
     }
 
     /// Returns the response to an acquire that got this fencing token, or `None` unless it is an
@@ -111,6 +140,13 @@ impl Response {
             Response::Steps(steps) => steps.get(step).map_or(&[], Vec::as_slice),
             _ => &[],
         }
+    }
+}
+
+/// Puts the members of a set in numeric order, which makes a gap visible.
+fn sort_if_set(values: &mut [String], request: &Request) {
+    if request.operation().returns == Returns::Set {
+        values.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
     }
 }
 

@@ -25,7 +25,7 @@ pub(crate) const MANY: usize = 20;
 /// The maximum number of different errors in a message.
 const ERRORS_SHOWN: usize = 3;
 
-pub(crate) const ADVICE: &str = "Check the client in the system file";
+pub(crate) const ADVICE: &str = "Check the client in the system file or harness";
 
 pub(super) const CHECKER: Checker = Checker {
     name: PRECONDITION,
