@@ -155,7 +155,7 @@ fn a_response_of_the_wrong_variant_is_a_setup_error() {
     let done = |node, request| async move { call(node, request).await.map(|_| Response::Done) };
     let all = verdicts(&in_process(false).client_fn(done).pack(), SET_AND_QUEUE);
     assert!(
-        matches!(&all["client-setup"], Verdict::Unknown(why) if why.contains("must be `List`")),
+        matches!(&all["client-setup"], Verdict::Unknown(why) if why.contains("must be `Value`")),
         "{all:#?}"
     );
 }

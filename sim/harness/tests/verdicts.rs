@@ -174,7 +174,8 @@ fn a_refused_connection_is_a_failure_only_if_the_call_sent_nothing() {
             .service(|node| serve(node, Some))
             .client_fn(client)
             .pack();
-        let body = "cluster: { nodes: 1 }\nworkloads: [ script: { ops: [ { at: 100ms, op: { put: [0, 7] } } ] } ]";
+        let body = "cluster: { nodes: 1 }\nclients: { retries: 0 }\n\
+                    workloads: [ script: { ops: [ { at: 100ms, op: { put: [0, 7] } } ] } ]";
         let outcome = simulate(&pack, body)
             .unwrap()
             .iter()

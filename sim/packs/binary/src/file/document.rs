@@ -56,7 +56,7 @@ arguments! {
         /// the longest time that the service normally needs to resume after losing a node. Random
         /// outages and default deadlines scale with it
         failover: Option<Duration>,
-        /// how many nodes, of each role if there are roles, may fail for good
+        /// the number of nodes, of each role if there are roles, that may fail permanently
         tolerates: Tolerance = Tolerance::Minority,
         /// the format of the bytes on all connections, which determines what `corrupt` does
         framing: Framing = Framing::Opaque,

@@ -36,7 +36,7 @@ arguments! {
         count: Option<Number<1, 9>>,
         /// whether clients send their requests to these nodes
         clients: bool = true,
-        /// how many of these nodes may fail for good
+        /// the number of these nodes that may fail permanently
         tolerates: Option<Tolerance>,
         /// the program. A role that has its own does not inherit `upgrade`
         binary: Option<HostPath>,
