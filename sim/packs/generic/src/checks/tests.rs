@@ -422,7 +422,7 @@ fn a_correct_service_passes_every_workload_despite_unknown_outcomes() {
         "lock: { keys: 2 }",
         "list-append: {}",
         "list-append: { max_steps: 4 }",
-        "bank: {}",
+        "bank: { isolation: strict-serializable, think: 50ms }",
         "bank: { keys: 2, accounts: 2, isolation: serializable }",
     ] {
         assert_valid(workload, Fault::None);
@@ -587,7 +587,8 @@ fn transactions_are_checked_at_their_isolation_level() {
 
 #[test]
 fn a_bank_keeps_its_total_and_has_no_overdrafts() {
-    let (strict, weak) = ("bank: {}", "bank: { isolation: serializable, settle: 40s }");
+    let strict = "bank: { isolation: strict-serializable }";
+    let weak = "bank: { settle: 40s }";
     assert_violates(weak, Fault::HalfTransfers, "balances", "wrong-total");
     assert_violates(weak, Fault::Overdrafts, "balances", "negative-balance");
     assert_violates(strict, Fault::StaleReads, "linearizable", "no-order");

@@ -76,7 +76,7 @@ arguments! {
         /// relative weight of each operation
         mix: Mix<Ops> = Mix::of(&[1, 1]),
         /// the isolation level to check; the two lower ones allow stale reads
-        isolation: Isolation = Isolation::default(),
+        isolation: Isolation = Isolation(Guarantee::Serializable),
         /// below `strict-serializable`, the time for which the final read is repeated
         settle: Settle = Settle::DEFAULT,
         /// seed for generating operations; if omitted, one is drawn at random
@@ -86,7 +86,7 @@ arguments! {
 }
 
 /// An isolation level at which every read has the right total.
-#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 struct Isolation(Guarantee);
 
 word_value!(
