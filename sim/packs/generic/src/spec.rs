@@ -1,4 +1,4 @@
-//! What a client must know about a workload: its operations, their fields and their results.
+//! The interface of a workload: its operations, their fields and their results.
 
 use serde::{Deserialize, Serialize};
 
@@ -67,12 +67,12 @@ impl WorkloadSpec {
 pub struct OpSpec {
     /// The name that scripts, system files and client programs use.
     pub name: &'static str,
-    /// What the service must do, with the fields in braces.
+    /// A description for the schema, with the fields in braces.
     pub about: &'static str,
     /// The fields of its requests. Those that [`Request`](crate::Request) does not declare are
     /// [numbers](crate::Request::number).
     pub fields: &'static [&'static str],
-    /// What it does to its object.
+    /// Its effect on its object.
     pub action: Action,
     /// The form of its result.
     pub returns: Returns,
@@ -129,7 +129,7 @@ impl OpSpec {
     }
 }
 
-/// What an operation does to its object.
+/// The effect of an operation on its object.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Action {
