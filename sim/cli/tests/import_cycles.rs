@@ -1,353 +1,150 @@
 //! Checks that the modules of each crate have no import cycles.
+//!
+//! A module and its submodules may use each other, as a registry and its entries do. A cycle is
+//! therefore allowed if it has both a step down into a submodule and a step up to an ancestor.
 
-use crate::support;
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fs,
-    path::{Path, PathBuf},
-};
+use crate::support::source::{ItemPath, SOURCES, Source};
+use std::collections::{BTreeMap, BTreeSet};
 
-/// The tolerated cycles, each with its crate, its modules and the reason. Do not add entries.
-const ALLOWED_CYCLES: &[(&str, &[&str], &str)] = &[];
+/// The modules of a crate, keyed by their path from its root.
+type Modules<'a> = BTreeMap<ItemPath, &'a Source>;
 
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../..")
-        .canonicalize()
-        .unwrap()
-}
+/// The modules that each module uses, with the paths through which it uses them.
+type Graph = BTreeMap<ItemPath, BTreeMap<ItemPath, BTreeSet<String>>>;
 
-/// Returns the path of each crate from the repository root, and its `src` directory.
-fn source_dirs() -> Vec<(String, PathBuf)> {
-    let files = ["sim", "cluster-under-test"]
-        .into_iter()
-        .flat_map(|top| support::files_below(&root().join(top)));
-    let crates = files
-        .filter(|path| path.ends_with("Cargo.toml"))
-        .map(|manifest| manifest.parent().unwrap().to_path_buf());
-    let with_sources = crates.filter(|dir| dir.join("src").is_dir());
-    let found: Vec<_> = with_sources
-        .map(|dir| {
-            (
-                dir.strip_prefix(root()).unwrap().display().to_string(),
-                dir.join("src"),
-            )
-        })
-        .collect();
-    assert!(
-        found.iter().any(|(name, _)| name == "sim/packs/etcd/model"),
-        "the search misses crates: {found:?}"
-    );
-    found
-}
-
-/// A map from the path of each module in a crate to its source code, without comments and tests.
-type Modules = BTreeMap<String, String>;
-
-fn modules(src: &Path) -> Modules {
-    let mut found = Modules::new();
-    for path in support::files_below(src) {
-        if path.extension().is_some_and(|e| e == "rs")
-            && path.file_name().is_some_and(|name| name != "tests.rs")
-        {
-            let mut parts: Vec<String> = path
-                .strip_prefix(src)
-                .unwrap()
-                .with_extension("")
-                .iter()
-                .map(|part| part.to_str().unwrap().to_string())
-                .collect();
-            if parts.last().is_some_and(|last| last == "mod")
-                || parts == ["lib"]
-                || parts == ["main"]
-            {
-                parts.pop();
-            }
-            let text = fs::read_to_string(&path).unwrap();
-            let source = support::without_tests(&text);
-            let code: Vec<&str> = source
-                .lines()
-                .map(|line| line.split("//").next().unwrap())
-                .collect();
-            found.insert(parts.join("::"), code.join("\n"));
-        }
-    }
-    found
-}
-
-/// Expands a `use` tree such as `{a, b::{c, d}}`, and appends each path to `paths` after `prefix`.
-fn expand_use_tree(tree: &str, prefix: &[String], paths: &mut Vec<Vec<String>>) {
-    let tree = tree.trim();
-    let Some(inner) = tree.strip_prefix('{') else {
-        match tree.split_once("::") {
-            Some((head, rest)) => {
-                expand_use_tree(rest, &[prefix, &[head.trim().to_string()]].concat(), paths)
-            }
-            None if tree.is_empty() => {}
-            None => paths.push(
-                [
-                    prefix,
-                    &[tree.split_whitespace().next().unwrap().to_string()],
-                ]
-                .concat(),
-            ),
-        }
-        return;
-    };
-    let (mut depth, mut part) = (0, String::new());
-    for c in inner.chars() {
-        match c {
-            '{' => depth += 1,
-            '}' if depth == 0 => break,
-            '}' => depth -= 1,
-            ',' if depth == 0 => {
-                expand_use_tree(&std::mem::take(&mut part), prefix, paths);
-                continue;
-            }
-            _ => {}
-        }
-        part.push(c);
-    }
-    expand_use_tree(&part, prefix, paths);
-}
-
-/// Returns a pair for each `use` declaration in `code`: whether it is `pub`, and the text between
-/// `use` and the semicolon.
-fn uses(code: &str) -> impl Iterator<Item = (bool, &str)> {
-    code.match_indices("use ")
-        .filter(|(at, _)| *at == 0 || code[..*at].ends_with(['\n', ' ', ')']))
-        .filter_map(|(at, word)| {
-            let line = code[..at].rsplit('\n').next().unwrap().trim();
-            (line.is_empty() || line.starts_with("pub")).then(|| {
-                (
-                    line.starts_with("pub"),
-                    code[at + word.len()..].split(';').next().unwrap(),
-                )
-            })
-        })
-}
-
-/// Resolves a path in `module` to a path from the crate root. Returns `None` unless it starts with
-/// `crate`, `self` or `super`.
-fn absolute(module: &str, path: &[String]) -> Option<Vec<String>> {
-    let own: Vec<String> = module
-        .split("::")
-        .filter(|part| !part.is_empty())
-        .map(str::to_string)
-        .collect();
-    match path[0].as_str() {
-        "crate" => Some(path[1..].to_vec()),
-        "self" => Some([&own[..], &path[1..]].concat()),
-        "super" => {
-            let levels = path.iter().take_while(|part| *part == "super").count();
-            Some([&own[..own.len().saturating_sub(levels)], &path[levels..]].concat())
-        }
-        _ => None,
+/// Returns the module of a file, given its path below `src`.
+fn module_of(file: &str) -> ItemPath {
+    match file.trim_end_matches(".rs").trim_end_matches("/mod") {
+        "lib" | "main" => Vec::new(),
+        path => path.split('/').map(str::to_string).collect(),
     }
 }
 
-/// Returns the module that defines `path`, following one re-export at most.
-fn defining_module(
-    modules: &Modules,
-    reexports: &BTreeMap<(String, String), String>,
-    path: &[String],
-) -> String {
-    let mut current = String::new();
-    for part in path {
-        let child = if current.is_empty() {
-            part.clone()
-        } else {
-            format!("{current}::{part}")
-        };
-        if modules.contains_key(&child) {
-            current = child;
-        } else {
-            return reexports
-                .get(&(current.clone(), part.clone()))
-                .cloned()
-                .unwrap_or(current);
+/// Returns the module that defines the item which `module` calls `path`, following imports and
+/// re-exports. Returns `None` if the path names a module.
+fn definition(modules: &Modules, module: &[String], path: &[String]) -> Option<ItemPath> {
+    let (name, rest) = path.split_first()?;
+    let child = [module, &path[..1]].concat();
+    let import = modules.get(module)?.imports.get(name);
+    match (name.as_str(), import) {
+        ("crate", _) => definition(modules, &[], rest),
+        ("self", _) => definition(modules, module, rest),
+        ("super", _) => definition(modules, module.split_last()?.1, rest),
+        // A re-exported function can have the name of its module.
+        _ if modules.contains_key(&child) && (import.is_none() || !rest.is_empty()) => {
+            definition(modules, &child, rest)
         }
+        (_, Some(import)) if import[0] != *name || rest.is_empty() => {
+            definition(modules, module, &[import, rest].concat())
+        }
+        _ => Some(module.to_vec()),
     }
-    current
 }
 
-/// Returns the modules that each module imports from.
-///
-/// Modules named `compat` have no outgoing edges, because they re-export deprecated names from all
-/// over their crate.
-fn dependencies(modules: &Modules) -> BTreeMap<String, BTreeSet<String>> {
-    let mut reexports = BTreeMap::new();
-    for (module, code) in modules {
-        for (_, tree) in uses(code).filter(|(is_public, _)| *is_public) {
-            let mut paths = vec![];
-            expand_use_tree(tree, &[], &mut paths);
-            for mut path in paths {
-                let name = path.pop().unwrap();
-                let from = if path.is_empty() {
-                    None
-                } else {
-                    absolute(module, &path)
-                };
-                let relative = || {
-                    if module.is_empty() {
-                        path.clone()
-                    } else {
-                        [std::slice::from_ref(module), &path[..]].concat()
-                    }
-                };
-                let from = from.unwrap_or_else(relative).join("::");
-                if modules.contains_key(&from) {
-                    reexports.insert((module.clone(), name), from);
-                }
+/// Builds the graph of a crate, without the edges that `omit` selects. The crate root and `compat`
+/// modules, which hold deprecated names from all over their crate, may use anything.
+fn graph(modules: &Modules, omit: fn(&ItemPath, &ItemPath) -> bool) -> Graph {
+    let mut graph = Graph::new();
+    for (module, source) in modules {
+        let edges = graph.entry(module.clone()).or_default();
+        if module.is_empty() || module.iter().any(|part| part == "compat") {
+            continue;
+        }
+        for path in &source.paths {
+            if let Some(to) = definition(modules, module, path).filter(|to| !omit(module, to)) {
+                edges.entry(to).or_default().insert(path.join("::"));
             }
         }
-    }
-    let mut graph: BTreeMap<String, BTreeSet<String>> = BTreeMap::new();
-    for (module, code) in modules {
-        let mut paths = vec![];
-        uses(code).for_each(|(_, tree)| expand_use_tree(tree, &[], &mut paths));
-        // Add paths that are written out in expressions and types.
-        for (at, word) in code
-            .match_indices("crate::")
-            .filter(|(at, _)| !code[..*at].ends_with(['$', '_']))
-        {
-            let rest: String = code[at + word.len()..]
-                .chars()
-                .take_while(|c| c.is_alphanumeric() || matches!(c, '_' | ':'))
-                .collect();
-            // A path that ends with `::` is followed by a brace, so it is a `use` that is already
-            // covered.
-            if !rest.ends_with("::") {
-                paths.push(
-                    ["crate".to_string()]
-                        .into_iter()
-                        .chain(rest.split("::").map(str::to_string))
-                        .collect(),
-                );
-            }
-        }
-        let to = paths
-            .iter()
-            .filter_map(|path| absolute(module, path))
-            .map(|path| defining_module(modules, &reexports, &path));
-        let is_compat = module.split("::").any(|part| part == "compat");
-        let to = to.filter(|_| !is_compat);
-        // Every module may use the items of the crate root.
-        graph.insert(
-            module.clone(),
-            to.filter(|to| to != module && !to.is_empty()).collect(),
-        );
     }
     graph
 }
 
-fn reachable<'a>(graph: &'a BTreeMap<String, BTreeSet<String>>, from: &str) -> BTreeSet<&'a str> {
+fn reaches(graph: &Graph, from: &ItemPath, to: &ItemPath) -> bool {
     let (mut seen, mut todo) = (BTreeSet::new(), vec![from]);
     while let Some(module) = todo.pop() {
-        for to in &graph[module] {
-            if seen.insert(to.as_str()) {
-                todo.push(to);
+        todo.extend(graph[module].keys().filter(|next| seen.insert(*next)));
+    }
+    seen.contains(to)
+}
+
+/// Describes each dependency that is part of a cycle.
+fn cyclic_edges(modules: &Modules) -> BTreeSet<String> {
+    let downward = graph(modules, |from, to| from.starts_with(to));
+    let upward = graph(modules, |from, to| to.starts_with(from));
+    let mut found = BTreeSet::new();
+    for graph in [&downward, &upward] {
+        for (from, edges) in graph {
+            for (to, paths) in edges.iter().filter(|(to, _)| reaches(graph, to, from)) {
+                let (from, to) = (from.join("::"), to.join("::"));
+                found.insert(format!("{from} -> {to}: {paths:?}"));
             }
         }
     }
-    seen
-}
-
-/// Returns the cycles of `graph`, each as a set of modules that can all reach each other.
-fn cycles(graph: &BTreeMap<String, BTreeSet<String>>) -> BTreeSet<BTreeSet<String>> {
-    let reach: BTreeMap<&str, BTreeSet<&str>> = graph
-        .keys()
-        .map(|module| (module.as_str(), reachable(graph, module)))
-        .collect();
-    let cycle = |module: &&str| -> BTreeSet<String> {
-        reach[module]
-            .iter()
-            .filter(|other| reach[**other].contains(module))
-            .map(|other| other.to_string())
-            .collect()
-    };
-    reach
-        .keys()
-        .filter(|module| reach[**module].contains(**module))
-        .map(cycle)
-        .collect()
+    found
 }
 
 #[test]
 fn modules_have_no_import_cycles() {
-    let mut unused: BTreeSet<&str> = ALLOWED_CYCLES.iter().map(|(krate, ..)| *krate).collect();
-    let mut unexpected = Vec::new();
-    for (krate, src) in source_dirs() {
-        for cycle in cycles(&dependencies(&modules(&src))) {
-            let is_known = ALLOWED_CYCLES.iter().any(|(allowed_in, files, _)| {
-                *allowed_in == krate && cycle.iter().eq(files.iter())
-            });
-            if !is_known {
-                unexpected.push(format!("{krate}: {cycle:?}"));
-            }
-            unused.remove(krate.as_str());
+    let mut crates: BTreeMap<&str, Modules> = BTreeMap::new();
+    for (name, source) in SOURCES.iter() {
+        let (dir, file) = name.split_once("/src/").unwrap();
+        // `lib.rs` comes first, so it is the root of a crate that also has a `main.rs`.
+        let modules = crates.entry(dir).or_default();
+        modules.entry(module_of(file)).or_insert(source);
+    }
+    assert!(crates.contains_key("sim/packs/etcd/model"));
+    let mut report = String::new();
+    for (dir, modules) in &crates {
+        for edge in cyclic_edges(modules) {
+            report += &format!("{dir}: {edge}\n");
         }
     }
-    assert!(
-        unexpected.is_empty(),
-        "these modules import each other in a cycle:\n{}",
-        unexpected.join("\n")
-    );
-    assert!(
-        unused.is_empty(),
-        "these crates have no cycle; remove them from ALLOWED_CYCLES: {unused:?}"
-    );
+    assert!(report.is_empty(), "these imports form cycles:\n{report}");
+}
+
+/// Returns whether a crate with the modules `m`, `m::a`, `m::b` and `n` has a cycle.
+fn has_cycle(m: &str, a: &str, b: &str, n: &str) -> bool {
+    let files = ["lib.rs", "m/mod.rs", "m/a.rs", "m/b.rs", "n.rs"].map(module_of);
+    let sources = ["", m, a, b, n].map(|text| Source::parse(text).unwrap());
+    !cyclic_edges(&files.into_iter().zip(&sources).collect()).is_empty()
 }
 
 #[test]
-fn cycles_are_detected() {
-    let to_modules = |files: &[(&str, &str)]| -> Modules {
-        files
-            .iter()
-            .map(|(name, code)| (name.to_string(), code.to_string()))
-            .collect()
-    };
-    let found = |files| {
-        cycles(&dependencies(&to_modules(files)))
-            .into_iter()
-            .flatten()
-            .collect::<Vec<_>>()
-    };
-    assert!(found(&[("a", "use crate::b::B;"), ("b", "use std::fmt;")]).is_empty());
-    assert_eq!(
-        found(&[
-            ("a", "use crate::b::B;"),
-            ("b", "use crate::{c, a::A};"),
-            ("c", "")
-        ]),
-        ["a", "b"]
-    );
-    let compat = [
-        ("a", "use crate::compat::Old;"),
-        ("compat", "pub use crate::a::New as Old;"),
-    ];
-    assert!(found(&compat).is_empty());
-    // Cycles through re-exports, inline paths and `super`.
-    let reexported = [
-        ("", "mod m;"),
-        ("m", "mod x;\npub use x::X;"),
-        ("m::x", "fn f() { crate::y::g() }"),
-        ("y", "use crate::m::X;"),
-    ];
-    assert_eq!(found(&reexported), ["m::x", "y"]);
-    let groups = [
-        ("m", "mod a;"),
-        ("m::a", "use crate::n::{B};"),
-        ("n::b", "use crate::m::a::A;"),
-        ("n", "mod b;\npub use b::B;\nuse crate::m::a::A;"),
-    ];
-    assert_eq!(found(&groups), ["m::a", "n::b"]);
-    assert_eq!(
-        found(&[
-            ("m::a", "use super::b::B;"),
-            ("m::b", "use super::a;"),
-            ("m", "")
-        ]),
-        ["m::a", "m::b"]
-    );
+fn a_cycle_between_siblings_is_detected() {
+    for a in [
+        "use crate::{m::{b::B as C}};",
+        "use super::b::*;",
+        "use super::B;",
+        "use super::b::{self}; type A = Vec<b::B>;",
+        "fn f() { super::b::g() }",
+        "fn f() { vec![(1, crate::m::b::g())]; }",
+        "mod inner { use super::super::b::B; }",
+        "#[cfg(test)] fn t() {} use super::b::B;",
+    ] {
+        assert!(has_cycle("pub use b::B;", a, "use super::a::A;", ""), "{a}");
+        assert!(!has_cycle("pub use b::B;", a, "use std::fmt;", ""), "{a}");
+    }
+}
+
+#[test]
+fn a_parent_depends_on_a_child_only_if_it_uses_an_item() {
+    for (m, expected) in [
+        ("use a::A;", true),
+        ("fn f() { a::g() }", true),
+        ("pub use a::A; struct M(A);", true),
+        ("pub use a::a; fn f() { a() }", true),
+        ("pub use a::A;", false),
+        ("fn f(a: u8) -> u8 { a } // a::A", false),
+        ("#[cfg(test)] mod tests { use super::a::A; }", false),
+    ] {
+        let found = has_cycle(m, "use crate::n::N;", "", "use crate::m::M;");
+        assert_eq!(found, expected, "{m}");
+    }
+}
+
+#[test]
+fn a_child_may_use_its_parent_unless_that_closes_a_cycle_with_another_module() {
+    let a = "use super::M;";
+    assert!(!has_cycle("use a::A;", a, "", ""));
+    assert!(has_cycle("use crate::n::N;", a, "", "use crate::m::a::A;"));
 }

@@ -1,7 +1,10 @@
 //! Checks the structure of the workspace: dependencies between crates, the code that each crate may
 //! contain, and required documentation.
 
-use crate::support;
+use crate::support::{
+    self, root,
+    source::{SOURCES, is_comment, rust_files},
+};
 use squall_run::Pack;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -47,13 +50,6 @@ const LAYERS: &[(&str, i32)] = &[
     ("squall-build", -1),
     ("squall-collections", -1),
 ];
-
-fn root() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../..")
-        .canonicalize()
-        .unwrap()
-}
 
 /// The output of `cargo metadata`. It is resolved with the flags of .cargo/config.toml, so
 /// `cfg(madsim)` dependencies are included.
@@ -278,15 +274,12 @@ fn the_engine_does_not_print() {
             .iter()
             .any(|call| code.contains(call))
     };
-    assert!(prints(&code_only("eprintln!(\"a\");")) && !prints(&code_only("/// println!();")));
-    let src = root().join("sim/engine/src");
     let mut stream_users = BTreeSet::new();
-    for path in sources() {
-        if !path.starts_with(&src) || path.ends_with("tests.rs") {
+    for (name, source) in SOURCES.iter() {
+        let Some(name) = name.strip_prefix("sim/engine/src/") else {
             continue;
-        }
-        let name = path.strip_prefix(&src).unwrap().display().to_string();
-        let code = code_only(&fs::read_to_string(&path).unwrap());
+        };
+        let code = source.code();
         assert!(
             !prints(&code),
             "{name} prints: return a value or report an event instead"
@@ -295,9 +288,7 @@ fn the_engine_does_not_print() {
             stream_users.insert(name);
         }
     }
-    let allowed = MAY_USE_STANDARD_STREAMS
-        .iter()
-        .map(|(name, _)| name.to_string());
+    let allowed = MAY_USE_STANDARD_STREAMS.iter().map(|(name, _)| *name);
     assert_eq!(
         stream_users,
         allowed.collect(),
@@ -351,35 +342,6 @@ fn the_library_without_features_links_no_pack() {
     }
 }
 
-fn is_comment(line: &str) -> bool {
-    line.trim_start().starts_with("//")
-}
-
-/// Returns `source` without its tests and comment lines, and therefore without doc examples.
-fn code_only(source: &str) -> String {
-    let source = support::without_tests(source);
-    let lines: Vec<&str> = source.lines().filter(|line| !is_comment(line)).collect();
-    lines.join("\n")
-}
-
-/// Returns every Rust file of the repository that is not generated.
-fn sources() -> Vec<PathBuf> {
-    let files = ["sim", "cluster-under-test"]
-        .into_iter()
-        .flat_map(|top| support::files_below(&root().join(top)));
-    let is_written = |path: &PathBuf| {
-        path.extension().is_some_and(|e| e == "rs")
-            && !path.ancestors().any(|dir| dir.ends_with("proto/generated"))
-    };
-    let found: Vec<_> = files.filter(is_written).collect();
-    assert!(
-        found.len() > 300,
-        "only {} source files were found",
-        found.len()
-    );
-    found
-}
-
 #[test]
 fn only_the_machine_uses_madsim() {
     let machine = root().join("sim/machine");
@@ -388,7 +350,7 @@ fn only_the_machine_uses_madsim() {
             line.contains("madsim::") || !is_comment(line) && line.contains("use madsim")
         })
     };
-    let users = sources()
+    let users = rust_files()
         .into_iter()
         .filter(|path| !path.ends_with("tests/tidy.rs"))
         .filter(uses_madsim);
@@ -405,17 +367,9 @@ fn only_the_machine_uses_madsim() {
 
 #[test]
 fn yaml_has_one_reader() {
-    let reads = |name: &String| {
-        let code = support::without_tests(&fs::read_to_string(root().join(name)).unwrap());
-        code.contains("saphyr_parser::") || code.contains("serde_yaml::from_")
-    };
-    let names = sources()
-        .into_iter()
-        .map(|path| path.strip_prefix(root()).unwrap().display().to_string());
-    let readers: Vec<String> = names
-        .filter(|name| !name.contains("/tests/"))
-        .filter(reads)
-        .collect();
+    let reads = |code: &str| code.contains("saphyr_parser::") || code.contains("serde_yaml::from_");
+    let readers = SOURCES.iter().filter(|(_, source)| reads(&source.text));
+    let readers: Vec<&String> = readers.map(|(name, _)| name).collect();
     assert_eq!(
         readers,
         ["sim/scenario/src/yaml/tree.rs"],
@@ -425,7 +379,7 @@ fn yaml_has_one_reader() {
 
 #[test]
 fn every_source_file_starts_with_a_summary() {
-    for path in sources() {
+    for path in rust_files() {
         let source = fs::read_to_string(&path).unwrap();
         let summary = source
             .lines()
@@ -472,6 +426,10 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "checks the records of etcd's robustness tests",
     ),
     (
+        "sim/packs/binary/src/file/protocols.rs",
+        "registers the protocol `etcd`",
+    ),
+    (
         "sim/scenario/fuzz/src/main.rs",
         "fuzzes the language with a real pack",
     ),
@@ -502,6 +460,7 @@ const COMMENTS_MAY_NAME_A_SERVICE: &[&str] = &[
     "sim/cli/src/lib.rs",
     "sim/effect/src/budget.rs",
     "sim/engine/src/run/monitor.rs",
+    "sim/packs/binary/src/lib.rs",
     "sim/run/src/faults.rs",
     "sim/run/src/pack.rs",
     "sim/run/src/service_events.rs",
@@ -509,137 +468,167 @@ const COMMENTS_MAY_NAME_A_SERVICE: &[&str] = &[
     "sim/scenario/src/model/cluster.rs",
 ];
 
+/// The directories of code that is written for one service.
+const SERVICE_DIRS: &[&str] = &["cluster-under-test/", "sim/packs/etcd/", "sim/examples/"];
+
+fn names_a_service(line: &str) -> bool {
+    // Split camel case, so that `LeaseOp` matches `lease`.
+    let (mut apart, mut previous) = (String::new(), ' ');
+    for c in line.chars() {
+        if c.is_ascii_uppercase() && !previous.is_ascii_uppercase() {
+            apart.push(' ');
+        }
+        apart.push(c.to_ascii_lowercase());
+        previous = c;
+    }
+    let mut words = apart.split(|c: char| !c.is_ascii_alphanumeric());
+    !line.contains("sync::watch")
+        && words.any(|word| SERVICE_WORDS.contains(&word) || word.starts_with("etcd"))
+}
+
 #[test]
 fn generic_crates_name_no_service() {
+    assert!(names_a_service("NewLeaseOp") && names_a_service("ETCD_PORT"));
+    assert!(!names_a_service("release(watchdog)"));
     let mut unused: BTreeSet<&str> = MAY_NAME_A_SERVICE.iter().map(|(name, _)| *name).collect();
     unused.extend(COMMENTS_MAY_NAME_A_SERVICE);
-    for path in sources() {
-        let name = path.strip_prefix(root()).unwrap().display().to_string();
-        let is_of_a_service = ["sim/packs/etcd/", "sim/packs/binary/", "sim/examples/"]
-            .iter()
-            .any(|dir| name.starts_with(dir));
-        let is_generic = name.starts_with("sim/") && name.contains("/src/") && !is_of_a_service;
-        if !is_generic || name.ends_with("tests.rs") {
+    let mut found = Vec::new();
+    for (name, source) in SOURCES.iter() {
+        if SERVICE_DIRS.iter().any(|dir| name.starts_with(dir)) {
             continue;
         }
-        let source = fs::read_to_string(&path).unwrap();
-        let code = support::without_tests(&source);
-        let named = |line: &&str| {
-            // Split camel case, so that `LeaseOp` matches `lease`.
-            let mut apart = String::new();
-            for c in line.chars() {
-                if c.is_ascii_uppercase() {
-                    apart.push(' ');
-                }
-                apart.push(c.to_ascii_lowercase());
-            }
-            let mut words = apart.split(|c: char| !c.is_ascii_alphanumeric());
-            !line.contains("sync::watch")
-                && words.any(|word| SERVICE_WORDS.contains(&word) || word.starts_with("etcd"))
-        };
-        for line in code.lines().filter(named) {
-            let allowed = MAY_NAME_A_SERVICE.iter().any(|(file, _)| *file == name)
+        for line in source.text.lines().filter(|line| names_a_service(line)) {
+            let allowed = MAY_NAME_A_SERVICE.iter().any(|(file, _)| file == name)
                 || is_comment(line) && COMMENTS_MAY_NAME_A_SERVICE.contains(&name.as_str());
-            assert!(
-                allowed,
-                "{name} names a service, which only packs may do: {}",
-                line.trim()
-            );
+            if !allowed {
+                found.push(format!("{name}: {}", line.trim()));
+            }
             unused.remove(name.as_str());
         }
     }
+    assert!(
+        found.is_empty(),
+        "only a service's own pack may name it: {found:#?}"
+    );
     assert!(
         unused.is_empty(),
         "these files name no service; remove their exemptions: {unused:?}"
     );
 }
 
-/// The files that may match on the text of messages, because they parse the output of other
-/// programs: libtest, Jepsen, supervised binaries or an etcd server.
+/// The files that may match on text, because no typed value can reach them.
 const MAY_MATCH_MESSAGES: &[&str] = &[
+    // These read the output of other programs: libtest, Jepsen, supervised binaries or a server.
     "sim/harness/src/test/worker.rs",
     "sim/linear/src/formats/text_log.rs",
     "sim/packs/binary/src/exception.rs",
     "sim/packs/binary/src/output.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
+    "sim/packs/etcd/src/client/watch.rs",
+    // These read text that is part of a stored file's format.
+    "sim/engine/src/keep.rs",
+    "sim/engine/src/reference.rs",
+    "sim/engine/src/regression/header.rs",
+    "sim/engine/src/sweep/prepared.rs",
+    "sim/init/src/existing.rs",
+    // This fills in a placeholder of its own messages, and decides nothing.
+    "sim/scenario/src/yaml/decode.rs",
 ];
 
-/// Returns the multi-word string literals that the code in `source` matches text against. Tests and
-/// comments are ignored.
-fn matched_messages(source: &str) -> Vec<String> {
-    let code = code_only(source);
-    let mut found = Vec::new();
-    for call in [
-        "contains(\"",
-        "starts_with(\"",
-        "ends_with(\"",
-        "strip_prefix(\"",
-        "strip_suffix(\"",
-        "== \"",
-        "!= \"",
-    ] {
-        for (at, _) in code.match_indices(call) {
-            let literal = code[at + call.len()..].split('"').next().unwrap();
-            let words = literal
-                .split(' ')
-                .filter(|word| word.chars().filter(|c| c.is_alphabetic()).count() > 1)
-                .count();
-            if words > 1 {
-                found.push(literal.to_string());
-            }
-        }
+/// The code that can precede a text which is searched for or compared with.
+const COMPARISONS: &[&str] = &[
+    "contains(",
+    ".find(",
+    "split_once(",
+    "starts_with(",
+    "ends_with(",
+    "strip_prefix(",
+    "strip_suffix(",
+    "matches(",
+    "==",
+    "!=",
+];
+
+/// Returns the text at the start of `code`: a literal, a format string or one of the `constants`.
+fn leading_text<'a>(code: &'a str, constants: &[&'a (String, String)]) -> Option<&'a str> {
+    let wrappers = ["Some(", "&", "format!(", ""];
+    let code = wrappers.iter().fold(code, |code, wrapper| {
+        code.trim_start().trim_start_matches(wrapper)
+    });
+    if let Some(literal) = code.strip_prefix('"') {
+        return literal.split('"').next();
     }
-    found
+    let mut paths = code.split(|c: char| !c.is_alphanumeric() && !"_:".contains(c));
+    let name = paths.next()?.rsplit(':').next()?;
+    let (_, text) = constants.iter().find(|(constant, _)| constant == name)?;
+    Some(text)
+}
+
+/// Returns the texts of several words that `code` matches other text against.
+fn matched_messages<'a>(code: &'a str, constants: &[&'a (String, String)]) -> Vec<&'a str> {
+    let is_word = |word: &&str| word.chars().filter(|c| c.is_alphabetic()).count() > 1;
+    let is_arm = |line: &&str| line.contains("\" =>") || line.contains("\") =>");
+    COMPARISONS
+        .iter()
+        .flat_map(|comparison| code.split(comparison).skip(1))
+        .chain(code.lines().filter(is_arm))
+        .filter_map(|operand| leading_text(operand, constants))
+        .filter(|text| text.split(' ').filter(is_word).count() > 1)
+        .collect()
+}
+
+#[test]
+fn matching_on_a_message_is_detected() {
+    let constant = ("UNSENT".to_string(), "not sent".to_string());
+    for code in [
+        "why.contains(\"not sent\") && name == \"a b\"",
+        "why.ends_with(\n    &format!(\"not sent\"))",
+        "why.starts_with(UNSENT)",
+        "why == Some(errors::UNSENT)",
+        "    \"not sent\" => 1,",
+    ] {
+        assert_eq!(matched_messages(code, &[&constant]), ["not sent"], "{code}");
+    }
 }
 
 #[test]
 fn no_crate_matches_on_message_text() {
-    assert_eq!(
-        matched_messages("if why.contains(\"has been compacted\") && name == \"a b\" {}"),
-        ["has been compacted"]
-    );
-    for path in sources() {
-        let name = path.strip_prefix(root()).unwrap().display().to_string();
-        let is_test = name.ends_with("tests.rs") || name.contains("/tests/");
-        let is_library_source = name.starts_with("sim/") && name.contains("/src/") && !is_test;
-        if is_library_source && !MAY_MATCH_MESSAGES.contains(&name.as_str()) {
-            let found = matched_messages(&fs::read_to_string(&path).unwrap());
-            assert!(
-                found.is_empty(),
-                "{name} matches on the message text {found:?}: use a typed value instead"
-            );
+    let mut found = BTreeMap::new();
+    for (name, source) in SOURCES.iter().filter(|(name, _)| name.starts_with("sim/")) {
+        // A file's own constants take precedence over others with the same name.
+        let all = SOURCES.values().flat_map(|source| &source.strings);
+        let constants: Vec<_> = source.strings.iter().chain(all).collect();
+        let messages = matched_messages(&source.code(), &constants).join(" | ");
+        if !messages.is_empty() {
+            found.insert(name.as_str(), messages);
         }
     }
+    let exempt = MAY_MATCH_MESSAGES.iter();
+    let unused: Vec<_> = exempt
+        .filter(|name| found.remove(*name).is_none())
+        .collect();
+    assert!(
+        found.is_empty() && unused.is_empty(),
+        "messages to replace with typed values: {found:#?}\nexemptions to remove: {unused:?}"
+    );
 }
 
 #[test]
 fn text_timelines_have_one_renderer() {
-    let renderer = root().join("sim/linear/src/lanes.rs");
-    let draws = |source: &str| {
-        let code = support::without_tests(source);
-        code.lines()
-            .any(|line| !is_comment(line) && line.contains(['├', '┤', '┼', '┄', '╌']))
-    };
-    assert!(
-        draws(&fs::read_to_string(&renderer).unwrap()),
-        "the search does not find the drawing characters in lanes.rs"
+    let draws = |code: &str| ["├", "┤", "┼", "┄", "╌"].iter().any(|c| code.contains(c));
+    let renderers = SOURCES.iter().filter(|(_, source)| draws(&source.code()));
+    let renderers: Vec<&String> = renderers.map(|(name, _)| name).collect();
+    assert_eq!(
+        renderers,
+        ["sim/linear/src/lanes.rs"],
+        "draw timelines with `Lanes`"
     );
-    for path in sources() {
-        let name = path.strip_prefix(root()).unwrap().display().to_string();
-        let is_library_source = name.contains("/src/") && !name.ends_with("tests.rs");
-        let is_allowed =
-            !is_library_source || path == renderer || !draws(&fs::read_to_string(&path).unwrap());
-        assert!(
-            is_allowed,
-            "{name} draws its own timeline: use `Lanes` from sim/linear"
-        );
-    }
 }
 
 #[test]
 fn registry_entries_are_documented_and_their_examples_parse() {
     use squall_scenario::faults;
-    let packs: [&dyn Pack; 2] = [&squall_etcd::Etcd, &squall_primary_backup::PrimaryBackup];
+    let packs = support::PACKS;
     assert!(
         packs
             .iter()

@@ -1,6 +1,7 @@
 //! The files that the docs tests read, and the problems that they report.
 
 use super::markdown::Page;
+use crate::support::{expect_exit, is_build_output, root};
 use std::{
     collections::BTreeSet,
     fmt, fs,
@@ -71,10 +72,7 @@ impl Repository {
     /// Lists the files of this git checkout. Ignored files are left out, because a fresh clone does
     /// not have them.
     pub fn checkout() -> Repository {
-        let root = Path::new(env!("CARGO_MANIFEST_DIR"))
-            .join("../..")
-            .canonicalize()
-            .unwrap();
+        let root = root();
         if !root.join(".git").exists() {
             // An unpacked source archive.
             return Repository {
@@ -89,7 +87,7 @@ impl Repository {
             "--others",
             "--exclude-standard",
         ];
-        let listed = crate::support::expect_exit(
+        let listed = expect_exit(
             &Command::new("git")
                 .args(args)
                 .current_dir(&root)
@@ -190,7 +188,7 @@ fn walk(root: &Path) -> BTreeSet<String> {
             let path = entry.path();
             if path.is_file() {
                 files.insert(path.strip_prefix(root).unwrap().display().to_string());
-            } else if entry.file_type().unwrap().is_dir() && entry.file_name() != "target" {
+            } else if entry.file_type().unwrap().is_dir() && !is_build_output(&path) {
                 pending.push(path);
             }
         }

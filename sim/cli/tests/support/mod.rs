@@ -2,7 +2,9 @@
 
 #![allow(dead_code, reason = "each test module uses only some of the helpers")]
 
-use squall_run::service;
+pub mod source;
+
+use squall_run::{Pack, service};
 use squall_scenario::{Diagnostics, Scenario, Vocabulary};
 use std::{
     path::{Path, PathBuf},
@@ -10,24 +12,20 @@ use std::{
     sync::{Arc, Mutex},
 };
 
-/// Returns `source` without its `#[cfg(test)]` items.
-pub fn without_tests(source: &str) -> String {
-    let mut code = String::new();
-    let mut rest = source;
-    while let Some(at) = rest.find("#[cfg(test)]") {
-        code.push_str(&rest[..at]);
-        let item = &rest[at + "#[cfg(test)]".len()..];
-        // A declaration such as `mod tests;` ends at its semicolon. An item with a body is assumed
-        // to extend to the end of the file.
-        match (item.find(';'), item.find('{')) {
-            (Some(end), brace) if brace.is_none_or(|brace| end < brace) => rest = &item[end + 1..],
-            _ => return code,
-        }
-    }
-    code + rest
+/// Returns the top directory of the repository.
+pub fn root() -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../..")
+        .canonicalize()
+        .unwrap()
 }
 
-/// Lists the files below `dir`, sorted. It skips symbolic links, and directories named `target`.
+/// Returns whether `dir` holds Cargo's output, as opposed to a module named `target`.
+pub fn is_build_output(dir: &Path) -> bool {
+    dir.ends_with("target") && dir.with_file_name("Cargo.toml").is_file()
+}
+
+/// Lists the files below `dir`, sorted. It skips symbolic links and build output.
 pub fn files_below(dir: &Path) -> Vec<PathBuf> {
     let (mut found, mut todo) = (Vec::new(), vec![dir.to_path_buf()]);
     while let Some(dir) = todo.pop() {
@@ -36,7 +34,7 @@ pub fn files_below(dir: &Path) -> Vec<PathBuf> {
             let kind = entry.file_type().unwrap();
             if kind.is_file() {
                 found.push(entry.path());
-            } else if kind.is_dir() && entry.file_name() != "target" {
+            } else if kind.is_dir() && !is_build_output(&entry.path()) {
                 todo.push(entry.path());
             }
         }
@@ -70,19 +68,18 @@ pub fn in_parallel<T: Send, R: Send>(
     })
 }
 
+/// The built-in systems.
+pub const PACKS: [&dyn Pack; 4] = [
+    &squall_etcd::Etcd,
+    &squall_primary_backup::PrimaryBackup,
+    &squall_primary_backup::PrimaryBackupKv,
+    &squall_generic::Generic,
+];
+
 /// Parses a scenario for one of the built-in systems.
 pub fn parse(name: &str, text: &str) -> Result<Scenario, Diagnostics> {
-    let (etcd, tickets) = (
-        service(&squall_etcd::Etcd),
-        service(&squall_primary_backup::PrimaryBackup),
-    );
-    squall_scenario::parse(
-        name,
-        text,
-        &Vocabulary {
-            services: vec![Arc::new(etcd), Arc::new(tickets)],
-        },
-    )
+    let services = PACKS.map(|pack| Arc::new(service(pack))).to_vec();
+    squall_scenario::parse(name, text, &Vocabulary { services })
 }
 
 pub fn binary() -> &'static Path {
@@ -105,10 +102,7 @@ pub fn misbehaving() -> PathBuf {
 }
 
 pub fn scenarios() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("../../scenarios")
-        .canonicalize()
-        .unwrap()
+    root().join("scenarios")
 }
 
 /// Returns the path of a file in the repository's `scenarios` directory.
