@@ -7,7 +7,7 @@
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use squall_etcd_model::{EVENTS, HOLDER, checks, workloads};
+use squall_etcd_model::{EVENTS, LEASE_HOLDER, checks, workloads};
 use squall_scenario::{Capabilities, Diagnostics, Scenario, Service, Vocabulary, plan};
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ fn parse(name: &str, source: &str) -> Result<Scenario, Diagnostics> {
         gives: Capabilities::EVERYTHING,
         workloads: workloads::ALL,
         events: EVENTS,
-        holder: Some(&HOLDER),
+        holder: Some(&LEASE_HOLDER),
         bugs: vec![],
         failpoints: &[],
         checkers: checks::ALL.iter().map(|checker| checker.name).collect(),
