@@ -11,6 +11,7 @@ use super::{
     values::{Date, EventName, HostPath, List, Map, MountPoint, Name, Pattern, Text, VariableName},
 };
 use crate::template::Template;
+use serde_yaml::Value as Yaml;
 use sha2::{Digest, Sha256};
 use squall_scenario::{
     Framing, Number, Profile, Tolerance,
@@ -176,6 +177,22 @@ fn check_event_names(document: &Document, check: &mut Check<'_>) {
     }
 }
 
+/// Restores the former name of `leadership` in a document or a role, so that hashes stay the same.
+fn with_original_keys(section: Yaml) -> Yaml {
+    let Yaml::Mapping(entries) = section else {
+        return section;
+    };
+    let restore = |(key, value): (Yaml, Yaml)| match (key.as_str(), value) {
+        (Some("leadership"), value) => ("roles".into(), value),
+        (Some("nodes"), Yaml::Mapping(roles)) => {
+            let roles = roles.into_iter().map(|it| (it.0, with_original_keys(it.1)));
+            (key, Yaml::Mapping(roles.collect()))
+        }
+        (_, value) => (key, value),
+    };
+    Yaml::Mapping(entries.into_iter().map(restore).collect())
+}
+
 impl Document {
     /// Returns the description of each role, or one for all nodes if there are no roles.
     pub(crate) fn kinds(&self) -> Vec<NodeKind> {
@@ -237,7 +254,9 @@ impl Document {
             let paths = mounts.chain([&mut client.binary]);
             paths.for_each(|path| path.0.clear());
         }
-        hex::encode(Sha256::digest(canonical(&document.write())))
+        hex::encode(Sha256::digest(canonical(&with_original_keys(
+            document.write(),
+        ))))
     }
 
     /// Like [`passes`](Self::passes), but also true if a file has yet to be read from the host.
