@@ -169,7 +169,7 @@ sometimes: [failpoint-hit]\n",
 }
 
 /// Starts a real TCP server for the `ledger` protocol, and returns its address. If `forgets` is
-/// true, the server loses all data at its tenth write.
+/// true, the server loses all data at every tenth write.
 fn server(forgets: bool) -> std::net::SocketAddr {
     use std::io::{BufRead, BufReader, Write};
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
@@ -189,7 +189,7 @@ fn server(forgets: bool) -> std::net::SocketAddr {
                         ["put", key, value] => {
                             values.insert(key.to_string(), value.to_string());
                             *writes += 1;
-                            if forgets && *writes == 10 {
+                            if forgets && *writes % 10 == 0 {
                                 values.clear();
                             }
                             "ok\n".to_string()

@@ -495,7 +495,7 @@ mod tests {
             let seen: Vec<&str> = seen.iter().map(String::as_str).collect();
             match kind {
                 WaitQueueKind::Lock => {
-                    assert_eq!(seen, ["grant", "lock", "revoke", "unlock", "work"])
+                    assert_eq!(seen, ["grant", "lock", "revoke", "unlock", "write"])
                 }
                 WaitQueueKind::Election => {
                     assert_eq!(
