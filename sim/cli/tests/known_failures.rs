@@ -195,6 +195,75 @@ fn a_new_cause_with_a_known_fingerprint_is_a_new_finding() {
 }
 
 #[test]
+fn a_violation_that_occurs_beside_another_is_not_resolved() {
+    let mut history = NightlyHistory::default();
+    for (at, results, is_resolved) in [
+        (1, &["a/lost: old"][..], false),
+        (2, &["b/late: new", "a/lost: old"], false),
+        (3, &["b/late: new"], true),
+    ] {
+        let sweep = sweep_of(&["a, witness: old"], [record(results)]);
+        let night = NightlyRun {
+            at,
+            ..NightlyRun::of(&sweep, str::to_string)
+        };
+        history
+            .read(NightlyHistory::line(&night, &sweep).as_bytes())
+            .unwrap();
+        let (nights, marks) = history.sorted();
+        let findings = history.findings(&nights, &marks, 9);
+        assert_eq!(
+            findings.iter().any(|f| f.status == FindingStatus::Resolved),
+            is_resolved
+        );
+    }
+}
+
+#[test]
+fn a_frequent_known_failure_neither_hides_nor_replaces_one_on_another_key() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path();
+    fs::write(
+        dir.join("server.c"),
+        include_str!("known_failures/forgetful.c"),
+    )
+    .unwrap();
+    let mut compiler = std::process::Command::new("cc");
+    assert!(
+        compiler
+            .arg("server.c")
+            .current_dir(dir)
+            .status()
+            .unwrap()
+            .success()
+    );
+    let system = "format: 1\nname: forgetful\nbinary: ./a.out\nports: { client: 8080 }\n\
+        protocol: http\nhttp:\n  register: { read: 'GET /{key}', write: 'PUT /{key}?{value}' }\n";
+    let scenario = "format: 1\nname: s\ncluster: { nodes: 1 }\nduration: 1s\n\
+        workloads: [{ register: { clients: 1, keys: 2, think: 10ms } }]\n";
+    fs::write(dir.join("system.yaml"), system).unwrap();
+    fs::write(dir.join("s.yaml"), scenario).unwrap();
+    let run = |line: &str, code| expect(dir, &format!("{line} --system system.yaml"), code);
+    let mark = |witness: &str| {
+        let entry = format!("[linearizable, durable], witness: {witness}");
+        fs::write(dir.join("known-failures.yaml"), list(&[&entry])).unwrap();
+    };
+    mark("[k1, k2]");
+    run("sweep s.yaml --count 1", 0);
+    for (known, new) in [("k1", "k2"), ("k2", "k1")] {
+        mark(known);
+        run("sweep s.yaml --count 1", 1);
+        run("shrink reports/latest/s/0", 0);
+        run(&format!("keep reports/latest/s/0 --into {new}"), 0);
+        let report = run(&format!("sweep {new}"), 1);
+        assert!(
+            report.contains(new) && !report.contains("known failure"),
+            "{report}"
+        );
+    }
+}
+
+#[test]
 fn known_failures_neither_fail_nor_end_a_sweep_until_they_expire() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();

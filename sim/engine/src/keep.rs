@@ -16,11 +16,11 @@ use crate::{
     regression::{self, AttemptProgress, Attempts, confidence::attempts_needed, header},
     scaffold::is_valid_name,
     scenario::{load_plan, without_regression},
-    violation::saved_target,
+    violation::{Target, Violation, saved_target},
 };
 use measure::{Sample, measure};
 use squall_report::Record;
-use squall_scenario::{Expect, Plan, Regression, Scenario, shrink::variations};
+use squall_scenario::{ATTEMPTS_MAX, Expect, Plan, Regression, Scenario, shrink::variations};
 use std::{
     fs,
     io::Write as _,
@@ -113,13 +113,16 @@ pub fn keep_measured(
     let (name, out) = destination(&plan, options)?;
 
     let mut attempts = Attempts::new(systems, limits.jobs, on_progress);
-    let mut recorded = header::recorded(&plan, &source);
-    if let Some(target) = saved_target(&file) {
-        recorded.violation = Some(target.to_string());
-    }
+    let recorded = header::recorded(&plan, &source);
+    let saved = saved_target(&file);
     let plan = without_regression(plan);
-    let Some((plan, first, violation)) = first_failure(&plan, &recorded, &mut attempts, budget)?
-    else {
+    let found = first_failure(&plan, &recorded, saved.as_ref(), &mut attempts, budget)?;
+    let Some((plan, first, target)) = found else {
+        if saved.is_some_and(|target| target.is_later) {
+            let text = "a known failure precedes the new one in this plan: shrink the run until \
+                        only the new one is left";
+            return Err(Error::Usage(text.to_string()));
+        }
         let (name, operation) = (opened.display_name(&file), "keep");
         return Err(Error::DoesNotFail { name, operation });
     };
@@ -128,12 +131,12 @@ pub fn keep_measured(
         let original = plan_path(&opened.path);
         if original != file && original.exists() {
             let original = load_plan(&original, systems)?;
-            alternatives.push(Sample::new(original, KeptPlan::Original, &violation));
+            alternatives.push(Sample::new(original, KeptPlan::Original, &target));
         }
-        let sample = |plan| Sample::new(plan, KeptPlan::Variation, &violation);
+        let sample = |plan| Sample::new(plan, KeptPlan::Variation, &target);
         alternatives.extend(variations(&plan).into_iter().map(sample));
     }
-    let mut given = Sample::new(plan, KeptPlan::Given, &violation);
+    let mut given = Sample::new(plan, KeptPlan::Given, &target);
     let better = measure(&mut given, alternatives, &mut attempts, budget)?;
     let kept = better.as_ref().unwrap_or(&given);
 
@@ -141,7 +144,12 @@ pub fn keep_measured(
     let runs: Vec<&Record> = kept.records.iter().chain(own_run).collect();
     let attempt_cpu_s = runs.iter().map(|run| run.cpu_s).sum::<f64>() / runs.len() as f64;
     let (failing, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| kept.fails(run));
-    let needed = attempts_needed(kept.rate()).unwrap_or(header::DEFAULT_ATTEMPTS);
+    let violation = target.violation.to_string();
+    // A failure that is too rare to measure gets all the attempts that are affordable.
+    let needed = match kept.rate() {
+        (_, 0) => header::DEFAULT_ATTEMPTS,
+        rate => attempts_needed(rate).unwrap_or(ATTEMPTS_MAX),
+    };
     let affordable = (limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64;
     let mut regression = Regression::new(needed.max(header::ATTEMPTS_MIN).min(affordable.max(1)));
     regression.violation = Some(violation.clone());
@@ -191,9 +199,10 @@ fn destination(plan: &Plan, options: &KeepOptions) -> Result<(String, PathBuf), 
 fn first_failure(
     plan: &Plan,
     recorded: &Regression,
+    saved: Option<&Target>,
     attempts: &mut Attempts<'_>,
     budget: Budget<'_>,
-) -> Result<Option<(Plan, Record, String)>, Error> {
+) -> Result<Option<(Plan, Record, Target)>, Error> {
     for number in (0..recorded.attempts).take_while(|number| *number == 0 || !budget.is_spent()) {
         let plan = regression::attempt_plan(plan, number);
         let Some(record) = attempts.run(std::slice::from_ref(&plan), budget)?.pop() else {
@@ -212,8 +221,13 @@ fn first_failure(
         });
         // Another timing may expose an unrelated bug.
         let is_wanted = |v: &&String| number == 0 || recorded.violation.iter().all(|r| r == *v);
-        if let Some(violation) = main.filter(is_wanted).cloned() {
-            return Ok(Some((plan, record, violation)));
+        let target = saved.cloned().or_else(|| {
+            let (checker, kind) = main.filter(is_wanted)?.split_once('/')?;
+            let (checker, kind) = (checker.into(), kind.into());
+            Some(Violation { checker, kind }.into())
+        });
+        if let Some(target) = target.filter(|target| target.is_in(&record)) {
+            return Ok(Some((plan, record, target)));
         }
     }
     if budget.is_cancelled() {

@@ -60,6 +60,7 @@ pub mod interrupt;
 mod isolate;
 pub mod keep;
 pub mod known;
+mod later;
 pub mod merge;
 pub mod night;
 mod parallel;

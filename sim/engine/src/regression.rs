@@ -37,6 +37,13 @@ pub fn settings(loaded: &LoadedScenario, path: &Path) -> Option<Regression> {
     written.or_else(|| is_kept.then(|| header::settings(&loaded.source)))
 }
 
+/// Returns true if the attempts are known to detect the bug with less than 99% probability.
+pub(crate) fn is_weak(settings: &Regression) -> bool {
+    settings
+        .rate
+        .is_some_and(|rate| confidence::detection(rate, settings.attempts) < confidence::TARGET)
+}
+
 /// The directory whose plans every sweep runs first.
 pub(crate) const DIR: &str = "scenarios/regressions";
 

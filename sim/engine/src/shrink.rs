@@ -189,16 +189,17 @@ pub(crate) fn shrink_within(
         });
     };
 
-    let (violation, errors) = (&failure.violation, CandidateErrors::default());
+    let target = saved_target(&path).unwrap_or_else(|| failure.violation.clone().into());
+    let errors = CandidateErrors::default();
     let trial = |plan: &Plan, seed: u64| {
         let plan = plan.with_world_seed(seed);
-        let result = errors.record(&plan, violation.test(&plan, systems, cancel));
+        let result = errors.record(&plan, target.test(&plan, systems, cancel));
         result.unwrap_or_default()
     };
     let rerun = |plan: &Plan, seed: u64| {
         let (plan, selection) = (
             plan.with_world_seed(seed),
-            Selection::Matching(violation.clone()),
+            Selection::Matching(target.clone()),
         );
         let (failure, history) =
             errors.record(&plan, find_failure(&plan, selection, systems, cancel))??;

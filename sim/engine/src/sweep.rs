@@ -31,7 +31,6 @@ pub(crate) mod child;
 mod error;
 mod event;
 mod fork_server;
-mod later;
 pub(crate) mod launcher;
 pub(crate) mod legacy;
 pub(crate) mod manifest;

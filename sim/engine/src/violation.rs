@@ -6,12 +6,13 @@
 use crate::{
     Error, Systems, history,
     isolate::{Job, on_thread},
+    later::later_violations,
     run::{CheckedRun, StopAt, has_violation, run_once, run_with_overrides},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{History, OpId, Party, SimTime, stream};
 use squall_judge::{Verdict, Witness, without_minimization};
-use squall_report::{Record, fingerprint};
+use squall_report::{KnownFailures, Record, fingerprint};
 use squall_run::{Exemption, Overrides};
 use squall_scenario::Plan;
 use std::{fmt, fs, path::Path, sync::atomic::AtomicBool};
@@ -34,12 +35,59 @@ impl fmt::Display for Violation {
     }
 }
 
-impl Violation {
-    fn matches(&self, checker: &str, witness: &Witness) -> bool {
-        checker == self.checker && witness.kind == self.kind
+/// The violation that modified plans must reproduce.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct Target {
+    #[serde(flatten)]
+    pub(crate) violation: Violation,
+    /// Texts that mark a violation of the same kind as a different, known failure.
+    #[serde(default)]
+    known_witnesses: Vec<String>,
+    /// True if the checker reported another violation first.
+    #[serde(default)]
+    pub(crate) is_later: bool,
+}
+
+impl From<Violation> for Target {
+    fn from(violation: Violation) -> Target {
+        Target {
+            violation,
+            known_witnesses: vec![],
+            is_later: false,
+        }
+    }
+}
+
+impl Target {
+    /// Returns true if the first violation of the checker decides a run, by its kind alone.
+    fn is_plain(&self) -> bool {
+        self.known_witnesses.is_empty() && !self.is_later
     }
 
-    /// Runs `plan` with only this violation's checker, and returns whether the violation occurred.
+    fn is_known(&self, summary: &str) -> bool {
+        self.known_witnesses
+            .iter()
+            .any(|text| summary.contains(text))
+    }
+
+    /// Returns whether this is the first violation of its checker in a run.
+    pub(crate) fn is_in(&self, record: &Record) -> bool {
+        let summary = record.reasons.get(&self.violation.checker);
+        record.broken.contains_key(&self.violation.to_string())
+            && !summary.is_some_and(|summary| self.is_known(summary))
+    }
+
+    fn find(&self, checked: &CheckedRun) -> Option<Witness> {
+        let Violation { checker, kind } = &self.violation;
+        let matches = |witness: &Witness| witness.kind == kind && !self.is_known(&witness.summary);
+        match witnesses(checked).find(|(name, _)| name == checker)? {
+            (_, first) if matches(first) => Some(first.clone()),
+            _ if self.is_plain() => None,
+            _ => later_violations(checked, checker).into_iter().find(matches),
+        }
+    }
+
+    /// Runs `plan`, and returns whether this violation occurred.
     pub(crate) fn test(
         &self,
         plan: &Plan,
@@ -58,7 +106,7 @@ impl Violation {
         cancel: &AtomicBool,
     ) -> Result<bool, Error> {
         let job = VariantJob {
-            violation: self.clone(),
+            target: self.clone(),
             rerandomize: overrides.drawn_anew,
             spared: overrides.spared.map(|spared| match spared {
                 Exemption::Link(a, b) => (a, Some(b)),
@@ -90,34 +138,54 @@ pub(crate) enum Selection {
     /// The first violation, which may have caused the others.
     Earliest,
     /// The given violation, if the run has it.
-    Matching(Violation),
+    Matching(Target),
 }
 
-/// The file in a saved run that names its new violation, if its main violation is a known failure.
+/// The file in a saved run that names its new violation, if it could be mistaken for a known one.
 const TARGET_FILE: &str = "new-violation.json";
 
-/// Stores the violation under which a saved run is filed, for [`saved_target`].
-pub(crate) fn save_target(record: &Record) -> Result<(), Error> {
-    let (Some(dir), Some((checker, kind))) = (&record.kept, record.replayable_violation()) else {
+/// Stores the violation under which a saved run is filed, for [`saved_target`], if the run's main
+/// violation does not identify it. `is_refiled` is true if the main one has another fingerprint.
+pub(crate) fn save_target(
+    record: &Record,
+    is_refiled: bool,
+    known: &KnownFailures,
+) -> Result<(), Error> {
+    let (Some(dir), Some((checker, kind))) = (&record.kept, record.filed_violation()) else {
         return Ok(());
     };
-    let path = Path::new(dir).join(TARGET_FILE);
-    let json = serde_json::json!({ "format": 1, "checker": checker, "kind": kind });
+    let mut target = Target::from(Violation {
+        checker: checker.into(),
+        kind: kind.into(),
+    });
+    target.known_witnesses = known.other_witnesses(record);
+    target.is_later = record
+        .fingerprint
+        .iter()
+        .any(|key| record.reasons.contains_key(key));
+    if target.is_later {
+        target
+            .known_witnesses
+            .extend(record.reasons.get(checker).cloned());
+    }
+    if target.is_plain() && !is_refiled {
+        return Ok(());
+    }
+    let (path, mut json) = (Path::new(dir).join(TARGET_FILE), serde_json::json!(target));
+    json["format"] = 1.into();
     fs::write(&path, format!("{json}\n")).map_err(Error::io(&path))
 }
 
-/// Returns the violation that a sweep found to be new in the saved run of this plan file, if it is
-/// not the run's main one.
-pub(crate) fn saved_target(plan: &Path) -> Option<Violation> {
-    let json = fs::read(plan.with_file_name(TARGET_FILE)).ok()?;
-    let Violation { checker, kind } = serde_json::from_slice(&json).ok()?;
-    let kind = squall_judge::current_kind(&checker, &kind).to_string();
-    Some(Violation { checker, kind })
+/// Returns the violation that a sweep found to be new in the saved run of this plan file, if
+/// [`save_target`] stored one.
+pub(crate) fn saved_target(plan: &Path) -> Option<Target> {
+    serde_json::from_slice(&fs::read(plan.with_file_name(TARGET_FILE)).ok()?).ok()
 }
 
 impl Selection {
     fn choose(&self, plan: &Plan, checked: &CheckedRun) -> Option<Failure> {
-        let (checker, witness) = match self {
+        let found;
+        let (checker, witness): (&str, &Witness) = match self {
             Selection::Primary => {
                 let fingerprint = fingerprint(&checked.report.verdicts);
                 let expected =
@@ -129,8 +197,9 @@ impl Selection {
                 })
             }
             Selection::Earliest => witnesses(checked).min_by_key(|(_, witness)| witness.at),
-            Selection::Matching(violation) => {
-                witnesses(checked).find(|(checker, witness)| violation.matches(checker, witness))
+            Selection::Matching(target) => {
+                found = target.find(checked)?;
+                Some((target.violation.checker.as_str(), &found))
             }
         }?;
         Some(Failure {
@@ -209,25 +278,29 @@ impl Job for FindFailureJob {
     }
 }
 
-/// A job that runs a plan and returns whether the given violation occurred. [`Violation::test`]
+/// A job that runs a plan and returns whether the given violation occurred. [`Target::test`]
 /// uses it.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct CandidateJob(Violation);
+pub(crate) struct CandidateJob(Target);
 
 impl Job for CandidateJob {
     const NAME: &'static str = "candidate";
     type Output = bool;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
-        has_violation(plan, (&self.0.checker, &self.0.kind), systems)
+        let Violation { checker, kind } = &self.0.violation;
+        if self.0.is_plain() {
+            return has_violation(plan, (checker, kind), systems);
+        }
+        Ok(self.0.find(&run_once(plan, systems)?).is_some())
     }
 }
 
 /// A job that runs a plan with overrides and returns whether the given violation occurred. It holds
-/// the arguments of [`Violation::test_with_overrides`] in serializable form.
+/// the arguments of [`Target::test_with_overrides`] in serializable form.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct VariantJob {
-    violation: Violation,
+    target: Target,
     /// The simulated time at which the run switches to a new seed for its random timing, and the
     /// new seed.
     rerandomize: Option<(SimTime, u64)>,
@@ -249,10 +322,13 @@ impl Job for VariantJob {
             }),
             clients_leave: self.stop_clients_at,
         };
-        let violation = self.violation;
-        let stop_at = StopAt::violation(&violation.checker, &violation.kind);
+        let Violation { checker, kind } = &self.target.violation;
+        let stop_at = self
+            .target
+            .is_plain()
+            .then(|| StopAt::violation(checker, kind));
         let checked =
-            without_minimization(|| run_with_overrides(plan, overrides, Some(stop_at), systems))?;
-        Ok(witnesses(&checked).any(|(name, witness)| violation.matches(name, witness)))
+            without_minimization(|| run_with_overrides(plan, overrides, stop_at, systems))?;
+        Ok(self.target.find(&checked).is_some())
     }
 }

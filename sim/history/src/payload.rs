@@ -59,6 +59,12 @@ pub trait OpRequest: Payload {
     fn may_change_members(&self) -> bool {
         false
     }
+
+    /// Returns the part of the service's state that the operation uses, such as a key, if the
+    /// service's checkers can check each part without the others. The default is `None`.
+    fn independent_part(&self) -> Option<String> {
+        None
+    }
 }
 
 macro_rules! bodies {
@@ -147,6 +153,11 @@ impl Op {
     /// Returns whether the operation can change the cluster's membership.
     pub fn may_change_members(&self) -> bool {
         self.0.may_change_members()
+    }
+
+    /// Returns the part of the state that the operation uses, if it can be checked on its own.
+    pub fn independent_part(&self) -> Option<String> {
+        self.0.independent_part()
     }
 }
 

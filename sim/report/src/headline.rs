@@ -65,7 +65,7 @@ impl Sweep {
                 n => text.push_str(&format!(", {n} {}", if n == 1 { one } else { many })),
             }
         }
-        let cpu = self.tallies().map(Tally::cpu_s).sum::<f64>() + 0.0;
+        let cpu = self.tallies().map(Tally::cpu_s).sum::<f64>() + self.shrinking_cpu_s;
         let reruns = if self.rechecked > 0 {
             format!("; {} rerun to check determinism", self.rechecked)
         } else {

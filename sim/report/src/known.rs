@@ -101,6 +101,20 @@ impl KnownFailures {
         !self.classify(&mut record.clone()).is_empty()
     }
 
+    /// Returns the `witness` texts that distinguish known failures from the new one in `record`,
+    /// which has the same fingerprint.
+    pub fn other_witnesses(&self, record: &Record) -> Vec<String> {
+        let entries = self
+            .entries
+            .iter()
+            .filter(|entry| entry.names(&record.scenario, record.group()));
+        let texts = entries.flat_map(|entry| &entry.witnesses);
+        texts
+            .filter(|text| !record.main_reason().contains(*text))
+            .cloned()
+            .collect()
+    }
+
     /// Returns an entry that covers every failure with this fingerprint in `scenario`.
     pub(crate) fn covering_all(&self, scenario: &str, fingerprint: &str) -> Option<&KnownFailure> {
         self.entries.iter().find(|entry| {
@@ -159,7 +173,7 @@ fn note(symptom: &Symptom<'_>, expired: Option<&KnownFailure>, known: &[Match]) 
     Some(if symptom.is_later {
         format!(
             "this run also has the known failure {known}. A replay reports only the first \
-             violation of each checker, so look for this one in the saved history"
+             violation of each checker, so shrink the run to isolate this one"
         )
     } else {
         format!("this run also has the known failure {known}")

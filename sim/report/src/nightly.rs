@@ -281,6 +281,8 @@ pub struct NightlyHistory {
     /// The issue of each failure whose runs were all known.
     issues: BTreeMap<FailureKey, KnownIssue>,
     consequences: BTreeSet<Consequence>,
+    /// The violations of failed runs, whichever fingerprint the runs are filed under.
+    violations: BTreeSet<FailureKey>,
 }
 
 /// A scenario, a fingerprint, and the `CHECKER/KIND` of a violation that followed it in some run.
@@ -386,6 +388,14 @@ impl NightlyHistory {
                 .map(move |kind| (&record.scenario, record.group(), kind))
         });
         line["night"]["consequences"] = serde_json::json!(BTreeSet::from_iter(consequences));
+        let violations = failures.iter().flat_map(|record| {
+            let checkers = record
+                .broken
+                .keys()
+                .filter_map(|kind| kind.split('/').next());
+            checkers.map(|checker| (&record.scenario, record.fingerprint_of(checker)))
+        });
+        line["night"]["violations"] = serde_json::json!(BTreeSet::from_iter(violations));
         line.to_string()
     }
 
@@ -459,7 +469,15 @@ impl NightlyHistory {
                 .filter(|night| night.found.iter().any(is_same));
             let is_first = occurrences.filter(|night| issue(night).is_none()).count() == 1;
             if finding.known.is_none() && finding.status.is_seen() && is_first {
-                finding.status = FindingStatus::New;
+                (finding.status, finding.count) = (FindingStatus::New, finding.last.count);
+            }
+            // A violation that still occurs beside another one is not resolved.
+            let latest = nights
+                .iter()
+                .rfind(|night| night.scenarios.contains_key(scenario));
+            let occurs = |night| self.violations.contains(&key(night, scenario, fingerprint));
+            if finding.status == FindingStatus::Resolved && latest.is_some_and(occurs) {
+                finding.status = FindingStatus::Quiet;
             }
         }
         all.sort_by_key(|finding| (finding.known.is_some(), finding.status));
@@ -524,6 +542,10 @@ impl NightlyHistory {
             return Ok(false);
         };
         if let NightlyEntry::Night(night) = &line {
+            let violations = Vec::<(String, String)>::deserialize(&value["night"]["violations"]);
+            for (scenario, fingerprint) in violations.unwrap_or_default() {
+                self.violations.insert(key(night, &scenario, &fingerprint));
+            }
             let consequences = Vec::<Consequence>::deserialize(&value["night"]["consequences"]);
             for (scenario, cause, kind) in consequences.unwrap_or_default() {
                 let [cause, kind] = [cause, kind].map(renamed::current);

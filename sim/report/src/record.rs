@@ -458,17 +458,18 @@ impl Record {
         others.map(|(kind, _)| kind)
     }
 
-    /// Adds a violation that follows the first one of `checker`, unless it differs from an earlier
-    /// one only in its values.
+    /// Adds a violation that follows the first one of `checker`. Crashes with one cause count once.
     pub fn add_later_violation(&mut self, checker: &str, witness: &Witness) {
-        let (kind, cause) = (
-            format!("{checker}/{}", witness.kind),
-            cause::of_summary(&witness.summary),
-        );
-        let first = self.reasons.get(checker).map(|why| cause::of_summary(why));
-        if !self.broken.contains_key(&kind) || first.as_ref() != Some(&cause) {
-            let entry = self.reasons.entry(format!("{kind}/{cause}"));
-            entry.or_insert_with(|| witness.summary.clone());
+        let cause = cause::of_summary(&witness.summary);
+        let mut key = format!("{checker}/{}/{cause}", witness.kind);
+        if checker != cause::NO_PANIC {
+            // A cause omits keys and values, by which a known failure may be narrowed.
+            key = format!("{key}/{}", self.reasons.len());
+        }
+        if key != self.fingerprint_of(checker) {
+            self.reasons
+                .entry(key)
+                .or_insert_with(|| witness.summary.clone());
         }
     }
 
@@ -482,15 +483,13 @@ impl Record {
         reasons.filter(|(key, _)| key.contains('/') && !self.checkers.contains_key(*key))
     }
 
-    /// Returns the checker and the kind of the violation that the fingerprint names, if that is the
-    /// checker's first violation, which a replay reports.
-    pub fn replayable_violation(&self) -> Option<(&str, &str)> {
-        let kind = self
-            .broken
-            .keys()
-            .find(|kind| cause::covers(kind, self.group()))?;
-        kind.split_once('/')
-            .filter(|_| !self.reasons.contains_key(self.group()))
+    /// Returns the checker and the kind of the violation that the fingerprint names, if it names one.
+    pub fn filed_violation(&self) -> Option<(&str, &str)> {
+        let mut parts = self.group().split('/');
+        let checker = parts
+            .next()
+            .filter(|name| self.violated_at(name).is_finite());
+        checker.zip(parts.next())
     }
 
     /// Returns whether the run passed, failed or found a canary's planted bug.

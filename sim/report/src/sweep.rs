@@ -42,6 +42,8 @@ pub struct Sweep {
     tallies: BTreeMap<String, Tally>,
     /// The failures that do not fail the sweep.
     pub(crate) known: KnownFailures,
+    /// The CPU-seconds that were spent on shrinking failures.
+    pub(crate) shrinking_cpu_s: f64,
     /// The reason why the sweep stopped early, if it did.
     pub cut_short: Option<String>,
     /// Whether the text report includes the coverage counts and the recovery times.
@@ -127,6 +129,11 @@ impl Sweep {
             known,
             ..Sweep::default()
         }
+    }
+
+    /// Adds the CPU-seconds of shrinking failures to the sweep's total cost.
+    pub fn add_shrinking_cost(&mut self, cpu_s: f64) {
+        self.shrinking_cpu_s += cpu_s;
     }
 
     /// Returns the failures that do not fail this sweep.

@@ -205,7 +205,8 @@ fn find_damage(
     };
     // A checker that also observes nodes could mistake stopped clients for unserved ones.
     let mut checkers = all_checkers(runner.systems.get(&plan.system).ok()?.checkers());
-    let threshold = if checkers.any(|c| c.name == runner.violation.checker && c.client_side) {
+    let threshold = if checkers.any(|c| c.name == runner.target.violation.checker && c.client_side)
+    {
         runner.report(Finding::Search(Search::StopClients));
         let range = (inevitable.1, violated_at + OBSERVATION_MARGIN);
         runner.verify_and_search(range, &without_clients)

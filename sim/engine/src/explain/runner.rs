@@ -4,7 +4,7 @@ use super::{
     finding::{ExplainEvent, Finding, Threshold},
     tally::Tally,
 };
-use crate::{Systems, budget::Budget, parallel, violation::Violation};
+use crate::{Systems, budget::Budget, parallel, violation::Target};
 use squall_history::SimTime;
 use squall_run::Overrides;
 use squall_scenario::Plan;
@@ -20,7 +20,7 @@ pub(super) type Variant = (Plan, Overrides);
 pub(super) struct Runner<'a> {
     pub(super) systems: &'a Systems,
     /// The violation being explained. A run counts as failing only if it has this violation.
-    pub(super) violation: &'a Violation,
+    pub(super) target: &'a Target,
     pub(super) jobs: usize,
     pub(super) runs: usize,
     pub(super) budget: Budget<'a>,
@@ -46,10 +46,9 @@ impl Runner<'_> {
         if self.is_stopped() {
             return Vec::new();
         }
-        let (violation, systems) = (self.violation, self.systems);
+        let (target, systems) = (self.target, self.systems);
         let trials = parallel::map(batch, self.jobs, |(plan, overrides)| {
-            let trial =
-                violation.test_with_overrides(plan, *overrides, systems, self.budget.cancel);
+            let trial = target.test_with_overrides(plan, *overrides, systems, self.budget.cancel);
             trial.unwrap_or_default()
         });
         // A run that was cut short must not count as passing.

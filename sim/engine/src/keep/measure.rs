@@ -4,6 +4,7 @@ use crate::{
     Error,
     budget::Budget,
     regression::{Attempts, attempt_plan, confidence::attempts_needed},
+    violation::Target,
 };
 use squall_report::Record;
 use squall_scenario::{ATTEMPTS_MAX, Plan};
@@ -27,6 +28,9 @@ const FIRST_LOOK_SHARE: f64 = 0.25;
 /// The share of the budget after which the search ends.
 const SEARCH_SHARE: f64 = 0.6;
 
+/// The share of the budget by which the winner of the search must have proved better.
+const CONFIRMATION_SHARE: f64 = 0.8;
+
 /// Which plan was kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -44,21 +48,21 @@ pub(super) struct Sample<'a> {
     pub(super) plan: Plan,
     pub(super) origin: KeptPlan,
     pub(super) records: Vec<Record>,
-    violation: &'a str,
+    target: &'a Target,
 }
 
 impl<'a> Sample<'a> {
-    pub(super) fn new(plan: Plan, origin: KeptPlan, violation: &'a str) -> Sample<'a> {
+    pub(super) fn new(plan: Plan, origin: KeptPlan, target: &'a Target) -> Sample<'a> {
         Sample {
             plan,
             origin,
             records: Vec::new(),
-            violation,
+            target,
         }
     }
 
     pub(super) fn fails(&self, record: &Record) -> bool {
-        record.broken.contains_key(self.violation)
+        self.target.is_in(record)
     }
 
     fn rate_of(&self, records: &[Record]) -> (u64, u64) {
@@ -118,8 +122,9 @@ pub(super) fn measure<'a>(
         && best.is_better_than(given)
     {
         best.records.clear();
-        best.measure(RUNS_MAX, attempts, budget)?;
+        best.measure(RUNS_MAX, attempts, budget.share(CONFIRMATION_SHARE))?;
         if best.is_better_than(given) {
+            best.measure(RUNS_MAX, attempts, budget)?;
             return Ok(Some(best));
         }
     }

@@ -50,7 +50,10 @@ impl KeepReport {
                  better estimate",
                 (needed as f64 * self.attempt_cpu_s).ceil()
             ),
-            None => "Too few other timings failed: raise --budget, or shrink the plan first".into(),
+            None => {
+                "Too few other timings failed: raise --budget, or make the scenario aim at the bug"
+                    .into()
+            }
         };
         (self.detection() < TARGET).then(|| {
             format!(

@@ -1,7 +1,7 @@
 //! Writes Markdown drafts of bug reports for failures that are new, or that have returned after
 //! being resolved.
 
-use crate::{Error, artifacts::SavedRun, project::Project};
+use crate::{Error, artifacts::SavedRun, project::Project, violation::saved_target};
 use squall_report::{
     CommandLine, Finding, FindingStatus, NightlyHistory, escape_line, escape_markdown,
 };
@@ -141,6 +141,9 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
             "To replay the saved run:\n\n{}\n",
             code_block("sh", &replay.to_string())
         ));
+    }
+    if saved_target(&saved.plan_path()).is_some() {
+        text.push_str("If this run also has a known failure, its timeline may show that one.\n\n");
     }
     let read = |path: PathBuf| fs::read_to_string(path).ok();
     let plan = read(saved.shrunk_plan_path()).or_else(|| read(saved.plan_path()));

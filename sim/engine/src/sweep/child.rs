@@ -1,12 +1,13 @@
 //! The worker's side of a sweep: runs one seed per request, and writes its record to standard
 //! output.
 
-use super::{fork_server, later::add_later_violations};
+use super::fork_server;
 use crate::{
     Error, Exit, Systems,
     artifacts::{run_dir, save_aborted, save_recorded_to},
     budget::{process_cpu_s, round_cpu_s},
     history,
+    later::later_violations,
     process::write_unlocked,
     regression::{attempt_plan, attempt_record},
     run::Recording,
@@ -139,7 +140,11 @@ fn execute(
         None => Record::of(&checked.report, plan.expect.checker()),
     };
     if dir.is_some() && record.test_result() == TestResult::Failed {
-        add_later_violations(&mut record, &checked);
+        for (checker, _) in &checked.report.verdicts {
+            for witness in later_violations(&checked, checker) {
+                record.add_later_violation(checker, &witness);
+            }
+        }
     }
     // This saves failures, and also the run that catches a canary.
     if let Some(dir) = dir.filter(|_| record.test_result() != TestResult::Met) {

@@ -35,6 +35,8 @@ pub enum SweepEvent<'a> {
         /// The error message from the JSON parser.
         reason: String,
     },
+    /// The regression in this file detects its bug with less than 99% probability.
+    WeakRegression(&'a Path),
     /// The runs are about to start.
     Started {
         /// The total number of runs, including those completed before the sweep was resumed or by

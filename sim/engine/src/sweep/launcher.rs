@@ -100,7 +100,7 @@ impl Launcher<'_> {
 
     /// Returns the plan and the settings of `run` if it is a regression. An error in the file is
     /// left for the worker to report.
-    fn regression(&self, run: &ScheduledRun<'_>) -> Option<(Plan, Regression)> {
+    pub(super) fn regression(&self, run: &ScheduledRun<'_>) -> Option<(Plan, Regression)> {
         run.entry.plan.as_ref()?;
         let loaded = scenario::load(&run.entry.path, self.bugs, self.systems).ok()?;
         let settings = regression::settings(&loaded, &run.entry.path)?;
@@ -117,13 +117,10 @@ impl Launcher<'_> {
         first: Record,
         server: &mut Option<ForkServer>,
     ) -> Result<Option<Record>, Error> {
-        // A known failure is no evidence about the regression's own bug, unless it is that bug.
-        let is_decisive = |record: &Record| {
-            let has_bug = settings
-                .violation
-                .iter()
-                .any(|own| record.broken.contains_key(own));
-            record.test_result() != TestResult::Met && (has_bug || !self.known.covers(record))
+        // A known failure may have the same kind as the regression's bug, and yet another cause.
+        let is_decisive = |record: &Record| match record.test_result() {
+            TestResult::Failed => !self.known.covers(record),
+            result => result == TestResult::Caught,
         };
         let mut records = vec![first];
         for number in 1..settings.attempts {

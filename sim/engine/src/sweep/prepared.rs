@@ -14,8 +14,8 @@ use super::{
     shrinking::shrink_examples,
 };
 use crate::{
-    Error, Systems, artifacts::create_report_dir, clock::unix_ms,
-    environment::software_differences, isolate, known::KnownSources,
+    Error, Systems, artifacts::create_report_dir, budget::process_cpu_s, clock::unix_ms,
+    environment::software_differences, isolate, known::KnownSources, regression,
 };
 use squall_report::{SelectedScenario, Sweep};
 use std::{
@@ -185,7 +185,9 @@ impl PreparedSweep {
         let is_complete = sweep.context.incomplete.is_none();
         if self.settings.shrink && is_complete && !sweep.failures().is_empty() {
             write_interim_reports(&sweep, &dir, on_event);
+            let start_s = process_cpu_s();
             shrink_examples(&sweep, deadline, systems, cancel, on_event);
+            sweep.add_shrinking_cost(process_cpu_s() - start_s);
             load_shrunk_plans(&mut sweep);
         }
         load_summaries(&mut sweep, on_event);
@@ -240,6 +242,14 @@ impl PreparedSweep {
         };
         let cores = || std::thread::available_parallelism().map_or(1, |n| n.get() as u64);
         let jobs = self.jobs.unwrap_or_else(cores).max(1);
+        for run in &runs {
+            let stored = launcher
+                .regression(run)
+                .and_then(|(plan, _)| plan.regression.clone());
+            if stored.is_some_and(|settings| regression::is_weak(&settings)) {
+                on_event(SweepEvent::WeakRegression(&run.entry.path));
+            }
+        }
         on_event(SweepEvent::Started { total: runs.len() });
         let execution = runner::execute(&runs, &launcher, log, jobs, on_event);
         on_event(SweepEvent::RunsEnded);

@@ -197,9 +197,11 @@ impl Runner<'_> {
         log.append(record)?;
         if let Some(failure) = log.sweep.failure(&scenario, &seed) {
             (self.on_event)(SweepEvent::RunFailed(failure));
-            if failure.fingerprint != original {
-                save_target(failure)?;
-            }
+            save_target(
+                failure,
+                failure.fingerprint != original,
+                self.launcher.known,
+            )?;
         }
         (self.on_event)(SweepEvent::Progress {
             done: log.sweep.runs(),

@@ -18,7 +18,7 @@ fn examples(sweep: &Sweep) -> Vec<&Path> {
     let groups = sweep.groups().into_iter();
     groups
         .map(|FailureGroup { cheapest, .. }| cheapest)
-        .filter(|record| record.replayable_violation().is_some())
+        .filter(|record| record.filed_violation().is_some())
         .filter_map(|record| record.kept.as_deref().map(Path::new))
         .collect()
 }

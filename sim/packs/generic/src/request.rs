@@ -236,6 +236,17 @@ impl OpRequest for Request {
         self.accesses().any(|(op, ..)| op.action != Action::Read)
     }
 
+    /// Transactions connect the keys of their workload.
+    fn independent_part(&self) -> Option<String> {
+        let spec = self.spec();
+        let has_steps = spec
+            .operations
+            .iter()
+            .any(|op| op.returns == Returns::Steps);
+        let key = if has_steps { "" } else { &self.key };
+        Some(format!("{}/{key}", spec.name))
+    }
+
     /// A dequeue or a release may succeed without changing anything.
     fn changes_stored_state(&self) -> bool {
         self.accesses().any(|(op, ..)| op.action == Action::Store)

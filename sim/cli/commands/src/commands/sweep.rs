@@ -212,6 +212,10 @@ impl<'a> EventPrinter<'a> {
                 "warning: {}: skipped a damaged record; its seed will run again",
                 path.display()
             ),
+            SweepEvent::WeakRegression(path) => eprintln!(
+                "warning: {}: this regression detects its bug with less than 99% probability",
+                path.display()
+            ),
             SweepEvent::DamagedSummary { path, reason } => warn_damaged_summary(path, &reason),
             SweepEvent::Started { total } if self.is_terminal => {
                 self.bar.set_length(total as u64);
