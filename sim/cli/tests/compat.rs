@@ -383,5 +383,6 @@ fn primary_backup_scripts_accept_both_spellings_but_only_supported_operations() 
         assert!(plan("primary-backup", op, 0).contains("op: take"));
     }
     plan("primary-backup-kv", "get: k", 0);
+    plan("primary-backup-kv\nworld_seed: 1", "compact: 1", 0);
     plan("primary-backup-kv", "compact: 1", 65);
 }

@@ -24,7 +24,10 @@ use squall_rpc::{
 use squall_run::{
     BoxFuture, Capabilities, Checker, Client, ClientContext, FinalReads, NodeContext, Pack, SimEnv,
 };
-use squall_scenario::workloads::{ScriptSyntax, WorkloadKind};
+use squall_scenario::{
+    workloads::{ScriptSyntax, WorkloadKind},
+    yaml::Diagnostic,
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, LazyLock, Mutex, MutexGuard},
@@ -36,14 +39,22 @@ const SERVICE: &str = "squall.primary_backup.Store";
 const EXECUTE: &str = "/squall.primary_backup.Store/Execute";
 const REPLICATE: &str = "/squall.primary_backup.Store/Replicate";
 
+const OPERATIONS: [&str; 3] = ["get", "put", "cas"];
+
 /// The part of etcd's script syntax that this store supports.
 static SCRIPT: ScriptSyntax = ScriptSyntax {
     about: "get: KEY; put: { key, value }; \
             cas: { key, expect, value } (omit expect to require an absent key)",
-    keys: &["get", "put", "cas"],
+    read: |decoder, key, node| {
+        if OPERATIONS.contains(&key) || decoder.is_plan() {
+            return (SCRIPT_SYNTAX.read)(decoder, key, node);
+        }
+        let text = format!("this system does not support `{key}`: use `get`, `put` or `cas`");
+        decoder.error(Diagnostic::new(node.place, text))
+    },
     schemas: |vocabulary| {
         let mut all = (SCRIPT_SYNTAX.schemas)(vocabulary);
-        all.retain(|key, _| SCRIPT.keys.contains(&key.as_str()));
+        all.retain(|key, _| OPERATIONS.contains(&key.as_str()));
         all
     },
     ..SCRIPT_SYNTAX

@@ -55,6 +55,7 @@ pub fn parse_with_profiles(
                 vocabulary: vocabulary.clone(),
                 profile: service.as_deref().map(profile_of).unwrap_or_default(),
                 service,
+                is_plan: tree.get("world_seed").is_some(),
             },
             ..Decoder::default()
         };

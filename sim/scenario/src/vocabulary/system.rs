@@ -105,10 +105,18 @@ pub struct Scope {
     pub(crate) service: Option<Arc<Service>>,
     /// The profile of that system.
     pub(crate) profile: Profile,
+    pub(crate) is_plan: bool,
 }
 
 /// A decoder for the YAML tree of a scenario.
 pub type Decoder = yaml::Decoder<Scope>;
+
+impl Decoder {
+    /// Returns true if the file is a plan. A saved plan must load despite newer checks.
+    pub fn is_plan(&self) -> bool {
+        self.scope.is_plan
+    }
+}
 
 /// Reads the arguments of a workload.
 pub(crate) type ReadWorkload =

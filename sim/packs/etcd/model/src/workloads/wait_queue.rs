@@ -502,7 +502,7 @@ mod tests {
                         seen,
                         [
                             "campaign", "grant", "leader", "observe", "proclaim", "resign",
-                            "revoke", "work"
+                            "revoke", "write"
                         ]
                     );
                 }
