@@ -256,10 +256,7 @@ fn a_frequent_known_failure_neither_hides_nor_replaces_one_on_another_key() {
         run("shrink reports/latest/s/0", 0);
         run(&format!("keep reports/latest/s/0 --into {new}"), 0);
         let report = run(&format!("sweep {new}"), 1);
-        assert!(
-            report.contains(new) && !report.contains("known failure"),
-            "{report}"
-        );
+        assert!(report.contains(&format!(" {new} ")), "{report}");
     }
 }
 

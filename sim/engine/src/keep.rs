@@ -115,14 +115,10 @@ pub fn keep_measured(
     let mut attempts = Attempts::new(systems, limits.jobs, on_progress);
     let recorded = header::recorded(&plan, &source);
     let saved = saved_target(&file);
+    attempts.job.finds_later_violations = saved.iter().any(|target| !target.is_plain());
     let plan = without_regression(plan);
     let found = first_failure(&plan, &recorded, saved.as_ref(), &mut attempts, budget)?;
     let Some((plan, first, target)) = found else {
-        if saved.is_some_and(|target| target.is_later) {
-            let text = "a known failure precedes the new one in this plan: shrink the run until \
-                        only the new one is left";
-            return Err(Error::Usage(text.to_string()));
-        }
         let (name, operation) = (opened.display_name(&file), "keep");
         return Err(Error::DoesNotFail { name, operation });
     };

@@ -7,7 +7,8 @@
 
 use crate::run::CheckedRun;
 use squall_history::{Entry, EntryKind, Observation, OpId, View};
-use squall_judge::{Verdict, Witness, all_checkers, check_all};
+use squall_judge::{Verdict, Witness, all_checkers};
+use squall_report::Record;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of reads that are withdrawn one at a time. After that, a read is withdrawn together
@@ -17,24 +18,38 @@ const SINGLE_READS: usize = 4;
 /// The maximum number of times that reads are withdrawn, for one checker and part.
 const WITHDRAWALS_MAX: usize = 12;
 
+/// Adds to `record` the violations that follow the first one of each checker.
+pub(crate) fn add_later_violations(record: &mut Record, checked: &CheckedRun) {
+    for (checker, _) in &checked.report.verdicts {
+        for witness in later_violations(checked, checker) {
+            record.add_later_violation(checker, &witness);
+        }
+    }
+}
+
 /// Returns the violations that the checker `name` finds besides the one that it reported.
 pub(crate) fn later_violations(checked: &CheckedRun, name: &str) -> Vec<Witness> {
     let (own, history) = (checked.pack.checkers(), &checked.run.history);
-    let witness_in = |verdicts: &[(&str, Verdict)]| {
-        verdicts.iter().find_map(|verdict| match verdict {
-            (checker, Verdict::Invalid(witness)) if *checker == name => Some((**witness).clone()),
-            _ => None,
-        })
-    };
-    let Some(first) = witness_in(&checked.report.verdicts) else {
+    let reported = checked
+        .report
+        .verdicts
+        .iter()
+        .find(|(checker, _)| *checker == name);
+    let checker = all_checkers(own).find(|checker| checker.name == name);
+    let (Some((_, Verdict::Invalid(first))), Some(checker)) = (reported, checker) else {
         return vec![];
     };
-    let check =
-        |history: &[Entry]| witness_in(&check_all(&View::new(history), &[name.to_string()], own));
-    // For other checkers, such as `liveness`, a missing result can itself be a violation.
-    let may_withdraw = all_checkers(own).any(|checker| checker.name == name && checker.prefix);
+    // The whole history met the checker's precondition, so its parts need not.
+    let check = |history: &[Entry]| {
+        let view = View::new(history);
+        match (checker.applies)(&view).then(|| (checker.check)(&view))? {
+            Verdict::Invalid(witness) => Some(*witness),
+            _ => None,
+        }
+    };
     let search = |history: Vec<Entry>, witness: Option<Witness>| match witness {
-        Some(witness) if may_withdraw => successors(history, witness, check),
+        // For other checkers, such as `liveness`, a missing result can itself be a violation.
+        Some(witness) if checker.prefix => successors(history, witness, check),
         only => Vec::from_iter(only),
     };
     let is_own = own.iter().any(|checker| checker.name == name);
@@ -47,7 +62,7 @@ pub(crate) fn later_violations(checked: &CheckedRun, name: &str) -> Vec<Witness>
                 search(part, witness)
             })
             .collect(),
-        None => search(history.to_vec(), Some(first.clone())),
+        None => search(history.to_vec(), Some((**first).clone())),
     };
     found.retain(|witness| witness.summary != first.summary);
     found

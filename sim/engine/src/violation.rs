@@ -45,7 +45,7 @@ pub(crate) struct Target {
     known_witnesses: Vec<String>,
     /// True if the checker reported another violation first.
     #[serde(default)]
-    pub(crate) is_later: bool,
+    is_later: bool,
 }
 
 impl From<Violation> for Target {
@@ -60,7 +60,7 @@ impl From<Violation> for Target {
 
 impl Target {
     /// Returns true if the first violation of the checker decides a run, by its kind alone.
-    fn is_plain(&self) -> bool {
+    pub(crate) fn is_plain(&self) -> bool {
         self.known_witnesses.is_empty() && !self.is_later
     }
 
@@ -70,11 +70,13 @@ impl Target {
             .any(|text| summary.contains(text))
     }
 
-    /// Returns whether this is the first violation of its checker in a run.
+    /// Returns whether the record of a run has this violation.
     pub(crate) fn is_in(&self, record: &Record) -> bool {
-        let summary = record.reasons.get(&self.violation.checker);
-        record.broken.contains_key(&self.violation.to_string())
-            && !summary.is_some_and(|summary| self.is_known(summary))
+        let name = self.violation.to_string();
+        record.reasons.iter().any(|(key, summary)| {
+            let is_first = *key == self.violation.checker && record.broken.contains_key(&name);
+            (is_first || key.starts_with(&format!("{name}/"))) && !self.is_known(summary)
+        })
     }
 
     fn find(&self, checked: &CheckedRun) -> Option<Witness> {

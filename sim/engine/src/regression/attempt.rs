@@ -4,6 +4,7 @@ use crate::{
     Error, Systems,
     budget::Budget,
     isolate::{Job, job_cpu_s},
+    later::add_later_violations,
     parallel,
     run::run_once,
     violation::timing_seed,
@@ -54,6 +55,7 @@ pub(crate) struct Attempts<'a> {
     systems: &'a Systems,
     pub(crate) jobs: usize,
     pub(crate) runs: usize,
+    pub(crate) job: AttemptJob,
     on_progress: &'a (dyn Fn(AttemptProgress) + Sync),
 }
 
@@ -67,6 +69,7 @@ impl<'a> Attempts<'a> {
             systems,
             jobs: jobs.max(1),
             runs: 0,
+            job: AttemptJob::default(),
             on_progress,
         }
     }
@@ -74,7 +77,7 @@ impl<'a> Attempts<'a> {
     /// Runs `plans`, and returns their records in order. The list is shorter if the work was
     /// cancelled.
     pub(crate) fn run(&mut self, plans: &[Plan], budget: Budget<'_>) -> Result<Vec<Record>, Error> {
-        let run = |plan: &Plan| AttemptJob.run_cancellable(plan, self.systems, budget.cancel);
+        let run = |plan: &Plan| self.job.run_cancellable(plan, self.systems, budget.cancel);
         let results = parallel::map(plans, self.jobs, run).into_iter();
         let finished = results.take_while(|result| !matches!(result, Err(Error::Interrupted)));
         let records = finished.collect::<Result<Vec<_>, _>>()?;
@@ -110,8 +113,11 @@ impl<'a> Attempts<'a> {
 }
 
 /// A job that runs a plan to its end with all of its checkers.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct AttemptJob;
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
+pub(crate) struct AttemptJob {
+    /// If true, the record also has the violations that follow the first one of each checker.
+    pub(crate) finds_later_violations: bool,
+}
 
 impl Job for AttemptJob {
     const NAME: &'static str = "attempt";
@@ -122,7 +128,14 @@ impl Job for AttemptJob {
             Err(Error::Aborted(aborted)) => {
                 aborted.to_record(&plan.name, plan.seed.as_deref().unwrap_or_default())
             }
-            result => attempt_record(&result?.report),
+            result => {
+                let checked = result?;
+                let mut record = attempt_record(&checked.report);
+                if self.finds_later_violations {
+                    add_later_violations(&mut record, &checked);
+                }
+                record
+            }
         };
         record.cpu_s = job_cpu_s(record.cpu_s);
         Ok(record)

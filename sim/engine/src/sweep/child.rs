@@ -7,7 +7,7 @@ use crate::{
     artifacts::{run_dir, save_aborted, save_recorded_to},
     budget::{process_cpu_s, round_cpu_s},
     history,
-    later::later_violations,
+    later::add_later_violations,
     process::write_unlocked,
     regression::{attempt_plan, attempt_record},
     run::Recording,
@@ -140,11 +140,7 @@ fn execute(
         None => Record::of(&checked.report, plan.expect.checker()),
     };
     if dir.is_some() && record.test_result() == TestResult::Failed {
-        for (checker, _) in &checked.report.verdicts {
-            for witness in later_violations(&checked, checker) {
-                record.add_later_violation(checker, &witness);
-            }
-        }
+        add_later_violations(&mut record, &checked);
     }
     // This saves failures, and also the run that catches a canary.
     if let Some(dir) = dir.filter(|_| record.test_result() != TestResult::Met) {
