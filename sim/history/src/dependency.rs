@@ -1,4 +1,4 @@
-//! What a run depends on besides its plan, and the form in which saved runs store it.
+//! The dependencies of a run other than its plan, and their form in a saved run.
 
 /// The significance of a [`Dependency`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

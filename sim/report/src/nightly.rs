@@ -471,7 +471,7 @@ impl NightlyHistory {
             if finding.known.is_none() && finding.status.is_seen() && is_first {
                 (finding.status, finding.count) = (FindingStatus::New, finding.last.count);
             }
-            // A violation that still occurs beside another one is not resolved.
+            // A violation that still occurs together with another one is not resolved.
             let latest = nights
                 .iter()
                 .rfind(|night| night.scenarios.contains_key(scenario));

@@ -63,7 +63,7 @@ pub struct Route {
     pub timeout: Duration,
     /// The time allowed for all attempts together.
     pub op_timeout: Duration,
-    /// A sender sets this if its error is no reason to move to the next node.
+    /// A sender sets this to stay on the same node after an error.
     pub keep_node: bool,
 }
 

@@ -33,7 +33,7 @@ pub enum Step {
     Write(Value, Value),
 }
 
-/// What the backward search needs from the forward model.
+/// The parts of the forward model that the backward search needs.
 pub(super) trait Forward:
     Model<State = Registers, Input = Vec<Step>, Output = ()> + Clone + 'static
 {

@@ -82,7 +82,7 @@ impl System {
     }
 }
 
-/// A type that stands for a [`System`], and is therefore a [`Pack`].
+/// A type that represents a [`System`], and is therefore a [`Pack`].
 pub trait AsSystem: Send + Sync {
     /// Returns the system.
     fn as_system(&self) -> &System;
