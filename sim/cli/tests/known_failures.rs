@@ -219,30 +219,102 @@ fn a_violation_that_occurs_beside_another_is_not_resolved() {
     }
 }
 
-#[test]
-fn a_frequent_known_failure_neither_hides_nor_replaces_one_on_another_key() {
-    let temporary = tempfile::tempdir().unwrap();
-    let dir = temporary.path();
+/// Returns a directory with the program `store.c` and the scenario `s.yaml`.
+fn store_project(keys: u32) -> tempfile::TempDir {
+    let dir = tempfile::tempdir().unwrap();
     fs::write(
-        dir.join("server.c"),
-        include_str!("known_failures/forgetful.c"),
+        dir.path().join("store.c"),
+        include_str!("known_failures/store.c"),
     )
     .unwrap();
     let mut compiler = std::process::Command::new("cc");
     assert!(
         compiler
-            .arg("server.c")
-            .current_dir(dir)
+            .arg("store.c")
+            .current_dir(&dir)
             .status()
             .unwrap()
             .success()
     );
-    let system = "format: 1\nname: forgetful\nbinary: ./a.out\nports: { client: 8080 }\n\
-        protocol: http\nhttp:\n  register: { read: 'GET /{key}', write: 'PUT /{key}?{value}' }\n";
-    let scenario = "format: 1\nname: s\ncluster: { nodes: 1 }\nduration: 1s\n\
-        workloads: [{ register: { clients: 1, keys: 2, think: 10ms } }]\n";
+    let scenario = format!(
+        "format: 1\nname: s\ncluster: {{ nodes: 1 }}\nduration: 1s\n\
+        workloads: [{{ register: {{ clients: 1, keys: {keys}, think: 10ms }} }}]\n"
+    );
+    fs::write(dir.path().join("s.yaml"), scenario).unwrap();
+    dir
+}
+
+fn set_store_bugs(dir: &Path, bugs: &str) {
+    let system = format!(
+        "format: 1\nname: store\nbinary: ./a.out\nargs: [{bugs}]\nports: {{ client: 8080 }}\n\
+        protocol: http\nhttp:\n  register: {{ read: 'GET /{{key}}', write: 'PUT /{{key}}?{{value}}' }}\n"
+    );
     fs::write(dir.join("system.yaml"), system).unwrap();
-    fs::write(dir.join("s.yaml"), scenario).unwrap();
+}
+
+#[test]
+fn a_bug_behind_many_known_violations_is_found_replayed_kept_and_verified() {
+    let project = store_project(1);
+    let dir = project.path();
+    let run = |line: &str, code| expect(dir, &format!("{line} --system system.yaml"), code);
+    let mark = |entry| fs::write(dir.join("known-failures.yaml"), list(&[entry])).unwrap();
+    mark("[linearizable, known-values], witness: '666666'");
+    set_store_bugs(dir, "frequent-rare");
+    for line in ["sweep s.yaml --count 1", "replay reports/latest/s/0"] {
+        let report = run(line, 1);
+        assert!(report.contains("returned 777777,"), "{report}");
+    }
+    run("keep reports/latest/s/0 --exact --into . --name new", 0);
+    fs::write(dir.join("reports/latest/s/0/new-violation.json"), "{").unwrap();
+    assert!(run("replay reports/latest/s/0", 2).contains("new-violation.json"));
+
+    // Listing the regression's own bug must not make it look fixed.
+    mark("[linearizable, known-values], witness: ['666666', '777777']");
+    assert!(run("verify new.yaml --timings 1", 1).contains("NOT FIXED"));
+    set_store_bugs(dir, "frequent");
+    assert!(run("verify new.yaml --timings 4", 0).contains("known failures in 4 timings"));
+    let report = run("verify new.yaml --timings 1 --no-known-failures", 1);
+    assert!(report.contains("FAILS DIFFERENTLY"), "{report}");
+}
+
+#[test]
+fn a_checker_that_cannot_look_past_a_known_violation_is_reported() {
+    let mut run = record(&["a/lost: old"]);
+    run.mark_unexamined("a");
+    for (entries, passes, expected) in [
+        (&["a/lost"][..], true, "could not look past it in 1"),
+        (&["a, witness: old"], false, "unknown/unexamined/a"),
+        (
+            &["a, witness: old", "unknown/unexamined/a"],
+            true,
+            "could not look past",
+        ),
+    ] {
+        let sweep = sweep_of(entries, [run.clone()]);
+        let report = Format::TEXT.sweep(&sweep).unwrap();
+        assert!(
+            sweep.passed() == passes && report.contains(expected),
+            "{report}"
+        );
+    }
+}
+
+#[test]
+fn a_misspelt_entry_or_file_name_is_pointed_out() {
+    let sweep = sweep_of(&["a, fault: kil"], [record(&["a/lost: old"])]);
+    assert!(Format::TEXT.sweep(&sweep).unwrap().contains("`fault`"));
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("q.yaml"), quick("q", "")).unwrap();
+    fs::write(dir.path().join("known-failures.yml"), list(&["livenes"])).unwrap();
+    assert!(expect(dir.path(), "lint known-failures.yml", 0).contains("`liveness`"));
+    assert!(expect(dir.path(), "sweep q.yaml", 2).contains("rename it"));
+}
+
+#[test]
+fn a_frequent_known_failure_neither_hides_nor_replaces_one_on_another_key() {
+    let project = store_project(2);
+    let dir = project.path();
+    set_store_bugs(dir, "forgetful");
     let run = |line: &str, code| expect(dir, &format!("{line} --system system.yaml"), code);
     let mark = |witness: &str| {
         let entry = format!("[linearizable, durable], witness: {witness}");
@@ -469,11 +541,12 @@ fn a_regression_continues_past_an_unrelated_known_failure() {
     let dir = temporary.path();
     fs::write(dir.join("red.yaml"), broken_store("red", "world_seed: 1\n")).unwrap();
     let plan = expect(dir, "plan red.yaml", 0)
-        + "regression: { attempts: 3, violation: no-panic/panic }\n";
+        + "regression: { attempts: 3, violation: no-panic/panic, failed: 1, timings: 20 }\n";
     fs::write(dir.join("red.yaml"), plan).unwrap();
     fs::write(dir.join("known-failures.yaml"), list(&["tickets"])).unwrap();
     for (flag, code, is_first) in [(" --no-known-failures", 1, true), ("", 0, false)] {
-        expect(dir, &format!("sweep red.yaml{flag}"), code);
+        let report = expect(dir, &format!("sweep red.yaml{flag}"), code);
+        assert!(report.contains("less than 99% probability"), "{report}");
         let saved = fs::read_to_string(dir.join("reports/latest/red/0/plan.yaml")).unwrap();
         assert_eq!(saved.contains("world_seed: 1\n"), is_first, "{saved}");
     }

@@ -142,7 +142,7 @@ pub fn explain(
     if let Some(mismatch) = environment_mismatch(&path, systems) {
         on_event(ExplainEvent::EnvironmentMismatch(&mismatch));
     }
-    let selection = saved_target(&path).map_or(Selection::Earliest, Selection::Matching);
+    let selection = saved_target(&path)?.map_or(Selection::Earliest, Selection::Matching);
     let Some((failure, history)) = find_failure(&plan, selection, systems, cancel)? else {
         let operation = "explain";
         return Err(Error::DoesNotFail { name, operation });
@@ -157,7 +157,7 @@ pub fn explain(
 
     let mut runner = Runner {
         systems,
-        target: &saved_target(&path).unwrap_or_else(|| failure.violation.clone().into()),
+        target: &saved_target(&path)?.unwrap_or_else(|| failure.violation.clone().into()),
         jobs: options.jobs.max(1),
         runs: 1,
         budget: budget.share(FAULT_BUDGET_SHARE),

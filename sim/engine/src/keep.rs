@@ -114,7 +114,8 @@ pub fn keep_measured(
 
     let mut attempts = Attempts::new(systems, limits.jobs, on_progress);
     let recorded = header::recorded(&plan, &source);
-    let saved = saved_target(&file);
+    let saved = saved_target(&file)?
+        .or_else(|| Target::of_regression(&recorded).filter(|_| !recorded.except.is_empty()));
     attempts.job.finds_later_violations = saved.iter().any(|target| !target.is_plain());
     let plan = without_regression(plan);
     let found = first_failure(&plan, &recorded, saved.as_ref(), &mut attempts, budget)?;
@@ -149,6 +150,7 @@ pub fn keep_measured(
     let affordable = (limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64;
     let mut regression = Regression::new(needed.max(header::ATTEMPTS_MIN).min(affordable.max(1)));
     regression.violation = Some(violation.clone());
+    regression.except.clone_from(&target.known_witnesses);
     regression.rate = Some(kept.rate()).filter(|(_, timings)| *timings > 0);
     regression.faults = common_faults(&kept.plan, &failing);
 

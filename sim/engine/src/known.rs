@@ -16,9 +16,10 @@ mod values;
 pub use file::{append, read};
 pub use values::parse_end_of_day;
 
-use crate::{Error, clock::unix_ms};
+use crate::{Error, Systems, clock::unix_ms};
 use serde::{Deserialize, Serialize};
 use squall_report::{KnownFailure, KnownFailures, KnownIssue, NightlyHistory};
+use squall_scenario::yaml::suggest;
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -65,6 +66,13 @@ impl KnownSources {
             return Ok(KnownFailures::default());
         }
         let default = Some(PathBuf::from(DEFAULT_FILE)).filter(|path| path.exists());
+        let misnamed = Path::new(DEFAULT_FILE).with_extension("yml");
+        if default.is_none() && self.files.is_empty() && misnamed.exists() {
+            return Err(Error::invalid_file(
+                &misnamed,
+                format!("this list would be ignored: rename it to {DEFAULT_FILE}"),
+            ));
+        }
         let mut entries = Vec::new();
         for path in default.iter().chain(&self.files) {
             if is_history(path) {
@@ -81,6 +89,25 @@ impl KnownSources {
         }));
         Ok(KnownFailures::new(entries, unix_ms()))
     }
+}
+
+/// Returns a warning for each fingerprint in `entries` that starts with no checker of `systems`. The
+/// list may be meant for another system, so these are not errors.
+pub fn unknown_checkers(entries: &[KnownFailure], systems: &Systems) -> Vec<String> {
+    let checkers = systems.checkers().into_iter().map(|(name, _)| name);
+    let names = Vec::from_iter(checkers.chain(["unknown", "harness", "canary"]));
+    entries
+        .iter()
+        .flat_map(|entry| entry.fingerprints.iter().chain(&entry.with))
+        .filter_map(|fingerprint| fingerprint.split('/').next())
+        .filter(|name| !names.contains(name))
+        .map(|name| {
+            format!(
+                "the system has no checker {name:?}: {}",
+                suggest(name, &names)
+            )
+        })
+        .collect()
 }
 
 fn is_history(path: &Path) -> bool {

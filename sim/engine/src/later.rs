@@ -1,88 +1,121 @@
 //! Looks for violations behind the first one that each checker reports, so that a known failure
 //! does not hide them.
 //!
-//! Each independent part of the state is checked on its own. Within a part, the evidence of a
-//! violation is withdrawn, and the checker runs again. A history stays true if it omits a crash or
-//! the result of a read, so whatever the checker finds then is a real violation.
+//! Each independent part of the state is checked on its own. A checker may set violations aside and
+//! continue. If it stops at one, the offending result is withdrawn, and the checker runs again. A
+//! history stays true without a result, so whatever the checker finds then is a real violation.
 
 use crate::run::CheckedRun;
-use squall_history::{Entry, EntryKind, Observation, OpId, View};
-use squall_judge::{Verdict, Witness, all_checkers};
+use squall_history::{Entry, EntryKind, Op, OpId, View};
+use squall_judge::{
+    Checker, Verdict, Witness, all_checkers, collect_violations, without_minimization,
+};
 use squall_report::Record;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The number of reads that are withdrawn one at a time. After that, a read is withdrawn together
-/// with all reads that have the same request, so that one frequent failure cannot use up the limit.
-const SINGLE_READS: usize = 4;
+/// The number of violations to look for in each checker and part, if any failure is known.
+pub(crate) const THOROUGH: usize = 1_000;
 
-/// The maximum number of times that reads are withdrawn, for one checker and part.
-const WITHDRAWALS_MAX: usize = 12;
+/// The number to look for otherwise, for a list that is applied after the sweep.
+pub(crate) const BRIEF: usize = 12;
 
-/// Adds to `record` the violations that follow the first one of each checker.
-pub(crate) fn add_later_violations(record: &mut Record, checked: &CheckedRun) {
-    for (checker, _) in &checked.report.verdicts {
-        for witness in later_violations(checked, checker) {
-            record.add_later_violation(checker, &witness);
+/// The number of history entries that one checker may read again for one part.
+const ENTRIES_MAX: usize = 2_000_000;
+
+/// Adds to `record` the violations that follow the first one of each checker, up to `limit` for each
+/// part, and names the checkers that did not reach the end.
+pub(crate) fn add_later_violations(record: &mut Record, checked: &CheckedRun, limit: usize) {
+    for checker in all_checkers(checked.pack.checkers()) {
+        let mut verdicts = checked.report.verdicts.iter();
+        let Some((_, Verdict::Invalid(first))) = verdicts.find(|(name, _)| *name == checker.name)
+        else {
+            continue;
+        };
+        let mut seen = BTreeSet::from([first.summary.clone()]);
+        let mut add = |witness: &Witness| {
+            if seen.insert(witness.summary.clone()) {
+                record.add_later_violation(checker.name, witness);
+            }
+            true
+        };
+        let mut is_complete = true;
+        for part in split(checked, checker) {
+            let search = || search(checker, part, limit, &mut add);
+            // Only prefix checkers run repeatedly.
+            is_complete &= if checker.prefix {
+                without_minimization(search)
+            } else {
+                search()
+            };
+        }
+        if !is_complete {
+            record.mark_unexamined(checker.name);
         }
     }
 }
 
-/// Returns the violations that the checker `name` finds besides the one that it reported.
-pub(crate) fn later_violations(checked: &CheckedRun, name: &str) -> Vec<Witness> {
-    let (own, history) = (checked.pack.checkers(), &checked.run.history);
-    let reported = checked
-        .report
-        .verdicts
-        .iter()
-        .find(|(checker, _)| *checker == name);
-    let checker = all_checkers(own).find(|checker| checker.name == name);
-    let (Some((_, Verdict::Invalid(first))), Some(checker)) = (reported, checker) else {
-        return vec![];
-    };
-    // The whole history met the checker's precondition, so its parts need not.
-    let check = |history: &[Entry]| {
-        let view = View::new(history);
-        match (checker.applies)(&view).then(|| (checker.check)(&view))? {
-            Verdict::Invalid(witness) => Some(*witness),
-            _ => None,
-        }
-    };
-    let search = |history: Vec<Entry>, witness: Option<Witness>| match witness {
-        // For other checkers, such as `liveness`, a missing result can itself be a violation.
-        Some(witness) if checker.prefix => successors(history, witness, check),
-        only => Vec::from_iter(only),
-    };
-    let is_own = own.iter().any(|checker| checker.name == name);
-    let mut found = match parts(history).filter(|parts| is_own && parts.len() > 1) {
-        Some(parts) => parts
-            .values()
-            .flat_map(|ops| {
-                let part = restrict(history, ops);
-                let witness = check(&part);
-                search(part, witness)
-            })
-            .collect(),
-        None => search(history.to_vec(), Some((**first).clone())),
-    };
-    found.retain(|witness| witness.summary != first.summary);
-    found
+/// Returns a violation of the checker `name` for which `is_wanted` is true. That checker must have
+/// reported a violation.
+pub(crate) fn find_violation(
+    checked: &CheckedRun,
+    name: &str,
+    is_wanted: impl Fn(&Witness) -> bool,
+) -> Option<Witness> {
+    let checker = all_checkers(checked.pack.checkers()).find(|checker| checker.name == name)?;
+    split(checked, checker).find_map(|part| {
+        let mut found = None;
+        search(checker, part, THOROUGH, &mut |witness| {
+            found = is_wanted(witness).then(|| witness.clone());
+            found.is_none()
+        });
+        found
+    })
 }
 
-/// Returns `first`, and the violations that `check` finds as their evidence is withdrawn.
-fn successors(
+/// Passes violations in `history` to `visit`, while that returns true. Returns whether the rest of
+/// the history was found to be valid.
+fn search(
+    checker: &Checker,
     mut history: Vec<Entry>,
-    first: Witness,
-    check: impl Fn(&[Entry]) -> Option<Witness>,
-) -> Vec<Witness> {
-    let mut rounds = 0..WITHDRAWALS_MAX;
-    let next = |witness: &Witness| {
-        let is_withdrawn = withdraw_crash(&mut history, witness)
-            || withdraw_read(&mut history, witness, rounds.next()? >= SINGLE_READS);
-        is_withdrawn
-            .then(|| check(&history))?
-            .filter(|next| next != witness)
-    };
-    std::iter::successors(Some(first), next).collect()
+    limit: usize,
+    visit: &mut dyn FnMut(&Witness) -> bool,
+) -> bool {
+    for _ in 0..=(ENTRIES_MAX / history.len().max(1)).clamp(BRIEF, limit) {
+        // The whole history met the checker's precondition, so its parts need not.
+        let (collected, rest) = collect_violations(limit, || {
+            let view = View::new(&history);
+            match (checker.applies)(&view) {
+                true => (checker.check)(&view),
+                false => Verdict::Valid,
+            }
+        });
+        if !collected.iter().all(&mut *visit) {
+            break;
+        }
+        let Verdict::Invalid(witness) = rest else {
+            return rest == Verdict::Valid;
+        };
+        // For other checkers, such as `liveness`, a missing result can itself be a violation.
+        let may_withdraw = checker.prefix && collected.len() < limit;
+        if !(visit(&witness) && may_withdraw && withdraw_result(&mut history, &witness)) {
+            break;
+        }
+    }
+    false
+}
+
+/// Returns the histories of the parts that `checker` can check on their own.
+fn split<'c>(
+    checked: &'c CheckedRun,
+    checker: &Checker,
+) -> Box<dyn Iterator<Item = Vec<Entry>> + 'c> {
+    let (own, history) = (checked.pack.checkers(), &checked.run.history);
+    match parts(history)
+        .filter(|parts| parts.len() > 1 && own.iter().any(|own| own.name == checker.name))
+    {
+        Some(parts) => Box::new(parts.into_values().map(|ops| restrict(history, &ops))),
+        None => Box::new(std::iter::once(history.to_vec())),
+    }
 }
 
 /// Groups the operations by their independent part. Returns `None` if one has no part.
@@ -112,44 +145,26 @@ fn restrict(history: &[Entry], ops: &BTreeSet<OpId>) -> Vec<Entry> {
     history.iter().filter(belongs).cloned().collect()
 }
 
-/// Removes the crash that `witness` reports, and its repetitions. Returns whether there was one.
-fn withdraw_crash(history: &mut Vec<Entry>, witness: &Witness) -> bool {
-    let crash = history.iter().find_map(|entry| match &entry.what {
-        EntryKind::Node {
-            saw: saw @ (Observation::Panicked { message } | Observation::Refused { why: message }),
-            ..
-        } if entry.t == witness.at && witness.summary.ends_with(&**message) => Some(saw.clone()),
+/// Makes the outcome of the last successful operation in `witness` unknown. Returns whether there
+/// was one whose result no other operation depends on, as the users of a lease do on its grant.
+fn withdraw_result(history: &mut [Entry], witness: &Witness) -> bool {
+    let is_independent =
+        |request: &Op| !request.may_write() || request.independent_part().is_some();
+    let candidates = BTreeSet::from_iter(history.iter().filter_map(|entry| match &entry.what {
+        EntryKind::Invoke { op, ask, .. } if is_independent(ask) => Some(*op),
         _ => None,
-    });
-    let Some(crash) = crash else {
-        return false;
-    };
-    history.retain(|entry| !matches!(&entry.what, EntryKind::Node { saw, .. } if *saw == crash));
-    true
-}
-
-/// Makes the outcome of the last successful read in `witness` unknown, and with `all_equal` that of
-/// every read with the same request. Returns whether there was one.
-fn withdraw_read(history: &mut [Entry], witness: &Witness, all_equal: bool) -> bool {
-    let reads = history.iter().filter_map(|entry| match &entry.what {
-        EntryKind::Invoke { op, ask, .. } if !ask.may_write() => Some((*op, ask.clone())),
-        _ => None,
-    });
-    let reads = BTreeMap::from_iter(reads);
-    let last = history.iter().rev().find_map(|entry| match &entry.what {
-        EntryKind::Ok { op, .. } if witness.ops.contains(op) => reads.get_key_value(op),
-        _ => None,
-    });
-    let Some((last, request)) = last else {
-        return false;
-    };
-    for entry in history {
+    }));
+    for entry in history.iter_mut().rev() {
+        // A witness that was not minimized has only the time of the offending response.
         if let EntryKind::Ok { op, .. } = entry.what
-            && (op == *last || (all_equal && reads.get(&op) == Some(request)))
+            && entry.t <= witness.at
+            && candidates.contains(&op)
+            && (witness.ops.contains(&op) || (witness.ops.is_empty() && entry.t == witness.at))
         {
             let why = "the result is ignored".to_string();
             entry.what = EntryKind::Info { op, why };
+            return true;
         }
     }
-    true
+    false
 }

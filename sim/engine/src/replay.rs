@@ -16,8 +16,10 @@ use crate::{
         run_once,
     },
     scenario::{self, load_plan},
+    violation::{Target, saved_target},
 };
 use squall_history::{Entry, EntryKind, History, Party, SimTime, digest_of};
+use squall_judge::Verdict;
 use squall_report::{CommandLine, Moment};
 use squall_run::{CallDifference, Pack, Run, RunSnapshot, TraceEvent, causal_chain};
 use squall_scenario::Plan;
@@ -220,6 +222,23 @@ impl<'a> Replay<'a> {
                 regression::settings(&loaded, &file).is_some()
                     || header::settings(&loaded.source).violation.is_some()
             })
+    }
+
+    /// If a sweep found a new violation behind a known one in this saved run, puts it in the report
+    /// in place of the known one.
+    pub fn prefer_new_violation(&self, checked: &mut CheckedRun) -> Result<(), Error> {
+        let of_regression = || Target::of_regression(self.plan.regression.as_ref()?);
+        if let Some(target) = saved_target(&plan_path(&self.input.path))?.or_else(of_regression)
+            && let Some(witness) = target.find(checked)
+            && let Some((_, verdict)) = checked
+                .report
+                .verdicts
+                .iter_mut()
+                .find(|(name, _)| *name == target.violation.checker)
+        {
+            *verdict = Verdict::Invalid(Box::new(witness));
+        }
+        Ok(())
     }
 
     /// Returns true if a sweep saved this plan because two runs of it differed. The plan must be

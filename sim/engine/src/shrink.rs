@@ -181,7 +181,7 @@ pub(crate) fn shrink_within(
         )));
     }
     let plan = load_plan(&path, systems)?;
-    let selection = saved_target(&path).map_or(Selection::Primary, Selection::Matching);
+    let selection = saved_target(&path)?.map_or(Selection::Primary, Selection::Matching);
     let Some((failure, history)) = find_failure(&plan, selection, systems, cancel)? else {
         return Err(Error::DoesNotFail {
             name: path.display().to_string(),
@@ -189,7 +189,7 @@ pub(crate) fn shrink_within(
         });
     };
 
-    let target = saved_target(&path).unwrap_or_else(|| failure.violation.clone().into());
+    let target = saved_target(&path)?.unwrap_or_else(|| failure.violation.clone().into());
     let errors = CandidateErrors::default();
     let trial = |plan: &Plan, seed: u64| {
         let plan = plan.with_world_seed(seed);

@@ -7,6 +7,7 @@ use crate::{
     budget::Budget,
     bundle::RunInput,
     input,
+    known::KnownSources,
     plural::plural,
     regression::{
         AttemptProgress, Attempts, attempt_plan,
@@ -14,7 +15,7 @@ use crate::{
         header, ineffective_faults,
     },
     scenario::load_plan,
-    violation::single_line,
+    violation::{Target, saved_target, single_line},
 };
 use squall_report::{Record, RunStatus};
 use squall_scenario::Regression;
@@ -45,6 +46,8 @@ pub struct VerifyOptions {
     pub jobs: usize,
     /// The directory below which the plan of a failing timing is saved.
     pub reports: PathBuf,
+    /// The lists of failures that may remain. They never cover the plan's own violation.
+    pub known: KnownSources,
 }
 
 impl Default for VerifyOptions {
@@ -54,6 +57,7 @@ impl Default for VerifyOptions {
             budget: Duration::from_secs(120),
             jobs: 2,
             reports: PathBuf::from("reports"),
+            known: KnownSources::default(),
         }
     }
 }
@@ -62,7 +66,8 @@ impl Default for VerifyOptions {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Conclusion {
-    /// Every timing passed, and the bug would have appeared with at least 99% probability.
+    /// Every timing passed or had only known failures, and the bug
+    /// would have appeared with at least 99% probability.
     Fixed,
     /// A timing had the violation, or had any violation if the original one is not recorded.
     NotFixed,
@@ -86,6 +91,8 @@ pub struct Verification {
     pub rate: (u64, u64),
     /// The number of timings that did not pass, by fingerprint.
     pub failures: BTreeMap<String, usize>,
+    /// The number of other timings that had only known failures.
+    pub known: usize,
     /// The saved plan of a timing that did not pass.
     pub example: Option<SavedRun>,
     /// The CPU-seconds that were used.
@@ -132,6 +139,13 @@ impl fmt::Display for Verification {
                 plural(*count, "timing")
             )?;
         }
+        if self.known > 0 {
+            write!(
+                f,
+                "\nknown       other, known failures in {}",
+                plural(self.known, "timing")
+            )?;
+        }
         if let Conclusion::Unknown(reason) = &self.conclusion {
             write!(f, "\nreason      {reason}")?;
         }
@@ -168,32 +182,55 @@ pub fn verify(
     let file = smallest_plan_path(&opened.path)?;
     let plan = load_plan(&file, systems)?;
     let before = header::recorded(&plan, &input::read(&file)?);
-    let has_bug = |record: &Record| match &before.violation {
-        Some(violation) => record.broken.contains_key(violation),
+    let target = saved_target(&file)?.or_else(|| Target::of_regression(&before));
+    let known = options.known.load(vec![])?;
+    let has_bug = |record: &Record| match &target {
+        Some(target) => target.is_in(record),
         None => record.verdict == RunStatus::Invalid,
     };
     let needed = before.rate.and_then(attempts_needed).unwrap_or(0);
     let default_timings = needed.max(before.attempts).max(DEFAULT_TIMINGS);
     let numbers = 0..options.timings.unwrap_or(default_timings);
     let mut attempts = Attempts::new(systems, options.jobs, on_progress);
+    attempts.job.finds_later_violations = !known.is_empty()
+        || target
+            .iter()
+            .any(|target| !target.known_witnesses.is_empty());
     let mut records = Vec::new();
     attempts.extend(&mut records, &plan, numbers, budget, |done| {
         options.timings.is_none() && done.len() >= TIMINGS_IF_FAILING && done.iter().any(has_bug)
     })?;
 
-    let failed = (0..).zip(&records);
-    let failed = failed.filter(|(_, record)| record.verdict != RunStatus::Valid);
+    let (excused, failed): (Vec<_>, Vec<_>) = (0..)
+        .zip(&records)
+        .filter(|(_, record)| record.verdict != RunStatus::Valid)
+        .partition(|(_, record)| !has_bug(record) && known.covers(record));
     let mut failures = BTreeMap::new();
-    for fingerprint in failed.clone().filter_map(|(_, r)| r.fingerprint.clone()) {
-        *failures.entry(fingerprint).or_default() += 1;
+    for (_, record) in &failed {
+        let name = match &target {
+            Some(target) if has_bug(record) => target.violation.to_string(),
+            _ => known.new_fingerprint(record),
+        };
+        *failures.entry(name).or_default() += 1;
     }
-    let example = failed.min_by_key(|(_, r)| (!has_bug(r), r.verdict != RunStatus::Invalid));
-    let timings = records.len() as u64;
+    let example = failed
+        .into_iter()
+        .min_by_key(|(_, r)| (!has_bug(r), r.verdict != RunStatus::Invalid));
+    // A timing is no evidence of a fix if a known failure may hide the bug in it.
+    let may_hide = |record: &Record| {
+        !target
+            .iter()
+            .any(|target| record.is_examined(&target.violation.checker))
+    };
+    let timings = (records.len() - excused.iter().filter(|(_, r)| may_hide(r)).count()) as u64;
     let conclusion = match example {
         Some((_, record)) if has_bug(record) => Conclusion::NotFixed,
         Some((_, record)) if record.verdict == RunStatus::Invalid => Conclusion::FailsDifferently,
         Some((_, record)) => Conclusion::Unknown(single_line(record.main_reason())),
-        None if timings == 0 => Conclusion::Unknown("no run finished".to_string()),
+        None if records.is_empty() => Conclusion::Unknown("no run finished".to_string()),
+        None if timings == 0 => {
+            Conclusion::Unknown("a known failure may hide the bug in every timing".to_string())
+        }
         None => ineffective_faults(&plan, &before, &records)
             .or_else(|| weak_evidence(before.rate, timings))
             .map_or(Conclusion::Fixed, Conclusion::Unknown),
@@ -210,6 +247,7 @@ pub fn verify(
             timings,
         ),
         failures,
+        known: excused.len(),
         example: example.map(save).transpose()?,
         before,
         cpu_s: budget.used_s(),

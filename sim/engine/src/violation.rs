@@ -4,17 +4,17 @@
 //! called repeatedly for any system.
 
 use crate::{
-    Error, Systems, history,
+    Error, Systems, history, input,
     isolate::{Job, on_thread},
-    later::later_violations,
+    later::find_violation,
     run::{CheckedRun, StopAt, has_violation, run_once, run_with_overrides},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{History, OpId, Party, SimTime, stream};
 use squall_judge::{Verdict, Witness, without_minimization};
-use squall_report::{KnownFailures, Record, fingerprint};
+use squall_report::{KnownFailures, Record, crash_cause, fingerprint};
 use squall_run::{Exemption, Overrides};
-use squall_scenario::Plan;
+use squall_scenario::{Plan, Regression};
 use std::{fmt, fs, path::Path, sync::atomic::AtomicBool};
 
 /// The identity of a violation. Two runs fail in the same way if both fields are equal.
@@ -40,9 +40,9 @@ impl fmt::Display for Violation {
 pub(crate) struct Target {
     #[serde(flatten)]
     pub(crate) violation: Violation,
-    /// Texts that mark a violation of the same kind as a different, known failure.
+    /// Texts, and causes of crashes, that mark a violation of the same kind as a known failure.
     #[serde(default)]
-    known_witnesses: Vec<String>,
+    pub(crate) known_witnesses: Vec<String>,
     /// True if the checker reported another violation first.
     #[serde(default)]
     is_later: bool,
@@ -59,6 +59,19 @@ impl From<Violation> for Target {
 }
 
 impl Target {
+    /// Returns the violation that a regression records, wherever it occurs in a run.
+    pub(crate) fn of_regression(regression: &Regression) -> Option<Target> {
+        let (checker, kind) = regression.violation.as_ref()?.split_once('/')?;
+        Some(Target {
+            violation: Violation {
+                checker: checker.into(),
+                kind: kind.into(),
+            },
+            known_witnesses: regression.except.clone(),
+            is_later: true,
+        })
+    }
+
     /// Returns true if the first violation of the checker decides a run, by its kind alone.
     pub(crate) fn is_plain(&self) -> bool {
         self.known_witnesses.is_empty() && !self.is_later
@@ -67,7 +80,7 @@ impl Target {
     fn is_known(&self, summary: &str) -> bool {
         self.known_witnesses
             .iter()
-            .any(|text| summary.contains(text))
+            .any(|text| summary.contains(text) || crash_cause(summary) == *text)
     }
 
     /// Returns whether the record of a run has this violation.
@@ -79,13 +92,13 @@ impl Target {
         })
     }
 
-    fn find(&self, checked: &CheckedRun) -> Option<Witness> {
+    pub(crate) fn find(&self, checked: &CheckedRun) -> Option<Witness> {
         let Violation { checker, kind } = &self.violation;
         let matches = |witness: &Witness| witness.kind == kind && !self.is_known(&witness.summary);
         match witnesses(checked).find(|(name, _)| name == checker)? {
             (_, first) if matches(first) => Some(first.clone()),
             _ if self.is_plain() => None,
-            _ => later_violations(checked, checker).into_iter().find(matches),
+            _ => find_violation(checked, checker, matches),
         }
     }
 
@@ -165,11 +178,6 @@ pub(crate) fn save_target(
         .fingerprint
         .iter()
         .any(|key| record.reasons.contains_key(key));
-    if target.is_later {
-        target
-            .known_witnesses
-            .extend(record.reasons.get(checker).cloned());
-    }
     if target.is_plain() && !is_refiled {
         return Ok(());
     }
@@ -180,8 +188,19 @@ pub(crate) fn save_target(
 
 /// Returns the violation that a sweep found to be new in the saved run of this plan file, if
 /// [`save_target`] stored one.
-pub(crate) fn saved_target(plan: &Path) -> Option<Target> {
-    serde_json::from_slice(&fs::read(plan.with_file_name(TARGET_FILE)).ok()?).ok()
+pub(crate) fn saved_target(plan: &Path) -> Result<Option<Target>, Error> {
+    let path = plan.with_file_name(TARGET_FILE);
+    if !path.exists() {
+        return Ok(None);
+    }
+    serde_json::from_str(&input::read(&path)?)
+        .map(Some)
+        .map_err(|error| {
+            Error::invalid_file(
+                &path,
+                format!("{error}. Delete the file to use the run's main violation"),
+            )
+        })
 }
 
 impl Selection {
@@ -325,12 +344,11 @@ impl Job for VariantJob {
             clients_leave: self.stop_clients_at,
         };
         let Violation { checker, kind } = &self.target.violation;
-        let stop_at = self
-            .target
-            .is_plain()
-            .then(|| StopAt::violation(checker, kind));
-        let checked =
-            without_minimization(|| run_with_overrides(plan, overrides, stop_at, systems))?;
+        let run = |stop_at| run_with_overrides(plan, overrides, stop_at, systems);
+        let checked = match self.target.is_plain() {
+            true => without_minimization(|| run(Some(StopAt::violation(checker, kind))))?,
+            false => run(None)?,
+        };
         Ok(self.target.find(&checked).is_some())
     }
 }

@@ -38,6 +38,7 @@
 //! ```
 
 mod available;
+mod collect;
 mod compat;
 mod disk_errors;
 mod leaderless;
@@ -56,6 +57,7 @@ mod results;
 mod slack;
 mod verdict;
 
+pub use collect::{collect_violations, set_aside};
 pub use compat::*;
 pub use leadership::{Elections, LEADERSHIP_DUE};
 pub use liveness::FINAL_STATE_MISSING;

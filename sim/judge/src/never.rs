@@ -35,7 +35,10 @@ fn check(view: &View<'_>) -> Verdict {
                         continue;
                     }
                     if earlier.len() == limit.at_most as usize {
-                        return violation(limit, earlier, (entry.t, *node));
+                        match violation(limit, earlier, (entry.t, *node)).unless_set_aside() {
+                            Some(verdict) => return verdict,
+                            None => continue,
+                        }
                     }
                     earlier.push((entry.t, *node));
                 }

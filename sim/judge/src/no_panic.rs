@@ -20,18 +20,15 @@ fn check(view: &View<'_>) -> Verdict {
     let mut disks = DiskErrors::default();
     for (at, node, observation) in view.observations() {
         disks.observe(node, observation);
-        match observation {
-            Observation::Panicked { message } => {
-                return Verdict::invalid("panic", at, format!("{node} panicked: {message}"));
-            }
+        let (kind, summary) = match observation {
+            Observation::Panicked { message } => ("panic", format!("{node} panicked: {message}")),
             Observation::Refused { why } if !disks.justifies_exit(node) => {
-                return Verdict::invalid(
-                    "refusal",
-                    at,
-                    format!("{node} exited with an error: {why}"),
-                );
+                ("refusal", format!("{node} exited with an error: {why}"))
             }
-            _ => {}
+            _ => continue,
+        };
+        if let Some(verdict) = Verdict::invalid(kind, at, summary).unless_set_aside() {
+            return verdict;
         }
     }
     Verdict::Valid

@@ -2,11 +2,47 @@
 
 use crate::{
     Record, RunStatus,
-    cause::{NO_PANIC, covers},
+    cause::{NO_PANIC, covers, of_summary},
 };
+use std::collections::BTreeSet;
 
 /// The key in [`Record::reasons`] of the explanation of why a run is not a known failure.
 pub(crate) const NOTE: &str = "known-failures";
+
+/// The key in [`Record::reasons`] of the checkers that could not continue after a violation.
+const UNEXAMINED: &str = "unexamined";
+const UNEXAMINED_REASON: &str = "a violation kept these checkers from examining the whole run";
+
+/// Returns the last part of the fingerprint of a crash with this summary.
+pub fn crash_cause(summary: &str) -> String {
+    of_summary(summary)
+}
+
+impl Record {
+    /// Records that `checker` may have violations besides those in this record.
+    pub fn mark_unexamined(&mut self, checker: &str) {
+        let reason = self.reasons.entry(UNEXAMINED.to_string());
+        reason
+            .and_modify(|names| *names += &format!(", {checker}"))
+            .or_insert_with(|| format!("{UNEXAMINED_REASON}: {checker}"));
+    }
+
+    fn unexamined(&self) -> impl Iterator<Item = &str> {
+        let reason = self
+            .reasons
+            .get(UNEXAMINED)
+            .and_then(|reason| reason.split_once(": "));
+        reason.into_iter().flat_map(|(_, names)| names.split(", "))
+    }
+
+    /// Returns whether `checker` reached a verdict, and was not [marked](Record::mark_unexamined).
+    pub fn is_examined(&self, checker: &str) -> bool {
+        self.checkers
+            .get(checker)
+            .is_some_and(|verdict| verdict != "unknown")
+            && self.unexamined().all(|name| name != checker)
+    }
+}
 
 /// An entry in a list of known failures.
 ///
@@ -57,12 +93,30 @@ impl KnownFailure {
     }
 
     fn matches(&self, symptom: &Symptom<'_>, all: &[Symptom<'_>], record: &Record) -> bool {
-        let run_has = |known: &str| all.iter().any(|other| covers(known, &other.fingerprint));
         self.names(&record.scenario, &symptom.fingerprint)
-            && allows(&self.witnesses, |text| symptom.summary.contains(text))
-            && allows(&self.faults, |fault| record.fault_took_effect(fault))
-            && allows(&self.events, |event| record.events.get(event) > Some(&0))
-            && allows(&self.with, run_has)
+            && self.unmet_key(symptom, all, record).is_none()
+    }
+
+    /// Returns the key of the first condition, besides fingerprint and scenario, that is not met.
+    fn unmet_key(
+        &self,
+        symptom: &Symptom<'_>,
+        all: &[Symptom<'_>],
+        record: &Record,
+    ) -> Option<&'static str> {
+        let run_has = |known: &str| all.iter().any(|other| covers(known, &other.fingerprint));
+        let is_quoted = |text: &str| symptom.summary.contains(text);
+        let took_effect = |fault: &str| record.fault_took_effect(fault);
+        let occurred = |event: &str| record.events.get(event) > Some(&0);
+        let conditions = [
+            ("witness", allows(&self.witnesses, is_quoted)),
+            ("fault", allows(&self.faults, took_effect)),
+            ("event", allows(&self.events, occurred)),
+            ("with", allows(&self.with, run_has)),
+        ];
+        conditions
+            .into_iter()
+            .find_map(|(key, is_met)| (!is_met).then_some(key))
     }
 }
 
@@ -87,6 +141,8 @@ pub(crate) struct Match {
     pub(crate) entry: usize,
     pub(crate) fingerprint: String,
     pub(crate) summary: String,
+    /// True if the violation's checker did not examine the whole run.
+    pub(crate) may_hide_others: bool,
 }
 
 impl KnownFailures {
@@ -101,18 +157,77 @@ impl KnownFailures {
         !self.classify(&mut record.clone()).is_empty()
     }
 
-    /// Returns the `witness` texts that distinguish known failures from the new one in `record`,
-    /// which has the same fingerprint.
+    /// Returns true if the list has no entries.
+    pub fn is_empty(&self) -> bool {
+        self.entries.is_empty()
+    }
+
+    /// Returns the fingerprint of the first failure in `record` that is not known, or else its own.
+    pub fn new_fingerprint(&self, record: &Record) -> String {
+        let mut record = record.clone();
+        self.classify(&mut record);
+        record.group().to_string()
+    }
+
+    /// Returns the `witness` texts and [causes](crash_cause) that distinguish known failures from the
+    /// new one in `record`, which has the same checker and kind.
     pub fn other_witnesses(&self, record: &Record) -> Vec<String> {
-        let entries = self
+        let (checker, kind) = record.filed_violation().unwrap_or_default();
+        let (prefix, reason) = (format!("{checker}/{kind}/"), record.main_reason());
+        let texts = self
             .entries
             .iter()
-            .filter(|entry| entry.names(&record.scenario, record.group()));
-        let texts = entries.flat_map(|entry| &entry.witnesses);
-        texts
-            .filter(|text| !record.main_reason().contains(*text))
-            .cloned()
+            .filter(|entry| entry.names(&record.scenario, record.group()))
+            .flat_map(|entry| &entry.witnesses)
+            .map(String::as_str);
+        let causes = self
+            .entries
+            .iter()
+            .flat_map(|entry| &entry.fingerprints)
+            .filter(|known| !covers(known, record.group()))
+            .filter_map(|known| known.strip_prefix(&prefix));
+        let distinct =
+            BTreeSet::from_iter(texts.chain(causes).filter(|text| !reason.contains(text)));
+        distinct.into_iter().map(String::from).collect()
+    }
+
+    /// Returns a symptom for each checker that did not examine the whole run, although the list
+    /// covers one of its violations only by a `witness`, and so asks for each one to be examined.
+    fn blind_spots<'r>(&self, all: &[Symptom<'_>], record: &'r Record) -> Vec<Symptom<'r>> {
+        let needs_witness = |symptom: &Symptom<'_>| {
+            !self.entries.iter().any(|entry| {
+                entry.until >= self.now
+                    && entry.witnesses.is_empty()
+                    && entry.matches(symptom, all, record)
+            })
+        };
+        record
+            .unexamined()
+            .filter(|checker| {
+                all.iter()
+                    .any(|s| covers(checker, &s.fingerprint) && needs_witness(s))
+            })
+            .map(|checker| Symptom {
+                fingerprint: format!("unknown/{UNEXAMINED}/{checker}"),
+                summary: &record.reasons[UNEXAMINED],
+                is_later: false,
+            })
             .collect()
+    }
+
+    /// Explains why an entry with the fingerprint of `symptom` does not cover it, if there is one.
+    fn near_miss(
+        &self,
+        symptom: &Symptom<'_>,
+        all: &[Symptom<'_>],
+        record: &Record,
+    ) -> Option<String> {
+        let mut entries = self.entries.iter();
+        let entry = entries.find(|entry| entry.names(&record.scenario, &symptom.fingerprint))?;
+        let (link, key) = (&entry.link, entry.unmet_key(symptom, all, record)?);
+        Some(format!(
+            "the known failure {link} has this fingerprint, but its `{key}` does not match"
+        ))
     }
 
     /// Returns an entry that covers every failure with this fingerprint in `scenario`.
@@ -131,13 +246,15 @@ impl KnownFailures {
         if self.entries.is_empty() {
             return vec![];
         }
-        let (all, mut matches) = (symptoms(record), Vec::<Match>::new());
+        let (mut all, mut matches) = (symptoms(record), Vec::<Match>::new());
+        all.extend(self.blind_spots(&all, record));
         for symptom in &all {
             let fits = |entry: &KnownFailure| entry.matches(symptom, &all, record);
             let applies = |entry: &KnownFailure| entry.until >= self.now && fits(entry);
             let Some(entry) = self.entries.iter().position(applies) else {
                 let expired = self.entries.iter().filter(|entry| fits(entry));
-                let note = note(symptom, expired.max_by_key(|entry| entry.until), &matches);
+                let note = note(symptom, expired.max_by_key(|entry| entry.until), &matches)
+                    .or_else(|| self.near_miss(symptom, &all, record));
                 let (fingerprint, summary) = (symptom.fingerprint.clone(), symptom.summary.into());
                 if symptom.is_later {
                     record.reasons.insert(fingerprint.clone(), summary);
@@ -153,6 +270,9 @@ impl KnownFailures {
                     entry,
                     fingerprint: symptom.fingerprint.clone(),
                     summary: symptom.summary.to_string(),
+                    may_hide_others: record
+                        .unexamined()
+                        .any(|name| covers(name, &symptom.fingerprint)),
                 });
             }
         }
@@ -170,10 +290,11 @@ fn note(symptom: &Symptom<'_>, expired: Option<&KnownFailure>, known: &[Match]) 
         ));
     }
     let known = &known.first()?.fingerprint;
-    Some(if symptom.is_later {
+    Some(if symptom.summary.starts_with(UNEXAMINED_REASON) {
         format!(
-            "this run also has the known failure {known}. A replay reports only the first \
-             violation of each checker, so shrink the run to isolate this one"
+            "the known failure {known} may hide one that its `witness` does not match. If it is \
+             frequent, shorten the scenario. To accept the risk, add an entry for {}",
+            symptom.fingerprint
         )
     } else {
         format!("this run also has the known failure {known}")

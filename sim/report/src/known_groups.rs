@@ -8,6 +8,8 @@ pub(crate) struct KnownGroup<'s> {
     pub(crate) entry: &'s KnownFailure,
     pub(crate) fingerprints: BTreeSet<&'s str>,
     pub(crate) count: u64,
+    /// The number of runs in which the failure may hide others of its checker.
+    pub(crate) unexamined: usize,
     /// Some of the runs, with an example.
     pub(crate) sample: &'s KnownRuns,
 }
@@ -16,7 +18,11 @@ impl KnownGroup<'_> {
     /// Returns the fingerprints and the number of runs.
     pub(crate) fn title(&self) -> String {
         let fingerprints = Vec::from_iter(self.fingerprints.iter().copied());
-        format!("{}: {}", fingerprints.join(", "), count(self.count, "run"))
+        let title = format!("{}: {}", fingerprints.join(", "), count(self.count, "run"));
+        match self.unexamined {
+            0 => title,
+            runs => format!("{title} (the checker could not look past it in {runs})"),
+        }
     }
 
     /// Returns the entry's description, link and expiry date.
@@ -46,10 +52,12 @@ impl Sweep {
                 entry: &self.known.entries[*entry],
                 fingerprints: BTreeSet::new(),
                 count: 0,
+                unexamined: 0,
                 sample: runs,
             });
             group.fingerprints.insert(fingerprint);
             group.count += runs.count();
+            group.unexamined += runs.unexamined.len();
         }
         groups.into_values().collect()
     }

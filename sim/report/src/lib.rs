@@ -71,7 +71,7 @@ pub use compat::*;
 pub use context::SweepContext;
 pub use excerpt::trace_excerpt;
 pub use failure::FailureSummary;
-pub use known::{KnownFailure, KnownFailures};
+pub use known::{KnownFailure, KnownFailures, crash_cause};
 pub use model::{PlanInfo, RunReport};
 pub use moment::Moment;
 pub use nightly::{

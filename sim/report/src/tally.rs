@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A seed in sortable form: its numeric value if it is a number, and otherwise its text.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Seed(Option<u64>, Box<str>);
+pub(crate) struct Seed(Option<u64>, Box<str>);
 
 impl Seed {
     fn of(text: &str) -> Seed {
@@ -42,6 +42,8 @@ pub(crate) struct RunSummary {
 #[derive(Clone, Debug)]
 pub(crate) struct KnownRuns {
     seeds: BTreeSet<Seed>,
+    /// The runs that the violation's checker did not examine to their end.
+    pub(crate) unexamined: BTreeSet<Seed>,
     /// The first run that was saved, or else the first run.
     pub(crate) example: Record,
     /// The summary of the example's violation.
@@ -206,11 +208,14 @@ impl Tally {
     fn insert_known(&mut self, seed: &Seed, record: &Record, found: Match) {
         let entry = self.known.entry((found.entry, found.fingerprint));
         let runs = entry.or_insert_with(|| KnownRuns {
+            unexamined: BTreeSet::new(),
             seeds: BTreeSet::new(),
             example: record.clone(),
             summary: found.summary.clone(),
         });
         runs.seeds.insert(seed.clone());
+        runs.unexamined
+            .extend(found.may_hide_others.then(|| seed.clone()));
         if runs.example.kept.is_none() && record.kept.is_some() {
             (runs.example, runs.summary) = (record.clone(), found.summary);
         }

@@ -42,6 +42,13 @@ pub(crate) struct Output {
     /// a kind of operation that never succeeded
     #[arg(long)]
     pub(crate) strict: bool,
+    #[command(flatten)]
+    pub(crate) known: KnownArgs,
+}
+
+/// The options that choose the lists of known failures.
+#[derive(clap::Args)]
+pub(crate) struct KnownArgs {
     /// Apply this list of known failures, or the marks in this .jsonl history, in addition to
     /// ./known-failures.yaml; can be repeated
     #[arg(long, value_name = "FILE")]
@@ -51,14 +58,16 @@ pub(crate) struct Output {
     no_known_failures: bool,
 }
 
-impl Output {
-    pub(crate) fn known_sources(&self) -> KnownSources {
+impl KnownArgs {
+    pub(crate) fn sources(&self) -> KnownSources {
         let mut sources = KnownSources::default();
         sources.files.clone_from(&self.known_failures);
         sources.disabled = self.no_known_failures;
         sources
     }
+}
 
+impl Output {
     /// Writes a placeholder failure to the `--junit` file, and then calls `command`. If the command
     /// does not complete, for example because the process is killed, the file still reports a
     /// failure.

@@ -142,7 +142,7 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
             code_block("sh", &replay.to_string())
         ));
     }
-    if saved_target(&saved.plan_path()).is_some() {
+    if !matches!(saved_target(&saved.plan_path()), Ok(None)) {
         text.push_str("If this run also has a known failure, its timeline may show that one.\n\n");
     }
     let read = |path: PathBuf| fs::read_to_string(path).ok();

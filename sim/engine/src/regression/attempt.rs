@@ -4,7 +4,7 @@ use crate::{
     Error, Systems,
     budget::Budget,
     isolate::{Job, job_cpu_s},
-    later::add_later_violations,
+    later::{THOROUGH, add_later_violations},
     parallel,
     run::run_once,
     violation::timing_seed,
@@ -124,7 +124,12 @@ impl Job for AttemptJob {
     type Output = Record;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Record, Error> {
-        let mut record = match without_minimization(|| run_once(plan, systems)) {
+        // A known failure is recognized by its summary, which minimization can change.
+        let result = match self.finds_later_violations {
+            true => run_once(plan, systems),
+            false => without_minimization(|| run_once(plan, systems)),
+        };
+        let mut record = match result {
             Err(Error::Aborted(aborted)) => {
                 aborted.to_record(&plan.name, plan.seed.as_deref().unwrap_or_default())
             }
@@ -132,7 +137,7 @@ impl Job for AttemptJob {
                 let checked = result?;
                 let mut record = attempt_record(&checked.report);
                 if self.finds_later_violations {
-                    add_later_violations(&mut record, &checked);
+                    add_later_violations(&mut record, &checked, THOROUGH);
                 }
                 record
             }

@@ -7,7 +7,7 @@ use crate::{
     artifacts::{run_dir, save_aborted, save_recorded_to},
     budget::{process_cpu_s, round_cpu_s},
     history,
-    later::add_later_violations,
+    later::{self, add_later_violations},
     process::write_unlocked,
     regression::{attempt_plan, attempt_record},
     run::Recording,
@@ -44,6 +44,9 @@ pub(super) struct RunRequest {
     pub(super) history: Option<OsString>,
     /// If true, a forked process may execute other runs before and after this one.
     pub(super) may_share_process: bool,
+    /// If true, a failed run is searched thoroughly for violations behind known ones.
+    #[serde(default)]
+    pub(super) has_known_failures: bool,
 }
 
 /// Returns the file to which the system calls of binaries are written, next to their history.
@@ -139,8 +142,13 @@ fn execute(
         Some(_) => attempt_record(&checked.report),
         None => Record::of(&checked.report, plan.expect.checker()),
     };
-    if dir.is_some() && record.test_result() == TestResult::Failed {
-        add_later_violations(&mut record, &checked);
+    if (dir.is_some() || request.has_known_failures) && record.test_result() == TestResult::Failed {
+        let limit = if request.has_known_failures {
+            later::THOROUGH
+        } else {
+            later::BRIEF
+        };
+        add_later_violations(&mut record, &checked, limit);
     }
     // This saves failures, and also the run that catches a canary.
     if let Some(dir) = dir.filter(|_| record.test_result() != TestResult::Met) {

@@ -229,6 +229,7 @@ impl Launcher<'_> {
                 .then(|| without_leading_dash(self.dir).into()),
             history: history.map(Into::into),
             may_share_process: run.entry.may_share_process,
+            has_known_failures: !self.known.is_empty(),
         };
         let output = self.send(&request, server)?;
         let (limits, stderr) = (self.settings.limits(), output.stderr.trim());

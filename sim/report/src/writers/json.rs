@@ -137,6 +137,7 @@ fn sweep(sweep: &Sweep) -> String {
         json!({
             "fingerprints": group.fingerprints,
             "count": group.count,
+            "unexamined": group.unexamined,
             "link": group.entry.link,
             "until": group.entry.last_day(),
             "about": group.entry.about,

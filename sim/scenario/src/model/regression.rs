@@ -19,6 +19,8 @@ arguments! {
         attempts: Number<1, ATTEMPTS_MAX>,
         /// the violation that the plan had, as `CHECKER/KIND`
         violation: Option<Prose>,
+        /// texts, or causes of crashes, that mark a violation of that kind as a different, known bug
+        except: Option<UniqueList<Prose>>,
         /// the number of `timings` that had the violation
         failed: Option<Number<0, ATTEMPTS_MAX>>,
         /// the number of other timing seeds that were tried while the bug was present
@@ -79,6 +81,8 @@ pub struct Regression {
     pub attempts: u64,
     /// The violation that the plan had, as `CHECKER/KIND`.
     pub violation: Option<String>,
+    /// Texts, or causes of crashes, that mark a violation of that kind as a different, known bug.
+    pub except: Vec<String>,
     /// The number of other timing seeds that had the violation, and the number that were tried.
     pub rate: Option<(u64, u64)>,
     /// The ids of the faults that must each take effect in some attempt. With `None`, any one of
@@ -92,6 +96,7 @@ impl Regression {
         Regression {
             attempts,
             violation: None,
+            except: vec![],
             rate: None,
             faults: None,
         }
@@ -105,6 +110,12 @@ impl From<RegressionSection> for Regression {
         Regression {
             attempts: section.attempts.0,
             violation: section.violation.map(|text| text.0),
+            except: section
+                .except
+                .into_iter()
+                .flat_map(|list| list.0)
+                .map(|text| text.0)
+                .collect(),
             rate: rate.map(|(failed, timings)| (failed.0, timings.0)),
             faults: section.faults.map(ids),
         }
@@ -114,9 +125,11 @@ impl From<RegressionSection> for Regression {
 impl From<Regression> for RegressionSection {
     fn from(regression: Regression) -> RegressionSection {
         let list = |ids: Vec<String>| UniqueList(ids.into_iter().map(Name).collect());
+        let except: Vec<Prose> = regression.except.into_iter().map(Prose).collect();
         RegressionSection {
             attempts: Number(regression.attempts),
             violation: regression.violation.map(Prose),
+            except: (!except.is_empty()).then_some(UniqueList(except)),
             failed: regression.rate.map(|(failed, _)| Number(failed)),
             timings: regression.rate.map(|(_, timings)| Number(timings)),
             faults: regression.faults.map(list),

@@ -29,7 +29,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     for file in &files {
         let result = system_file::lint(file).unwrap_or_else(|| {
             if known::is_list(file) {
-                return known::read(file).map(drop);
+                for warning in known::unknown_checkers(&known::read(file)?, systems) {
+                    eprintln!("warning: {}: {warning}", file.display());
+                }
+                return Ok(());
             }
             let loaded = load(file, &[], systems)?;
             system_file::note_omitted_faults(&loaded.scenario);

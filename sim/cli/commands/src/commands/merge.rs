@@ -37,7 +37,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
             warn_damaged_summary(path, &reason);
         }
     };
-    let sources = args.output.known_sources();
+    let sources = args.output.known.sources();
     let merge = || merge_with_known_failures(&args.parts, &options, &sources, &on_event);
     args.output
         .with_junit_guard(|| args.output.finish(merge()?))

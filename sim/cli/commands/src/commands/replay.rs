@@ -169,36 +169,44 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
         command: replay.command.clone(),
     };
     let mut mismatch = None;
-    let exit = run_and_print(&replay.plan, mode, &output, systems, |run, recording| {
-        mismatch = replay.digest_mismatch(run)?;
-        let calls = replay
-            .call_mismatch(run, recording)
-            .unwrap_or_else(|error| {
-                eprintln!("warning: {error}");
-                None
-            });
-        let calls = calls.map(|calls| format!("the saved run (-) and this run (+), {calls}"));
-        let Some(saved) = &mismatch else {
-            // Calls are expected to differ in details, such as addresses, in another environment.
-            let is_unchanged =
-                replay.build_mismatch.is_none() && replay.environment_mismatch.is_none();
-            if let Some(calls) = calls.filter(|_| is_unchanged) {
-                eprintln!("warning: the histories are equal, but between {calls}");
-            }
-            return Ok(None);
-        };
-        let subject = match replay.environment_mismatch {
-            Some(_) => "this environment",
-            None => "this build",
-        };
-        Ok(Some(format!(
-            "DIFFERENT RUN  the run saved in {} had digest {}, but {subject} ran the same plan \
+    let exit = run_and_print(
+        &replay.plan,
+        mode,
+        &output,
+        systems,
+        |checked, recording| {
+            replay.prefer_new_violation(checked)?;
+            let run = &checked.run;
+            mismatch = replay.digest_mismatch(run)?;
+            let calls = replay
+                .call_mismatch(run, recording)
+                .unwrap_or_else(|error| {
+                    eprintln!("warning: {error}");
+                    None
+                });
+            let calls = calls.map(|calls| format!("the saved run (-) and this run (+), {calls}"));
+            let Some(saved) = &mismatch else {
+                // Calls are expected to differ in details, such as addresses, in another environment.
+                let is_unchanged =
+                    replay.build_mismatch.is_none() && replay.environment_mismatch.is_none();
+                if let Some(calls) = calls.filter(|_| is_unchanged) {
+                    eprintln!("warning: the histories are equal, but between {calls}");
+                }
+                return Ok(None);
+            };
+            let subject = match replay.environment_mismatch {
+                Some(_) => "this environment",
+                None => "this build",
+            };
+            Ok(Some(format!(
+                "DIFFERENT RUN  the run saved in {} had digest {}, but {subject} ran the same plan \
              differently. The report below describes the new run{}",
-            args.plan.display(),
-            saved.digest,
-            calls.map_or(String::new(), |calls| format!("\n\nBetween {calls}"))
-        )))
-    })?;
+                args.plan.display(),
+                saved.digest,
+                calls.map_or(String::new(), |calls| format!("\n\nBetween {calls}"))
+            )))
+        },
+    )?;
     if let Some(saved) = &mismatch {
         replay.require_other_build(saved)?;
     }

@@ -13,7 +13,6 @@ use squall_engine::{
 use squall_history::SimTime;
 use squall_judge::VerdictKind;
 use squall_report::{CommandLine, Format, ReportKind, RunsWriter};
-use squall_run::Run;
 use squall_scenario::{Plan, Regression};
 use std::{ops::Range, path::PathBuf, sync::atomic::AtomicBool};
 
@@ -199,7 +198,7 @@ pub(crate) fn run_and_print(
     mode: Mode<'_>,
     output: &Output,
     systems: &Systems,
-    preface: impl FnOnce(&Run, &Recording) -> Result<Option<String>, Error>,
+    preface: impl FnOnce(&mut CheckedRun, &Recording) -> Result<Option<String>, Error>,
 ) -> Result<Exit, Error> {
     let (source, replay) = match mode {
         Mode::Run { source } => (Some(source), None),
@@ -218,7 +217,7 @@ pub(crate) fn run_and_print(
         }
         result => result?,
     };
-    if let Some(line) = preface(&checked.run, &recording)? {
+    if let Some(line) = preface(&mut checked, &recording)? {
         output.print_note(&format!("{line}\n"));
     }
     if let Some(path) = &output.history {

@@ -158,7 +158,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             Some(dir) => PreparedSweep::resume(&dir, &args.options(), systems)?,
             None => PreparedSweep::new(&args.selection(), &args.options(), systems, &on_event)?,
         };
-        let sweep = sweep.with_known_failures(&args.output.known_sources())?;
+        let sweep = sweep.with_known_failures(&args.output.known.sources())?;
         if systems.binary_system().is_some() {
             for selected in sweep.scenarios() {
                 let loaded = squall_engine::scenario::load(selected.file.0.as_ref(), &[], systems)?;

@@ -1,6 +1,6 @@
 //! `squall verify`: reports whether the bug of a failing plan is fixed.
 
-use crate::terminal::Progress;
+use crate::{sweep_report::KnownArgs, terminal::Progress};
 use squall_engine::{
     Error, Exit, Systems, interrupt,
     verify::{VerifyOptions, verify},
@@ -27,6 +27,8 @@ pub(crate) struct Args {
     /// Directory in which to save the plan of a timing that fails
     #[arg(long, default_value = "reports")]
     reports: PathBuf,
+    #[command(flatten)]
+    known: KnownArgs,
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
@@ -35,6 +37,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     options.budget = args.budget;
     options.jobs = args.jobs as usize;
     options.reports.clone_from(&args.reports);
+    options.known = args.known.sources();
     let progress = Progress::new();
     let verification = verify(&args.plan, &options, systems, interrupt::flag(), &|event| {
         progress.update(|| event.to_string())

@@ -11,7 +11,14 @@ pub(super) const CHECKER: Checker = Checker {
     client_side: true,
     prefix: false,
     applies: &|view| any_request(view, |op| op.replica.is_some()),
-    check: &|view| worst(objects(&calls(view)).iter().map(check_object)),
+    check: &|view| {
+        let objects = objects(&calls(view));
+        worst(
+            objects
+                .iter()
+                .filter_map(|object| check_object(object).unless_set_aside()),
+        )
+    },
 };
 
 /// A successful read and its result.

@@ -19,7 +19,11 @@ pub(super) const CHECKER: Checker = Checker {
     applies: &|view| any_request(view, |op| op.spec().definition().durable.is_some()),
     check: &|view| {
         let objects = objects(&calls(view));
-        worst(objects.iter().map(|object| check_object(view, object)))
+        worst(
+            objects
+                .iter()
+                .filter_map(|object| check_object(view, object).unless_set_aside()),
+        )
     },
 };
 

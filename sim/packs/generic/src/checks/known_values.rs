@@ -3,7 +3,7 @@
 //! It needs no order of the operations, so it applies under every guarantee. The `isolation`
 //! checker covers lists.
 
-use super::calls::{Call, Object, any_request, calls, objects, violation, worst};
+use super::calls::{Access, Call, Object, any_request, calls, objects, violation, worst};
 use crate::{
     response::show,
     spec::{Action, Guarantee},
@@ -33,45 +33,61 @@ pub(crate) fn check_values(object: &Object<'_>) -> Verdict {
     // The reads that returned each value: for a set, only the current one.
     let mut readers: BTreeMap<&str, Vec<Call<'_>>> = BTreeMap::new();
     for access in object.reads() {
-        let read = access.call;
         for value in access.observed {
             let writers = writes.get(value.as_str()).map_or(&[][..], Vec::as_slice);
-            let earlier = || {
-                writers
-                    .iter()
-                    .filter(|w| w.op.invoked_at < read.op.ended_at)
-            };
-            let applied = earlier().filter(|write| write.may_have_applied()).count();
-            let returned = || format!("{read} returned {}", show(value));
-            let Some(write) = earlier().next() else {
-                let summary = format!("{}, which no operation had written there", returned());
-                return violation("unknown-value", summary, &[read]);
-            };
-            if applied == 0 {
-                let summary = format!("{}, but {write} reported no effect", returned());
-                return violation("failed-write", summary, &[*write, read]);
-            }
-            let readers = readers.entry(value).or_default();
-            if access.op.action != Action::Take {
-                readers.retain(|other| other.op.id == read.op.id);
-            }
-            readers.push(read);
-            let allowed = match (access.op.action, object.guarantee) {
-                (Action::Take, Guarantee::AtLeastOnce) => continue,
-                (Action::Take, _) => writers.iter().filter(|w| w.may_have_applied()).count(),
-                _ => 1,
-            };
-            if readers.len() > allowed {
-                let first = readers[0];
-                return match first.op.id == read.op.id {
-                    true => violation("duplicate", returned() + " twice", &[*write, read]),
-                    false => {
-                        let summary = format!("{}, which {first} also returned", returned());
-                        violation("duplicate", summary, &[*write, first, read])
-                    }
-                };
+            let found = check_value(
+                object,
+                access,
+                value,
+                writers,
+                readers.entry(value).or_default(),
+            );
+            if let Some(verdict) = found.and_then(Verdict::unless_set_aside) {
+                return verdict;
             }
         }
     }
     Verdict::Valid
+}
+
+/// Checks one `value` that a read returned, and adds the read to `readers`.
+fn check_value<'v>(
+    object: &Object<'_>,
+    access: &Access<'v>,
+    value: &str,
+    writers: &[Call<'v>],
+    readers: &mut Vec<Call<'v>>,
+) -> Option<Verdict> {
+    let read = access.call;
+    let earlier = || {
+        writers
+            .iter()
+            .filter(|w| w.op.invoked_at < read.op.ended_at)
+    };
+    let returned = || format!("{read} returned {}", show(value));
+    let Some(write) = earlier().next() else {
+        let summary = format!("{}, which no operation had written there", returned());
+        return Some(violation("unknown-value", summary, &[read]));
+    };
+    if !earlier().any(|write| write.may_have_applied()) {
+        let summary = format!("{}, but {write} reported no effect", returned());
+        return Some(violation("failed-write", summary, &[*write, read]));
+    }
+    if access.op.action != Action::Take {
+        readers.retain(|other| other.op.id == read.op.id);
+    }
+    readers.push(read);
+    let allowed = match (access.op.action, object.guarantee) {
+        (Action::Take, Guarantee::AtLeastOnce) => return None,
+        (Action::Take, _) => writers.iter().filter(|w| w.may_have_applied()).count(),
+        _ => 1,
+    };
+    let first = readers[0];
+    (readers.len() > allowed).then(|| match first.op.id == read.op.id {
+        true => violation("duplicate", returned() + " twice", &[*write, read]),
+        false => {
+            let summary = format!("{}, which {first} also returned", returned());
+            violation("duplicate", summary, &[*write, first, read])
+        }
+    })
 }

@@ -13,7 +13,7 @@ use crate::{
     spec::{Action, Returns},
 };
 use squall_history::{ClientId, OpId, Ownership, View};
-use squall_judge::{Checker, Verdict};
+use squall_judge::{Checker, Verdict, set_aside};
 use squall_linear::{CallId, RawCall, RawOutcome, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -96,7 +96,23 @@ fn raw_calls(hold: &Hold<'_>) -> [RawCall; 2] {
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let holds = holds(view);
+    let mut holds = holds(view);
+    loop {
+        let verdict = check_holds(view, &holds);
+        let Verdict::Invalid(witness) = &verdict else {
+            return verdict;
+        };
+        match holds
+            .iter()
+            .rposition(|hold| witness.ops.contains(&hold.acquire.op.id))
+        {
+            Some(last) if set_aside(witness) => holds.remove(last),
+            _ => return verdict,
+        };
+    }
+}
+
+fn check_holds(view: &View<'_>, holds: &[Hold<'_>]) -> Verdict {
     let mut raw: Vec<RawCall> = holds.iter().flat_map(raw_calls).collect();
     raw.sort_by_key(|call| call.invoked);
     let history = from_calls(raw);

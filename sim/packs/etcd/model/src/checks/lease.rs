@@ -45,7 +45,7 @@ use crate::ops::{
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::Ownership;
-use squall_judge::time_until;
+use squall_judge::{set_aside, time_until};
 use std::{collections::BTreeMap, time::Duration};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -384,10 +384,12 @@ fn check(view: &View<'_>) -> Verdict {
     let clocks = Clocks::of(view, leaps);
     let limit = time_until(EXPIRY_LIMIT, view.entries());
     for (lease, record) in lease_histories(view, ops) {
-        if let Some(witness) = check_lifetime(lease, &record, settled, &clocks)
-            .or_else(|| check_remaining_ttl(lease, &record, &clocks))
-            .or_else(|| check_overdue(lease, &record, limit?))
-        {
+        let found = [
+            check_lifetime(lease, &record, settled, &clocks),
+            check_remaining_ttl(lease, &record, &clocks),
+            limit.and_then(|limit| check_overdue(lease, &record, limit)),
+        ];
+        if let Some(witness) = found.into_iter().flatten().find(|found| !set_aside(found)) {
             return Verdict::Invalid(Box::new(witness));
         }
     }

@@ -145,7 +145,9 @@ fn check(view: &View<'_>) -> Verdict {
             queues.entry(name).or_default().leaders.push(usage);
         }
     }
-    let found = queues.iter().find_map(|(name, queue)| queue.check(name));
+    let found = queues
+        .iter_mut()
+        .find_map(|(name, queue)| queue.check(name));
     let found = found.or_else(|| check_observed_order(ops, &observing, &observed));
     let found = found
         .or_else(|| check_no_skipped_leader(view, ops, &observing, &observed, &restarts))

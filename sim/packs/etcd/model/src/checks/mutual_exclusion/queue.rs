@@ -5,6 +5,7 @@ use crate::{
     ops::{OpId, SimTime},
 };
 use squall_collections::Lookup;
+use squall_judge::set_aside;
 use std::collections::BTreeMap;
 
 /// An operation or a stream message that used or reported a fencing token.
@@ -54,7 +55,21 @@ pub(super) fn violation(
 
 impl LockQueue {
     /// Returns a witness if this queue violates mutual exclusion.
-    pub(super) fn check(&self, name: &str) -> Option<Witness> {
+    pub(super) fn check(&mut self, name: &str) -> Option<Witness> {
+        for (usage, revision, key) in self.held.extract_if(.., |(usage, ..)| usage.token == 0) {
+            let when =
+                revision.map_or(String::new(), |revision| format!(" at revision {revision}"));
+            let text = format!(
+                "{} acquired {name}{when}, but its queue entry {key} did not exist",
+                usage.op
+            );
+            let witness = violation("missing-queue-entry", usage.at, &[usage.op], text)?;
+            if !set_aside(&witness) {
+                return Some(witness);
+            }
+            // Writes under this grant belong to the same violation.
+            self.work.retain(|_, usage| usage.token != 0);
+        }
         self.check_single_holder(name)
             .or_else(|| self.check_work_order(name))
             .or_else(|| self.check_real_time_order(name))
@@ -100,16 +115,6 @@ impl LockQueue {
     }
 
     fn check_single_holder(&self, name: &str) -> Option<Witness> {
-        if let Some((usage, revision, key)) = self.held.iter().find(|(usage, ..)| usage.token == 0)
-        {
-            let when =
-                revision.map_or(String::new(), |revision| format!(" at revision {revision}"));
-            let text = format!(
-                "{} acquired {name}{when}, but its queue entry {key} did not exist",
-                usage.op
-            );
-            return violation("missing-queue-entry", usage.at, &[usage.op], text);
-        }
         let mut keys: Lookup<u64, (&str, OpId)> = Lookup::default();
         for (usage, _, key) in &self.held {
             let (other, by) = *keys.entry(usage.token).or_insert((key, usage.op));

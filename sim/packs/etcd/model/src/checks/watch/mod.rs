@@ -74,6 +74,8 @@ struct WatchState<'h> {
     from: Option<u64>,
     is_created: bool,
     is_canceled: bool,
+    /// Whether a violation of this watch was set aside, after which its state is unknown.
+    has_failed: bool,
     /// The revision of the last delivered change.
     delivered: u64,
     /// Whether the last response was a fragment, so that more changes of `delivered` may follow.
@@ -96,6 +98,7 @@ impl<'h> WatchState<'h> {
             from,
             is_created: false,
             is_canceled: false,
+            has_failed: false,
             delivered: 0,
             is_in_fragment: false,
             progress: 0,
@@ -156,6 +159,14 @@ fn violation(kind: &'static str, at: SimTime, ops: &[OpId], summary: String) -> 
         ops: ops.to_vec(),
         surviving: vec![],
     })
+}
+
+/// Fails with `violation`, unless it is set aside.
+fn report(violation: Violation) -> Result<(), Violation> {
+    match squall_judge::set_aside(&violation) {
+        true => Ok(()),
+        false => Err(violation),
+    }
 }
 
 fn check(view: &View<'_>) -> Verdict {
@@ -235,8 +246,22 @@ impl<'h> Watches<'h> {
         key: WatchKey,
         response: &'h StreamEvent,
     ) -> Result<(), Violation> {
+        self.check_response(at, key, response).or_else(|violation| {
+            self.by_op
+                .entry(key)
+                .and_modify(|watch| watch.has_failed = true);
+            report(violation)
+        })
+    }
+
+    fn check_response(
+        &mut self,
+        at: SimTime,
+        key: WatchKey,
+        response: &'h StreamEvent,
+    ) -> Result<(), Violation> {
         // Ignore the observe streams of elections.
-        let Some(watch) = self.by_op.get_mut(&key) else {
+        let Some(watch) = self.by_op.get_mut(&key).filter(|watch| !watch.has_failed) else {
             return Ok(());
         };
         let op = key.0;
@@ -468,12 +493,12 @@ impl<'h> Watches<'h> {
             if let Some((value, op)) = written.get(&(*revision, key.to_string()))
                 && *value != event.value
             {
-                return Err(violation(
+                report(violation(
                     "wrong-value",
                     self.last,
                     &[*by, *op],
                     format!("{change}, but {op} wrote {}", holds(value)),
-                ));
+                ))?;
             }
             let value = event
                 .value
@@ -483,12 +508,12 @@ impl<'h> Watches<'h> {
                 .filter(|_| delivery.has_known_writers)
                 .find(|value| !possible.contains(&(key.to_string(), (*value).clone())))
             {
-                return Err(violation(
+                report(violation(
                     "invented",
                     self.last,
                     &[*by],
                     format!("{change}, but no operation wrote {}", abbreviate(value)),
-                ));
+                ))?;
             }
             if let Some(before) = &event.before
                 && let Some(at) = self.change_between(&written, key, before.revision, *revision)
@@ -498,7 +523,7 @@ impl<'h> Watches<'h> {
                      changed the key",
                     before.revision
                 );
-                return Err(violation("wrong-prev-kv", self.last, &[*by], text));
+                report(violation("wrong-prev-kv", self.last, &[*by], text))?;
             }
             if let Some(before) = &event.before
                 && let Some(known) = self.deliveries.get(&(before.revision, key))
@@ -509,12 +534,12 @@ impl<'h> Watches<'h> {
                      value for that earlier revision",
                     known.by
                 );
-                return Err(violation(
+                report(violation(
                     "wrong-prev-kv",
                     self.last,
                     &[*by, known.by],
                     text,
-                ));
+                ))?;
             }
         }
         self.check_create_revisions(&written)?;
@@ -550,7 +575,7 @@ impl<'h> Watches<'h> {
                      {op} shows that the key was deleted at revision {at}",
                     event.created
                 );
-                return Err(violation("is-create", self.last, &[*by, *op], text));
+                report(violation("is-create", self.last, &[*by, *op], text))?;
             }
         }
         Ok(())
@@ -583,7 +608,7 @@ impl<'h> Watches<'h> {
             ((*revision, key.as_str()), (value.as_deref(), *op))
         }));
         for ((id, _), watch) in &self.by_op {
-            let Some(from) = watch.from.filter(|_| watch.is_created) else {
+            let Some(from) = watch.from.filter(|_| watch.is_created && !watch.has_failed) else {
                 continue;
             };
             let complete = watch.delivered.saturating_sub(watch.is_in_fragment.into());
@@ -601,7 +626,7 @@ impl<'h> Watches<'h> {
                     "{label} reached revision {upto}, but missed the change to {key} at \
                      revision {revision} (see {by})"
                 );
-                return Err(violation("missed-event", self.last, &[*id, *by], text));
+                report(violation("missed-event", self.last, &[*id, *by], text))?;
             }
         }
         Ok(())
@@ -877,6 +902,20 @@ mod tests {
             Verdict::Invalid(witness) => witness.kind,
             other => other.as_str(),
         }
+    }
+
+    #[test]
+    fn a_violation_of_one_watch_hides_none_of_another() {
+        let script = "put 3 a x; put 4 a y; watch 1 a 3; created 1 4; events 1 4 a=x@3; \
+            events 1 4 a=x@3; progress 1 4; watch 2 a 3; created 2 4; progress 2 4";
+        let (found, _) = squall_judge::collect_violations(9, || {
+            assert_eq!(verdict(script), "valid");
+            Verdict::Valid
+        });
+        assert_eq!(
+            Vec::from_iter(found.iter().map(|w| w.kind)),
+            ["unique", "missed-event"]
+        );
     }
 
     #[test]
