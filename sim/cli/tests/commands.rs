@@ -16,6 +16,7 @@ mod faults;
 mod formats;
 mod harness_failures;
 mod history_input;
+mod host_resources;
 mod import_cycles;
 mod isolation;
 mod known_failures;

@@ -1,5 +1,9 @@
 //! Runs a child process with limits on its time and memory.
 
+mod usage;
+
+pub(crate) use usage::resident_bytes;
+
 use std::{
     io::{self, Read},
     os::unix::process::CommandExt,
@@ -10,9 +14,13 @@ use std::{
     },
     time::Duration,
 };
+use usage::{children, cpu_time, exceeds_memory};
 
 /// The interval at which a child's limits are checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
+
+/// The interval at which the child's own children, such as supervised programs, are listed.
+const LIST_INTERVAL: Duration = Duration::from_millis(100);
 
 /// The number of bytes to keep from the end of a child's standard error.
 pub(crate) const MAX_STDERR_BYTES: usize = 8 << 10;
@@ -22,7 +30,7 @@ pub(crate) const MAX_STDERR_BYTES: usize = 8 << 10;
 pub struct Limits {
     /// The limit on wall-clock time.
     pub timeout: Duration,
-    /// The limit on resident memory, in bytes.
+    /// The limit on resident memory, in bytes, including that of the child's own children.
     pub memory: u64,
 }
 
@@ -140,7 +148,11 @@ pub(crate) fn enforce_limits(
     let (mut waited, mut cpu) = (Duration::ZERO, Duration::ZERO);
     // A reused process has already spent CPU time on earlier runs.
     let mut cpu_at_start = None;
+    let (mut programs, mut listed_at) = (Vec::new(), Duration::ZERO);
     while !finished.load(Ordering::Relaxed) {
+        if waited >= listed_at + LIST_INTERVAL {
+            (programs, listed_at) = (pid().map(children).unwrap_or_default(), waited);
+        }
         if let Some(total) = pid().and_then(cpu_time) {
             cpu = total.saturating_sub(*cpu_at_start.get_or_insert(total));
         }
@@ -148,44 +160,18 @@ pub(crate) fn enforce_limits(
             Some(Termination::Cancelled)
         } else if waited >= limits.timeout {
             Some(Termination::TimedOut)
-        } else if pid().and_then(resident_bytes) > Some(limits.memory) {
+        } else if pid().is_some_and(|pid| exceeds_memory(pid, &programs, limits.memory)) {
             Some(Termination::OutOfMemory)
         } else {
             None
         };
         if reason.is_some() {
-            cpu += pid().map_or(Duration::ZERO, children_cpu_time);
+            let programs = pid().into_iter().flat_map(children);
+            cpu += programs.filter_map(cpu_time).sum::<Duration>();
             return (reason.filter(|_| kill()), cpu);
         }
         std::thread::park_timeout(POLL_INTERVAL);
         waited += POLL_INTERVAL;
     }
     (None, cpu)
-}
-
-/// Returns the CPU time of all threads of a process, and of the children that it has waited for.
-fn cpu_time(pid: u32) -> Option<Duration> {
-    let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).ok()?;
-    // The user and system times, in hundredths of a second, are the 12th and 13th fields after the
-    // process's name. Those of its children follow.
-    let fields = stat.rsplit_once(')')?.1.split_whitespace();
-    let ticks = fields.skip(11).take(4).map(|t| t.parse::<u64>().ok());
-    Some(Duration::from_millis(10 * ticks.sum::<Option<u64>>()?))
-}
-
-/// Returns the CPU time of a process's running children, such as supervised programs.
-fn children_cpu_time(pid: u32) -> Duration {
-    let threads = std::fs::read_dir(format!("/proc/{pid}/task"));
-    let lists: String = (threads.into_iter().flatten().flatten())
-        .filter_map(|thread| std::fs::read_to_string(thread.path().join("children")).ok())
-        .collect();
-    let children = lists.split_whitespace();
-    children.filter_map(|pid| cpu_time(pid.parse().ok()?)).sum()
-}
-
-/// Returns the resident memory of a process, or `None` if `/proc` does not report it.
-pub(crate) fn resident_bytes(pid: u32) -> Option<u64> {
-    let statm = std::fs::read_to_string(format!("/proc/{pid}/statm")).ok()?;
-    let pages: u64 = statm.split_whitespace().nth(1)?.parse().ok()?;
-    Some(pages * rustix::param::page_size() as u64)
 }

@@ -21,6 +21,12 @@ impl Process {
         self.machine().progress.name(self.host)
     }
 
+    /// Returns how often the host's operating system has booted: once, and again after each power
+    /// loss of a node.
+    pub fn host_boots(&self) -> u32 {
+        self.machine().lock().1.hosts[self.host].boots
+    }
+
     /// Returns the name and address of every host of the machine.
     pub fn hosts(&self) -> Vec<(String, IpAddr)> {
         let (_, state) = self.machine().lock();
@@ -82,6 +88,12 @@ impl Process {
     pub fn add_cpu_time(&self, time: Duration) {
         let child_cpu = &self.machine().progress.child_cpu;
         child_cpu.fetch_add(time.as_nanos() as u64, Ordering::Relaxed);
+    }
+
+    /// Records that the real processes of this host use `bytes` of memory. See
+    /// [`take_program_memory`](crate::take_program_memory).
+    pub fn note_memory(&self, bytes: u64) {
+        self.machine().progress.note_memory(self.host, bytes);
     }
 
     /// Returns the CPU time for which code may run without yielding, or `None` if `SQUALL_WATCHDOG`

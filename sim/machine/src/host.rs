@@ -22,6 +22,10 @@ pub(crate) struct Host {
     /// attributed to that fault.
     pub(crate) saw_injected_error: bool,
     pub(crate) incarnations: u32,
+    /// The number of times that the operating system has booted.
+    pub(crate) boots: u32,
+    /// True from a node's power loss until it is powered on again.
+    pub(crate) must_reboot: bool,
     /// The registry of HTTP/2 connections and calls, if HTTP/2 faults are enabled.
     pub(crate) http2: Option<Arc<Http2>>,
 }

@@ -107,7 +107,7 @@ pub use net::{
     StreamStatus, USER_TIMEOUT, UdpOptions, WINDOW, host_ipv6, is_broadcast,
 };
 pub use process::{Process, SimJoin, take_panic};
-pub use run::{cpu_clock, virtual_time};
+pub use run::{cpu_clock, take_program_memory, virtual_time};
 pub use signal::SignalListener;
 pub use tap::{DeviceEvent, Tap, Wire, WireEvent};
 pub use watcher::{ObservationLog, Watcher};

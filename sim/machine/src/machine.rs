@@ -142,6 +142,8 @@ impl Machine {
                     failpoints: Vec::new(),
                     saw_injected_error: false,
                     incarnations: 0,
+                    boots: 1,
+                    must_reboot: false,
                     http2: config.http2.then(Arc::default),
                     label,
                 });
@@ -290,6 +292,21 @@ impl State {
                     &format!("process {}/{}", host.label, boot.incarnation),
                 ));
             }
+        }
+    }
+
+    /// Powers on a host. After a power loss, its monotonic clock starts again.
+    pub(crate) fn power_on(&mut self, now: SimTime, index: usize) {
+        /// The seconds that an operating system has run when it starts its services.
+        const UPTIME: std::ops::RangeInclusive<u64> = 10..=30;
+        self.net.nics[index].powered = true;
+        let host = &mut self.hosts[index];
+        if std::mem::take(&mut host.must_reboot) {
+            host.boots += 1;
+            let mut rng = stream(self.seed, &format!("uptime {}/{}", host.label, host.boots));
+            host.clock.reboot(now, rng.in_range(UPTIME));
+            // The timers of the dead process may not have been dropped yet.
+            self.timers.rearm(&mut self.queue, &host.clock, now, index);
         }
     }
 

@@ -321,7 +321,7 @@ impl Machine {
         ANY_BUG.fetch_or(!self.config.bugs.is_empty(), Ordering::Relaxed);
         let (label, incarnation) = {
             let (now, mut state) = self.lock();
-            state.net.nics[host.0].powered = true;
+            state.power_on(now, host.0);
             let entry = &mut state.hosts[host.0];
             assert!(
                 entry.boot.is_none(),
@@ -383,7 +383,8 @@ impl Machine {
 
     /// Powers on a host. Until a process listens there, its kernel refuses connections.
     pub fn power_on(&self, host: HostId) {
-        self.lock().1.net.nics[host.0].powered = true;
+        let (now, mut state) = self.lock();
+        state.power_on(now, host.0);
     }
 
     /// Returns the process that runs on a host, if any.
@@ -433,6 +434,7 @@ impl Machine {
             state.interrupt_blocking_syncs(host.0);
             let entry = &mut state.hosts[host.0];
             if let Some(loss_mode) = loss_mode {
+                entry.must_reboot = self.node_of(host).is_some();
                 state.net.nics[host.0].powered = false;
                 entry.memory.clear_memory();
                 let files = entry.disk.power_loss(loss_mode);

@@ -8,7 +8,7 @@ use crate::{
 use squall_history::SimTime;
 use std::{
     borrow::Cow,
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     path::{Path, PathBuf},
     sync::{
         Mutex, MutexGuard, OnceLock, PoisonError,
@@ -44,6 +44,8 @@ pub(crate) struct Progress {
     pub(crate) limit: Option<Duration>,
     /// The CPU time that child processes used for this run, in nanoseconds.
     pub(crate) child_cpu: AtomicU64,
+    /// The peak memory of each host's child processes, in bytes.
+    child_memory: Mutex<BTreeMap<usize, u64>>,
     busy_samples_max: u64,
     busy: Mutex<Busy>,
     /// The `/proc` directories of the run's threads.
@@ -78,6 +80,7 @@ impl Progress {
             now: AtomicU64::new(0),
             limit,
             child_cpu: AtomicU64::new(0),
+            child_memory: Mutex::default(),
             busy_samples_max: limit.map_or(u64::MAX, |limit| {
                 (limit.as_secs_f64() * POLLS_PER_SECOND) as u64 / SAMPLE
             }),
@@ -133,6 +136,16 @@ impl Progress {
             );
             self.abort(AbortKind::NoProgress, message);
         }
+    }
+
+    pub(crate) fn note_memory(&self, host: usize, bytes: u64) {
+        let mut peaks = lock(&self.child_memory);
+        let peak = peaks.entry(host).or_default();
+        *peak = bytes.max(*peak);
+    }
+
+    pub(crate) fn child_memory(&self) -> u64 {
+        lock(&self.child_memory).values().sum()
     }
 
     pub(crate) fn name(&self, host: usize) -> String {

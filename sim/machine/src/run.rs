@@ -16,6 +16,7 @@ use crate::{
 use squall_history::SimTime;
 use std::{
     any::Any,
+    cell::Cell,
     future::{Future, poll_fn},
     pin::Pin,
     sync::{Arc, Mutex, atomic::Ordering, mpsc},
@@ -39,6 +40,16 @@ pub fn virtual_time() -> Option<(Duration, Duration)> {
         .duration_since(std::time::SystemTime::UNIX_EPOCH)
         .unwrap_or_default();
     Some((MONOTONIC_START + time.elapsed(), wall))
+}
+
+thread_local! {
+    static PROGRAM_MEMORY: Cell<u64> = const { Cell::new(0) };
+}
+
+/// Takes the memory of the supervised programs in the last run that this thread started: the sum
+/// of each host's peak, in bytes.
+pub fn take_program_memory() -> u64 {
+    PROGRAM_MEMORY.take()
 }
 
 const NOT_POISONED: &str = "this mutex is never poisoned";
@@ -128,6 +139,7 @@ impl Machine {
             Ok(()) => (thread.join(), progress.aborted().cloned()),
             Err(abort) => (Ok(Duration::ZERO), Some(abort)),
         };
+        PROGRAM_MEMORY.set(progress.child_memory());
         let Some(abort) = abort else { return ended };
         let message = abort.to_string();
         abort::set_last(Some(abort));

@@ -159,6 +159,9 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         Some(Err(error)) => return fail(&error),
         None => systems,
     };
+    if let (Command::Run(_) | Command::Sweep(_), Some(options)) = (&cli.command, options) {
+        options.warn_about_host();
+    }
     let result = match cli.command {
         Command::Run(with) => commands::run::run(&with.args, &systems),
         Command::Sweep(with) => commands::sweep::run(&with.args, &systems),

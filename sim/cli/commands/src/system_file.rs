@@ -71,6 +71,9 @@ impl SystemOptions {
         Ok(JobExtras::default())
     }
 
+    /// Does nothing, because this build cannot run binaries.
+    pub(crate) fn warn_about_host(&self) {}
+
     /// Returns `builtin`, because this build cannot run binaries.
     pub(crate) fn apply(&self, builtin: &Systems, _will_run: bool) -> Result<Systems, Error> {
         Ok(builtin.clone())
@@ -85,6 +88,16 @@ impl SystemOptions {
         (overrides.upgrade_binary, overrides.role_upgrade_binaries) =
             by_role("--upgrade-binary", &self.upgrade_binary)?;
         Ok(overrides)
+    }
+
+    /// Prints the warnings of `squall doctor`, if a system file was given.
+    pub(crate) fn warn_about_host(&self) {
+        if self.system.is_some() {
+            let requirements = squall_supervisor::check_requirements();
+            for problem in requirements.into_iter().filter_map(|it| it.problem) {
+                eprintln!("warning: {problem}");
+            }
+        }
     }
 
     /// Returns what a job needs in order to run the system file, if one was given.

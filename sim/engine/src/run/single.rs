@@ -206,7 +206,8 @@ fn check(plan: &Plan, run: Run, monitor_cpu: Duration, pack: Arc<dyn Pack>) -> C
     let checking = check_cpu.elapsed() + monitor_cpu;
     report.checking_s = checking.as_secs_f64();
     report.cpu_s = (run.cpu + checking).as_secs_f64();
-    report.rss_mb = peak_rss_mb();
+    report.rss_mb =
+        peak_rss_mb() + squall_machine::take_program_memory() as f64 / f64::from(1 << 20);
     CheckedRun { run, report, pack }
 }
 

@@ -1,7 +1,7 @@
 //! A host's clocks and timers.
 //!
-//! The monotonic clock follows simulated time at an adjustable rate. It may leap forward, but never
-//! goes back. The wall clock is the monotonic clock plus an offset, which may jump either way.
+//! The monotonic clock follows simulated time at an adjustable rate. It may leap forward, and goes
+//! back only at a reboot. The wall clock is the monotonic clock plus an offset, which may jump.
 //! Timers keep their *local* deadline, and are re-armed when the rate changes or the clock leaps.
 
 mod sleep;
@@ -25,7 +25,8 @@ pub const WALL_START: i64 = 1_767_225_600_000_000_000;
 #[derive(Clone, Debug)]
 pub(crate) struct Clock {
     base_time: SimTime,
-    base_local: u64,
+    /// The reading at `base_time`. A reboot can make it negative.
+    base_local: i64,
     rate_ppm: u64,
     wall_offset: i64,
 }
@@ -35,7 +36,7 @@ impl Clock {
     pub(crate) fn new(start: LocalInstant) -> Clock {
         Clock {
             base_time: SimTime(0),
-            base_local: start.0,
+            base_local: start.0 as i64,
             rate_ppm: PERFECT_RATE_PPM,
             wall_offset: WALL_START - start.0 as i64,
         }
@@ -47,7 +48,7 @@ impl Clock {
             PERFECT_RATE_PPM => elapsed,
             rate => (u128::from(elapsed) * u128::from(rate) / u128::from(PERFECT_RATE_PPM)) as u64,
         };
-        LocalInstant(self.base_local + elapsed)
+        LocalInstant(elapsed.saturating_add_signed(self.base_local))
     }
 
     pub(crate) fn rate_ppm(&self) -> u64 {
@@ -60,7 +61,7 @@ impl Clock {
 
     /// Returns the earliest simulated time at which the clock reads `deadline` or later.
     pub(crate) fn sim_time_of(&self, deadline: LocalInstant) -> SimTime {
-        let ahead = deadline.0.saturating_sub(self.base_local);
+        let ahead = deadline.0.saturating_add_signed(-self.base_local);
         let ahead = match self.rate_ppm {
             PERFECT_RATE_PPM => u128::from(ahead),
             rate => (u128::from(ahead) * u128::from(PERFECT_RATE_PPM)).div_ceil(u128::from(rate)),
@@ -72,13 +73,22 @@ impl Clock {
         )
     }
 
+    /// Sets the whole seconds of the monotonic clock to `uptime`. The wall clock and the rate
+    /// belong to the hardware, so they persist.
+    pub(crate) fn reboot(&mut self, now: SimTime, uptime: u64) {
+        const SECOND: i64 = 1_000_000_000;
+        let shift = (uptime as i64 - self.local(now).0 as i64 / SECOND) * SECOND;
+        self.base_local += shift;
+        self.wall_offset -= shift;
+    }
+
     fn rebase(&mut self, now: SimTime) {
         assert!(
             now >= self.base_time,
             "cannot change a clock at {now}: the clock was last changed at the later time {}",
             self.base_time
         );
-        self.base_local = self.local(now).0;
+        self.base_local = self.local(now).0 as i64;
         self.base_time = now;
     }
 }
@@ -95,12 +105,12 @@ impl Clock {
             }
             ClockChange::Leap(by) => {
                 self.rebase(now);
-                self.base_local += by.as_nanos() as u64;
+                self.base_local += by.as_nanos() as i64;
             }
             ClockChange::Reset => {
                 self.rebase(now);
                 self.rate_ppm = PERFECT_RATE_PPM;
-                self.wall_offset = WALL_START + now.0 as i64 - self.base_local as i64;
+                self.wall_offset = WALL_START + now.0 as i64 - self.base_local;
             }
             ClockChange::Wall(nanos) => {
                 self.wall_offset += nanos;

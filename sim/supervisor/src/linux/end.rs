@@ -33,7 +33,7 @@ impl End {
     /// Returns the error for a real process that has died unexpectedly.
     pub(crate) fn killed() -> End {
         let reason = "lost control of the program. Something outside Squall has killed it, such as \
-                      the kernel when memory is short";
+                      the kernel when memory is short or at the limit of `ulimit -t`";
         End::Unsupported(reason.to_string())
     }
 
@@ -45,6 +45,9 @@ impl End {
                 Some(libc::ESRCH | libc::ECHILD) => End::killed(),
                 Some(libc::EMFILE | libc::ENFILE | libc::ENOMEM) => End::Unsupported(format!(
                     "Squall cannot {operation} ({error}). Raise `ulimit -n`, or lower `--jobs`"
+                )),
+                Some(libc::EAGAIN) => End::Unsupported(format!(
+                    "Squall cannot {operation} ({error}). Raise `ulimit -i`, or lower `--jobs`"
                 )),
                 _ => End::Internal(format!("the supervisor cannot {operation}: {error}")),
             }

@@ -90,6 +90,7 @@ async fn run_or_abort(
 ) -> Exit {
     let process = Process::running().expect("a program must run inside a simulated process");
     let end = supervise(&program, process.clone(), input, unavailable, on_output).await;
+    let end = tracee::host_limits::check_file_size().err().unwrap_or(end);
     match end.exit_or_abort(&process) {
         Some(exit) => exit,
         None => std::future::pending().await,

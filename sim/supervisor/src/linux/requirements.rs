@@ -3,7 +3,7 @@
 use super::{
     end::End,
     sys::{faulting::can_intercept_cpuid, pages::PAGE},
-    tracee::{Launch, fixed_addresses_problem},
+    tracee::{Launch, fixed_addresses_problem, host_limits},
 };
 use crate::program::Requirement;
 use std::fs::File;
@@ -57,5 +57,6 @@ pub fn check_requirements() -> Vec<Requirement> {
         requirement("ptrace and seccomp", true, supervision),
         requirement("fixed addresses", true, fixed_addresses_problem()),
         requirement("cpuid interception", false, cpuid),
+        requirement("resource limits", false, host_limits::problem()),
     ]
 }

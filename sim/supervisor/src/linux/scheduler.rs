@@ -9,7 +9,7 @@ use super::{
     end::End,
     kernel::{Call, Kernel, NANOS_PER_SECOND, OnSignal, Readings, Stop, Thread, Wait},
     objects::Edges,
-    tracee::{Instruction, Trap, Watchdog, cpuid, prepare_thread},
+    tracee::{Instruction, Trap, Watchdog, cpuid, host_limits, prepare_thread},
 };
 use crate::program::{Exit, UnavailableCalls};
 use futures_util::FutureExt;
@@ -31,6 +31,9 @@ const INSTRUCTION_NANOS: u64 = 500;
 /// The most kinds of unavailable calls that are counted.
 const UNAVAILABLE_MAX: usize = 32;
 
+/// The number of times that threads run between two measurements of the program's real memory.
+const TURNS_PER_MEASUREMENT: u64 = 1 << 15;
+
 /// The signals that faults can send.
 const HOST_SIGNALS: [i32; 2] = [libc::SIGINT, libc::SIGTERM];
 
@@ -42,6 +45,8 @@ pub(super) struct Scheduler {
     /// The events of `listeners`, and their count at the last check.
     signal_edges: (Edges, Option<u64>),
     watchdog: Watchdog,
+    /// The number of times that a thread has run.
+    turns: u64,
     /// The buffer for one line of the call log, if calls are logged.
     call_line: Option<String>,
     unavailable: UnavailableCalls,
@@ -51,6 +56,7 @@ impl Scheduler {
     pub(super) fn new(kernel: Kernel, unavailable: UnavailableCalls) -> Scheduler {
         Scheduler {
             timer: None,
+            turns: 0,
             unavailable,
             listeners: HOST_SIGNALS.map(SignalListener::new),
             signal_edges: (kernel.new_edges(), None),
@@ -313,6 +319,11 @@ impl Scheduler {
 
     /// Lets the current thread run until its next trap.
     fn run_thread(&mut self) -> Result<(), End> {
+        host_limits::check_file_size()?;
+        self.turns += 1;
+        if self.turns.is_multiple_of(TURNS_PER_MEASUREMENT) {
+            self.kernel.measure_memory();
+        }
         while self.kernel.deliver_signal()?.is_some() {}
         // The return of a handler may unblock these signals.
         let has_pending = self.kernel.pending_signals() != 0;
@@ -376,6 +387,7 @@ impl Scheduler {
                 thread.wait = Some(Wait::delay(clock.after(timing.spin_pause(thread.yields))));
             }
         }
+        thread.busy += clock.now() - start;
         self.kernel.own_process().busy += self.kernel.clock.now() - start;
         Ok(())
     }

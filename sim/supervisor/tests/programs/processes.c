@@ -469,7 +469,7 @@ CASE(older_calls) {
     SHOW(syscall(SYS_get_robust_list, 0, &head, &len) == 0 && head != 0 && len == 24);
     SHOW(getrlimit(RLIMIT_STACK, &stack) == 0 && stack.rlim_cur == 8 << 20);
     SHOW(setrlimit(RLIMIT_STACK, &(struct rlimit){RLIM_INFINITY, RLIM_INFINITY}) == 0);
-    for (long *call = (long[]){SYS_sched_getattr, SYS_sched_setattr, SYS_mincore, SYS_seccomp, 0}; *call; call++)
+    for (long *call = (long[]){SYS_mincore, SYS_seccomp, 0}; *call; call++)
         SHOW(syscall(*call, 0, 0, 0, 0) == -1 && errno == ENOSYS);
 }
 

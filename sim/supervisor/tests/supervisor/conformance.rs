@@ -103,6 +103,12 @@ cases! { "threads":
     identity,
 }
 
+cases! { "host":
+    scheduling,
+    process_files,
+    clock_details,
+}
+
 cases! { "processes":
     forking,
     waiting,

@@ -29,6 +29,31 @@ pub fn set(texts: &[&str]) -> BTreeSet<String> {
     texts.iter().map(|text| text.to_string()).collect()
 }
 
+#[test]
+fn only_a_power_loss_resets_the_monotonic_clock_and_the_boot_id() {
+    let reader = program("host", "boot");
+    let boots = simulate(1, async move |node| {
+        let mut boots = Vec::new();
+        for power_loss in [false, true, false, false] {
+            boots.push(node.start(reader.clone()).finish().await.lines);
+            node.machine.end_process(node.host, power_loss);
+            node.sleep(100 * SECOND).await;
+        }
+        boots
+    });
+    let value = |boot: usize, line: usize| boots[boot][line].parse::<i64>().unwrap();
+    let continues = |line| {
+        [1, 2, 3].map(|boot| (100..=101).contains(&(value(boot, line) - value(boot - 1, line))))
+    };
+    assert_eq!(
+        (continues(0), continues(1)),
+        ([true, false, true], [true; 3])
+    );
+    assert!((10..=31).contains(&value(2, 0)), "{boots:?}");
+    let keeps_id = [1, 2, 3].map(|boot| boots[boot][2] == boots[boot - 1][2]);
+    assert_eq!(keeps_id, [true, false, true]);
+}
+
 /// Applies `fault` once the case is ready, and returns its later output.
 fn output_after(case: &str, fault: impl AsyncFnOnce(&Node) + Send + 'static) -> Output {
     let program = program("faults", case);

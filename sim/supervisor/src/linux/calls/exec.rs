@@ -16,7 +16,7 @@ use crate::{
         abi::{AtFlags, Dir, Ptr, Text},
         end::End,
         fs::Location,
-        kernel::{Kernel, Reply, Thread, TimerId, Wait},
+        kernel::{Kernel, Reply, Thread, ThreadName, TimerId, Wait},
         objects::{DataFile, Object, Status},
         tracee::{Launch, is_native_executable},
     },
@@ -52,7 +52,10 @@ fn require_executable(status: Status) -> Result<(), Errno> {
 
 fn copy_to_host(k: &Kernel, source: &DataFile) -> Reply<File> {
     let bytes = read_data(k, source, 0, source.status()?.len as usize)?;
-    let mut file = File::from(memfd_create("squall-executable", MFdFlags::MFD_CLOEXEC)?);
+    let mut file = File::from(
+        memfd_create("squall-executable", MFdFlags::MFD_CLOEXEC)
+            .map_err(End::failed("copy an executable"))?,
+    );
     file.write_all(&bytes)
         .map_err(End::failed("copy an executable"))?;
     Ok(file)
@@ -153,11 +156,14 @@ pub(super) fn execveat(
         true => path,
         false => image.path.clone(),
     };
+    let thread_name = ThreadName::of_program(&name);
     let image = find_interpreter(k, image, name, &mut args)?;
     if !k.call().has_waited {
         return Err(Wait::delay(k.clock.after(k.timing.exec_delay())).into());
     }
-    replace_program(k, image, args, env)
+    replace_program(k, image, args, env)?;
+    k.thread().settings.name = thread_name;
+    Ok(0)
 }
 
 /// Replaces the current process's threads and memory with a new program.
@@ -173,7 +179,7 @@ fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CS
     };
     let (tracee, mut traced) = launch.try_start()??;
     traced.set_signal_mask(k.thread().traced.signal_mask()?)?;
-    let mut main = Thread::new(k.pid(), k.pid(), traced);
+    let mut main = Thread::new(k.pid(), k.pid(), traced, k.thread().settings);
     for index in 0..k.threads.len() {
         if k.threads[index].pid == k.pid() {
             k.hand_over_signals(index, u64::MAX);

@@ -4,8 +4,6 @@ use crate::linux::{
     abi::{Flags, Ptr, pack},
     fs::{KERNEL_RELEASE, MEMORY_SIZE},
     kernel::{Kernel, NANOS_PER_SECOND, Reply, UserProcess, unavailable, unsupported},
-    objects::Descriptors,
-    sys::spawn::STACK_LIMIT,
     tracee::USER_ID,
 };
 use libc::rlimit;
@@ -133,28 +131,17 @@ pub(super) fn prlimit(
 
 /// Sets a soft and a hard limit to `new`, if given. Returns the old ones.
 fn change_limit(process: &mut UserProcess, resource: u32, new: Option<rlimit>) -> Reply<[u64; 2]> {
-    let initial = match resource as _ {
-        libc::RLIMIT_NOFILE => Descriptors::LIMIT_MAX,
-        ..=libc::RLIMIT_RTTIME => libc::RLIM_INFINITY,
-        _ => return Err(Errno::EINVAL.into()),
-    };
-    let initial_soft = match resource as _ {
-        libc::RLIMIT_CORE => 0,
-        libc::RLIMIT_STACK => STACK_LIMIT,
-        _ => initial,
-    };
-    let old = process
-        .limits
-        .get(&resource)
-        .copied()
-        .unwrap_or([initial_soft, initial]);
+    if !matches!(resource as _, 0..=libc::RLIMIT_RTTIME) {
+        return Err(Errno::EINVAL.into());
+    }
+    let old = process.limit(resource);
     if let Some([soft, hard]) = new.map(|new| [new.rlim_cur, new.rlim_max]) {
         match resource as _ {
             _ if soft > hard => return Err(Errno::EINVAL.into()),
             _ if hard > old[1] => return Err(Errno::EPERM.into()),
             libc::RLIMIT_NOFILE => process.descriptors.limit = soft,
             libc::RLIMIT_AS | libc::RLIMIT_CPU | libc::RLIMIT_DATA | libc::RLIMIT_FSIZE
-                if soft != initial =>
+                if soft != libc::RLIM_INFINITY =>
             {
                 return Err(unsupported("limits on memory, CPU time or file size"));
             }

@@ -53,6 +53,7 @@ pub(super) fn ioctl(k: &Kernel, request: u64, address: Ptr<ifreq>) -> Reply {
                 .write(address, &name_of(found.ok_or(Errno::ENODEV)?))?;
             return Ok(0);
         }
+        libc::SIOCETHTOOL => return Err(unavailable(Errno::EOPNOTSUPP, "SIOCETHTOOL")),
         libc::SIOCGIFINDEX => |one| one.index.to_le_bytes().to_vec(),
         libc::SIOCGIFFLAGS => |one| (one.flags as u16).to_le_bytes().to_vec(),
         libc::SIOCGIFMTU => |one| one.mtu.to_le_bytes().to_vec(),

@@ -60,15 +60,12 @@ fn reopen(k: &mut Kernel, fd: i32, flags: i32) -> Reply<Object> {
 }
 
 fn open_read_only(k: &mut Kernel, path: &str, status: Status) -> Result<Object, Errno> {
-    match proc_files::find(k, path) {
-        Some(ProcEntry::File(pid, generator)) => {
-            let bytes = generator(k, pid)?;
-            Ok(Object::ReadOnlyFile(ReadOnlyFile::generated(
-                &bytes, status,
-            )?))
-        }
-        _ => k.fs.outside.open(path),
-    }
+    let bytes = match proc_files::find(k, path) {
+        Some(ProcEntry::File(task, generator)) => generator(k, task)?,
+        Some(ProcEntry::Text(text)) => text.into(),
+        _ => return k.fs.outside.open(path),
+    };
+    ReadOnlyFile::generated(&bytes, status).map(Object::ReadOnlyFile)
 }
 
 /// Opens the existing file at `location`, whose metadata is `status`.
@@ -86,6 +83,9 @@ pub(super) fn open_existing(
         (libc::S_IFDIR, _) if writes || has(libc::O_CREAT) => Errno::EISDIR,
         (libc::S_IFDIR, _) => return Ok(Object::Directory(open_dir(k, location)?, Vec::new())),
         _ if has(libc::O_DIRECTORY) => Errno::ENOTDIR,
+        (_, Location::Outside(path)) if proc_files::thread_name(k, path).is_some() => {
+            return open_read_only(k, path, status).map_err(host_error);
+        }
         (libc::S_IFREG, _) if writes && status.volume.is_none() => Errno::EROFS,
         (_, Location::Descriptor(fd)) => return reopen(k, *fd, flags),
         (_, Location::Outside(path)) => return open_read_only(k, path, status).map_err(host_error),

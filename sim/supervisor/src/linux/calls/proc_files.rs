@@ -1,45 +1,47 @@
-//! The files in `/proc` that change while a program runs. Sizes of memory are fixed, because the real
-//! ones would not repeat.
+//! The files in `/proc` that change while a program runs.
 
+use super::proc_process::{self as process, Task};
 use crate::linux::{
-    fs::{MEMORY_SIZE, maps},
-    kernel::{Kernel, TICK},
-    objects::{Descriptors, Object, errno_of},
-    sys::{pages::PAGE, spawn::STACK_LIMIT},
-    tracee::{Memory, USER_ID},
+    kernel::{Kernel, Reply, TICK, ThreadName},
+    objects::Object,
+    tracee::Buffers,
 };
 use nix::errno::Errno;
 
-/// The memory that every process reports, in bytes.
-const VIRTUAL_SIZE: u64 = MEMORY_SIZE / 16;
-const RESIDENT_SIZE: u64 = MEMORY_SIZE / 128;
+type Generator = fn(&mut Kernel, Task) -> Result<Vec<u8>, Errno>;
 
-/// The longest name of a process in bytes.
-const NAME_MAX: usize = 15;
-
-type Generator = fn(&mut Kernel, u32) -> Result<Vec<u8>, Errno>;
-
-/// The files in the directory of each process. A generator receives the id of that process.
-const PROCESS_FILES: [(&str, Generator); 8] = [
+/// The files in the directory of each process and thread.
+const PROCESS_FILES: [(&str, Generator); 14] = [
     ("cgroup", |_, _| Ok("0::/\n".into())),
-    ("cmdline", |k, pid| {
-        memory(k, pid).command_line().map_err(errno_of)
+    ("cmdline", |k, task| process::command_line(k, task)),
+    ("comm", |k, task| {
+        Ok(format!("{}\n", task.settings(k).name).into())
     }),
-    ("comm", |k, pid| Ok(format!("{}\n", name(k, pid)).into())),
-    ("limits", |k, pid| Ok(limits(k, pid).into())),
-    ("maps", |k, pid| {
-        Ok(maps(memory(k, pid)).map_err(errno_of)?.into())
-    }),
-    ("stat", |k, pid| Ok(stat(k, pid).into())),
-    ("statm", |_, _| {
-        let (size, resident) = (VIRTUAL_SIZE / PAGE, RESIDENT_SIZE / PAGE);
-        Ok(format!("{size} {resident} 0 0 0 {resident} 0\n").into())
-    }),
-    ("status", |k, pid| Ok(status(k, pid).into())),
+    ("environ", |k, task| process::environment(k, task)),
+    ("io", |_, _| Ok(process::IO.into())),
+    ("limits", |k, task| Ok(process::limits(k, task).into())),
+    ("maps", |k, task| process::maps(k, task, false)),
+    ("oom_score", |_, _| Ok("0\n".into())),
+    ("oom_score_adj", |_, _| Ok("0\n".into())),
+    ("smaps", |k, task| process::maps(k, task, true)),
+    ("smaps_rollup", |_, _| Ok(process::smaps_rollup().into())),
+    ("stat", |k, task| Ok(process::stat(k, task).into())),
+    ("statm", |_, _| Ok(process::statm().into())),
+    ("status", |k, task| Ok(process::status(k, task).into())),
 ];
 
 /// The entries in the directory of each process that are not regular files.
-const PROCESS_OTHERS: [&str; 7] = ["cwd", "exe", "fd", "mountinfo", "mounts", "net", "task"];
+const PROCESS_OTHERS: [&str; 9] = [
+    "cwd",
+    "exe",
+    "fd",
+    "fdinfo",
+    "mountinfo",
+    "mounts",
+    "net",
+    "root",
+    "task",
+];
 
 /// The files that describe the whole node.
 const NODE_FILES: [(&str, Generator); 3] = [
@@ -66,62 +68,12 @@ pub(super) enum ProcEntry {
     /// A directory, with its entries.
     Directory(Vec<String>),
     /// A file, with the process that it describes.
-    File(u32, Generator),
+    File(Task, Generator),
+    /// A file, with its contents.
+    Text(String),
     Link(String),
     /// A link to a descriptor of the current process, with the text that `readlink` returns.
     Descriptor(i32, String),
-}
-
-fn memory(k: &Kernel, pid: u32) -> &Memory {
-    &k.processes[&pid].tracee.memory
-}
-
-fn name(k: &Kernel, pid: u32) -> &str {
-    let path = &k.processes[&pid].executable;
-    let name = path.rsplit('/').next().unwrap_or_default();
-    &name[..name.floor_char_boundary(NAME_MAX)]
-}
-
-fn limits(k: &Kernel, pid: u32) -> String {
-    let row = |name: &str, soft: &dyn ToString, hard: &dyn ToString, unit: &str| {
-        format!(
-            "{name:26}{:21}{:21}{unit:10}\n",
-            soft.to_string(),
-            hard.to_string()
-        )
-    };
-    row("Limit", &"Soft Limit", &"Hard Limit", "Units")
-        + &row("Max stack size", &STACK_LIMIT, &"unlimited", "bytes")
-        + &row("Max processes", &"unlimited", &"unlimited", "processes")
-        + &row(
-            "Max open files",
-            &k.processes[&pid].descriptors.limit,
-            &Descriptors::LIMIT_MAX,
-            "files",
-        )
-        + &row("Max address space", &"unlimited", &"unlimited", "bytes")
-}
-
-fn stat(k: &Kernel, pid: u32) -> String {
-    // The fields from the fourth, which is the parent, to the 52nd.
-    let (mut fields, member) = ([0; 49], k.family[&pid]);
-    fields[..3].copy_from_slice(&[member.parent, member.group, member.session].map(u64::from));
-    (fields[10], fields[14]) = (k.processes[&pid].busy / TICK, 20);
-    fields[16] = k.threads_in(pid).count() as u64;
-    (fields[19], fields[20]) = (VIRTUAL_SIZE, RESIDENT_SIZE / PAGE);
-    let fields = fields.map(|field| field.to_string()).join(" ");
-    format!("{pid} ({}) S {fields}\n", name(k, pid))
-}
-
-fn status(k: &Kernel, pid: u32) -> String {
-    let (name, parent) = (name(k, pid), k.family[&pid].parent);
-    let (ids, threads) = (format!("\t{USER_ID}").repeat(4), k.threads_in(pid).count());
-    let (size, resident) = (VIRTUAL_SIZE >> 10, RESIDENT_SIZE >> 10);
-    format!(
-        "Name:\t{name}\nState:\tS (sleeping)\nTgid:\t{pid}\nPid:\t{pid}\nPPid:\t{parent}\n\
-         TracerPid:\t0\nUid:{ids}\nGid:{ids}\nVmSize:\t{size} kB\nVmHWM:\t{resident} kB\n\
-         VmRSS:\t{resident} kB\nVmSwap:\t0 kB\nThreads:\t{threads}\n"
-    )
 }
 
 /// Returns `/proc/stat`, in which the CPUs are always idle.
@@ -134,13 +86,14 @@ fn node_stat(k: &Kernel) -> String {
     let booted = k.clock.wall().saturating_sub(k.clock.now()) / TICK / 100;
     let all = cpu(" ".to_string(), idle * u64::from(k.cpus));
     format!(
-        "{all}{each}ctxt 0\nbtime {booted}\nprocesses {}\n",
+        "{all}{each}intr 0\nctxt 0\nbtime {booted}\nprocesses {}\nprocs_running 1\n\
+         procs_blocked 0\nsoftirq 0 0 0 0 0 0 0 0 0 0 0\n",
         k.processes.len()
     )
 }
 
 fn descriptor(k: &mut Kernel, pid: u32, fd: i32) -> Option<ProcEntry> {
-    let id = k.processes[&pid].descriptors.id(fd).ok()?;
+    let id = k.processes.get(&pid)?.descriptors.id(fd).ok()?;
     let open = k.files.get(id);
     let inode = open.status(id).ok()?.inode;
     let text = match (&open.object, &open.path) {
@@ -161,9 +114,9 @@ fn numbers<T: ToString>(numbers: impl IntoIterator<Item = T>) -> Vec<String> {
         .collect()
 }
 
-/// Returns the entry at `path` below the directory of the process `pid`.
-fn in_process(k: &mut Kernel, pid: u32, path: &[&str]) -> Option<ProcEntry> {
-    let process = &k.processes[&pid];
+/// Returns the entry at `path` below the directory of `task`.
+fn in_process(k: &mut Kernel, task: Task, path: &[&str]) -> Option<ProcEntry> {
+    let (pid, live) = (task.pid, k.processes.get(&task.pid));
     let has_thread = |id: &str| k.threads_in(pid).any(|thread| id.parse() == Ok(thread.id));
     Some(match *path {
         [] => {
@@ -176,18 +129,23 @@ fn in_process(k: &mut Kernel, pid: u32, path: &[&str]) -> Option<ProcEntry> {
                     .collect(),
             )
         }
-        ["cwd"] => ProcEntry::Link(process.working_dir.path().ok()?),
-        ["exe"] => ProcEntry::Link(process.executable.clone()),
+        ["cwd"] => ProcEntry::Link(live?.working_dir.path().ok()?),
+        ["exe"] => ProcEntry::Link(live?.executable.clone()),
+        ["root"] => ProcEntry::Link("/".to_string()),
         [shared @ ("mountinfo" | "mounts" | "net")] => ProcEntry::Link(format!("/proc/{shared}")),
-        ["fd"] => ProcEntry::Directory(numbers(process.descriptors.all())),
+        ["fd" | "fdinfo"] => {
+            ProcEntry::Directory(numbers(live.iter().flat_map(|it| it.descriptors.all())))
+        }
+        ["fdinfo", fd] => ProcEntry::Text(process::descriptor_info(k, pid, fd.parse().ok()?)?),
         ["fd", fd] => descriptor(k, pid, fd.parse().ok()?)?,
         ["task"] => ProcEntry::Directory(numbers(k.threads_in(pid).map(|thread| thread.id))),
         ["task", id, ref rest @ ..] if has_thread(id) && rest.first() != Some(&"task") => {
-            in_process(k, pid, rest)?
+            let thread = id.parse().ok();
+            in_process(k, Task { pid, thread }, rest)?
         }
         [file] => {
             let (_, generator) = PROCESS_FILES.into_iter().find(|(name, _)| *name == file)?;
-            ProcEntry::File(pid, generator)
+            ProcEntry::File(task, generator)
         }
         _ => return None,
     })
@@ -198,18 +156,15 @@ fn in_process(k: &mut Kernel, pid: u32, path: &[&str]) -> Option<ProcEntry> {
 pub(super) fn find(k: &mut Kernel, path: &str) -> Option<ProcEntry> {
     let (path, own) = (path.strip_prefix("/proc/")?, k.pid());
     if let Some((_, generator)) = NODE_FILES.into_iter().find(|(name, _)| *name == path) {
-        return Some(ProcEntry::File(own, generator));
+        return Some(ProcEntry::File(Task::process(own), generator));
     }
     let components: Vec<&str> = path.split('/').collect();
     match components[..] {
         ["self"] => Some(ProcEntry::Link(own.to_string())),
         ["thread-self"] => Some(ProcEntry::Link(format!("{own}/task/{}", k.thread().id))),
         [pid, ref rest @ ..] => {
-            let pid = pid
-                .parse()
-                .ok()
-                .filter(|pid| k.processes.contains_key(pid))?;
-            match in_process(k, pid, rest)? {
+            let pid = pid.parse().ok().filter(|pid| k.family.contains_key(pid))?;
+            match in_process(k, Task::process(pid), rest)? {
                 ProcEntry::Descriptor(_, text) if pid != own => Some(ProcEntry::Link(text)),
                 entry => Some(entry),
             }
@@ -218,11 +173,30 @@ pub(super) fn find(k: &mut Kernel, path: &str) -> Option<ProcEntry> {
     }
 }
 
+/// Returns the name that `path` holds, if it is the `comm` file of a thread of the current process.
+/// These are the only writable files in `/proc`.
+pub(super) fn thread_name<'k>(k: &'k mut Kernel, path: &str) -> Option<&'k mut ThreadName> {
+    let dir = path.strip_prefix("/proc/")?.strip_suffix("/comm")?;
+    let (index, own) = (
+        k.thread_index(dir.rsplit('/').next()?.parse().ok()?)?,
+        k.pid(),
+    );
+    let thread = &mut k.threads[index];
+    (thread.pid == own).then_some(&mut thread.settings.name)
+}
+
+/// Handles a write to a file that [`thread_name`] accepts.
+pub(super) fn write(k: &mut Kernel, fd: i32, data: &Buffers) -> Reply {
+    let path = k.file(fd)?.path.clone().unwrap_or_default();
+    let text = k
+        .memory()
+        .gather(data, data.len().min(ThreadName::LEN_MAX))?;
+    *thread_name(k, &path).ok_or(Errno::EINVAL)? = ThreadName::new(&text);
+    Ok(data.len() as i64)
+}
+
 /// Returns the names of the changing entries in `/proc`.
 pub(super) fn top_level(k: &Kernel) -> Vec<String> {
     let others = ["self", "stat", "thread-self", "uptime"].map(String::from);
-    numbers(k.processes.keys())
-        .into_iter()
-        .chain(others)
-        .collect()
+    numbers(k.family.keys()).into_iter().chain(others).collect()
 }

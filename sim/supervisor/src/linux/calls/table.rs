@@ -4,8 +4,9 @@ use super::{
     argument::Show,
     descriptors, epoll, exec, exit, files, futex,
     handler::{Handler, IntoHandler},
-    identity, inotify, locks, memory, messages, metadata, names, open, poll, processes, segments,
-    signal_fd, signals, socket_options, sockets, threads, time, timerfd, timers, transfer,
+    identity, inotify, locks, memory, messages, metadata, names, open, poll, processes, scheduling,
+    segments, signal_fd, signals, socket_options, sockets, threads, time, timerfd, timers,
+    transfer,
 };
 use crate::linux::{
     abi::{AtFlags, ClockId, Dir, FdFlags, Flags, Ptr},
@@ -74,17 +75,25 @@ fn classify(call: Sysno) -> Class {
         S::arch_prctl => simulated(threads::arch_prctl),
         S::prctl => simulated(threads::prctl),
         S::sched_yield => simulated(threads::sched_yield),
-        S::sched_getaffinity => simulated(threads::sched_getaffinity),
-        S::sched_getparam => simulated(threads::sched_getparam),
-        S::sched_setparam => simulated(threads::sched_setparam),
-        S::sched_rr_get_interval => simulated(time::sched_rr_get_interval),
-        S::getcpu => simulated(threads::getcpu),
         S::futex => simulated(futex::futex),
-        // The scheduler may choose any order, so it also satisfies these requests.
-        S::sched_setaffinity | S::setpriority | S::sched_getscheduler => Constant(0),
-        S::sched_get_priority_max | S::sched_get_priority_min => Constant(0),
-        S::ioprio_get | S::ioprio_set => Constant(0),
-        S::getpriority => Constant(20),
+
+        // Scheduling.
+        S::sched_getaffinity => simulated(scheduling::getaffinity),
+        S::sched_setaffinity => simulated(scheduling::setaffinity),
+        S::sched_getscheduler => simulated(scheduling::getscheduler),
+        S::sched_setscheduler => simulated(scheduling::setscheduler),
+        S::sched_getparam => simulated(scheduling::getparam),
+        S::sched_setparam => simulated(scheduling::setparam),
+        S::sched_getattr => simulated(scheduling::getattr),
+        S::sched_setattr => simulated(scheduling::setattr),
+        S::sched_rr_get_interval => simulated(scheduling::rr_get_interval),
+        S::getcpu => simulated(scheduling::getcpu),
+        S::getpriority => simulated(scheduling::getpriority),
+        S::setpriority => simulated(scheduling::setpriority),
+        S::ioprio_get => simulated(scheduling::ioprio_get),
+        S::ioprio_set => simulated(scheduling::ioprio_set),
+        S::sched_get_priority_min => simulated(|_: K, of| Ok(*scheduling::priorities(of)?.start())),
+        S::sched_get_priority_max => simulated(|_: K, of| Ok(*scheduling::priorities(of)?.end())),
 
         // Processes.
         S::fork => simulated(|k: K| processes::fork(k, 0)),
@@ -124,6 +133,10 @@ fn classify(call: Sysno) -> Class {
         // Time.
         S::clock_gettime => simulated(time::clock_gettime),
         S::clock_getres => simulated(time::clock_getres),
+        S::adjtimex => simulated(|k: K, status| {
+            time::clock_adjtime(k, ClockId(libc::CLOCK_REALTIME), status)
+        }),
+        S::clock_adjtime => simulated(time::clock_adjtime),
         S::gettimeofday => simulated(time::gettimeofday),
         S::time => simulated(time::time),
         S::times => simulated(time::times),
@@ -307,7 +320,7 @@ fn classify(call: Sysno) -> Class {
         | S::io_uring_setup | S::io_uring_enter | S::io_uring_register
         | S::io_setup | S::get_mempolicy | S::set_mempolicy | S::mbind
         | S::pkey_alloc | S::map_shadow_stack | S::perf_event_open | S::userfaultfd
-        | S::sched_getattr | S::sched_setattr | S::mincore | S::seccomp
+        | S::mincore | S::seccomp
         | S::landlock_create_ruleset => Unavailable(Errno::ENOSYS),
         S::io_destroy | S::io_getevents | S::io_pgetevents | S::io_submit | S::io_cancel
         | S::migrate_pages | S::move_pages | S::set_mempolicy_home_node | S::pkey_mprotect
@@ -334,9 +347,9 @@ fn classify(call: Sysno) -> Class {
         S::splice | S::tee | S::vmsplice => Unavailable(Errno::EINVAL),
 
         // Calls that need privileges.
-        S::acct | S::adjtimex | S::bpf | S::chroot | S::clock_adjtime | S::clock_settime
+        S::acct | S::bpf | S::chroot | S::clock_settime
         | S::delete_module | S::finit_module | S::init_module | S::ioperm | S::iopl | S::kexec_load
-        | S::mount | S::pivot_root | S::reboot | S::sched_setscheduler | S::setdomainname
+        | S::mount | S::pivot_root | S::reboot | S::setdomainname
         | S::setgroups | S::sethostname | S::setns | S::settimeofday | S::swapoff
         | S::swapon | S::umount2 | S::fanotify_init | S::unshare | S::syslog | S::vhangup
         | S::fanotify_mark | S::kexec_file_load | S::open_tree | S::move_mount | S::fsopen

@@ -5,7 +5,7 @@ use crate::{
     linux::{
         abi::{Flags, Ptr},
         end::End,
-        kernel::{Kernel, Reply, Stop, Thread, Wait, unavailable, unsupported},
+        kernel::{Kernel, Reply, Stop, Thread, ThreadName, Wait, unavailable, unsupported},
     },
     program::Exit,
 };
@@ -55,7 +55,12 @@ pub(super) fn clone(
     let (tracee, parent) = k.traced();
     let traced = tracee.clone_thread(parent, args)?;
     k.last_thread_id += 1;
-    let mut thread = Thread::new(k.last_thread_id, k.pid(), traced);
+    let mut thread = Thread::new(
+        k.last_thread_id,
+        k.pid(),
+        traced,
+        k.thread().settings.inherit(),
+    );
     for (flag, address) in [
         (libc::CLONE_PARENT_SETTID, parent_id),
         (libc::CLONE_CHILD_SETTID, child_id),
@@ -119,7 +124,20 @@ pub(super) fn arch_prctl(k: &mut Kernel, request: u64, _address: Ptr) -> Reply {
 
 pub(super) fn prctl(k: &mut Kernel, option: i32, value: u64) -> Reply {
     match option {
-        libc::PR_SET_NAME | libc::PR_GET_NAME | libc::PR_SET_THP_DISABLE => k.forward(),
+        libc::PR_SET_NAME => {
+            let text = match k.memory().read_string(Ptr::new(value), ThreadName::LEN_MAX) {
+                Err(Errno::ENAMETOOLONG) => k.memory().read(value, ThreadName::LEN_MAX)?,
+                text => text?,
+            };
+            k.thread().settings.name = ThreadName::new(&text);
+            Ok(0)
+        }
+        libc::PR_GET_NAME => {
+            let name = k.thread().settings.name;
+            k.memory().write(value, &name.0)?;
+            Ok(0)
+        }
+        libc::PR_SET_THP_DISABLE => k.forward(),
         libc::PR_SET_PDEATHSIG if value <= 64 => {
             k.own_process().parent_death_signal = value as i32;
             Ok(0)
@@ -153,31 +171,4 @@ pub(super) fn sched_yield(k: &mut Kernel) -> Reply {
     let yields = (k.thread().yields + 1).min(YIELD_BACKOFF_MAX);
     k.thread().yields = yields;
     Err(Wait::delay(k.clock.after(k.timing.backoff(yields))).into())
-}
-
-pub(super) fn sched_getaffinity(k: &mut Kernel, _id: i32, len: u64, out: Ptr<u64>) -> Reply {
-    if len == 0 || !len.is_multiple_of(8) {
-        return Err(Errno::EINVAL.into());
-    }
-    k.memory().set(out, u64::MAX >> (64 - k.cpus))?;
-    Ok(8)
-}
-
-pub(super) fn sched_getparam(k: &mut Kernel, _id: i32, priority: Ptr<u32>) -> Reply {
-    k.memory().set(priority, 0)?;
-    Ok(0)
-}
-
-/// Accepts only priority 0, because every thread has the default policy.
-pub(super) fn sched_setparam(k: &mut Kernel, _id: i32, priority: Ptr<u32>) -> Reply {
-    match k.memory().get(priority)? {
-        0 => Ok(0),
-        _ => Err(Errno::EINVAL.into()),
-    }
-}
-
-pub(super) fn getcpu(k: &mut Kernel, cpu: Ptr<u32>, node: Ptr<u32>) -> Reply {
-    k.memory().set_optional(cpu, 0)?;
-    k.memory().set_optional(node, 0)?;
-    Ok(0)
 }

@@ -2,7 +2,10 @@
 
 use crate::linux::{
     abi::{ClockId, Flags, Ptr, Symbolic, Time, pack},
-    kernel::{Deadline, Kernel, NANOS_PER_SECOND, OnSignal, Reply, TICK, Wait, unsupported},
+    kernel::{
+        Deadline, Kernel, NANOS_PER_SECOND, OnSignal, Reply, TICK, Wait, unavailable, unsupported,
+    },
+    sys::vdso_code::COARSE_NANOS,
 };
 use libc::{rusage, timespec, timeval};
 use nix::errno::Errno;
@@ -60,11 +63,32 @@ pub(super) fn clock_kind(id: i32) -> Result<ClockKind, Errno> {
     }
 }
 
+fn resolution(clock: i32) -> u64 {
+    match clock {
+        libc::CLOCK_REALTIME_COARSE | libc::CLOCK_MONOTONIC_COARSE => COARSE_NANOS,
+        _ => 1,
+    }
+}
+
+fn cpu_time(k: &Kernel, clock: i32) -> Option<u64> {
+    let (id, is_thread) = match clock {
+        ..0 => (!(clock >> 3) as u32, clock & 4 != 0),
+        _ => (0, clock == libc::CLOCK_THREAD_CPUTIME_ID),
+    };
+    let thread = &k.threads[k.thread_index(id)?];
+    Some(if is_thread {
+        thread.busy
+    } else {
+        k.processes[&thread.pid].busy
+    })
+}
+
 pub(super) fn clock_gettime(k: &mut Kernel, clock: ClockId, out: Ptr<timespec>) -> Reply {
+    let lag = k.clock.now() % resolution(clock.0);
     let time = match clock_kind(clock.0)? {
-        ClockKind::Wall => k.clock.wall(),
-        ClockKind::Monotonic => k.clock.now(),
-        ClockKind::CpuTime => k.own_process().busy,
+        ClockKind::Wall => k.clock.wall().saturating_sub(lag),
+        ClockKind::Monotonic => k.clock.now() - lag,
+        ClockKind::CpuTime => cpu_time(k, clock.0).ok_or(Errno::EINVAL)?,
     };
     write_duration(k, out, time)?;
     Ok(0)
@@ -73,7 +97,7 @@ pub(super) fn clock_gettime(k: &mut Kernel, clock: ClockId, out: Ptr<timespec>) 
 pub(super) fn clock_getres(k: &mut Kernel, clock: ClockId, out: Ptr<timespec>) -> Reply {
     clock_kind(clock.0)?;
     if !out.is_null() {
-        write_duration(k, out, 1)?;
+        write_duration(k, out, resolution(clock.0))?;
     }
     Ok(0)
 }
@@ -109,7 +133,8 @@ pub(super) fn write_usage(k: &Kernel, to: Ptr<rusage>, busy: u64) -> Result<(), 
 
 pub(super) fn getrusage(k: &mut Kernel, target: i32, out: Ptr<rusage>) -> Reply {
     let busy = match target {
-        libc::RUSAGE_SELF | libc::RUSAGE_THREAD => k.own_process().busy,
+        libc::RUSAGE_THREAD => k.thread().busy,
+        libc::RUSAGE_SELF => k.own_process().busy,
         libc::RUSAGE_CHILDREN => k.own_member().finished_busy,
         _ => return Err(Errno::EINVAL.into()),
     };
@@ -143,8 +168,27 @@ pub(super) fn clock_nanosleep(
     }
 }
 
-/// Reports a fixed time slice.
-pub(super) fn sched_rr_get_interval(k: &mut Kernel, _id: i32, out: Ptr<timespec>) -> Reply {
-    write_duration(k, out, TICK)?;
-    Ok(0)
+/// Reports a synchronized clock, even under a fault: a host does not know that its clock is wrong.
+pub(super) fn clock_adjtime(k: &mut Kernel, clock: ClockId, status: Ptr<u32>) -> Reply {
+    let modes = k.memory().get(status)?;
+    clock_kind(clock.0)?;
+    if clock.0 != libc::CLOCK_REALTIME {
+        return Err(Errno::EOPNOTSUPP.into());
+    }
+    if ![0, libc::ADJ_OFFSET_SS_READ].contains(&modes) {
+        return Err(unavailable(Errno::EPERM, "adjustments"));
+    }
+    // The errors and the tick are in microseconds. The tolerance is Linux's 500 ppm.
+    let values = pack!(libc::timex {
+        modes: modes,
+        maxerror: 1_000,
+        esterror: 100,
+        constant: 2,
+        precision: 1,
+        tolerance: 500i64 << 16,
+        time: timeval::from_nanos(k.clock.wall()),
+        tick: TICK as i64 / 1_000
+    });
+    k.memory().set(status.cast(), values)?;
+    Ok(libc::TIME_OK.into())
 }

@@ -207,6 +207,9 @@ pub(super) fn send(k: &mut Kernel, mut request: Request) -> Reply {
     match &open.object {
         _ if !open.is_writable() => return Err(Errno::EBADF.into()),
         Object::Device(_) => return Ok(request.buffers.len() as i64),
+        Object::ReadOnlyFile(_) => {
+            return super::proc_files::write(k, request.fd, &request.buffers);
+        }
         Object::DataFile(file) => {
             let file = file.clone();
             return write_file(k, &request, file);

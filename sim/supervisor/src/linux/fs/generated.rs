@@ -4,12 +4,12 @@ use super::{KERNEL_RELEASE, MEMORY_SIZE};
 use crate::{
     linux::{
         objects::{Interface, NAME_SERVER, interfaces},
-        tracee::{Memory, USER_ID},
+        tracee::USER_ID,
     },
     program::DATA_DIR,
 };
 use squall_machine::{BACKLOG, Process};
-use std::{collections::BTreeMap, io, net::Ipv4Addr};
+use std::{collections::BTreeMap, net::Ipv4Addr};
 
 /// The file systems, each with its mount point, type and access mode.
 const MOUNTS: [(&str, &str, &str); 8] = [
@@ -24,7 +24,7 @@ const MOUNTS: [(&str, &str, &str); 8] = [
 ];
 
 /// The files that are the same on every node.
-const CONSTANT_FILES: [(&str, &str); 11] = [
+const CONSTANT_FILES: &[(&str, &str)] = &[
     (
         "/etc/os-release",
         "NAME=Squall\nID=squall\nPRETTY_NAME=Squall\n",
@@ -38,17 +38,31 @@ const CONSTANT_FILES: [(&str, &str); 11] = [
         "domain 53/tcp\ndomain 53/udp\nhttp 80/tcp\nhttps 443/tcp\n",
     ),
     ("/etc/timezone", "Etc/UTC\n"),
+    ("/proc/diskstats", "254 0 vda 0 0 0 0 0 0 0 0 0 0 0\n"),
+    ("/proc/filesystems", "nodev\tproc\nnodev\ttmpfs\n\text4\n"),
     ("/proc/loadavg", "0.00 0.00 0.00 1/1 1\n"),
+    (
+        "/proc/net/dev",
+        "Inter-| Receive | Transmit\n face |bytes packets errs drop fifo frame compressed multicast\
+         |bytes packets errs drop fifo colls carrier compressed\n\
+         lo: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\neth0: 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0 0\n",
+    ),
     (
         "/proc/net/route",
         "Iface\tDestination\tGateway\tFlags\tRefCnt\tUse\tMetric\tMask\tMTU\tWindow\tIRTT\n\
          eth0\t00000000\t00000000\t0001\t0\t0\t0\t00000000\t0\t0\t0\n",
     ),
+    ("/proc/swaps", "Filename\tType\tSize\tUsed\tPriority\n"),
     ("/proc/sys/fs/file-max", "1048576\n"),
     ("/proc/sys/kernel/pid_max", "4194304\n"),
     ("/proc/sys/net/ipv4/ip_local_port_range", "32768\t60999\n"),
     ("/proc/sys/vm/max_map_count", "1048576\n"),
     ("/proc/sys/vm/overcommit_memory", "1\n"),
+    (
+        "/proc/vmstat",
+        "pgpgin 0\npgpgout 0\npswpin 0\npswpout 0\npgfault 0\npgmajfault 0\n",
+    ),
+    ("/sys/block/vda/stat", "0 0 0 0 0 0 0 0 0 0 0\n"),
 ];
 
 /// Returns the contents of `/proc/mounts` and of `mountinfo`.
@@ -80,25 +94,43 @@ fn ipv6_addresses(ip: Ipv4Addr) -> String {
     interfaces(ip).map(line).concat()
 }
 
+fn cpu_info(cpu: u32, cpus: u32) -> String {
+    format!(
+        "processor\t: {cpu}\nmodel name\t: Squall\ncpu MHz\t\t: 1000.000\nphysical id\t: 0\n\
+         siblings\t: {cpus}\ncore id\t\t: {cpu}\ncpu cores\t: {cpus}\n\n"
+    )
+}
+
+/// Returns the files that describe a CPU as a whole core of the only package.
+fn cpu_topology(cpu: u32) -> [(String, String); 4] {
+    let values = [
+        ("core_cpus_list", cpu),
+        ("core_id", cpu),
+        ("physical_package_id", 0),
+        ("thread_siblings_list", cpu),
+    ];
+    let dir = format!("/sys/devices/system/cpu/cpu{cpu}/topology");
+    values.map(|(name, value)| (format!("{dir}/{name}"), format!("{value}\n")))
+}
+
 /// Returns the generated files by path.
-pub(super) fn files(process: &Process, ip: Ipv4Addr, cpus: u32) -> BTreeMap<&'static str, String> {
+pub(super) fn files(process: &Process, ip: Ipv4Addr, cpus: u32) -> BTreeMap<String, String> {
     let hosts = process.hosts().into_iter();
     let hosts: String = hosts.map(|(name, ip)| format!("{ip} {name}\n")).collect();
     let cpu_range = match cpus {
         1 => "0\n".to_string(),
         _ => format!("0-{}\n", cpus - 1),
     };
-    let cpu_info = (0..cpus)
-        .map(|cpu| format!("processor\t: {cpu}\nmodel name\t: Squall\ncpu MHz\t\t: 1000.000\n\n"))
-        .collect();
+    let cpu_info = (0..cpus).map(|cpu| cpu_info(cpu, cpus)).collect();
     let (total, free) = (MEMORY_SIZE >> 10, MEMORY_SIZE >> 11);
     let memory_info = format!(
         "MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\n\
- Buffers: 0 kB\nCached: 0 kB\nSwapTotal: 0 kB\nSwapFree: 0 kB\n"
+         Buffers: 0 kB\nCached: 0 kB\nSwapCached: 0 kB\nActive: {free} kB\nInactive: 0 kB\n\
+         SwapTotal: 0 kB\nSwapFree: 0 kB\nDirty: 0 kB\nShmem: 0 kB\nSlab: 0 kB\nSReclaimable: 0 kB\n"
     );
     let user = format!("squall:x:{USER_ID}:{USER_ID}::{DATA_DIR}:/bin/false\n");
     let (mounts, mount_info) = mount_tables();
-    let (host_id, boot) = (ip.to_bits(), process.incarnation);
+    let (host_id, boot) = (ip.to_bits(), process.host_boots());
     let mut files = BTreeMap::from([
         ("/etc/group", format!("root:x:0:\nsquall:x:{USER_ID}:\n")),
         ("/etc/hostname", format!("{}\n", process.host_name())),
@@ -136,22 +168,14 @@ pub(super) fn files(process: &Process, ip: Ipv4Addr, cpus: u32) -> BTreeMap<&'st
         ("/proc/sys/kernel/osrelease", format!("{KERNEL_RELEASE}\n")),
         ("/proc/sys/net/core/somaxconn", format!("{BACKLOG}\n")),
         ("/sys/devices/system/cpu/online", cpu_range.clone()),
+        ("/sys/devices/system/cpu/present", cpu_range.clone()),
         ("/sys/devices/system/cpu/possible", cpu_range),
     ]);
-    files.extend(CONSTANT_FILES.map(|(path, text)| (path, text.to_string())));
-    files
-}
-
-/// Returns the program's memory mappings, without the host's paths and inode numbers.
-pub(crate) fn maps(memory: &Memory) -> io::Result<String> {
-    let lines = memory.regions()?.into_iter().map(|region| {
-        let is_named = ["[heap]", "[stack]"].contains(&region.name.as_str());
-        let name = if is_named { &region.name } else { "" };
-        let (start, end) = (region.start, region.end);
-        format!(
-            "{start:08x}-{end:08x} {} 00000000 00:00 0 {name}\n",
-            region.permissions
-        )
-    });
-    Ok(lines.collect())
+    files.extend(
+        CONSTANT_FILES
+            .iter()
+            .map(|(path, text)| (*path, text.to_string())),
+    );
+    let files = files.into_iter().map(|(path, text)| (path.into(), text));
+    files.chain((0..cpus).flat_map(cpu_topology)).collect()
 }

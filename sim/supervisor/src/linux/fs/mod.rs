@@ -8,7 +8,6 @@ mod mappings;
 mod namespace;
 mod outside;
 
-pub(crate) use generated::maps;
 pub(crate) use locks::{Lock, LockOwner, Locks};
 pub(crate) use mappings::Mappings;
 pub(crate) use namespace::{FileSystem, Location};

@@ -54,7 +54,7 @@ enum Entry {
 
 pub(crate) struct Outside {
     pub(crate) layout: Layout,
-    generated: BTreeMap<&'static str, String>,
+    generated: BTreeMap<String, String>,
     /// The inode numbers given out so far, by canonical path.
     inodes: BTreeMap<PathBuf, u64>,
 }
@@ -75,7 +75,7 @@ impl Outside {
             .mounts
             .keys()
             .map(String::as_str)
-            .chain(self.generated.keys().copied());
+            .chain(self.generated.keys().map(String::as_str));
         let paths = paths.chain(DEVICES.map(|(path, _)| path));
         let paths = paths.chain(LINKS.map(|(path, _)| path));
         paths.chain(MEMORY_DIRS).chain([DATA_DIR])

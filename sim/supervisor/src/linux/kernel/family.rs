@@ -1,6 +1,6 @@
 //! The relations between processes: parents, groups, sessions, and the results that parents collect.
 
-use super::{clock::TICK, signals::Signal};
+use super::{clock::TICK, settings::Settings, signals::Signal};
 use crate::program::Exit;
 
 /// The parent of the first process and of orphans. It is not simulated, and reaps them at once.
@@ -51,6 +51,10 @@ pub(crate) struct Member {
     pub(crate) change: Option<Change>,
     /// The CPU time in nanoseconds of the reaped children and, after its exit, of the process itself.
     pub(crate) finished_busy: u64,
+    /// The monotonic time of the process's creation.
+    pub(crate) started: u64,
+    /// The last settings of a zombie.
+    pub(crate) settings: Settings,
 }
 
 impl Member {
@@ -61,6 +65,8 @@ impl Member {
             session,
             change: None,
             finished_busy: 0,
+            started: 0,
+            settings: Settings::default(),
         }
     }
 }

@@ -3,6 +3,7 @@
 use super::{actions::Signals, timers::Timer};
 use crate::linux::{
     objects::{Descriptors, Directory},
+    sys::spawn::STACK_LIMIT,
     tracee::Tracee,
 };
 use std::{collections::BTreeMap, sync::Arc};
@@ -31,6 +32,18 @@ pub(crate) struct UserProcess {
 }
 
 impl UserProcess {
+    /// Returns the soft and the hard limit on a resource.
+    pub(crate) fn limit(&self, resource: u32) -> [u64; 2] {
+        let initial = match resource as _ {
+            libc::RLIMIT_NOFILE => [Descriptors::LIMIT_MAX; 2],
+            libc::RLIMIT_CORE => [0, libc::RLIM_INFINITY],
+            libc::RLIMIT_STACK => [STACK_LIMIT, libc::RLIM_INFINITY],
+            libc::RLIMIT_RTPRIO => [0; 2],
+            _ => [libc::RLIM_INFINITY; 2],
+        };
+        self.limits.get(&resource).copied().unwrap_or(initial)
+    }
+
     pub(super) fn first(tracee: Tracee, executable: String, working_dir: Directory) -> UserProcess {
         UserProcess {
             tracee: Arc::new(tracee),

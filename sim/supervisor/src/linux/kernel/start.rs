@@ -7,6 +7,7 @@ use super::{
     output::{Output, OutputFn},
     process::UserProcess,
     segments::Segments,
+    settings::Settings,
     state::{Kernel, lock, random_bytes},
     thread::{Thread, Wait},
     timing::Timing,
@@ -129,6 +130,7 @@ impl Kernel {
         let random = random_bytes(&mut entropy, 16).as_chunks().0[0];
         let (tracee, main, executable) = launch(program, &outside.layout, random)?;
         let data_dir = Directory::Writable(Arc::new(disk.open_dir("").map_err(failed)?));
+        let settings = Settings::first(&executable, program.cpus);
         let first = UserProcess::first(tracee, executable, data_dir);
         let mut kernel = Kernel {
             processes: BTreeMap::from([(PROCESS_ID, first)]),
@@ -136,7 +138,7 @@ impl Kernel {
             killed: VecDeque::new(),
             is_stopping: false,
             pid: PROCESS_ID,
-            threads: vec![Thread::new(PROCESS_ID, PROCESS_ID, main)],
+            threads: vec![Thread::new(PROCESS_ID, PROCESS_ID, main, settings)],
             current: 0,
             last_thread_id: PROCESS_ID,
             cpus: program.cpus,
@@ -168,6 +170,7 @@ impl Kernel {
         }
         kernel.listen_to_host();
         kernel.clock.synchronize();
+        kernel.own_member().started = kernel.clock.now();
         let started = kernel.clock.after(kernel.timing.start_delay());
         kernel.threads[0].wait = Some(Wait::delay(started));
         Ok(kernel)

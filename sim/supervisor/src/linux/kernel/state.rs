@@ -138,6 +138,22 @@ impl Kernel {
         Ok(regions)
     }
 
+    /// Adds the program's real memory to the cost of the run. The program never sees this value.
+    pub(crate) fn measure_memory(&self) {
+        for process in self.processes.values() {
+            self.process.note_memory(process.tracee.memory.peak_size());
+        }
+        if self.processes.len() > 1 {
+            // After `vfork`, two processes report the same memory.
+            let mut owners = Vec::from_iter(&self.processes);
+            owners.retain(|(pid, _)| self.threads.iter().all(|it| it.vfork_child != Some(**pid)));
+            let sizes = owners
+                .iter()
+                .map(|(_, it)| it.tracee.memory.proportional_size());
+            self.process.note_memory(sizes.sum());
+        }
+    }
+
     pub(crate) fn mappings(&self) -> MutexGuard<'_, Mappings> {
         lock(&self.mappings)
     }
@@ -208,6 +224,7 @@ impl Kernel {
 
 impl Drop for Kernel {
     fn drop(&mut self) {
+        self.measure_memory();
         for process in self.processes.values() {
             self.process.add_cpu_time(process.tracee.kill());
         }

@@ -3,6 +3,7 @@
 use super::{
     family::{Change, Member},
     process::UserProcess,
+    settings::Settings,
     state::Kernel,
     thread::Thread,
 };
@@ -31,6 +32,26 @@ impl Kernel {
     /// Returns the threads of the process `pid`, oldest first.
     pub(crate) fn threads_in(&self, pid: u32) -> impl Iterator<Item = &Thread> {
         self.threads.iter().filter(move |thread| thread.pid == pid)
+    }
+
+    /// Returns the index of the thread `id`, where 0 means the current one. After a main thread has
+    /// exited, its id names the oldest thread of its process.
+    pub(crate) fn thread_index(&self, id: u32) -> Option<usize> {
+        match id {
+            0 => Some(self.current),
+            _ => self
+                .threads
+                .iter()
+                .position(|it| it.id == id || it.pid == id),
+        }
+    }
+
+    /// Returns the settings of the thread or zombie `id`, where 0 means the current thread.
+    pub(crate) fn settings_of(&self, id: u32) -> Option<Settings> {
+        match self.thread_index(id) {
+            Some(index) => Some(self.threads[index].settings),
+            None => Some(self.family.get(&id)?.settings),
+        }
     }
 
     /// Makes the live process `pid` the current one.
@@ -69,9 +90,11 @@ impl Kernel {
             self.files.retain(id);
         }
         self.processes.insert(pid, child);
-        self.family
-            .insert(pid, Member::new(self.pid, group, session));
-        self.threads.push(Thread::new(pid, pid, main));
+        let mut member = Member::new(self.pid, group, session);
+        member.started = self.clock.now();
+        self.family.insert(pid, member);
+        let settings = self.thread().settings.inherit();
+        self.threads.push(Thread::new(pid, pid, main, settings));
         self.audit();
         pid
     }
@@ -79,6 +102,8 @@ impl Kernel {
     /// Kills the real process behind the current one, and removes its threads. This releases a
     /// parent that waits in `vfork`.
     pub(crate) fn end_threads(&mut self) {
+        self.own_member().settings = self.settings_of(self.pid).unwrap_or_default();
+        self.process.note_memory(self.memory().peak_size());
         self.process.add_cpu_time(self.tracee().kill());
         let pid = self.pid;
         self.threads.retain(|thread| thread.pid != pid);

@@ -1,6 +1,6 @@
 //! A thread of the program, its system call in progress, and what it waits for.
 
-use super::{clock::Deadline, signals::Pending};
+use super::{clock::Deadline, settings::Settings, signals::Pending};
 use crate::linux::{
     abi::Ptr,
     fs::Lock,
@@ -103,6 +103,9 @@ pub(crate) struct Thread {
     /// The id of the thread's process.
     pub(crate) pid: u32,
     pub(crate) traced: TracedThread,
+    pub(crate) settings: Settings,
+    /// The virtual time that the thread has spent computing, in nanoseconds.
+    pub(crate) busy: u64,
     /// The system call at which the thread is stopped, if any.
     pub(crate) call: Option<Call>,
     /// The condition that the thread waits for, or `None` if it can run.
@@ -126,11 +129,13 @@ pub(crate) struct Thread {
 }
 
 impl Thread {
-    pub(crate) fn new(id: u32, pid: u32, traced: TracedThread) -> Thread {
+    pub(crate) fn new(id: u32, pid: u32, traced: TracedThread, settings: Settings) -> Thread {
         Thread {
             id,
             pid,
             traced,
+            settings,
+            busy: 0,
             call: None,
             wait: None,
             is_stopped: false,

@@ -34,7 +34,7 @@ macro_rules! plain {
 
 plain! {
     u8 i32 u32 u64 cmsghdr epoll_event flock iovec kernel_sigaction msghdr pollfd rlimit
-    robust_list_head sigevent stat timespec timeval utimbuf SignalInfo
+    robust_list_head sigevent stat timespec timeval utimbuf SignalInfo libc::sched_attr
 }
 
 // SAFETY: an array holds nothing but its elements.

@@ -9,6 +9,9 @@ use super::pages::{DATA_ADDRESS, Word};
 /// The size of each function's code in bytes, including padding.
 const FUNCTION_SIZE: usize = 128;
 
+/// The resolution of the coarse clocks in nanoseconds, as in a kernel that ticks at 250 Hz.
+pub(crate) const COARSE_NANOS: u64 = 4_000_000;
+
 /// The functions' names, in the order of their code.
 pub(crate) const NAMES: [&str; 3] = ["__vdso_clock_gettime", "__vdso_gettimeofday", "__vdso_time"];
 
@@ -41,6 +44,14 @@ std::arch::global_asm!(
     "  bt ecx, edi",
     "  jnc 9f",
     "  squall_read_clock",
+    "  mov ecx, 0x60", // Clocks 5 and 6 are coarse.
+    "  bt ecx, edi",
+    "  jnc 3f",
+    "  xor edx, edx",
+    "  mov ecx, {coarse}",
+    "  div rcx",
+    "  mul rcx",
+    "3:",
     "  mov ecx, 0x21", // Clocks 0 and 5 are wall clocks.
     "  bt ecx, edi",
     "  jnc 2f",
@@ -98,6 +109,7 @@ std::arch::global_asm!(
     wall_offset = const Word::WallOffset.offset(),
     budget = const Word::Budget.offset(),
     reading = const Word::ReadingNanos.offset(),
+    coarse = const COARSE_NANOS,
     size = const FUNCTION_SIZE,
     clock_gettime = const libc::SYS_clock_gettime,
     gettimeofday = const libc::SYS_gettimeofday,

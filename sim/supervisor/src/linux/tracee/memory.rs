@@ -247,6 +247,27 @@ impl Memory {
         std::fs::read(format!("/proc/{}/cmdline", self.pid))
     }
 
+    /// Returns the process's initial environment, in the format of [`Memory::command_line`].
+    pub(crate) fn environment(&self) -> io::Result<Vec<u8>> {
+        std::fs::read(format!("/proc/{}/environ", self.pid))
+    }
+
+    /// Returns the most real memory that the process has used, in bytes.
+    pub(crate) fn peak_size(&self) -> u64 {
+        self.size_in("status", "VmHWM:").unwrap_or(0)
+    }
+
+    /// Returns the process's real memory in bytes, with each shared page divided among its users.
+    pub(crate) fn proportional_size(&self) -> u64 {
+        self.size_in("smaps_rollup", "Pss:").unwrap_or(0)
+    }
+
+    fn size_in(&self, file: &str, key: &str) -> Option<u64> {
+        let text = std::fs::read_to_string(format!("/proc/{}/{file}", self.pid)).ok()?;
+        let kilobytes = text.split_once(key)?.1.split_whitespace().next()?;
+        Some(kilobytes.parse::<u64>().ok()? << 10)
+    }
+
     /// Returns the program's memory mappings.
     pub(crate) fn regions(&self) -> io::Result<Vec<Region>> {
         let maps = std::fs::read(format!("/proc/{}/maps", self.pid))?;

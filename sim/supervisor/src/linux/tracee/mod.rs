@@ -3,6 +3,7 @@
 
 mod cpuid;
 mod filter;
+pub(crate) mod host_limits;
 mod memory;
 mod process;
 mod running;

@@ -1,6 +1,7 @@
 //! Lets one thread run until it needs the supervisor.
 
 use super::{
+    host_limits,
     process::Tracee,
     spin::{Probe, probe},
     thread::{TracedThread, next_event, next_event_or_tick, unexpected},
@@ -82,7 +83,7 @@ impl Tracee {
             used: Duration::ZERO,
             next_probe: FIRST_PROBE,
         };
-        let how = if traps_returns {
+        let how = if traps_returns || host_limits::is_memory_limited() {
             Resume::ToSyscall
         } else {
             Resume::Continue
@@ -110,7 +111,9 @@ impl Tracee {
                     if is_returning {
                         return Ok(Trap::HandlerReturned);
                     }
-                    is_returning = thread.regs.orig_rax == libc::SYS_rt_sigreturn as u64;
+                    host_limits::check_call(thread.tid, &thread.regs)?;
+                    is_returning =
+                        traps_returns && thread.regs.orig_rax == libc::SYS_rt_sigreturn as u64;
                 }
                 Event::Signal(number) => {
                     thread.load_registers()?;
@@ -198,13 +201,18 @@ impl Tracee {
         ];
         let (code, sender) = (info.code, info.fields.source);
         let is_fault = code > 0 && FAULTS.contains(&signal);
-        let is_simulated = code == libc::SI_TKILL && sender as u32 == std::process::id();
+        // A signal loses its details if the user has reached `ulimit -i`.
+        let is_simulated = [(libc::SI_TKILL, std::process::id()), (libc::SI_USER, 0)]
+            .contains(&(code, sender as u32));
         if !is_fault && !is_simulated {
             // A signal from outside the simulation would make the run unrepeatable.
             return Ok(0);
         }
         if is_fault {
-            return match self.has_handler(signal) {
+            if signal == libc::SIGSEGV {
+                host_limits::check_stack(thread.tid)?;
+            }
+            return match self.has_handler(signal)? {
                 true => Ok(signal),
                 false => Err(End::Exited(Exit::Signal(signal))),
             };
@@ -234,12 +242,13 @@ impl Tracee {
 
     /// Returns whether the kernel would run a handler for `signal`. It removes the handler of a
     /// fault that cannot be handled.
-    fn has_handler(&self, signal: i32) -> bool {
-        let status = std::fs::read(format!("/proc/{}/status", self.pid)).unwrap_or_default();
+    fn has_handler(&self, signal: i32) -> Result<bool, End> {
+        let status = std::fs::read(format!("/proc/{}/status", self.pid))
+            .map_err(End::failed("list signal handlers"))?;
         let status = String::from_utf8_lossy(&status);
         let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
         let caught = caught.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
-        caught.is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
+        Ok(caught.is_some_and(|mask| mask >> (signal - 1) & 1 == 1))
     }
 }
 

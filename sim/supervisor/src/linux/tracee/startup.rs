@@ -66,6 +66,9 @@ pub(crate) struct Launch<'a> {
 fn describe(step: Step, errno: Errno) -> String {
     let reason = errno.desc();
     match step {
+        Step::Descriptors if errno == Errno::EMFILE => {
+            format!("cannot prepare a child process ({reason}): raise `ulimit -n`")
+        }
         Step::Descriptors => format!(
             "cannot prepare a child process ({reason}): Linux 5.11 or later is required. \
              {CONTAINER_ADVICE}"
@@ -167,7 +170,9 @@ impl Launch<'_> {
 
     /// Forks the child and traces it. The kernel kills the child when the tracing thread exits.
     fn spawn(&self) -> Result<Tracee, String> {
-        let failed = |error: std::io::Error| format!("cannot create a child process ({error})");
+        let failed = |error: std::io::Error| {
+            format!("cannot create a child process ({error}): check `ulimit -u` and `ulimit -n`")
+        };
         let mut header = [0; 20];
         _ = self.executable.read_exact_at(&mut header, 0);
         if !is_native_executable(&header) {

@@ -1,6 +1,6 @@
 //! A stopped thread: its registers, and the system calls that the supervisor makes in it.
 
-use super::vdso;
+use super::{host_limits, vdso};
 use crate::linux::{
     end::End,
     sys::trace::{self, Event, Resume, SignalInfo},
@@ -152,6 +152,7 @@ impl TracedThread {
             }
         }
         let after = ptrace::getregs(self.tid).map_err(End::failed("read registers"))?;
+        host_limits::check_call(self.tid, &after)?;
         // `arch_prctl` changes these, and finishing the call must not undo that.
         (self.regs.fs_base, self.regs.gs_base) = (after.fs_base, after.gs_base);
         match after.rax as i64 {

@@ -2,7 +2,12 @@
 
 use crate::linux::{
     end::End,
-    sys::{cores, faulting::Faulting, limits::allow_most_files, trace},
+    sys::{
+        cores,
+        faulting::Faulting,
+        limits::{allow_most_files, watch_file_size},
+        trace,
+    },
 };
 use nix::{
     errno::Errno,
@@ -89,9 +94,13 @@ pub(crate) fn prepare_thread() -> Result<(), End> {
             Some(tracer) => tracer.faulting.renew(),
             None => {
                 let failed = |errno: Errno| {
-                    End::Unsupported(format!("cannot set up a timer or signal: {}", errno.desc()))
+                    End::Unsupported(format!(
+                        "cannot set up a timer or signal ({}): check `ulimit -i`",
+                        errno.desc()
+                    ))
                 };
                 allow_most_files();
+                watch_file_size().map_err(failed)?;
                 *tracer = Some(Tracer {
                     _core: pin_to_core(),
                     _ticks: start_ticks().map_err(failed)?,
