@@ -43,6 +43,7 @@ nodes:
         sentinel failover-timeout main 2000
 events:
   background-save: Background saving terminated with success
+  promoted-to-primary: MASTER MODE enabled
   failover: \+switch-master
 protocol: json-lines
 client:

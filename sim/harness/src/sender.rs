@@ -65,6 +65,8 @@ struct RustSender<E, C: Client> {
 impl<E: Env, C: Client> Sender for RustSender<E, C> {
     type Error = String;
 
+    const MAY_REROUTE: bool = true;
+
     fn begin(&mut self, op: &Op) -> Result<Option<NodeId>, Failure> {
         Ok((self.payloads.replica)(op))
     }

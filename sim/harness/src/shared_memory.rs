@@ -155,7 +155,7 @@ fn spans(
                     *resets.entry(group).or_default() += 1;
                 }
             }
-            EntryKind::Asks { client, node } => {
+            EntryKind::Asks { client, node } if *node != NodeId::NONE => {
                 _ = targets.insert(*client, (group_of(*node), count(group_of(*node))))
             }
             EntryKind::Invoke { client, op, .. } => {

@@ -178,10 +178,12 @@ fn a_client_changes_node_periodically_and_honours_retries() {
         let entries = history.iter().map(|entry| &entry.what);
         let first =
             entries.take_while(|it| !matches!(it, EntryKind::Invoke { op, .. } if op.0 > ops));
-        first
-            .filter(|it| matches!(it, EntryKind::Asks { .. }))
-            .count()
-            - 1
+        let mut nodes = Vec::from_iter(first.filter_map(|it| match it {
+            EntryKind::Asks { node, .. } if *node != squall_history::NodeId::NONE => Some(node),
+            _ => None,
+        }));
+        nodes.dedup();
+        nodes.len() - 1
     };
     let accept =
         |_, request| async move { Ok(Response::from_json(&request, Some(&Json::Null)).unwrap()) };

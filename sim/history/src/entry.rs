@@ -57,7 +57,8 @@ pub enum EntryKind<O = Op, A = Output, H = StreamEvent> {
     Asks {
         /// The client.
         client: ClientId,
-        /// The node that now receives the client's requests.
+        /// The node that now receives the client's requests, or [`NodeId::NONE`] if the client may
+        /// not have used the node that it was last directed to.
         node: NodeId,
     },
     /// An operation succeeded.

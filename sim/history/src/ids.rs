@@ -31,3 +31,8 @@ id!(
     /// order.
     OpId, u64, "op"
 );
+
+impl NodeId {
+    /// The target of a client whose operation cannot be attributed to one node.
+    pub const NONE: NodeId = NodeId(0);
+}

@@ -213,7 +213,7 @@ impl StatsBuilder {
         };
         self.count(verb, |ops| (ops.info, ops.ok) = (ops.info - 1, ops.ok + 1));
         self.latencies.push(now.since(at));
-        if let Some(node) = self.targets.get(&client) {
+        if let Some(node) = self.targets.get(&client).filter(|it| **it != NodeId::NONE) {
             *self.stats.answered_by.entry(*node).or_default() += 1;
         }
         if let Some((before, longest)) = self.client_gaps.get_mut(&client) {

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 /// Returns the last node that each operation was sent to. For an operation that got a response,
 /// this is the node that responded.
 ///
-/// Operations of clients that do not report their target node are omitted.
+/// Operations whose node is not known are omitted.
 pub fn target_nodes(history: &[Entry]) -> BTreeMap<OpId, NodeId> {
     let mut current_targets: BTreeMap<ClientId, NodeId> = BTreeMap::new();
     let mut open: BTreeMap<ClientId, OpId> = BTreeMap::new();
@@ -31,6 +31,7 @@ pub fn target_nodes(history: &[Entry]) -> BTreeMap<OpId, NodeId> {
             targets.insert(op, *node);
         }
     }
+    targets.retain(|_, node| *node != NodeId::NONE);
     targets
 }
 

@@ -81,7 +81,7 @@ impl Tracker {
             // Keep the nodes already known to be up, because a replacement node runs before it
             // becomes a member.
             EntryKind::Healed { nodes, .. } => self.up.extend(nodes),
-            EntryKind::Asks { client, node } => {
+            EntryKind::Asks { client, node } if *node != NodeId::NONE => {
                 self.targets.insert(*client, *node);
                 if !self.targets_running_member(*client) {
                     self.checked

@@ -188,7 +188,7 @@ fn check(view: &View<'_>) -> Verdict {
                     .iter_mut()
                     .for_each(|it| _ = it.waiting_since.get_or_insert(now));
             }
-            EntryKind::Asks { client, node } => {
+            EntryKind::Asks { client, node } if *node != NodeId::NONE => {
                 targets.insert(*client, *node);
                 if let Some((op, write)) = writes
                     .iter_mut()

@@ -1,6 +1,6 @@
 //! The state of one boot of a host, shared between the host and its process.
 
-use crate::signal_state::Signals;
+use crate::{contacts::ContactLog, signal_state::Signals};
 use squall_history::SeededStream;
 use std::sync::{
     Arc, Mutex,
@@ -36,6 +36,7 @@ pub(crate) struct Boot {
     listener: Mutex<Option<HostListener>>,
     /// The number of external programs that the process has started.
     pub(crate) programs: AtomicU32,
+    pub(crate) contacts: ContactLog,
     alive: AtomicBool,
     rng: Mutex<SeededStream>,
 }
@@ -52,6 +53,7 @@ impl Boot {
             signals: Signals::default(),
             listener: Mutex::new(None),
             programs: AtomicU32::new(0),
+            contacts: ContactLog::default(),
             alive: AtomicBool::new(true),
             rng: Mutex::new(rng),
         }

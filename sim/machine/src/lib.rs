@@ -63,6 +63,7 @@ mod abort;
 mod boot;
 mod clock;
 mod compat;
+mod contacts;
 mod disk;
 mod env;
 mod external;
@@ -91,6 +92,7 @@ pub use abort::{Abort, AbortKind, take_abort};
 pub use boot::HostEvent;
 pub use clock::{SimSleep, WALL_START};
 pub use compat::*;
+pub use contacts::Contact;
 pub use disk::{
     BlockingSync, DiskGuarantees, DiskProfile, FileAttributes, FileStatus, SECTOR, SimDir, SimDisk,
     SimFile, Volume,

@@ -261,6 +261,37 @@ mod tests {
     }
 
     #[test]
+    fn the_story_shows_once_each_event_that_only_follows_a_fault() {
+        use squall_history::{Event, EventKind};
+        static KIND: EventKind = EventKind {
+            name: "own",
+            subject: None,
+            about: "",
+        };
+        let mut history = traffic();
+        history.push(effect(1_000, "kill-1", &[1], EffectChange::Kill, Started));
+        for (ms, name) in [
+            (500, "save"),
+            (1_500, "save"),
+            (1_600, "failover"),
+            (1_700, "failover"),
+        ] {
+            let reached = observed(ms, 2, Observation::Reached { place: name.into() });
+            let (t, event) = (reached.t, Event::custom(&KIND));
+            history.extend([
+                reached,
+                Entry {
+                    t,
+                    what: EntryKind::Event { event, node: None },
+                },
+            ]);
+        }
+        let story = summarize(history, 3_005, "lost", &[1]).story();
+        assert_eq!(story.matches("reports").count(), 1, "{story}");
+        assert!(story.contains("reports `failover`"), "{story}");
+    }
+
+    #[test]
     fn the_witness_survives_any_amount_of_later_traffic() {
         let mut history = traffic();
         history.extend(

@@ -10,11 +10,14 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use squall_history::{
-    CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, OpId, Party, Role, SimTime, View,
-    target_nodes,
+    CompletedOp, Entry, EntryKind, Event, NodeId, Observation, OpEnd, OpId, Party, Role, SimTime,
+    View, target_nodes,
 };
 use squall_judge::Witness;
-use std::{cmp::Reverse, collections::BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 /// The maximum number of lines that a narrative shows before the violation.
 const LINES_MAX: usize = 12;
@@ -58,6 +61,8 @@ enum Reason {
     Heal,
     Leader,
     FaultEnd,
+    /// A node reported one of the service's own events, which had not occurred before the faults.
+    Reaction,
     /// A node involved in the violation restarted, or changed its log or its membership in an
     /// unusual way.
     NodeChange,
@@ -72,7 +77,7 @@ impl Reason {
     fn quota(self) -> usize {
         match self {
             Reason::WitnessOperation | Reason::Fault => 5,
-            Reason::NodeChange => 3,
+            Reason::NodeChange | Reason::Reaction => 3,
             Reason::Culprit
             | Reason::Damage
             | Reason::Leader
@@ -96,6 +101,7 @@ enum Subject<'h> {
     Node(NodeId, &'h Observation),
     /// An operation, and its error if it had one before the violation.
     Operation(&'h CompletedOp, Option<&'h str>),
+    Event(NodeId, &'h str),
     Effect(&'h Impact<'h>),
     EffectEnd(&'h Impact<'h>),
     Heal,
@@ -181,6 +187,9 @@ pub(crate) fn narrative(
         has_culprit,
     ));
     candidates.extend(fault_candidates(before, witness.at, impacts, suspects));
+    if !witness.ops.is_empty() {
+        candidates.extend(reaction_candidates(before, impacts));
+    }
 
     let nodes = target_nodes(history);
     let line = |candidate: Candidate<'_>| {
@@ -191,6 +200,7 @@ pub(crate) fn narrative(
                 op.client.to_string(),
                 operation(op, nodes.get(&op.id), error, op.ended_at < end),
             ),
+            Subject::Event(node, name) => (node.to_string(), short(format!("reports `{name}`"))),
             Subject::Effect(impact) => (impact.fault().id.clone(), short(impact.text())),
             Subject::EffectEnd(impact) => (impact.fault().id.clone(), ending(impact)),
             Subject::Heal => ("heal".to_string(), "the fault phase ends".to_string()),
@@ -240,6 +250,35 @@ fn node_candidates<'h>(
         _ => None,
     };
     before.iter().enumerate().filter_map(candidate).collect()
+}
+
+/// Returns the events, such as a failover, that nodes reported only after a fault. Each is shown
+/// once, at its first occurrence after the latest fault that it followed.
+fn reaction_candidates<'h>(before: &'h [Entry], impacts: &[Impact<'_>]) -> Vec<Candidate<'h>> {
+    let mut found: BTreeMap<&str, (usize, Candidate<'h>)> = BTreeMap::new();
+    for (index, pair) in before.windows(2).enumerate() {
+        if let EntryKind::Node {
+            node,
+            saw: Observation::Reached { place },
+        } = &pair[0].what
+            && let EntryKind::Event {
+                event: Event::Own(_),
+                ..
+            } = pair[1].what
+            && place != "node-ready"
+        {
+            let faults = impacts.iter().filter(|it| it.index < index).count();
+            if found
+                .get(&**place)
+                .is_none_or(|(earlier, _)| (1..faults).contains(earlier))
+            {
+                let candidate = Subject::Event(*node, place).at(index, Reason::Reaction);
+                found.insert(place, (faults, candidate));
+            }
+        }
+    }
+    let reactions = found.into_values().filter(|(faults, _)| *faults > 0);
+    reactions.map(|(_, candidate)| candidate).collect()
 }
 
 /// Returns the witness's operations or, if it has none, the other operations before the violation.

@@ -73,7 +73,9 @@ impl IoTracker {
     /// Updates the tracked state with a history entry.
     pub(crate) fn observe(&self, what: &EntryKind) {
         match what {
-            EntryKind::Asks { client, node } => _ = self.seen().targets.insert(*client, *node),
+            EntryKind::Asks { client, node } if *node != NodeId::NONE => {
+                _ = self.seen().targets.insert(*client, *node)
+            }
             EntryKind::Node {
                 node,
                 saw:

@@ -87,6 +87,7 @@
 //! ```
 
 mod agenda;
+mod attribution;
 mod audit;
 mod binary_recorder;
 mod call_log;

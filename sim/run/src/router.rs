@@ -2,12 +2,14 @@
 //! when that is safe.
 
 use crate::{
+    attribution::{self, Contacts},
     pack::{BoxFuture, Client, ClientContext, RealContext},
     retry::{Attempt, AttemptError, RetryError, RetryPolicy, retry},
     target_tracker::TargetTracker,
 };
 use squall_env::{Env, LocalInstant};
 use squall_history::{Failure, NodeId, Op, OpResponse, Outcome};
+use squall_machine::Process;
 use std::{marker::PhantomData, time::Duration};
 
 /// The result of one attempt.
@@ -29,6 +31,10 @@ pub trait Sender: Send {
     /// Whether each attempt gets at least half of the operation's timeout. Attempts then start only
     /// in the first half.
     const RESERVES_TIME: bool = false;
+
+    /// Whether an attempt may reach other nodes than [`Route::node`], as after a redirect. In a
+    /// simulation, the client's traffic then determines the node that is recorded.
+    const MAY_REROUTE: bool = false;
 
     /// Prepares for a new operation, and returns the only node that may serve it, if there is one.
     ///
@@ -65,6 +71,8 @@ pub struct Route {
     pub op_timeout: Duration,
     /// A sender sets this to stay on the same node after an error.
     pub keep_node: bool,
+    /// A sender sets this if it knows that `node` served the attempt, whatever the traffic shows.
+    pub is_confirmed: bool,
 }
 
 /// The nodes that a client may contact, and the limits on its operations.
@@ -105,6 +113,8 @@ pub struct Router<E, S> {
     /// The index of the node for the next attempt, modulo the number of nodes.
     cursor: usize,
     operations: u64,
+    /// True once an attempt has succeeded at other nodes without contacting the chosen one.
+    ignores_routes: bool,
     env: PhantomData<fn() -> E>,
 }
 
@@ -117,8 +127,18 @@ impl<E: Env, S: Sender> Router<E, S> {
             cursor: (config.ordinal as usize + S::FIRST_NODE).saturating_sub(1),
             config,
             operations: 0,
+            ignores_routes: false,
             env: PhantomData,
         }
+    }
+
+    /// Returns the node to record for an attempt that was directed to `chosen`.
+    fn attribute(&mut self, contacts: &Contacts, chosen: NodeId, is_ok: bool) -> Option<NodeId> {
+        if is_ok {
+            self.ignores_routes |= !contacts.is_empty() && !contacts.contains_key(&chosen);
+            return attribution::server(contacts);
+        }
+        (!self.ignores_routes && attribution::ended_at(contacts, chosen)).then_some(chosen)
     }
 
     /// Chooses the first node for `op`, and returns the maximum number of retries.
@@ -193,10 +213,21 @@ impl<E: Env, S: Sender> Attempt for Call<'_, E, S> {
             timeout: last_start.since(E::now()) + self.reserve,
             op_timeout: self.timeout,
             keep_node: false,
+            is_confirmed: false,
         };
         tracker.record(route.node);
+        if self.router.ignores_routes {
+            // The client may be killed before the attempt ends.
+            tracker.record(NodeId::NONE);
+        }
+        let take_contacts = || Some(S::MAY_REROUTE.then(Process::running)??.take_contacts());
+        take_contacts();
         let result = self.router.sender.attempt(self.op, &mut route).await;
-        tracker.record(route.node);
+        if let Some(contacts) = take_contacts().filter(|_| !route.is_confirmed) {
+            let node = self.router.attribute(&contacts, route.node, result.is_ok());
+            route.node = node.unwrap_or(NodeId::NONE);
+        }
+        self.router.config.tracker.record(route.node);
         self.router.cursor += usize::from(result.is_err() && !route.keep_node);
         result
     }

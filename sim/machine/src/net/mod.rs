@@ -19,6 +19,7 @@
 mod address;
 mod conn;
 mod conns;
+mod contacted;
 mod datagrams;
 mod delivery;
 mod handshake;

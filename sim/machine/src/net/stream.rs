@@ -121,6 +121,7 @@ impl SimNet {
         bound: Option<SocketAddr>,
         remote: SocketAddr,
     ) -> impl Future<Output = io::Result<SimStream>> + Send + use<> {
+        self.process.boot.contacts.note_send(remote.ip());
         ConnectFuture {
             process: self.process.clone(),
             bound,
@@ -443,6 +444,7 @@ impl SimStream {
             return Poll::Pending;
         }
         if n > 0 {
+            self.process.boot.contacts.note_send(self.peer.ip());
             let mut bytes = Vec::with_capacity(n);
             copy(&mut bytes, n);
             state.traffic().output(
@@ -486,6 +488,7 @@ impl AsyncRead for SimStream {
             }
         }
         if read > 0 {
+            self.process.boot.contacts.note_read(self.peer.ip());
             state
                 .traffic()
                 .window_opens(now, self.id, 1 - self.end, read);

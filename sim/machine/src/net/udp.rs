@@ -106,6 +106,7 @@ impl SimUdpSocket {
             return Err(io::ErrorKind::InvalidInput.into());
         }
         if self.process.is_alive() {
+            self.process.boot.contacts.note_send(to.ip());
             let bytes = bytes.to_vec();
             let datagram = Datagram { from, to, bytes };
             (state.traffic()).send_datagram(now, host, datagram, multicast_loop);
@@ -126,10 +127,11 @@ impl SimUdpSocket {
     /// `ConnectionRefused` once after the peer has reported a closed port.
     pub fn receive(&self, peek: bool) -> io::Result<Option<Datagram>> {
         self.take_error()?;
-        Ok(self.with_endpoint(|endpoint| match peek {
+        let datagram = self.with_endpoint(|endpoint| match peek {
             true => endpoint.inbox.front().cloned(),
             false => endpoint.pop(),
-        }))
+        });
+        Ok(datagram.inspect(|it| self.process.boot.contacts.note_read(it.from.ip())))
     }
 
     /// Returns the length of the oldest datagram in the receive buffer.

@@ -217,9 +217,6 @@ impl fmt::Display for Request {
                 write!(f, " {field} {number}")?;
             }
         }
-        if let Some(node) = self.replica {
-            write!(f, " on {node}")?;
-        }
         match self.owner.is_empty() {
             true => Ok(()),
             false => write!(f, " as {}", abbreviate(&self.owner)),

@@ -70,6 +70,7 @@ impl<C: RequestClient> Sender for RequestSender<C> {
 
     const FIRST_NODE: usize = 0;
     const RESERVES_TIME: bool = true;
+    const MAY_REROUTE: bool = true;
 
     fn begin(&mut self, op: &Op) -> Result<Option<NodeId>, Failure> {
         if let Some(reason) = (self.why_unsupported)(request(op)) {
@@ -82,7 +83,9 @@ impl<C: RequestClient> Sender for RequestSender<C> {
     async fn attempt(&mut self, op: &Op, route: &mut Route) -> router::Attempted<String> {
         let node = self.topology.node(route.node);
         let result = self.client.attempt(request(op), node, route.timeout).await;
-        route.node = self.client.take_contacted().unwrap_or(route.node);
+        if let Some(node) = self.client.take_contacted() {
+            (route.node, route.is_confirmed) = (node, true);
+        }
         let (output, position) = (Output::new(result?), None);
         Ok(OpResponse { output, position })
     }

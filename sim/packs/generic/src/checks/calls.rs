@@ -20,6 +20,8 @@ pub(crate) struct Call<'v> {
     pub(crate) is_final: bool,
     /// The node that served the operation, if it succeeded and its client reports nodes.
     pub(crate) served_by: Option<NodeId>,
+    /// True if the client reports nodes, but the one that served this operation is not known.
+    pub(crate) is_unattributed: bool,
 }
 
 impl<'v> Call<'v> {
@@ -65,7 +67,11 @@ impl<'v> Call<'v> {
 
 impl fmt::Display for Call<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}'s {} ({})", self.op.client, self.op.id, self.request)
+        write!(f, "{}'s {} ({}", self.op.client, self.op.id, self.request)?;
+        match self.request.replica.and(self.served_by) {
+            Some(node) => write!(f, " on {node})"),
+            None => write!(f, ")"),
+        }
     }
 }
 
@@ -141,7 +147,8 @@ pub(crate) fn calls<'v>(view: &'v View<'_>) -> Vec<Call<'v>> {
             request: op.ask.get()?,
             response: op.output().and_then(|output| output.get()),
             is_final: marker.is_some_and(|(index, _)| op.invoked_at > index),
-            served_by: served_by(op),
+            served_by: served_by(op).filter(|node| *node != NodeId::NONE),
+            is_unattributed: served_by(op) == Some(NodeId::NONE),
         })
     };
     view.ops().iter().filter_map(call).collect()

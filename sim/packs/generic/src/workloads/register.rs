@@ -179,7 +179,9 @@ fn durable(_: &View<'_>, object: &Object<'_>, last: &Access<'_>) -> Verdict {
     let superseding = |source: Call<'_>| {
         let newest_first = acknowledged.iter().rev().map(|write| write.call);
         let mut later = newest_first.take_while(|write| write.op.invoked_at > source.op.ended_at);
-        later.find(|write| !is_eventual || write.served_by == source.served_by)
+        later.find(|write| {
+            !is_eventual || (write.served_by == source.served_by && !write.is_unattributed)
+        })
     };
     let sources: Vec<Call<'_>> = sources.map(|write| write.call).collect();
     if sources.iter().any(|source| superseding(*source).is_none()) {

@@ -14,10 +14,13 @@ static void field(const char *line, const char *key, char *value) {
 
 static int number(const char *line, const char *key) { return atoi(strstr(line, key) + strlen(key) + 1); }
 
+static const char *mode;
+
 static void perform(const char *line) {
     char op[32] = "", key[32] = "", value[32] = "", host[32] = "", response[256] = "";
     field(line, "\"op\"", op), field(line, "\"key\"", key);
     field(line, "\"value\"", value), field(line, "\"host\"", host);
+    if (!strcmp(mode, "finds-n1")) strcpy(host, "10.0.0.1");
     int is_bank = !strncmp(key, "bank", 4), is_transfer = !strcmp(op, "transfer");
     if (is_transfer)
         snprintf(value, sizeof value, "[%d,%d,%d]", number(line, "\"from\""), number(line, "\"to\""),
@@ -43,7 +46,7 @@ static void perform(const char *line) {
 }
 
 int main(int argc, char **argv) {
-    const char *mode = argv[argc - 1];
+    mode = argv[argc - 1];
     char line[1024];
     fprintf(stderr, "%s knows %s\n", getenv("SQUALL_CLIENT"), getenv("SQUALL_NODES"));
     if (!strcmp(mode, "crash")) return 3;

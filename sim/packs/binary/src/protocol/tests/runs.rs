@@ -2,7 +2,7 @@
 
 use super::{REGISTER, http, scenario, system_file};
 use crate::{BinaryPack, Overrides};
-use squall_history::{EntryKind, Party, SimTime};
+use squall_history::{EntryKind, NodeId, Party, SimTime, View, target_nodes};
 use squall_judge::{Verdict, VerdictKind, check_history};
 use squall_run::{BinaryRecorder, Pack, Run, RunOptions};
 use std::{fs, process::Command, sync::Arc};
@@ -155,6 +155,24 @@ fn redirects_lead_to_the_only_node_with_data() {
     ];
     let finished = programs.run("redirect", &http(REGISTER), &keys).unwrap();
     assert_eq!(finished.expect(VerdictKind::Valid).unknown(""), 0);
+}
+
+#[test]
+fn operations_are_attributed_to_the_node_that_served_them() {
+    let programs = Programs::build();
+    let keys = ["duration: 500ms\ncluster: { nodes: 3 }\n", LOAD];
+    for client in [http(REGISTER), program("finds-n1")] {
+        let history = programs
+            .run("redirect", &client, &keys)
+            .unwrap()
+            .run
+            .history;
+        let (nodes, view) = (target_nodes(&history), View::new(&history));
+        let served = view.ops().iter().filter(|op| op.output().is_some());
+        let mut served = Vec::from_iter(served.map(|op| nodes.get(&op.id)));
+        served.dedup();
+        assert_eq!(served, [Some(&NodeId(1))], "{client}");
+    }
 }
 
 #[test]
