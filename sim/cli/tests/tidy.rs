@@ -523,6 +523,7 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/linear/src/formats/text_log.rs",
     "sim/packs/binary/src/exception.rs",
     "sim/packs/binary/src/output.rs",
+    "sim/packs/binary/src/sanitizer.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
     "sim/packs/etcd/src/client/watch.rs",
     // These read text that is part of a stored file's format.

@@ -42,6 +42,7 @@ async fn serve(node: Node, hazard: String, real_pid: u32) -> Result<(), String> 
     tokio::time::sleep(Duration::from_millis(100)).await;
     match if node.id() == 2 { hazard.as_str() } else { "" } {
         "exit" => std::process::exit(0),
+        "return" => return Ok(()),
         "thread" => drop(std::thread::spawn(|| ())),
         "overflow" => eprintln!("{Recursive}"),
         "deadlock" => {

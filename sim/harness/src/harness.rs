@@ -123,7 +123,8 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// Sets the function that runs the service. It is called each time a node boots, on a new tokio
     /// runtime.
     ///
-    /// The node's process exits when the future completes. `Err` is a fatal exit.
+    /// The node's process exits when the future completes. `Err` is a fatal exit, and `Ok` is a
+    /// violation unless a signal or a disk fault preceded it.
     pub fn service<F, E: Display>(
         mut self,
         service: impl Fn(Node) -> F + Send + Sync + 'static,

@@ -72,6 +72,7 @@ fn an_unsupported_call_has_its_own_exit_code_in_every_command() {
 #[test]
 fn an_exit_is_a_verdict_on_that_node() {
     Project::new("exit").expect("run s.yaml", 1, &["INVALID", "n2", "process::exit(0)"]);
+    Project::new("return").expect("run s.yaml", 1, &["n2 stopped for no reason"]);
 }
 
 #[test]

@@ -36,6 +36,7 @@ mod effect;
 mod entry;
 mod event;
 mod ids;
+mod incident;
 mod legacy;
 mod observe;
 mod outcome;
@@ -56,6 +57,7 @@ pub use effect::{Change as EffectChange, Effect, EffectResult, FaultRef, Link, P
 pub use entry::{AvailableUntil, Entry, EntryKind, EventLimit, History};
 pub use event::{CustomEvent, Event, EventKind, EventSubject};
 pub use ids::{ClientId, NodeId, OpId};
+pub use incident::{Incident, IncidentKind};
 pub use observe::{
     BootData, DiskHealth, EffectiveMembership, FileLoss, LogEntryMeta, Observation, Role,
 };

@@ -1,11 +1,16 @@
-//! The `no-panic` checker: no node panics, or exits with a fatal error for no good reason.
+//! The `no-panic` checker: no node panics, or exits with a fatal error for no good reason, and
+//! no program has an unexpected [`Incident`].
 //!
 //! A node may exit because it cannot trust its disk or its log. This is correct if the disk was
 //! damaged or returned errors, and a violation otherwise. The checker cannot detect a node that
 //! should have exited but continued. Other checkers detect the consequences of that.
 
-use crate::{Checker, Verdict, disk_errors::DiskErrors};
-use squall_history::{Observation, View};
+use crate::{Checker, Verdict, Witness, disk_errors::DiskErrors};
+use squall_history::{Incident, IncidentKind, NodeId, Observation, Party, SimTime, View};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The number of early exits in a row that make a restart loop.
+const LOOP_EXITS: u32 = 5;
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "no-panic",
@@ -17,21 +22,119 @@ pub(crate) const CHECKER: Checker = Checker {
 };
 
 fn check(view: &View<'_>) -> Verdict {
-    let mut disks = DiskErrors::default();
+    let (mut disks, mut restarts) = (DiskErrors::default(), Restarts::default());
+    // The exit with which a sanitizer ends a program is not a second violation.
+    let mut sanitizer_exits: BTreeMap<Party, SimTime> = BTreeMap::new();
     for (at, node, observation) in view.observations() {
         disks.observe(node, observation);
-        let (kind, summary) = match observation {
-            Observation::Panicked { message } => ("panic", format!("{node} panicked: {message}")),
-            Observation::Refused { why } if !disks.justifies_exit(node) => {
-                ("refusal", format!("{node} exited with an error: {why}"))
+        restarts.observe(node, observation);
+        let follows_report = || {
+            sanitizer_exits
+                .get(&Party::Node(node))
+                .is_some_and(|until| at <= *until)
+        };
+        let verdict = match observation {
+            Observation::Panicked { message } => {
+                Verdict::invalid("panic", at, format!("{node} panicked: {message}"))
+            }
+            Observation::Refused { why } if !disks.justifies_exit(node) && !follows_report() => {
+                Verdict::invalid("refusal", at, format!("{node} exited with an error: {why}"))
+            }
+            Observation::State { .. } => {
+                let Some(witness) = incident(view, &mut restarts, (at, node, observation)) else {
+                    continue;
+                };
+                if witness.kind == IncidentKind::Sanitizer.name() {
+                    sanitizer_exits.insert(
+                        Incident::host(node, observation),
+                        at + Incident::EXIT_WINDOW,
+                    );
+                }
+                Verdict::Invalid(Box::new(witness))
             }
             _ => continue,
         };
-        if let Some(verdict) = Verdict::invalid(kind, at, summary).unless_set_aside() {
+        if let Some(verdict) = verdict.unless_set_aside() {
             return verdict;
         }
     }
     Verdict::Valid
+}
+
+/// Returns a witness if the observation is an incident that counts as a violation.
+fn incident(
+    view: &View<'_>,
+    restarts: &mut Restarts,
+    (at, node, observation): (SimTime, NodeId, &Observation),
+) -> Option<Witness> {
+    let incident = Incident::of(observation).filter(|it| !it.is_expected)?;
+    let summary = match incident.kind {
+        IncidentKind::RestartLoop if restarts.count_exit(node) < LOOP_EXITS => return None,
+        IncidentKind::RestartLoop => format!(
+            "{node} exited soon after each of {LOOP_EXITS} starts in a row: {}",
+            incident.message
+        ),
+        // A wrapper script passes on the crash of its server, which is then the node's panic.
+        IncidentKind::ChildCrash if incident.client.is_none() && panics_soon(view, node, at) => {
+            return None;
+        }
+        _ => format!("{} {incident}", Incident::host(node, observation)),
+    };
+    Some(Witness {
+        kind: incident.kind.name(),
+        summary,
+        details: incident.output,
+        at,
+        ops: vec![],
+        surviving: vec![],
+    })
+}
+
+fn panics_soon(view: &View<'_>, node: NodeId, from: SimTime) -> bool {
+    let window = from..=from + Incident::EXIT_WINDOW;
+    view.observations().any(|(at, id, observation)| {
+        id == node && window.contains(&at) && matches!(observation, Observation::Panicked { .. })
+    })
+}
+
+/// Counts each node's early exits in a row.
+#[derive(Default)]
+struct Restarts {
+    counts: BTreeMap<NodeId, u32>,
+    /// The nodes whose latest boot has ended in an early exit.
+    exited: BTreeSet<NodeId>,
+    /// The nodes that are down or starting.
+    unready: BTreeSet<NodeId>,
+}
+
+impl Restarts {
+    fn observe(&mut self, node: NodeId, observation: &Observation) {
+        match observation {
+            Observation::Booted { .. } => self.on_boot(node),
+            Observation::Stopped => _ = self.unready.insert(node),
+            Observation::Reached { place } if place == "node-ready" => {
+                _ = self.unready.remove(&node)
+            }
+            _ => {}
+        }
+    }
+
+    fn on_boot(&mut self, node: NodeId) {
+        self.unready.insert(node);
+        if !self.exited.remove(&node) {
+            self.counts.remove(&node);
+        }
+    }
+
+    /// Returns the node's new count. An exit does not count while the node may be waiting for
+    /// another one, unless that one exits early too.
+    fn count_exit(&mut self, node: NodeId) -> u32 {
+        self.exited.insert(node);
+        let may_wait = (self.unready.iter()).any(|it| *it != node && !self.counts.contains_key(it));
+        let count = self.counts.entry(node).or_default();
+        *count += u32::from(!may_wait);
+        *count
+    }
 }
 
 #[cfg(test)]
@@ -67,6 +170,27 @@ mod tests {
         ] {
             assert_eq!(verdict(&[(1, observation)]), expect);
         }
+    }
+
+    #[test]
+    fn a_restart_loop_needs_consecutive_exits_that_no_other_node_explains() {
+        let boot = |node| {
+            (
+                node,
+                Observation::Booted {
+                    incarnation: 2,
+                    data: BootData::Kept,
+                },
+            )
+        };
+        let exit = Incident::new(IncidentKind::RestartLoop, "m".into(), vec![]);
+        let exits = |count| vec![[boot(1), (1, exit.clone().into())]; count].concat();
+        assert_eq!(verdict(&exits(5)), "invalid");
+        assert_eq!(
+            verdict(&[exits(4), vec![boot(1)], exits(4)].concat()),
+            "valid"
+        );
+        assert_eq!(verdict(&[vec![boot(2)], exits(9)].concat()), "valid");
     }
 
     #[test]

@@ -3,7 +3,7 @@
 use crate::{
     abort::AbortKind, boot::HostEvent, ids::HostId, machine::Machine, process::Process, tap::Tap,
 };
-use squall_history::{SeededStream, stream};
+use squall_history::{ClientId, Incident, NodeId, SeededStream, stream};
 use std::{
     net::IpAddr,
     sync::{Arc, atomic::Ordering},
@@ -58,6 +58,23 @@ impl Process {
         let (_, state) = self.machine().lock();
         let host = &state.hosts[self.host];
         host.saw_injected_error || host.disk.ran_out_of_space
+    }
+
+    /// Returns whether a fault has taken effect on any host, or a node has stopped, so far.
+    pub fn was_run_disturbed(&self) -> bool {
+        self.machine().lock().1.watcher.was_disturbed()
+    }
+
+    /// Records an incident of this node or client, unless the process is dead.
+    pub fn report_incident(&self, mut incident: Incident) {
+        let machine = self.machine();
+        let node = HostId(self.host).node(machine.config.nodes);
+        incident.client = node.err().map(ClientId);
+        let host = machine.node(node.unwrap_or(NodeId(1)));
+        if self.is_alive() {
+            let (now, mut state) = machine.lock();
+            state.observe(now, host.0, incident.into());
+        }
     }
 
     fn tap(&self) -> Option<Arc<dyn Tap>> {

@@ -91,7 +91,7 @@ pub(crate) struct State {
     /// holds the time and seed of a scheduled reseed, if any.
     pub(crate) seed: u64,
     pending_reseed: Option<(SimTime, u64)>,
-    watcher: Arc<dyn Watcher>,
+    pub(crate) watcher: Arc<dyn Watcher>,
     pub(crate) tap: Option<Arc<dyn Tap>>,
 }
 

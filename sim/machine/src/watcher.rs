@@ -20,6 +20,11 @@ pub trait Watcher: Send + Sync {
     /// or the size of a file that it looked up.
     fn disk_read(&self, _at: SimTime, _host: HostId) {}
 
+    /// Returns whether a fault has taken effect, or a node has stopped, so far.
+    fn was_disturbed(&self) -> bool {
+        false
+    }
+
     /// Returns the [`Tap`] (an observer of low-level activity) to attach to the machine, if any.
     /// This method is called once, when the machine is created.
     fn tap(&self) -> Option<Arc<dyn Tap>> {

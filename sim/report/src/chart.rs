@@ -12,8 +12,8 @@ use crate::{
 };
 use serde::Serialize;
 use squall_history::{
-    ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, SimTime, View,
-    target_nodes,
+    ClientId, CompletedOp, Entry, EntryKind, Incident, NodeId, Observation, OpEnd, Party, SimTime,
+    View, target_nodes,
 };
 use squall_judge::{Verdict, Witness};
 use squall_wire::{Destination, TraceEvent};
@@ -187,7 +187,12 @@ fn event_log(report: &RunReport, history: &[Entry]) -> Vec<(u64, u32, String)> {
         EntryKind::Node {
             node,
             saw: observation,
-        } if !is_routine(observation) || is_near(entry.t) => Some((node.0, describe(observation))),
+        } if !is_routine(observation) || is_near(entry.t) => {
+            Some(match Incident::host(*node, observation) {
+                Party::Node(node) => (node.0, describe(observation)),
+                Party::Client(client) => (0, format!("{client} {}", describe(observation))),
+            })
+        }
         EntryKind::Effect(effect) => Some((
             0,
             format!("[{}] {}", effect.fault.id, describe_effect(effect)),

@@ -8,7 +8,9 @@ use crate::{
     trace::describe_event,
 };
 use serde_json::{Map, Value, json};
-use squall_history::{Entry, EntryKind, NodeId, Observation, OpId, ProbedState, Role, SimTime};
+use squall_history::{
+    Entry, EntryKind, Incident, NodeId, Observation, OpId, ProbedState, Role, SimTime,
+};
 use squall_wire::TraceEvent;
 use std::{collections::BTreeMap, fmt::Write as _};
 
@@ -132,8 +134,10 @@ impl Moment<'_> {
             match &entry.what {
                 EntryKind::Node {
                     node,
-                    saw: Observation::State { state },
-                } => _ = states.insert(*node, json!({ "said": state })),
+                    saw: saw @ Observation::State { state },
+                } if Incident::of(saw).is_none() => {
+                    _ = states.insert(*node, json!({ "said": state }))
+                }
                 EntryKind::Node {
                     node,
                     saw: Observation::Stopped,

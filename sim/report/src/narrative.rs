@@ -10,8 +10,8 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use squall_history::{
-    CompletedOp, Entry, EntryKind, Event, NodeId, Observation, OpEnd, OpId, Party, Role, SimTime,
-    View, target_nodes,
+    CompletedOp, Entry, EntryKind, Event, Incident, NodeId, Observation, OpEnd, OpId, Party, Role,
+    SimTime, View, target_nodes,
 };
 use squall_judge::Witness;
 use std::{
@@ -122,6 +122,7 @@ fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
     match observation {
         O::Group { saw: inner, .. } => node_reason(inner, is_involved),
         O::Refused { .. } | O::Panicked { .. } => Some(Reason::Damage),
+        O::State { .. } if Incident::of(observation).is_some() => Some(Reason::Damage),
         O::Lost { .. } => is_involved.then_some(Reason::Damage),
         O::Role {
             role: Role::Leader, ..
@@ -195,7 +196,10 @@ pub(crate) fn narrative(
     let line = |candidate: Candidate<'_>| {
         let short = |text: String| one_line(&text, 2 * TEXT_MAX);
         let (actor, text) = match candidate.subject {
-            Subject::Node(node, observation) => (node.to_string(), short(describe(observation))),
+            Subject::Node(node, observation) => (
+                Incident::host(node, observation).to_string(),
+                short(describe(observation)),
+            ),
             Subject::Operation(op, error) => (
                 op.client.to_string(),
                 operation(op, nodes.get(&op.id), error, op.ended_at < end),

@@ -2,7 +2,7 @@
 
 use crate::plain::{log_line, printable};
 use squall_history::{
-    BootData, DiskHealth, Entry, EntryKind, FileLoss, NodeId, Observation, Party, Role,
+    BootData, DiskHealth, Entry, EntryKind, FileLoss, Incident, NodeId, Observation, Party, Role,
 };
 use squall_wire::TraceEvent;
 
@@ -25,7 +25,7 @@ pub(crate) fn host_log(history: &[Entry], output: &[TraceEvent], host: Party) ->
             EntryKind::Node {
                 node: of,
                 saw: observation,
-            } if Party::Node(*of) == host => describe(observation),
+            } if Incident::host(*of, observation) == host => describe(observation),
             EntryKind::Effect(effect) if effect.concerns(host) => {
                 format!("[{}] {effect}", effect.fault.id)
             }
@@ -197,7 +197,10 @@ pub(crate) fn describe(observation: &Observation) -> String {
             None => "uses no membership".to_string(),
         },
         Observation::Reached { place } => format!("reaches {place}"),
-        Observation::State { state } => format!("reports the state {state}"),
+        Observation::State { state } => match Incident::of(observation) {
+            Some(incident) => incident.to_string(),
+            None => format!("reports the state {state}"),
+        },
         Observation::Group { group, saw: inner } => {
             format!("{}, in group {group}", describe(inner))
         }

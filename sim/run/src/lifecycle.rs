@@ -1,7 +1,8 @@
 //! The state that a run tracks for each node across its boots: readiness, upgrades and disk faults.
 
 use crate::{context::RunContext, restarts::RestartQueue};
-use squall_history::{DiskHealth, NodeId};
+use squall_history::{DiskHealth, EntryKind, Incident, IncidentKind, NodeId};
+use squall_machine::Process;
 use squall_scenario::faults::{self, Requirement};
 use std::{
     sync::{Arc, Mutex, MutexGuard},
@@ -144,6 +145,27 @@ impl Lifecycle {
         match plan.planned_faults() {
             [] => elapsed,
             _ => elapsed.saturating_sub(plan.duration),
+        }
+    }
+
+    /// Returns whether any fault has fired so far.
+    pub fn has_had_faults(&self) -> bool {
+        self.context.recorder.has_had_faults()
+    }
+
+    /// Records that the node's main future has returned `Ok`, unless a signal, a disk fault or a
+    /// possible removal from the cluster explains that.
+    pub(crate) fn report_return(&self, process: &Process) {
+        let changes_members = |it: &EntryKind| matches!(it, EntryKind::Invoke { ask, .. } if ask.may_change_members());
+        let is_explained = self.was_signalled()
+            || process.saw_disk_error()
+            || self.is_disk_damaged()
+            || self.is_leaving()
+            || self.may_change_members()
+            || self.context.recorder.has_recorded(changes_members);
+        if !is_explained {
+            let message = "the service returned without a request to stop".to_string();
+            process.report_incident(Incident::new(IncidentKind::UnexpectedExit, message, vec![]));
         }
     }
 

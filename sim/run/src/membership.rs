@@ -148,7 +148,7 @@ impl Membership {
         *hooks.lock().expect("this mutex is never poisoned") = NodeHooks::default();
         self.state(id).begin_boot();
         machine.boot(host, |process| {
-            self.pack.boot(NodeContext {
+            let node = NodeContext {
                 id,
                 members: self.founders.clone(),
                 hosts: self.hosts.clone(),
@@ -168,7 +168,17 @@ impl Membership {
                     restarts: self.restarts.clone(),
                 },
                 hooks,
-            })
+            };
+            // A pack of binaries classifies their exits itself.
+            let lifecycle = (!self.pack.runs_binaries()).then(|| node.lifecycle.clone());
+            let main = self.pack.boot(node);
+            async move {
+                main.await?;
+                if let Some(lifecycle) = lifecycle {
+                    lifecycle.report_return(&process);
+                }
+                Ok(())
+            }
         });
     }
 

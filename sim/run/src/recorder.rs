@@ -157,6 +157,19 @@ impl Watcher for Recorder {
         }
     }
 
+    fn was_disturbed(&self) -> bool {
+        let is_stop = |it: &EntryKind| {
+            matches!(
+                it,
+                EntryKind::Node {
+                    saw: Observation::Stopped,
+                    ..
+                }
+            )
+        };
+        self.has_had_faults() || self.has_recorded(is_stop)
+    }
+
     fn tap(&self) -> Option<Arc<dyn Tap>> {
         self.tap.clone()
     }
@@ -207,6 +220,17 @@ impl Recorder {
             io.observe(&what);
         }
         self.lock().record(now, what, any_cut);
+    }
+
+    /// Returns whether any entry so far matches. This scans the history.
+    pub(crate) fn has_recorded(&self, matches: impl Fn(&EntryKind) -> bool) -> bool {
+        self.lock().history.iter().any(|entry| matches(&entry.what))
+    }
+
+    /// Returns whether any fault has fired so far.
+    pub(crate) fn has_had_faults(&self) -> bool {
+        let heal = squall_history::FaultRef::heal();
+        self.has_recorded(|it| matches!(it, EntryKind::Effect(effect) if effect.fault != heal))
     }
 
     /// Sets the events that [`Recorder::next_event`] returns from now on.

@@ -8,6 +8,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::SystemTime,
 };
+use tokio::sync::mpsc::UnboundedReceiver;
 
 /// The path at which a program sees its node's simulated disk. It is also the program's working
 /// directory, and the only place where what it writes can survive a power loss.
@@ -98,6 +99,51 @@ impl fmt::Display for Exit {
             Exit::Signal(signal) => write!(f, "was terminated by signal {signal}"),
         }
     }
+}
+
+/// An event of one of a program's processes.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum ProcessEvent<'a> {
+    /// The process wrote a line to descriptor 2, even if that is redirected.
+    ErrorLine(&'a str),
+    /// The process ended.
+    Ended(ProcessEnd<'a>),
+}
+
+/// The end of one process.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct ProcessEnd<'a> {
+    /// The path at which the process saw its executable.
+    pub executable: &'a str,
+    /// The way in which it ended.
+    pub exit: Exit,
+    /// True if the whole program ends with it.
+    pub ends_program: bool,
+    pub(crate) signals_from_others: u64,
+}
+
+impl ProcessEnd<'_> {
+    /// Returns whether another process or a fault has sent `signal` to this one.
+    pub fn was_sent(&self, signal: i32) -> bool {
+        (1..=64).contains(&signal) && self.signals_from_others >> (signal - 1) & 1 == 1
+    }
+}
+
+/// A function that receives the id of a process and its event.
+pub type ProcessObserver = Box<dyn FnMut(u32, ProcessEvent<'_>) + Send>;
+
+/// The optional connections to a program, for [`run_with`](crate::run_with).
+#[derive(Default)]
+#[non_exhaustive]
+pub struct RunOptions {
+    /// The standard input, as for [`run_with_input`](crate::run_with_input).
+    pub input: Option<UnboundedReceiver<Vec<u8>>>,
+    /// The counts of the calls that fail because Squall lacks them.
+    pub unavailable: UnavailableCalls,
+    /// The observer of the program's processes. It does not change the run.
+    pub observer: Option<ProcessObserver>,
 }
 
 /// Counts the system calls and options that failed because Squall does not provide them. Clones

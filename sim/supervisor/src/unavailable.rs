@@ -1,6 +1,8 @@
 //! The crate's functions on platforms that cannot run programs.
 
-use crate::program::{CpuModel, Exit, OutputStream, Program, Requirement, UnavailableCalls};
+use crate::program::{
+    CpuModel, Exit, OutputStream, Program, Requirement, RunOptions, UnavailableCalls,
+};
 use squall_machine::Process;
 use tokio::sync::mpsc::UnboundedReceiver;
 
@@ -29,6 +31,15 @@ pub async fn run_with_input(
 pub async fn run_counting(
     program: Program,
     _unavailable: UnavailableCalls,
+    on_output: impl FnMut(OutputStream, &str) + Send + 'static,
+) -> Exit {
+    run(program, on_output).await
+}
+
+/// Aborts the run as unsupported, because this platform cannot run programs.
+pub async fn run_with(
+    program: Program,
+    _options: RunOptions,
     on_output: impl FnMut(OutputStream, &str) + Send + 'static,
 ) -> Exit {
     run(program, on_output).await

@@ -50,6 +50,13 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("never", _) => "An event that the scenario lists under `never` must not occur.",
         ("no-panic", "panic") => "A node must not panic.",
         ("no-panic", "refusal") => "A node with a healthy disk must not exit with an error.",
+        ("no-panic", "child-crash") => "No process of a program may crash.",
+        ("no-panic", "client-crash") => "A client program must not crash.",
+        ("no-panic", "client-assertion") => "The assertions of a client program must hold.",
+        ("no-panic", "restart-loop") => "Without faults, a restarted node must keep running.",
+        ("no-panic", "unexpected-exit") => "A node must run until it is stopped.",
+        ("no-panic", "data-race") => "A program must not have a data race.",
+        ("no-panic", "sanitizer") => "A program must pass the checks of its sanitizers.",
         _ => return None,
     })
 }

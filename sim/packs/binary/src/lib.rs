@@ -14,12 +14,14 @@
 //! ```
 
 mod compat;
+mod crash;
 mod error;
 mod events;
 mod exception;
 mod executable;
 mod exit;
 mod file;
+mod incidents;
 mod interpreter;
 mod needs;
 mod node;
@@ -28,6 +30,7 @@ mod output;
 mod pack;
 mod programs;
 mod protocol;
+mod sanitizer;
 mod startup;
 mod template;
 #[cfg(test)]

@@ -4,19 +4,20 @@ use crate::{
     events::{self, NODE_EXITED, NODE_READY, NODE_UPGRADED},
     exit::{Circumstances, Conclusion, conclude},
     file::{Boot, Document, NodeKind, Pattern, Restart, Topology},
-    output::{Cause, OutputSummary, observations},
+    incidents::{Host, Monitor},
+    output::{Cause, OutputSummary, generalize, observations},
     programs::RolePrograms,
     startup,
     template::Values,
 };
 use squall_env::{Env, Net};
-use squall_history::{Observation, Role};
+use squall_history::{Incident, IncidentKind, Observation, Role};
 use squall_machine::{AbortKind, Process};
 use squall_run::{
     BoxFuture, Lifecycle, NodeContext, Reporter, SimDisk, SimEnv,
     protocol::{Member, Ports, Protocol, Readiness},
 };
-use squall_supervisor::{Exit, UnavailableCalls};
+use squall_supervisor::{Exit, RunOptions, UnavailableCalls};
 use std::{
     io,
     net::SocketAddr,
@@ -29,6 +30,9 @@ const SETTLING_TIME: Duration = Duration::from_secs(1);
 
 /// The time without faults for which a restart policy applies to a node that has never been ready.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The time after its start within which a program's exit may be part of a restart loop.
+const EARLY_EXIT: Duration = Duration::from_secs(2);
 
 /// The interval between attempts to connect to a node that is starting.
 const CONNECT_INTERVAL: Duration = Duration::from_millis(50);
@@ -51,12 +55,20 @@ struct Progress {
     reporter: Reporter,
     is_upgraded: bool,
     ready: Readiness,
+    monitor: Arc<Monitor>,
     output: Arc<Mutex<OutputSummary>>,
 }
 
 impl Progress {
     fn output(&self) -> MutexGuard<'_, OutputSummary> {
         self.output.lock().expect("this mutex is never poisoned")
+    }
+
+    fn options(&self) -> RunOptions {
+        let mut options = RunOptions::default();
+        options.unavailable = self.unavailable.clone();
+        options.observer = Some(self.monitor.observer());
+        options
     }
 
     fn is_ready(&self) -> bool {
@@ -149,11 +161,14 @@ impl Launcher {
             .upgrade
             .as_ref()
             .filter(|_| lifecycle.is_upgraded());
+        let host = Host::Node(lifecycle.clone(), kind.restart);
+        let monitor = Monitor::new(host, &self.document.expected_failures.0);
         let progress = Progress {
             lifecycle: lifecycle.clone(),
             reporter: node.reporter.clone(),
             is_upgraded: upgrade.is_some(),
-            ready: Readiness::default(),
+            ready: monitor.ready.clone(),
+            monitor,
             output: Arc::default(),
             unavailable: UnavailableCalls::default(),
         };
@@ -197,10 +212,18 @@ impl Launcher {
         }
         let (launcher, follower, index) = (self.clone(), progress.clone(), own.kind);
         let on_output = move |_, line: &str| follower.on_line(&launcher.kinds[index], line);
-        let unavailable = progress.unavailable.clone();
-        let exit = squall_supervisor::run_counting(program.clone(), unavailable, on_output).await;
+        let started = SimEnv::now();
+        let exit =
+            squall_supervisor::run_with(program.clone(), progress.options(), on_output).await;
+        let is_early = SimEnv::now().since(started) < EARLY_EXIT && self.is_calm(lifecycle);
         let hint = || startup::hidden_path(&program, &launch.dir, &node.disk);
-        finish(&progress, kind, node.joins, exit, hint).await
+        finish(&progress, kind, node.joins, exit, is_early, hint).await
+    }
+
+    /// Returns whether no fault has fired yet, or the service has had time to recover from all.
+    fn is_calm(&self, lifecycle: &Lifecycle) -> bool {
+        lifecycle.time_without_faults() > self.document.failover.unwrap_or_default()
+            || !lifecycle.has_had_faults()
     }
 
     /// Returns the members that the node must be started with, which are the initial nodes if the
@@ -253,12 +276,14 @@ fn install_files(kind: &NodeKind, values: &Values, disk: &SimDisk) -> io::Result
 }
 
 /// Records the program's exit. An error is a fatal exit, which the `no-panic` checker accepts only
-/// after a disk fault. `hint` may explain why the program could not start.
+/// after a disk fault. `hint` may explain why the program could not start. `is_early` is true if the
+/// program ran only briefly, although there were no faults.
 async fn finish(
     progress: &Progress,
     kind: &NodeKind,
     joins: bool,
     exit: Exit,
+    is_early: bool,
     hint: impl FnOnce() -> Option<String>,
 ) -> Result<(), String> {
     let lifecycle = &progress.lifecycle;
@@ -287,6 +312,12 @@ async fn finish(
             Err(message)
         }
         Conclusion::Restart => {
+            if is_early {
+                let output = vec![generalize(&progress.output().excerpt())];
+                progress
+                    .monitor
+                    .record(Incident::new(IncidentKind::RestartLoop, message, output));
+            }
             progress
                 .reporter
                 .report(events::observation(NODE_EXITED.name()));
@@ -295,6 +326,7 @@ async fn finish(
         }
         Conclusion::JoinFailure if lifecycle.restart_after_exit() => Ok(()),
         Conclusion::JoinFailure | Conclusion::Fatal => Err(message),
+        Conclusion::StartFailure if progress.monitor.has_failed() => Err(message),
         Conclusion::StartFailure => {
             let excerpt =
                 describe_unavailable(&progress.unavailable) + &progress.output().excerpt();

@@ -1,6 +1,10 @@
 //! Interprets a node's output: its role, its events, and the reason for its exit.
 
-use crate::{events, exception::Exceptions, file::NodeKind};
+use crate::{
+    events,
+    exception::Exceptions,
+    file::{NodeKind, Pattern},
+};
 use regex_lite::Regex;
 use squall_history::{Observation, Role};
 use squall_supervisor::Exit;
@@ -59,6 +63,11 @@ pub(crate) struct OutputSummary {
 
 impl OutputSummary {
     pub(crate) fn push(&mut self, kind: &NodeKind, line: &str) {
+        self.push_with(&kind.fatal, line);
+    }
+
+    /// Adds a line of a program whose fatal errors match the patterns `fatal`.
+    pub(crate) fn push_with(&mut self, fatal: &[Pattern], line: &str) {
         if line.trim().is_empty() {
             return;
         }
@@ -67,7 +76,7 @@ impl OutputSummary {
             self.panic = self.panic_message(line);
         }
         if self.fatal.is_none() {
-            let mut patterns = kind.fatal.iter();
+            let mut patterns = fatal.iter();
             self.fatal = patterns.find_map(|pattern| fatal_message(&pattern.0, line));
         }
         if self.first.len() < LINES_SHOWN {
@@ -94,6 +103,10 @@ impl OutputSummary {
             .strip_prefix("panic: ")
             .or(line.strip_prefix("fatal error: "));
         message.map(str::to_string)
+    }
+
+    pub(crate) fn has_panicked(&self) -> bool {
+        self.panic.is_some()
     }
 
     /// Returns the first and last lines as one line of text.
@@ -181,7 +194,7 @@ fn fatal_message(pattern: &Regex, line: &str) -> Option<String> {
     })
 }
 
-fn shorten(line: &str) -> String {
+pub(crate) fn shorten(line: &str) -> String {
     let line = line.trim();
     match line.char_indices().nth(LINE_MAX) {
         Some((end, _)) => format!("{}...", &line[..end]),
@@ -189,7 +202,8 @@ fn shorten(line: &str) -> String {
     }
 }
 
-fn generalize(message: &str) -> String {
+/// Removes the text that differs between occurrences of one error.
+pub(crate) fn generalize(message: &str) -> String {
     let replacement = |found: &regex_lite::Captures<'_>| match found.name("time") {
         Some(_) => "",
         None => "_",

@@ -25,7 +25,7 @@ mod tracee;
 pub use requirements::check_requirements;
 pub use tracee::cpu_profile;
 
-use crate::program::{Exit, OutputStream, Program, UnavailableCalls};
+use crate::program::{Exit, OutputStream, Program, RunOptions, UnavailableCalls};
 use end::End;
 use kernel::{Kernel, OutputFn};
 use scheduler::Scheduler;
@@ -61,7 +61,11 @@ pub async fn run_counting(
     unavailable: UnavailableCalls,
     on_output: impl FnMut(OutputStream, &str) + Send + 'static,
 ) -> Exit {
-    run_or_abort(program, None, unavailable, Box::new(on_output)).await
+    let options = RunOptions {
+        unavailable,
+        ..RunOptions::default()
+    };
+    run_with(program, options, on_output).await
 }
 
 /// Like [`run`], but the program's standard input is a pipe that carries the bytes of `input`. It
@@ -78,18 +82,24 @@ pub async fn run_with_input(
     input: UnboundedReceiver<Vec<u8>>,
     on_output: impl FnMut(OutputStream, &str) + Send + 'static,
 ) -> Exit {
-    let unavailable = UnavailableCalls::default();
-    run_or_abort(program, Some(input), unavailable, Box::new(on_output)).await
+    let options = RunOptions {
+        input: Some(input),
+        ..RunOptions::default()
+    };
+    run_with(program, options, on_output).await
 }
 
-async fn run_or_abort(
+/// Like [`run`], with `options`.
+///
+/// # Panics
+/// If called outside a simulated process.
+pub async fn run_with(
     program: Program,
-    input: Option<UnboundedReceiver<Vec<u8>>>,
-    unavailable: UnavailableCalls,
-    on_output: OutputFn,
+    options: RunOptions,
+    on_output: impl FnMut(OutputStream, &str) + Send + 'static,
 ) -> Exit {
     let process = Process::running().expect("a program must run inside a simulated process");
-    let end = supervise(&program, process.clone(), input, unavailable, on_output).await;
+    let end = supervise(&program, process.clone(), options, Box::new(on_output)).await;
     let end = tracee::host_limits::check_file_size().err().unwrap_or(end);
     match end.exit_or_abort(&process) {
         Some(exit) => exit,
@@ -100,16 +110,16 @@ async fn run_or_abort(
 async fn supervise(
     program: &Program,
     process: Arc<Process>,
-    input: Option<UnboundedReceiver<Vec<u8>>>,
-    unavailable: UnavailableCalls,
+    options: RunOptions,
     on_output: OutputFn,
 ) -> End {
-    let started =
-        tracee::prepare_thread().and_then(|()| Kernel::start(program, process, input, on_output));
+    let started = tracee::prepare_thread()
+        .and_then(|()| Kernel::start(program, process, options.input, on_output));
     let mut scheduler = match started {
-        Ok(kernel) => Scheduler::new(kernel, unavailable),
+        Ok(kernel) => Scheduler::new(kernel, options.unavailable),
         Err(end) => return end,
     };
+    scheduler.kernel.output.observer = options.observer;
     let end = poll_fn(|cx| scheduler.poll(cx)).await;
     if let End::Internal(_) = end {
         return end;

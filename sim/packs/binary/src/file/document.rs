@@ -2,6 +2,7 @@
 
 use super::{
     client::{ClientProgram, check_sections},
+    expected::ExpectedFailure,
     files::{DataFile, DataPath},
     http::Http,
     nodes::{NodeKind, Role, RoleName},
@@ -77,6 +78,8 @@ arguments! {
         fatal: List<Pattern>,
         /// the exits after which a node's program is started again
         restart: Restart = Restart::Never,
+        /// the crashes, restart loops and sanitizer reports that are not violations
+        expected_failures: List<ExpectedFailure>,
         /// events for `when` and `sometimes`, each with the output line that reports it
         events: Map<EventName, Pattern>,
         /// further paths that the program can read, each with its path on the host, relative to

@@ -2,6 +2,7 @@
 
 mod client;
 mod document;
+mod expected;
 mod files;
 mod http;
 mod nodes;
@@ -13,6 +14,7 @@ mod validate;
 mod values;
 
 pub(crate) use document::Document;
+pub(crate) use expected::ExpectedFailure;
 pub(crate) use http::{Escape, Extractor, Fields, Http, Meaning, RequestTemplate};
 pub(crate) use nodes::NodeKind;
 pub(crate) use sections::{CpuModelName, Restart};

@@ -105,6 +105,10 @@ impl Transport for GenericTransport {
         let program =
             program.map(|launch| launch.for_client(&self.document, &client.args.0, &client.env.0));
         let topology = Topology::current(&self.document);
-        self.router(&context, ProgramClient::new(program, &topology, &context))
+        let expected = &self.document.expected_failures.0;
+        self.router(
+            &context,
+            ProgramClient::new(program, &topology, expected, &context),
+        )
     }
 }

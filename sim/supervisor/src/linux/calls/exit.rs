@@ -8,7 +8,7 @@ use crate::{
         kernel::{Change, INIT, Kernel, Member, OnSignal, Reply, Signal, Wait},
         sys::trace::SignalInfo,
     },
-    program::Exit,
+    program::{Exit, ProcessEnd},
 };
 use nix::errno::Errno;
 
@@ -21,7 +21,15 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
         return Ok(());
     };
     k.audit();
-    if k.processes.len() == 1 || (is_main && exit != Exit::Code(0) && !k.is_stopping) {
+    let end = ProcessEnd {
+        executable: &k.processes[&pid].executable,
+        exit,
+        ends_program: k.processes.len() == 1
+            || (is_main && exit != Exit::Code(0) && !k.is_stopping),
+        signals_from_others: k.processes[&pid].signals.from_others,
+    };
+    k.output.observe_end(pid, end);
+    if end.ends_program {
         return Err(End::Exited(exit));
     }
     k.enter(pid);

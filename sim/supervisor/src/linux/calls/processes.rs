@@ -62,6 +62,11 @@ fn create(k: &mut Kernel, args: CloneArgs) -> Reply<u32> {
     if has(libc::CLONE_PIDFD) {
         return Err(unavailable(Errno::EINVAL, "CLONE_PIDFD"));
     }
+    if has(libc::CLONE_UNTRACED) {
+        return Err(unsupported(
+            "untraced processes, which LeakSanitizer starts unless `LSAN_OPTIONS` has `detect_leaks=0`",
+        ));
+    }
     let optional = if has(libc::CLONE_VFORK) {
         OPTIONAL | VFORK
     } else {

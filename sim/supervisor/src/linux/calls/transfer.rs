@@ -202,7 +202,19 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
     Ok(len as i64)
 }
 
-pub(super) fn send(k: &mut Kernel, mut request: Request) -> Reply {
+pub(super) fn send(k: &mut Kernel, request: Request) -> Reply {
+    let is_observed = request.fd == libc::STDERR_FILENO && k.output.observer.is_some();
+    let errors = is_observed.then(|| request.buffers.clone());
+    let sent = send_buffers(k, request)?;
+    if let Some(buffers) = errors
+        && let Ok(bytes) = k.memory().gather(&buffers, CHUNK_MAX.min(sent as usize))
+    {
+        k.output.observe_errors(k.pid(), &bytes);
+    }
+    Ok(sent)
+}
+
+fn send_buffers(k: &mut Kernel, mut request: Request) -> Reply {
     let open = k.file(request.fd)?;
     match &open.object {
         _ if !open.is_writable() => return Err(Errno::EBADF.into()),

@@ -45,6 +45,8 @@ pub(crate) struct Signals {
     pub(crate) pending: Pending,
     /// The id and the overrun count of each timer whose signal has been delivered.
     pub(crate) overruns: BTreeMap<i32, i32>,
+    /// The set of signals that other processes or faults have ever sent.
+    pub(crate) from_others: u64,
 }
 
 impl Signals {
@@ -53,6 +55,7 @@ impl Signals {
             actions: [Action::default(); 65],
             pending: Pending::default(),
             overruns: BTreeMap::new(),
+            from_others: 0,
         }
     }
 

@@ -123,6 +123,10 @@ impl Kernel {
         let (Some(thread), Some(process)) = (thread, self.processes.get_mut(&pid)) else {
             return Ok(true);
         };
+        let has_sender = matches!(signal.code, libc::SI_USER | libc::SI_TKILL | libc::SI_QUEUE);
+        if has_sender && signal.fields.source as u32 != pid {
+            process.signals.from_others |= signal_bit(signal.number);
+        }
         let is_blocked = thread.traced.signal_mask()? & signal_bit(signal.number) != 0;
         if is_blocked {
             self.signal_board.note_signal();

@@ -1,8 +1,8 @@
 //! Splits a program's output into lines.
 
-use crate::program::OutputStream;
+use crate::program::{OutputStream, ProcessEnd, ProcessEvent, ProcessObserver};
 use squall_machine::Process;
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// The length in bytes at which a line is split.
 const LINE_MAX: usize = 64 << 10;
@@ -20,6 +20,9 @@ pub(crate) struct Output {
     partial: [Vec<u8>; 2],
     /// The length at which a line of each stream is split.
     limits: [usize; 2],
+    pub(crate) observer: Option<ProcessObserver>,
+    /// The unfinished line that each process has written to descriptor 2.
+    partial_errors: BTreeMap<u32, Vec<u8>>,
     /// True while `on_line` runs, and after it has panicked.
     pub(crate) is_in_callback: bool,
 }
@@ -29,6 +32,8 @@ impl Output {
         Output {
             process,
             on_line,
+            observer: None,
+            partial_errors: BTreeMap::new(),
             is_in_callback: false,
             partial: Default::default(),
             limits: [if has_input { RESPONSE_MAX } else { LINE_MAX }, LINE_MAX],
@@ -44,6 +49,38 @@ impl Output {
                     self.emit(stream);
                 }
             }
+        }
+    }
+
+    /// Passes to the observer what the process `pid` writes to descriptor 2.
+    pub(crate) fn observe_errors(&mut self, pid: u32, bytes: &[u8]) {
+        let Some(observer) = &mut self.observer else {
+            return;
+        };
+        let line = self.partial_errors.entry(pid).or_default();
+        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
+            line.extend(piece.iter().take(LINE_MAX - line.len()));
+            if piece.ends_with(b"\n") {
+                observer(
+                    pid,
+                    ProcessEvent::ErrorLine(String::from_utf8_lossy(line).trim_end()),
+                );
+                line.clear();
+            }
+        }
+    }
+
+    pub(crate) fn observe_end(&mut self, pid: u32, end: ProcessEnd<'_>) {
+        if self
+            .partial_errors
+            .get(&pid)
+            .is_some_and(|line| !line.is_empty())
+        {
+            self.observe_errors(pid, b"\n");
+        }
+        self.partial_errors.remove(&pid);
+        if let Some(observer) = &mut self.observer {
+            observer(pid, ProcessEvent::Ended(end));
         }
     }
 

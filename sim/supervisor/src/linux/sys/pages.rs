@@ -7,8 +7,8 @@ use std::{fs::File, io, os::unix::fs::FileExt, sync::atomic::AtomicU64};
 /// The size of a page in bytes.
 pub(crate) const PAGE: u64 = 4096;
 
-/// The address of the vDSO in every program.
-pub(crate) const CODE_ADDRESS: u64 = 0x7e00_0000_0000;
+/// The address of the vDSO in every program. ThreadSanitizer allows no mapping just below it.
+pub(crate) const CODE_ADDRESS: u64 = 0x7e80_0000_0000;
 
 /// The address of the data page in every program.
 pub(crate) const DATA_ADDRESS: u64 = CODE_ADDRESS + PAGE;

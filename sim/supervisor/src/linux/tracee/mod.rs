@@ -4,6 +4,7 @@
 mod cpuid;
 mod filter;
 pub(crate) mod host_limits;
+mod leak_check;
 mod memory;
 mod process;
 mod running;

@@ -4,6 +4,7 @@ use super::{
     USER_ID,
     cpuid::PORTABLE_FEATURES,
     filter::FILTER,
+    leak_check,
     process::Tracee,
     thread::{SYSCALL_LEN, TracedThread, next_event},
     vdso,
@@ -131,7 +132,8 @@ impl Launch<'_> {
     /// Like [`Launch::start`], but the inner error is that of a kernel that rejects the executable
     /// or its dynamic loader.
     pub(crate) fn try_start(&self) -> Result<Result<(Tracee, TracedThread), Errno>, End> {
-        let tracee = self.spawn().map_err(|reason| self.error(reason))?;
+        let env = leak_check::environment(self.executable, &self.env);
+        let tracee = self.spawn(&env).map_err(|reason| self.error(reason))?;
         loop {
             match next_event(tracee.pid)? {
                 Event::Exec => break,
@@ -152,7 +154,7 @@ impl Launch<'_> {
         trace::resume(tracee.pid, Resume::ToSyscall, 0).map_err(End::failed("resume a thread"))?;
         next_event(tracee.pid)?;
         let mut main = TracedThread::new(tracee.pid)?;
-        self.rewrite_auxiliary_vector(&tracee, main.regs.rsp)
+        self.rewrite_auxiliary_vector(&tracee, main.regs.rsp, env.len())
             .map_err(|errno| {
                 self.error(format_args!(
                     "cannot access its memory ({}): allow the `process_vm_readv` and \
@@ -169,7 +171,7 @@ impl Launch<'_> {
     }
 
     /// Forks the child and traces it. The kernel kills the child when the tracing thread exits.
-    fn spawn(&self) -> Result<Tracee, String> {
+    fn spawn(&self, env: &[CString]) -> Result<Tracee, String> {
         let failed = |error: std::io::Error| {
             format!("cannot create a child process ({error}): check `ulimit -u` and `ulimit -n`")
         };
@@ -185,7 +187,7 @@ impl Launch<'_> {
         let child = Child {
             executable: self.executable,
             args: &self.args,
-            env: &self.env,
+            env,
             filter: &FILTER,
             pages: &pages,
             fixed_addresses: self.fixed_addresses,
@@ -206,11 +208,16 @@ impl Launch<'_> {
     }
 
     /// Replaces the values on the initial stack that depend on the host.
-    fn rewrite_auxiliary_vector(&self, tracee: &Tracee, stack: u64) -> Result<(), Errno> {
+    fn rewrite_auxiliary_vector(
+        &self,
+        tracee: &Tracee,
+        stack: u64,
+        variables: usize,
+    ) -> Result<(), Errno> {
         /// Enough for a signal frame with the largest register state, that of AMX.
         const SIGNAL_STACK_MIN: u64 = 12 << 10;
         // The argument count, and two lists of pointers that end in a null pointer, come first.
-        let mut address = stack + 8 * (self.args.len() + self.env.len() + 3) as u64;
+        let mut address = stack + 8 * (self.args.len() + variables + 3) as u64;
         loop {
             let [key, value] = tracee.memory.get(Ptr::<[u64; 2]>::new(address))?;
             let replacement = match key {

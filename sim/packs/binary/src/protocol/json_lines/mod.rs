@@ -5,7 +5,10 @@ mod messages;
 mod process;
 
 use super::sender::{Attempted, RequestClient, shorten};
-use crate::file::{NodeInfo, Topology};
+use crate::{
+    file::{ExpectedFailure, NodeInfo, Topology},
+    incidents::{Host, Monitor},
+};
 use process::{ClientProcess, Event, abort};
 use serde_json::Value as Json;
 use squall_env::{Env, timeout};
@@ -13,7 +16,7 @@ use squall_generic::{ClientEvent, Request};
 use squall_history::{ClientId, NodeId, StreamEvent};
 use squall_run::{ClientContext, SimEnv, StreamSink, retry::AttemptError};
 use squall_supervisor::{Exit, Program};
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 // Together, these delays must stay below the 4 s by which a run lets an operation exceed its timeout.
 
@@ -38,6 +41,7 @@ pub(super) struct ProgramClient {
     /// The process, while it waits for an operation.
     idle: Option<ClientProcess>,
     sink: StreamSink,
+    monitor: Arc<Monitor>,
     nodes: Vec<NodeInfo>,
     /// The node that the last outcome named.
     contacted: Option<NodeId>,
@@ -55,6 +59,7 @@ impl ProgramClient {
     pub(super) fn new(
         mut program: Result<Program, String>,
         topology: &Topology,
+        expected: &[ExpectedFailure],
         context: &ClientContext,
     ) -> ProgramClient {
         if let Ok(program) = &mut program {
@@ -71,6 +76,7 @@ impl ProgramClient {
         ProgramClient {
             program,
             idle: None,
+            monitor: Monitor::new(Host::Client, expected),
             sink: context.sink.clone(),
             nodes: topology.nodes.clone(),
             contacted: None,
@@ -92,12 +98,13 @@ impl ProgramClient {
         };
         let started = StreamEvent::new(ClientEvent::ProgramStarted);
         self.sink.record_event(started);
-        ClientProcess::start(program)
+        ClientProcess::start(program, self.monitor.observer())
     }
 
     async fn on_exit(&mut self, exit: Exit, process: ClientProcess, request: &Request) -> String {
         (self.exits, self.must_pause) = (self.exits + 1, true);
-        if self.exits < EXITS_MAX {
+        // Ending the run would discard the violation.
+        if self.exits < EXITS_MAX || self.monitor.has_failed() {
             return format!("the client program {exit}: {}", process.last_error());
         }
         abort(format!(
@@ -143,6 +150,9 @@ impl RequestClient for ProgramClient {
                 return match messages::outcome(self.last_id, request, &self.nodes, &line) {
                     Ok((outcome, contacted)) => {
                         self.contacted = contacted;
+                        if outcome.is_ok() {
+                            self.monitor.ready.set();
+                        }
                         (self.idle, self.has_responded, self.exits) = (Some(process), true, 0);
                         outcome
                     }

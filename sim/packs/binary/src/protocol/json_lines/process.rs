@@ -5,7 +5,7 @@ use crate::protocol::sender::shorten;
 use squall_env::Env;
 use squall_machine::{AbortKind, Process};
 use squall_run::{BoxFuture, SimEnv};
-use squall_supervisor::{Exit, OutputStream, Program, run_with_input};
+use squall_supervisor::{Exit, OutputStream, ProcessObserver, Program, RunOptions, run_with};
 use std::{
     collections::VecDeque,
     future::{pending, poll_fn},
@@ -57,7 +57,7 @@ pub(super) async fn abort<T>(reason: String) -> T {
 }
 
 impl ClientProcess {
-    pub(super) fn start(program: Program) -> ClientProcess {
+    pub(super) fn start(program: Program, observer: ProcessObserver) -> ClientProcess {
         let ((input, stdin), (sender, events)) = (unbounded_channel(), unbounded_channel());
         let output = Arc::<Mutex<Output>>::default();
         let (shared, lines) = (output.clone(), sender.clone());
@@ -81,7 +81,9 @@ impl ClientProcess {
                 output.unexpected.get_or_insert_with(|| shorten(line));
             }
         };
-        let future: BoxFuture<'static, Exit> = Box::pin(run_with_input(program, stdin, on_output));
+        let mut options = RunOptions::default();
+        (options.input, options.observer) = (Some(stdin), Some(observer));
+        let future: BoxFuture<'static, Exit> = Box::pin(run_with(program, options, on_output));
         let supervisor = Arc::new(Mutex::new(Some(future)));
         let (polled, shared) = (supervisor.clone(), output.clone());
         drop(SimEnv::spawn(async move {

@@ -1,6 +1,8 @@
 // A client program for the registers and accounts of server.c. The argument selects a behavior.
 #define _GNU_SOURCE
 #include <arpa/inet.h>
+#include <assert.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -55,7 +57,10 @@ int main(int argc, char **argv) {
     if (!strcmp(mode, "slow-start")) sleep(3);
     for (int count = 1; fgets(line, sizeof line, stdin); count++) {
         if (count == 8 && !strcmp(mode, "hang")) sleep(60);
-        if (count == 8 && !strcmp(mode, "exit")) return 1;
+        if (count == 8 && !strcmp(mode, "exit")) return 0;
+        if (count == 8 && !strcmp(mode, "error")) return 1;
+        if (count == 8 && !strcmp(mode, "segfault")) raise(SIGSEGV);
+        if (!strcmp(mode, "assert")) assert(count < 8);
         if (!strcmp(mode, "json-log")) puts("{\"level\":\"info\"}");
         if (!strcmp(mode, "no-value")) puts("{\"outcome\":\"ok\"}");
         else if (!strcmp(mode, "wrong-node")) puts("{\"outcome\":\"fail\",\"node\":\"n7\"}");

@@ -72,6 +72,14 @@ impl Finished {
         self
     }
 
+    /// Returns the kind and the summary of the `no-panic` violation, or an empty string.
+    fn failure(&self) -> String {
+        match self.verdicts.iter().find(|(name, _)| *name == "no-panic") {
+            Some((_, Verdict::Invalid(it))) => format!("{}: {}", it.kind, it.summary),
+            _ => String::new(),
+        }
+    }
+
     /// Returns the number of unknown outcomes whose reason contains `text`.
     fn unknown(&self, text: &str) -> usize {
         let entries = self.run.history.iter();
@@ -243,7 +251,7 @@ fn a_wrong_template_is_explained() {
 #[test]
 fn a_program_that_hangs_or_exits_is_restarted() {
     let programs = Programs::build();
-    for (mode, reason) in [("hang", "was killed"), ("exit", "exited with code 1")] {
+    for (mode, reason) in [("hang", "was killed"), ("exit", "exited with code 0")] {
         let finished = programs
             .run("plain", &program(mode), &[ONE_NODE, LOAD])
             .unwrap();
@@ -256,6 +264,76 @@ fn a_program_that_hangs_or_exits_is_restarted() {
         .run("plain", &program("slow-start"), &[ONE_NODE, LOAD])
         .unwrap();
     assert_eq!(slow.expect(VerdictKind::Valid).unknown(""), 0);
+}
+
+const PAUSE: &str = "faults: [{ at: 100ms, pause: { target: n1, for: 50ms } }]";
+
+#[track_caller]
+fn expect_failure(finished: Result<Finished, String>, start: &str) {
+    let found = finished.unwrap().failure();
+    assert!(
+        found.starts_with(start) && found.is_empty() == start.is_empty(),
+        "expected `{start}`, found `{found}`"
+    );
+}
+
+#[test]
+fn a_failed_child_is_a_violation_unless_it_is_explained_or_listed() {
+    let programs = Programs::build();
+    let listed = "expected_failures: [{ kind: child-crash, matches: SEGV }]";
+    for (server, keys, faults, expected) in [
+        (
+            "worker-segfault",
+            "",
+            PAUSE,
+            "child-crash: n1 had a process crash: server: SIGSEGV",
+        ),
+        ("worker-segfault", "restart: always", "", "child-crash"),
+        ("worker-segfault", listed, "", ""),
+        ("worker-panic", listed, PAUSE, "child-crash"),
+        ("worker-offline", "", "", "child-crash"),
+        ("worker-offline", "", PAUSE, ""),
+        ("worker-killed", "", "", ""),
+        ("worker-error", "", "", ""),
+        ("worker-overflow", "", "", "sanitizer"),
+    ] {
+        let system = http(REGISTER) + keys;
+        expect_failure(
+            programs.run(server, &system, &[ONE_NODE, LOAD, faults]),
+            expected,
+        );
+    }
+}
+
+#[test]
+fn a_failed_client_is_a_violation_unless_a_fault_may_explain_it() {
+    let programs = Programs::build();
+    for (mode, faults, expected) in [
+        ("assert", PAUSE, "client-assertion: c"),
+        ("segfault", PAUSE, "client-crash: c"),
+        ("error", "", "client-crash: c"),
+        ("error", PAUSE, ""),
+    ] {
+        expect_failure(
+            programs.run("plain", &program(mode), &[ONE_NODE, LOAD, faults]),
+            expected,
+        );
+    }
+}
+
+#[test]
+fn a_restart_loop_is_a_violation_unless_it_is_listed() {
+    let (programs, scenario) = (Programs::build(), ONE_NODE.replace("1s", "6s"));
+    for (keys, expected) in [
+        ("", "restart-loop: n1"),
+        ("expected_failures: [kind: restart-loop]", ""),
+    ] {
+        let system = http(REGISTER) + "restart: always\n" + keys;
+        expect_failure(
+            programs.run("short-lived", &system, &[&scenario, LOAD]),
+            expected,
+        );
+    }
 }
 
 #[test]

@@ -79,9 +79,27 @@ static void *serve(void *argument) {
     return NULL;
 }
 
+// Starts a worker whose log goes to a file, and which ends as the mode selects.
+static void start_worker(void) {
+    pid_t worker = fork();
+    if (worker) {
+        if (is("worker-killed")) kill(worker, SIGABRT);
+        return;
+    }
+    if (!freopen("worker.log", "w", stderr)) exit(1);
+    usleep(300000);
+    if (is("worker-segfault")) raise(SIGSEGV);
+    if (is("worker-panic")) fputs("panic: bad page\n", stderr);
+    if (is("worker-offline")) fputs("panic: connection reset\n", stderr);
+    if (is("worker-overflow")) fputs("a.c:1:2: runtime error: overflow\n", stderr);
+    exit(2);
+}
+
 int main(int argc, char **argv) {
     if (argc != 3) return 2;
     mode = argv[1], name = argv[2];
+    if (!strncmp(mode, "worker", 6)) start_worker();
+    if (is("short-lived")) ualarm(200000, 0);
     signal(SIGPIPE, SIG_IGN);
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
     int listener = socket(AF_INET, SOCK_STREAM, 0);

@@ -1,0 +1,112 @@
+//! Failures of programs other than a node's panic or fatal error.
+
+use crate::{ClientId, NodeId, Observation, Party};
+use serde::{Deserialize, Serialize};
+use std::{fmt, time::Duration};
+
+/// The key that marks an [`Observation::State`] as an incident.
+const KEY: &str = "squall_incident";
+
+/// The kind of an [`Incident`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum IncidentKind {
+    /// A process crashed, and the rest of its program continued.
+    ChildCrash,
+    /// A client program crashed.
+    ClientCrash,
+    /// An assertion of a client program failed.
+    ClientAssertion,
+    /// A node exited soon after its start, and will be restarted. Only a series is a violation.
+    RestartLoop,
+    /// A node's main future completed without an error or a request to stop.
+    UnexpectedExit,
+    /// Go's race detector or ThreadSanitizer found a data race.
+    DataRace,
+    /// A sanitizer found another error.
+    Sanitizer,
+}
+
+impl IncidentKind {
+    /// Returns the name of the kind in fingerprints and system files.
+    pub fn name(self) -> &'static str {
+        self.words().0
+    }
+
+    fn words(self) -> (&'static str, &'static str) {
+        match self {
+            IncidentKind::ChildCrash => ("child-crash", "had a process crash"),
+            IncidentKind::ClientCrash => ("client-crash", "crashed"),
+            IncidentKind::ClientAssertion => ("client-assertion", "failed an assertion"),
+            IncidentKind::RestartLoop => ("restart-loop", "exited soon after its start"),
+            IncidentKind::UnexpectedExit => ("unexpected-exit", "stopped for no reason"),
+            IncidentKind::DataRace => ("data-race", "has a data race"),
+            IncidentKind::Sanitizer => ("sanitizer", "failed a sanitizer check"),
+        }
+    }
+}
+
+/// A failure of a node's or a client's program. It displays as a phrase that follows the host's name.
+///
+/// A history stores it in an [`Observation::State`], which every release can read. Only nodes have
+/// observations, so a client's incidents are among those of the first node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Incident {
+    /// The kind of failure.
+    pub kind: IncidentKind,
+    /// One line that identifies the failure. Its words determine the fingerprint.
+    pub message: String,
+    /// The lines of output that describe the failure, without memory addresses.
+    pub output: Vec<String>,
+    /// The client whose program failed, or `None` for the observed node.
+    pub client: Option<ClientId>,
+    /// True if the system file lists the failure or a fault explains it. It is then accepted.
+    pub is_expected: bool,
+}
+
+impl Incident {
+    /// The time within which the exit of a node counts as the consequence of an incident.
+    pub const EXIT_WINDOW: Duration = Duration::from_millis(100);
+
+    /// Creates an unexpected incident of a node.
+    pub fn new(kind: IncidentKind, message: String, output: Vec<String>) -> Incident {
+        Incident {
+            kind,
+            message,
+            output,
+            client: None,
+            is_expected: false,
+        }
+    }
+
+    /// Returns the incident that `observation` holds, if any.
+    #[inline]
+    pub fn of(observation: &Observation) -> Option<Incident> {
+        let Observation::State { state } = observation else {
+            return None;
+        };
+        Incident::deserialize(state.get(KEY)?).ok()
+    }
+
+    /// Returns the host that an observation of `node` is about.
+    pub fn host(node: NodeId, observation: &Observation) -> Party {
+        let client = Incident::of(observation).and_then(|incident| incident.client);
+        client.map_or(Party::Node(node), Party::Client)
+    }
+}
+
+impl From<Incident> for Observation {
+    fn from(incident: Incident) -> Observation {
+        let state = serde_json::json!({ KEY: incident });
+        Observation::State { state }
+    }
+}
+
+impl fmt::Display for Incident {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let note = if self.is_expected { " (expected)" } else { "" };
+        write!(f, "{}{note}: {}", self.kind.words().1, self.message)
+    }
+}

@@ -1,0 +1,152 @@
+//! Decides from the standard error and the exit of one process whether it crashed.
+
+use crate::output::{Cause, OutputSummary, generalize, shorten};
+use regex_lite::Regex;
+use squall_supervisor::{Exit, ProcessEnd};
+use std::{collections::VecDeque, sync::LazyLock};
+
+/// The number of lines of output that a crash is reported with.
+const LINES_MAX: usize = 16;
+
+/// The signals with which a process crashes.
+const SIGNALS: [(i32, &str); 6] = [
+    (4, "SIGILL"),
+    (5, "SIGTRAP"),
+    (6, "SIGABRT"),
+    (7, "SIGBUS"),
+    (8, "SIGFPE"),
+    (11, "SIGSEGV"),
+];
+
+/// SIGINT, SIGQUIT and SIGTERM, which runtimes turn into exceptions and stack dumps.
+const STOP_SIGNALS: [i32; 3] = [2, 3, 15];
+
+/// The exit codes after a panic in Go and in Rust.
+const PANIC_CODES: [i32; 2] = [2, 101];
+
+pub(crate) fn pattern(text: &str) -> Regex {
+    Regex::new(text).expect("the pattern is valid")
+}
+
+/// The messages of each [`Nature`], in order of precedence.
+static NATURES: LazyLock<[(Nature, Regex); 3]> = LazyLock::new(|| {
+    let bug = concat!(
+        r"\b(Attribute|Index|Key|Name|NotImplemented|Reference|Type|UnboundLocal|ZeroDivision)",
+        r"Error|NullPointer|OutOfBounds|runtime error|out of bounds|with overflow|concurrent map",
+    );
+    let network = concat!(
+        r"(?i)connect|refused|time(d )?out|deadline|broken ?pipe|unreachable|unavailable|",
+        r"\bEOF|\bECONN|\bEPIPE|ETIMEDOUT|socket|fetch failed|incomplete ?read",
+    );
+    [
+        (
+            Nature::Assertion,
+            pattern(r"(?i)\bassert(ion)?(\b|error|failed)"),
+        ),
+        (Nature::Network, pattern(network)),
+        (Nature::Bug, pattern(bug)),
+    ]
+});
+
+/// The line that C's `assert` or a C++ exception prints before an abort.
+static ABORT_REASON: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"Assertion .*failed|what\(\): .*"));
+
+/// A frame of a Python traceback, with its function.
+static PYTHON_FRAME: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r#"^File ".*", line \d+, in (.+)"#));
+
+/// The likely cause of a crash.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Nature {
+    Assertion,
+    /// A signal such as SIGSEGV, or an error of the language such as a bad index.
+    Bug,
+    /// An unhandled error that an unreachable peer can cause.
+    Network,
+    /// Any other panic or exception.
+    Unhandled,
+    /// Only an exit code other than 0.
+    ErrorExit,
+}
+
+pub(crate) struct Crash {
+    pub(crate) nature: Nature,
+    pub(crate) message: String,
+    pub(crate) output: Vec<String>,
+}
+
+/// The standard error of one process.
+#[derive(Default)]
+pub(crate) struct ErrorLog {
+    summary: OutputSummary,
+    /// The last lines, or those around the first panic.
+    lines: VecDeque<String>,
+    lines_since_panic: usize,
+}
+
+impl ErrorLog {
+    pub(crate) fn push(&mut self, line: &str) {
+        self.summary.push_with(&[], line);
+        self.lines_since_panic += usize::from(self.summary.has_panicked());
+        if !line.is_empty() && self.lines_since_panic < LINES_MAX {
+            if self.lines.len() == LINES_MAX {
+                self.lines.pop_front();
+            }
+            self.lines.push_back(shorten(line));
+        }
+    }
+
+    /// Returns the crash, unless the process succeeded or another one ended it on purpose.
+    pub(crate) fn crash(&self, end: &ProcessEnd<'_>) -> Option<Crash> {
+        if end.exit == Exit::Code(0) || SIGNALS.iter().any(|(signal, _)| end.was_sent(*signal)) {
+            return None;
+        }
+        let (default, mut message) = self.reason(end.exit)?;
+        let known = NATURES
+            .iter()
+            .find(|(_, it)| default != Nature::ErrorExit && it.is_match(&message));
+        let nature = known.map_or(default, |(nature, _)| *nature);
+        let was_stopped = STOP_SIGNALS.iter().any(|signal| end.was_sent(*signal));
+        if was_stopped && !matches!(nature, Nature::Assertion | Nature::Bug) {
+            return None;
+        }
+        // A bare `assert` has no message that would distinguish it from others.
+        if default == Nature::Unhandled
+            && let Some(frame) = self
+                .lines
+                .iter()
+                .rev()
+                .find_map(|it| PYTHON_FRAME.captures(it))
+        {
+            message = format!("{message} in {}", &frame[1]);
+        }
+        let output = self.lines.iter().map(|line| generalize(line)).collect();
+        Some(Crash {
+            nature,
+            message,
+            output,
+        })
+    }
+
+    fn reason(&self, exit: Exit) -> Option<(Nature, String)> {
+        Some(match (exit, self.summary.cause(exit)) {
+            (Exit::Signal(signal), cause) => {
+                let (_, name) = SIGNALS.iter().find(|(known, _)| *known == signal)?;
+                let printed = self.lines.back().and_then(|line| ABORT_REASON.find(line));
+                match (cause, printed) {
+                    (Cause::Panic(message), _) if self.summary.has_panicked() => {
+                        (Nature::Bug, message)
+                    }
+                    (_, Some(reason)) => (Nature::Bug, generalize(reason.as_str())),
+                    _ => (Nature::Bug, name.to_string()),
+                }
+            }
+            (Exit::Code(code), Cause::Panic(message)) if PANIC_CODES.contains(&code) => {
+                (Nature::Unhandled, message)
+            }
+            (_, Cause::Exception(message)) => (Nature::Unhandled, message),
+            (_, Cause::Panic(message) | Cause::Error(message)) => (Nature::ErrorExit, message),
+        })
+    }
+}

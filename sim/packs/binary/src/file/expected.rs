@@ -1,0 +1,42 @@
+//! The entries of `expected_failures`.
+
+use super::values::Pattern;
+use squall_history::{Incident, IncidentKind};
+use squall_scenario::language::{arguments, word_value};
+
+arguments! {
+    /// A failure of a program that is not a violation.
+    pub(crate) struct ExpectedFailure, "an expected failure" {
+        /// the kind of failure
+        kind: KindName,
+        /// a pattern for its message or for a line of its output. If omitted, every failure of
+        /// this kind is expected
+        matches: Option<Pattern>,
+    }
+}
+
+impl ExpectedFailure {
+    pub(crate) fn covers(&self, incident: &Incident) -> bool {
+        let mut lines = incident.output.iter().chain([&incident.message]);
+        self.kind.0 == incident.kind
+            && (self.matches.as_ref()).is_none_or(|it| lines.any(|line| it.0.is_match(line)))
+    }
+}
+
+/// The name of a kind of failure that a supervised program can have.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) struct KindName(IncidentKind);
+
+word_value!(
+    KindName,
+    "a kind of failure",
+    [
+        IncidentKind::ChildCrash,
+        IncidentKind::ClientCrash,
+        IncidentKind::ClientAssertion,
+        IncidentKind::RestartLoop,
+        IncidentKind::DataRace,
+        IncidentKind::Sanitizer
+    ]
+    .map(|kind| (kind.name(), KindName(kind)))
+);

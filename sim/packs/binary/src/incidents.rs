@@ -1,0 +1,151 @@
+//! Monitors the processes of a node or a client, and records their crashes and sanitizer reports.
+
+use crate::{
+    crash::{Crash, ErrorLog, Nature},
+    file::{ExpectedFailure, Restart},
+    sanitizer::{Reports, is_signal},
+};
+use squall_env::Env;
+use squall_history::{Incident, IncidentKind};
+use squall_machine::Process;
+use squall_run::{Lifecycle, SimEnv, protocol::Readiness};
+use squall_supervisor::{ProcessEnd, ProcessEvent, ProcessObserver};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard},
+};
+
+/// The number of expected incidents, and of unexpected ones, that one monitor records.
+const INCIDENTS_MAX: usize = 32;
+
+/// The host whose program is monitored.
+pub(crate) enum Host {
+    Node(Lifecycle, Restart),
+    Client,
+}
+
+/// The recorder of the incidents of one boot of a node, or of one client.
+pub(crate) struct Monitor {
+    host: Host,
+    expected: Vec<ExpectedFailure>,
+    /// Set once the node is ready, or the client has had a successful operation.
+    pub(crate) ready: Readiness,
+    recorded: Mutex<Vec<Incident>>,
+}
+
+fn process() -> Arc<Process> {
+    Process::running().expect("a program runs in a simulated process")
+}
+
+impl Monitor {
+    pub(crate) fn new(host: Host, expected: &[ExpectedFailure]) -> Arc<Monitor> {
+        Arc::new(Monitor {
+            host,
+            expected: expected.to_vec(),
+            ready: Readiness::default(),
+            recorded: Mutex::default(),
+        })
+    }
+
+    fn recorded(&self) -> MutexGuard<'_, Vec<Incident>> {
+        self.recorded.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Returns whether an unexpected incident has been recorded.
+    pub(crate) fn has_failed(&self) -> bool {
+        self.recorded().iter().any(|it| !it.is_expected)
+    }
+
+    /// Records an incident, unless it repeats an earlier one.
+    pub(crate) fn record(&self, mut incident: Incident) {
+        incident.is_expected |= self.expected.iter().any(|it| it.covers(&incident));
+        let mut recorded = self.recorded();
+        let mut earlier = recorded
+            .iter()
+            .filter(|it| it.is_expected == incident.is_expected);
+        if earlier.clone().count() < INCIDENTS_MAX
+            && earlier.all(|it| it.message != incident.message)
+        {
+            recorded.push(incident.clone());
+            process().report_incident(incident);
+        }
+    }
+
+    /// Returns the observer for one start of the program.
+    pub(crate) fn observer(self: &Arc<Self>) -> ProcessObserver {
+        let monitor = self.clone();
+        let mut processes: BTreeMap<u32, (ErrorLog, Reports)> = BTreeMap::new();
+        Box::new(move |pid, event| match event {
+            ProcessEvent::ErrorLine(line) => {
+                let (log, reports) = processes.entry(pid).or_default();
+                log.push(line);
+                monitor.on_report(reports.push(line));
+            }
+            ProcessEvent::Ended(end) => {
+                let (log, mut reports) = processes.remove(&pid).unwrap_or_default();
+                monitor.on_report(reports.finish());
+                if let Some(crash) = log.crash(&end) {
+                    monitor.on_crash(crash, &end);
+                }
+            }
+            _ => {}
+        })
+    }
+
+    fn has_disk_failed(&self) -> bool {
+        process().saw_disk_error()
+            || matches!(&self.host, Host::Node(node, _) if node.is_disk_damaged())
+    }
+
+    fn on_report(&self, report: Option<Incident>) {
+        if let Some(mut report) = report {
+            report.is_expected = is_signal(&report) && self.has_disk_failed();
+            self.record(report);
+        }
+    }
+
+    /// Returns whether the crash may only be a reaction to a peer that is down or still starting.
+    fn may_follow_outage(&self, crash: &Crash) -> bool {
+        let is_starting = !self.ready.is_set();
+        match (crash.nature, &self.host) {
+            (Nature::Assertion | Nature::Bug, _) => false,
+            (Nature::Unhandled, Host::Node(..)) => is_starting,
+            (Nature::Network | Nature::Unhandled | Nature::ErrorExit, _) => {
+                // A node that has yet to start refuses connections even without faults.
+                is_starting
+                    || crash.message.to_lowercase().contains("refused")
+                    || process().was_run_disturbed()
+            }
+        }
+    }
+
+    fn on_crash(self: &Arc<Self>, crash: Crash, end: &ProcessEnd<'_>) {
+        let kind = match (&self.host, crash.nature) {
+            // `exit::conclude` classifies the end of a node.
+            (Host::Node(..), _) if end.ends_program => return,
+            (_, Nature::ErrorExit) if !end.ends_program => return,
+            (Host::Node(..), _) => IncidentKind::ChildCrash,
+            (Host::Client, Nature::Assertion) => IncidentKind::ClientAssertion,
+            (Host::Client, _) => IncidentKind::ClientCrash,
+        };
+        // A sanitizer or a wrapper script exits with an error after the actual failure.
+        let is_consequence = crash.nature == Nature::ErrorExit && self.has_failed();
+        let is_expected =
+            is_consequence || self.has_disk_failed() || self.may_follow_outage(&crash);
+        let message = match end.executable.rsplit('/').next() {
+            Some(name) if !end.ends_program => format!("{name}: {}", crash.message),
+            _ => crash.message,
+        };
+        let mut incident = Incident::new(kind, message, crash.output);
+        incident.is_expected = is_expected;
+        if !matches!(self.host, Host::Node(_, Restart::Always)) {
+            return self.record(incident);
+        }
+        // The policy covers a crash that a wrapper script passes on. This task then ends with the node.
+        let monitor = self.clone();
+        drop(SimEnv::spawn(async move {
+            SimEnv::sleep(Incident::EXIT_WINDOW).await;
+            monitor.record(incident);
+        }));
+    }
+}
