@@ -35,6 +35,7 @@ mod sweep;
 mod system_files;
 mod targets;
 mod tidy;
+mod traffic;
 mod verdicts;
 mod violation_kinds;
 mod watchdog;

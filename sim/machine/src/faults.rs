@@ -75,6 +75,18 @@ impl Machine {
         }
     }
 
+    /// Makes the streams between hosts arrive in seeded pieces, each of which ends with a write or a
+    /// full packet. By default, everything that is written at one instant arrives together.
+    pub fn split_streams(&self) {
+        self.lock().1.net.splits_streams = true;
+    }
+
+    /// Makes corrupted segments fail their checksum, so that they are retransmitted. By default, they
+    /// arrive with a flipped bit.
+    pub fn verify_checksums(&self) {
+        self.lock().1.net.verify_checksums();
+    }
+
     /// Sets the base latency, loss rate and bandwidth of the link from `from` to `to`.
     pub fn set_link(&self, from: HostId, to: HostId, profile: LinkProfile) {
         self.lock().1.net.link(from.0, to.0).set_profile(profile);

@@ -104,12 +104,13 @@ pub use hosting::{ThreadWrapper, set_thread_wrapper};
 pub use ids::HostId;
 pub use machine::{Machine, MachineConfig};
 pub use net::{
-    BACKLOG, BROADCAST, Binding, CONNECT_TIMEOUT, Datagram, Keepalive, LinkProfile,
+    BACKLOG, BROADCAST, Binding, CONNECT_TIMEOUT, Datagram, Keepalive, Lingering, LinkProfile,
     RETRANSMIT_TIMEOUT, RTO_MAX, RTO_MIN, SimListener, SimNet, SimStream, SimUdpSocket,
-    StreamStatus, USER_TIMEOUT, UdpOptions, WINDOW, host_ipv6, is_broadcast,
+    StreamStatus, TcpInfo, TcpOptions, TcpState, USER_TIMEOUT, UdpOptions, WINDOW, host_ipv6,
+    is_broadcast,
 };
 pub use process::{Process, SimJoin, take_panic};
 pub use run::{cpu_clock, take_program_memory, virtual_time};
 pub use signal::SignalListener;
-pub use tap::{DeviceEvent, Tap, Wire, WireEvent};
+pub use tap::{Corruption, DeviceEvent, Loss, PacketEvent, Tap, Wire, WireEvent};
 pub use watcher::{ObservationLog, Watcher};

@@ -59,6 +59,10 @@ pub(crate) enum TimerEvent {
     AckProbe { conn: ConnId, end: usize },
     /// The keepalive timer of `end` is due.
     Keepalive { conn: ConnId, end: usize },
+    /// The data that `end` holds back to fill a packet has waited long enough.
+    Uncork { conn: ConnId, end: usize },
+    /// A listener stops waiting for the first data of a connection.
+    Admit { conn: ConnId },
     /// A reset reaches `end`'s host.
     Reset { conn: ConnId, end: usize },
     /// A SYN reaches its target.

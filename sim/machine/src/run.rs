@@ -254,6 +254,8 @@ impl State {
             TimerEvent::Retransmit { conn, end } => self.traffic().retransmit(now, conn, end),
             TimerEvent::AckProbe { conn, end } => self.traffic().ack_probe(now, conn, end),
             TimerEvent::Reset { conn, end } => self.traffic().reset_arrives(now, conn, end),
+            TimerEvent::Uncork { conn, end } => self.traffic().uncork(now, conn, end),
+            TimerEvent::Admit { conn } => self.traffic().accept_delay_ends(now, conn),
             TimerEvent::Syn { conn } => self.traffic().syn_arrives(now, conn),
             TimerEvent::SynResponse { conn, accepted } => {
                 self.traffic().syn_response_arrives(now, conn, accepted)

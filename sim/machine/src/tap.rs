@@ -2,7 +2,7 @@
 
 use crate::ids::HostId;
 use squall_history::SimTime;
-use std::io;
+use std::{fmt, io};
 
 /// An event on a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,6 +40,96 @@ pub struct Wire<'b> {
     pub what: WireEvent<'b>,
 }
 
+/// The reason why a packet reached no socket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Loss {
+    /// The link lost it at random.
+    Dropped,
+    /// It failed its checksum.
+    Corrupted,
+    /// The link was cut.
+    LinkCut,
+    /// Too much data was waiting for the link's bandwidth.
+    LinkFull,
+    /// The receiving host had no power.
+    HostDown,
+    /// No socket was bound to its port.
+    PortClosed,
+    /// The receive buffer was full.
+    BufferFull,
+}
+
+impl fmt::Display for Loss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Loss::Dropped => "lost: dropped by the link",
+            Loss::Corrupted => "lost: corrupted",
+            Loss::LinkCut => "lost: link cut",
+            Loss::LinkFull => "lost: link congested",
+            Loss::HostDown => "lost: host down",
+            Loss::PortClosed => "lost: port closed",
+            Loss::BufferFull => "lost: receive buffer full",
+        })
+    }
+}
+
+/// The result of corrupting a TCP segment.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Corruption {
+    /// The segment fails its checksum, and is retransmitted.
+    Detected,
+    /// The segment arrives with this bit of its first byte flipped.
+    Flipped(u8),
+}
+
+impl fmt::Display for Corruption {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Corruption::Detected => f.write_str("corrupted: bad checksum, retransmitted"),
+            Corruption::Flipped(bit) => write!(f, "corrupted: bit {bit} flipped"),
+        }
+    }
+}
+
+/// An event that concerns a single packet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum PacketEvent<'b> {
+    /// A UDP datagram was sent. A broadcast has one event for each host.
+    DatagramSent {
+        /// The datagram's id, which is unique within a machine.
+        id: u64,
+        /// The source port and the destination port.
+        ports: [u16; 2],
+        /// The payload.
+        bytes: &'b [u8],
+        /// True for the additional copy that a fault has made.
+        is_duplicate: bool,
+    },
+    /// A datagram reached a socket, or was lost.
+    DatagramEnded {
+        /// The id from [`PacketEvent::DatagramSent`].
+        id: u64,
+        /// The reason why it was lost, if it was.
+        loss: Option<Loss>,
+    },
+    /// A fault corrupted a segment whose bytes [`WireEvent::Sent`] has reported.
+    Corrupted {
+        /// The connection's id, as in [`Wire::conn`].
+        conn: u64,
+        /// The sending end, as in [`Wire::end`].
+        end: usize,
+        /// The number of bytes that precede the segment in its stream.
+        offset: u64,
+        /// The time at which the segment, or its retransmission, is due to arrive.
+        arrives: SimTime,
+        /// The result.
+        corruption: Corruption,
+    },
+}
+
 /// An event on a host's disk or clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum DeviceEvent<'n> {
@@ -67,6 +157,9 @@ pub enum DeviceEvent<'n> {
 pub trait Tap: Send + Sync {
     /// Receives an event on a connection.
     fn wire(&self, wire: Wire<'_>);
+
+    /// Receives an event of a packet that travels from one host to another.
+    fn packet(&self, _at: SimTime, _from: HostId, _to: HostId, _event: PacketEvent<'_>) {}
 
     /// Receives an event on a host's disk or clock.
     fn device(&self, at: SimTime, host: HostId, event: DeviceEvent<'_>);

@@ -5,7 +5,7 @@ use crate::{
     node_output::NodeOutput,
 };
 use squall_history::{ClientId, Party, SimTime};
-use squall_machine::{DeviceEvent, HostId, Tap, Wire};
+use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire};
 use squall_wire::{Destination, TraceEvent};
 use std::{
     collections::BTreeMap,
@@ -114,6 +114,12 @@ impl Tap for BinaryTap {
     fn wire(&self, wire: Wire<'_>) {
         if let Some(next) = &self.next {
             next.wire(wire);
+        }
+    }
+
+    fn packet(&self, at: SimTime, from: HostId, to: HostId, event: PacketEvent<'_>) {
+        if let Some(next) = &self.next {
+            next.packet(at, from, to, event);
         }
     }
 

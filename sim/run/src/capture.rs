@@ -2,7 +2,7 @@
 
 use crate::trace::party;
 use squall_history::SimTime;
-use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
+use squall_machine::{Corruption, DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
 use squall_wire::{ConnectionEnd, PacketCapture};
 use std::sync::Mutex;
 
@@ -55,6 +55,37 @@ impl Tap for Capture {
             // Retransmissions do not appear in the capture.
             WireEvent::HeldUp => {}
             WireEvent::Closed(reason) => packets.closed(at, conn, by, reason.is_none()),
+        }
+    }
+
+    fn packet(&self, at: SimTime, from: HostId, to: HostId, event: PacketEvent<'_>) {
+        let mut packets = self.packets.lock().expect("this mutex is never poisoned");
+        match event {
+            PacketEvent::DatagramSent {
+                id, ports, bytes, ..
+            } => {
+                let hosts = [from, to].map(|host| party(host, self.nodes));
+                packets.datagram(at, id, hosts, ports, bytes);
+            }
+            PacketEvent::DatagramEnded {
+                id,
+                loss: Some(loss),
+            } => packets.comment_on_datagram(id, loss.to_string()),
+            PacketEvent::Corrupted {
+                conn,
+                end,
+                offset,
+                corruption,
+                ..
+            } => {
+                let by = [ConnectionEnd::Client, ConnectionEnd::Server][end];
+                let mask = match corruption {
+                    Corruption::Flipped(bit) => 1 << bit,
+                    _ => 0,
+                };
+                packets.corrupted(conn, by, offset, mask, corruption.to_string());
+            }
+            _ => {}
         }
     }
 

@@ -33,7 +33,9 @@ use squall_history::{ClientId, EntryKind, History, NodeId, ProbedState, SimTime,
 use squall_machine::{
     DiskProfile, LinkProfile, Machine, MachineConfig, SimEnv, SimNet, Tap, cpu_clock,
 };
-use squall_scenario::{ClientOptions, Number, Plan, Sticky, faults::Family, yaml::suggest};
+use squall_scenario::{
+    ClientOptions, Framing, Number, Plan, Sticky, faults::Family, yaml::suggest,
+};
 use squall_wire::{PacketCapture, TraceEvent};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::Notify;
@@ -374,6 +376,7 @@ fn run_observed(
     ));
     let (plan, run_recorder) = (plan.clone(), recorder.clone());
     let ran = Machine::run_watched(config, recorder.clone(), move |machine| async move {
+        configure_streams(&machine, plan.profile().framing, &*pack);
         let context = RunContext {
             machine: machine.clone(),
             recorder: run_recorder.clone(),
@@ -416,6 +419,18 @@ fn run_observed(
         stopped: recorded.stopped || holdings.is_some(),
     };
     Ok((run, holdings))
+}
+
+/// Chooses how the network treats the bytes of the system's connections.
+fn configure_streams(machine: &Machine, framing: Framing, pack: &dyn Pack) {
+    // A protocol may rely on TCP's checksum, which turns a corrupted segment into a lost one.
+    if framing == Framing::Opaque {
+        machine.verify_checksums();
+    }
+    // In process, a library reassembles HTTP/2 frames, so the service would never observe pieces.
+    if framing == Framing::Opaque || pack.runs_binaries() {
+        machine.split_streams();
+    }
 }
 
 struct Director {

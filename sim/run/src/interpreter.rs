@@ -6,13 +6,11 @@ use crate::{
     membership::Membership, quorum::QuorumMonitor,
 };
 use squall_effect::{
-    Admin, ClockChange, DiskChange, Effect, FailpointAction, Http2Change, LinkChange, Party,
-    PowerLoss,
+    Admin, ClockChange, DiskChange, Effect, FailpointAction, Http2Change, Party, PowerLoss,
 };
 use squall_history::{
     EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
 };
-use squall_scenario::Framing;
 use std::sync::Arc;
 
 pub(crate) struct Interpreter {
@@ -118,11 +116,6 @@ impl Interpreter {
     fn on_network(&self, effect: Effect) -> Outcome {
         use EffectResult::{Applied, Started, Stopped};
         let (machine, host) = (&self.context.machine, |party| self.context.host(party));
-        // A protocol may rely on TCP's checksum, which turns a corrupted segment into a lost one.
-        let seen = |change| match (change, self.context.plan.profile().framing) {
-            (LinkChange::Corrupt(rate), Framing::Opaque) => LinkChange::Loss(rate),
-            _ => change,
-        };
         match effect {
             Effect::Cut(links) => {
                 links
@@ -139,7 +132,7 @@ impl Interpreter {
             Effect::DegradeLink { links, change } => {
                 links
                     .iter()
-                    .for_each(|(from, to)| machine.shape(host(*from), host(*to), seen(change)));
+                    .for_each(|(from, to)| machine.shape(host(*from), host(*to), change));
                 (
                     vec![],
                     Change::Shape {
@@ -152,7 +145,7 @@ impl Interpreter {
             Effect::RestoreLink { links, change } => {
                 links
                     .iter()
-                    .for_each(|(from, to)| machine.unshape(host(*from), host(*to), seen(change)));
+                    .for_each(|(from, to)| machine.unshape(host(*from), host(*to), change));
                 (
                     vec![],
                     Change::Shape {

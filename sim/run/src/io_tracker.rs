@@ -7,7 +7,7 @@
 use squall_history::{
     ClientId, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, SimTime,
 };
-use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
+use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{Arc, Mutex, MutexGuard},
@@ -98,6 +98,23 @@ impl IoTracker {
         }
     }
 
+    fn sent(&self, from: HostId, to: HostId) {
+        let Err(client) = from.node(self.nodes) else {
+            return;
+        };
+        let (mut seen, client) = (self.seen(), ClientId(client));
+        *seen.sends.entry(client).or_default() += 1;
+        if (to.node(self.nodes)).is_ok_and(|to| seen.targets.get(&client) != Some(&to)) {
+            seen.client_side_routing = true;
+        }
+    }
+
+    fn arrived(&self, from: HostId, to: HostId) {
+        if from != to && from.node(self.nodes).is_ok() && to.node(self.nodes).is_ok() {
+            self.seen().peer_messages = true;
+        }
+    }
+
     /// Returns how many times the client has written to a connection.
     pub(crate) fn sends(&self, client: ClientId) -> u64 {
         self.seen().sends.get(&client).copied().unwrap_or(0)
@@ -127,25 +144,24 @@ impl IoTracker {
 
 impl Tap for IoTracker {
     fn wire(&self, wire: Wire<'_>) {
-        match (
-            wire.what,
-            wire.from.node(self.nodes),
-            wire.to.node(self.nodes),
-        ) {
-            (WireEvent::Arrived(1..), Ok(from), Ok(to)) if from != to => {
-                self.seen().peer_messages = true
-            }
-            (WireEvent::Sent(_), Err(client), to) => {
-                let (mut seen, client) = (self.seen(), ClientId(client));
-                *seen.sends.entry(client).or_default() += 1;
-                if to.is_ok_and(|to| seen.targets.get(&client) != Some(&to)) {
-                    seen.client_side_routing = true;
-                }
-            }
+        match wire.what {
+            WireEvent::Sent(_) => self.sent(wire.from, wire.to),
+            WireEvent::Arrived(1..) => self.arrived(wire.from, wire.to),
             _ => {}
         }
         if let Some(next) = &self.next {
             next.wire(wire);
+        }
+    }
+
+    fn packet(&self, at: SimTime, from: HostId, to: HostId, event: PacketEvent<'_>) {
+        match event {
+            PacketEvent::DatagramSent { .. } => self.sent(from, to),
+            PacketEvent::DatagramEnded { loss: None, .. } => self.arrived(from, to),
+            _ => {}
+        }
+        if let Some(next) = &self.next {
+            next.packet(at, from, to, event);
         }
     }
 

@@ -2,7 +2,7 @@
 
 use squall_effect::Party;
 use squall_history::{ClientId, SimTime};
-use squall_machine::{DeviceEvent, HostId, Tap, Wire, WireEvent};
+use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
 use squall_wire::{
     ConnectionDecoder, ConnectionEnd, Destination, MessageKind, Schema, TraceEvent, link_causes,
 };
@@ -29,10 +29,12 @@ struct TraceState {
     /// For each connection, by id: the party that connected, the party that accepted, and the
     /// decoder that holds their messages.
     dialogues: BTreeMap<u64, ([Party; 2], ConnectionDecoder)>,
-    /// The recorded events other than messages: syncs, timers and log lines.
+    /// The recorded events outside of connections: datagrams, corruption, syncs, timers and log lines.
     others: Vec<TraceEvent>,
     /// The index in `others` of each disk sync in flight, keyed by the host and the id of the sync.
     syncs: BTreeMap<(HostId, u64), usize>,
+    /// The datagrams in flight, by id.
+    datagrams: BTreeMap<u64, TraceEvent>,
 }
 
 impl Trace {
@@ -73,6 +75,7 @@ impl Trace {
                 .collect::<Vec<_>>()
         };
         let mut all: Vec<TraceEvent> = open.flat_map(travels).collect();
+        all.extend(state.datagrams.into_values());
         all.sort_by_key(|event| event.at);
         all
     }
@@ -86,6 +89,7 @@ impl Trace {
     pub(crate) fn take(&self, schema: Option<&Schema>) -> Vec<TraceEvent> {
         let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
         let mut all = state.others;
+        all.extend(state.datagrams.into_values());
         all.retain(|event| self.is_within(event.at, event.arrived));
         for (ends, dialogue) in state.dialogues.values() {
             let messages = dialogue
@@ -153,6 +157,47 @@ impl Tap for Trace {
             WireEvent::Closed(reason) => {
                 dialogue.closed(at, by, reason.map(|reason| reason.to_string()))
             }
+        }
+    }
+
+    fn packet(&self, at: SimTime, from: HostId, to: HostId, event: PacketEvent<'_>) {
+        let mut state = self.state.lock().expect("this mutex is never poisoned");
+        let (from, to) = (self.party(from), self.party(to));
+        match event {
+            PacketEvent::DatagramSent {
+                id,
+                ports,
+                bytes,
+                is_duplicate,
+            } if at <= self.to => {
+                let mut event = TraceEvent::from_datagram(at, [from, to], ports, bytes);
+                event.text += if is_duplicate { " (duplicate)" } else { "" };
+                state.datagrams.insert(id, event);
+            }
+            PacketEvent::DatagramEnded { id, loss } => {
+                let Some(mut event) = state.datagrams.remove(&id) else {
+                    return;
+                };
+                match loss {
+                    None => event.arrived = Some(at),
+                    Some(loss) => event.text += &format!(" ({loss})"),
+                }
+                if self.is_within(event.at, event.arrived) {
+                    state.others.push(event);
+                }
+            }
+            PacketEvent::Corrupted {
+                offset,
+                arrives,
+                corruption,
+                ..
+            } if self.is_within(at, Some(arrives)) => {
+                let text = format!("byte {offset} of the stream {corruption}");
+                let mut event = pending_event(at, from, Destination::Host(to), "TCP", text);
+                event.arrived = Some(arrives);
+                state.others.push(event);
+            }
+            _ => {}
         }
     }
 

@@ -1,7 +1,7 @@
 //! Writes simulated traffic as a pcapng capture for tools such as Wireshark.
 //!
-//! The simulated network carries byte streams, so the TCP segments and their headers are
-//! synthesized. The payloads are real.
+//! The simulated network carries byte streams and datagrams, so the TCP segments and all headers
+//! are synthesized. The payloads are real.
 
 use crate::message::ConnectionEnd;
 use etherparse::PacketBuilder;
@@ -10,11 +10,12 @@ use pcap_file::{
     pcapng::{
         PcapNgBlock, PcapNgWriter,
         blocks::{
-            enhanced_packet::EnhancedPacketBlock,
+            enhanced_packet::{EnhancedPacketBlock, EnhancedPacketOption},
             interface_description::{
                 InterfaceDescriptionBlock, InterfaceDescriptionOption, InterfaceTsResolution,
             },
             name_resolution::{Ipv4Record, NameResolutionBlock, Record},
+            opt_common::CommonOption,
         },
     },
 };
@@ -30,6 +31,15 @@ const CLIENT_PORTS: std::ops::Range<u64> = 32768..60999;
 
 /// The maximum payload of an IPv4 packet, after the IP and TCP headers.
 const SEGMENT_MAX: usize = 65_535 - 40;
+
+/// The maximum payload of an IPv4 packet, after the IP and UDP headers.
+const DATAGRAM_MAX: usize = 65_535 - 28;
+
+struct Packet {
+    at: SimTime,
+    bytes: Vec<u8>,
+    comment: Option<String>,
+}
 
 /// The kind of a TCP segment.
 #[derive(Clone, Copy, PartialEq)]
@@ -49,6 +59,8 @@ struct Connection {
     sent: [u32; 2],
     /// The number of bytes from each end that have reached the peer.
     arrived: [u32; 2],
+    /// For each end, its data packets: the stream offset at which each ends, and its index.
+    data: [Vec<(u64, usize)>; 2],
 }
 
 /// A packet capture that is built up from connection events.
@@ -56,7 +68,9 @@ struct Connection {
 pub struct PacketCapture {
     connections: Lookup<u64, Connection>,
     hosts: BTreeSet<Party>,
-    packets: Vec<(SimTime, Vec<u8>)>,
+    packets: Vec<Packet>,
+    /// The index in `packets` of each datagram, by id.
+    datagrams: Lookup<u64, usize>,
 }
 
 fn addr(party: Party) -> Ipv4Addr {
@@ -65,6 +79,15 @@ fn addr(party: Party) -> Ipv4Addr {
         Party::Client(client) => (1, u64::from(client.0)),
     };
     Ipv4Addr::new(10, net, (number >> 8) as u8, number as u8)
+}
+
+fn udp_packet(hosts: [Party; 2], ports: [u16; 2], bytes: &[u8]) -> Vec<u8> {
+    let [from, to] = hosts.map(|host| addr(host).octets());
+    let udp = PacketBuilder::ipv4(from, to, 64).udp(ports[0], ports[1]);
+    let mut packet = Vec::new();
+    udp.write(&mut packet, &bytes[..bytes.len().min(DATAGRAM_MAX)])
+        .expect("a truncated datagram must fit in one IPv4 packet");
+    packet
 }
 
 impl PacketCapture {
@@ -79,6 +102,7 @@ impl PacketCapture {
                 port,
                 sent: [0; 2],
                 arrived: [0; 2],
+                data: Default::default(),
             },
         );
         self.segment(at, conn, ConnectionEnd::Client, SegmentKind::Syn, &[]);
@@ -123,6 +147,55 @@ impl PacketCapture {
         );
     }
 
+    /// Records a UDP datagram. The hosts and the ports are those of its source and its destination.
+    /// A payload that only IPv6 can carry is truncated.
+    pub fn datagram(
+        &mut self,
+        at: SimTime,
+        id: u64,
+        hosts: [Party; 2],
+        ports: [u16; 2],
+        bytes: &[u8],
+    ) {
+        self.hosts.extend(hosts);
+        self.datagrams.insert(id, self.packets.len());
+        self.push(at, udp_packet(hosts, ports, bytes));
+    }
+
+    /// Attaches a comment, such as the reason for its loss, to the datagram `id`.
+    pub fn comment_on_datagram(&mut self, id: u64, comment: String) {
+        if let Some(index) = self.datagrams.get(&id) {
+            self.packets[*index].comment = Some(comment);
+        }
+    }
+
+    /// Flips the bits `mask` of the byte at `offset` in the stream that the endpoint `by` has sent,
+    /// and attaches a comment to its packet. The packet keeps its original checksum.
+    pub fn corrupted(
+        &mut self,
+        conn: u64,
+        by: ConnectionEnd,
+        offset: u64,
+        mask: u8,
+        comment: String,
+    ) {
+        let Some(connection) = self.connections.get(&conn) else {
+            return;
+        };
+        let data = &connection.data[by as usize];
+        if let Some((end, index)) = data.get(data.partition_point(|(end, _)| *end <= offset)) {
+            let packet = &mut self.packets[*index];
+            let position = packet.bytes.len() - (end - offset) as usize;
+            packet.bytes[position] ^= mask;
+            packet.comment = Some(comment);
+        }
+    }
+
+    fn push(&mut self, at: SimTime, bytes: Vec<u8>) {
+        let comment = None;
+        self.packets.push(Packet { at, bytes, comment });
+    }
+
     fn segment(
         &mut self,
         at: SimTime,
@@ -136,6 +209,7 @@ impl PacketCapture {
             port,
             sent,
             arrived,
+            data,
         }) = self.connections.get_mut(&conn)
         else {
             return;
@@ -165,7 +239,11 @@ impl PacketCapture {
                 SegmentKind::Syn | SegmentKind::SynAck | SegmentKind::Fin
             ));
         sent[mine] = sent[mine].wrapping_add(counts);
-        self.packets.push((at, packet));
+        if !bytes.is_empty() {
+            let start = data[mine].last().map_or(0, |(end, _)| *end);
+            data[mine].push((start + bytes.len() as u64, self.packets.len()));
+        }
+        self.push(at, packet);
     }
 
     /// Writes the capture to `out`, and returns `out`. Timestamps are relative to the start of the
@@ -195,14 +273,17 @@ impl PacketCapture {
         let mut put = |block| writer.write_block(&block).map_err(io::Error::other);
         put(interface.into_block())?;
         put(names.into_block())?;
-        for (at, packet) in &self.packets {
-            let (timestamp, original_len) = (Duration::from_nanos(at.0), packet.len() as u32);
+        for Packet { at, bytes, comment } in &self.packets {
+            let comment = comment
+                .as_deref()
+                .map(|text| CommonOption::Comment(text.into()));
+            let (timestamp, original_len) = (Duration::from_nanos(at.0), bytes.len() as u32);
             put(EnhancedPacketBlock {
                 interface_id: 0,
                 timestamp,
                 original_len,
-                data: packet.into(),
-                options: vec![],
+                data: bytes.into(),
+                options: Vec::from_iter(comment.map(EnhancedPacketOption::Common)),
             }
             .into_block())?;
         }

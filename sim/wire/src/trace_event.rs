@@ -57,6 +57,26 @@ const BYTES_SHOWN: usize = 64;
 const TEXT_SHOWN: usize = 300;
 
 impl TraceEvent {
+    /// Creates the trace event for a UDP datagram that has not arrived yet. The hosts and the ports
+    /// are those of its source and its destination.
+    pub fn from_datagram(
+        at: SimTime,
+        [from, to]: [Party; 2],
+        [source, destination]: [u16; 2],
+        bytes: &[u8],
+    ) -> TraceEvent {
+        TraceEvent {
+            at,
+            from,
+            to: Destination::Host(to),
+            arrived: None,
+            held_up: false,
+            about: "UDP".to_string(),
+            text: format!("{source} > {destination} {}", format_body(bytes)),
+            because: None,
+        }
+    }
+
     /// Creates the trace event for a message on a connection between `client` and `server`.
     pub fn from_message(
         message: &Message,

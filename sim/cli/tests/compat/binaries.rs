@@ -24,16 +24,8 @@ fn released_clients_runs_and_regressions_of_a_binary_detect_its_lost_write() {
     let dir = stored(THIRD);
     compile_programs(&dir);
     let fingerprint = "linearizable/no-order";
-    for command in [
-        "replay kept-run-binary --system store.yaml",
-        "run restart.yaml --seed 1 --system store-http.yaml",
-    ] {
-        assert_eq!(
-            json(&dir, command, 1)["fingerprint"],
-            fingerprint,
-            "{command}"
-        );
-    }
+    let replayed = json(&dir, "replay kept-run-binary --system store.yaml", 1);
+    assert_eq!(replayed["fingerprint"], fingerprint);
     let sweep = json(
         &dir,
         "sweep regressions-binary --system store.yaml --jobs 1",
@@ -45,4 +37,21 @@ fn released_clients_runs_and_regressions_of_a_binary_detect_its_lost_write() {
     let recorded = &documents(&read(&dir, "kept-run-binary/verdict.json"))[0];
     let at = "/checkers/linearizable/at_ns";
     assert_eq!(checked.pointer(at).unwrap(), recorded.pointer(at).unwrap());
+}
+
+/// The released server lacks `SO_REUSEADDR`, so the connections that HTTP clients keep open would
+/// prevent its restart, as on Linux.
+#[test]
+fn released_http_templates_detect_the_lost_write_once_the_server_reuses_its_address() {
+    let dir = stored(THIRD);
+    let fix = "setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, 4); if (bind(";
+    let source = read(&dir, "server.c").replace("if (bind(", fix);
+    std::fs::write(dir.path().join("server.c"), source).unwrap();
+    compile_programs(&dir);
+    let run = json(
+        &dir,
+        "run restart.yaml --seed 1 --system store-http.yaml",
+        1,
+    );
+    assert_eq!(run["fingerprint"], "linearizable/no-order");
 }

@@ -37,6 +37,7 @@ static int serve(int is_lossy) {
     static char set[4000], queue[500][32];
     int head = 0, tail = 0, writes = 0, listener = socket(AF_INET, SOCK_STREAM, 0);
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     if (bind(listener, (void *)&address, sizeof address) || listen(listener, 16)) return 1;
     for (;;) {
         char line[256], op[32] = "", value[32] = "", result[4096] = "null";

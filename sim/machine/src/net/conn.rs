@@ -1,6 +1,6 @@
 //! The state of a TCP connection: its two ends, and the segments that each end has sent.
 
-use super::{ORPHAN_TIMEOUT, RETRANSMIT_TIMEOUT, WINDOW};
+use super::{ORPHAN_TIMEOUT, RETRANSMIT_TIMEOUT, WINDOW, options::TcpOptions};
 use crate::queue::Key;
 use squall_history::SimTime;
 use std::{collections::VecDeque, io, net::SocketAddr, task::Waker, time::Duration};
@@ -61,6 +61,8 @@ pub(super) struct Pipe {
     /// acknowledgements did not get through.
     pub(super) unreported: usize,
     pub(super) last_arrival: SimTime,
+    /// The time at which the link delivers the latest transmission, if that is split into pieces.
+    pub(super) transmission_arrives: SimTime,
     pub(super) fin_queued: bool,
     pub(super) stall: Option<Stall>,
     pub(super) ack_stall: Option<Stall>,
@@ -123,6 +125,24 @@ pub(super) struct End {
     pub(super) is_shut_down: bool,
     /// The number of written bytes that are held back until a blocking sync completes.
     pub(super) held: usize,
+    pub(super) options: TcpOptions,
+    /// The number of bytes that may be unread or in flight, and the highest value that it has had.
+    window: usize,
+    pub(super) largest_window: usize,
+    /// True if the process has announced that more data follows its writes.
+    pub(super) has_more: bool,
+    /// The written bytes that wait to fill a packet, and the timer that ends their wait.
+    pub(super) corked: Vec<u8>,
+    pub(super) cork_timer: Option<Key>,
+    /// True while the listener hides this end, because the peer has sent nothing.
+    pub(super) is_deferred: bool,
+    /// True once this end has entered its listener's queue.
+    pub(super) is_admitted: bool,
+    /// True if this end sent its FIN before it received one.
+    pub(super) closed_first: bool,
+    /// The time at which the socket handle was dropped.
+    pub(super) closed_at: Option<SimTime>,
+    pub(super) has_sent_reset: bool,
     pub(super) user_timeout: Option<Duration>,
     /// True if closing this end sends a reset instead of a FIN.
     pub(super) resets_on_close: bool,
@@ -149,6 +169,17 @@ impl End {
             is_owned: false,
             is_shut_down: false,
             held: 0,
+            options: TcpOptions::default(),
+            window: WINDOW,
+            largest_window: WINDOW,
+            has_more: false,
+            corked: Vec::new(),
+            cork_timer: None,
+            is_deferred: false,
+            is_admitted: false,
+            closed_first: false,
+            closed_at: None,
+            has_sent_reset: false,
             user_timeout: None,
             resets_on_close: false,
             keepalive: None,
@@ -161,7 +192,23 @@ impl End {
 
     /// Returns the number of bytes that may be written now.
     pub(super) fn send_capacity(&self) -> usize {
-        WINDOW.saturating_sub(self.pipe.unacked + self.held)
+        self.window
+            .saturating_sub(self.pipe.unacked + self.held + self.corked.len())
+    }
+
+    /// Returns the number of bytes that can be read now.
+    pub(super) fn unread(&self) -> usize {
+        let received: usize = self.inbox.iter().map(Vec::len).sum();
+        received.saturating_sub(self.consumed)
+    }
+
+    pub(super) fn is_corked(&self) -> bool {
+        self.options.is_corked || self.has_more
+    }
+
+    /// Returns whether a reset, a timeout or a power loss has ended the connection at this end.
+    pub(super) fn is_forgotten(&self) -> bool {
+        self.state == EndState::Gone || self.error.is_some() || self.has_sent_reset
     }
 
     /// Returns how long sent data may stay unacknowledged before the connection fails.
@@ -200,4 +247,33 @@ impl End {
 /// A TCP connection. End 0 is the side that connected, and end 1 is the side that accepted.
 pub(super) struct Conn {
     pub(super) ends: [End; 2],
+    pub(super) opened: SimTime,
+}
+
+impl Conn {
+    /// Replaces the settings of `end`, and resizes the windows of both directions.
+    pub(super) fn set_options(&mut self, end: usize, options: TcpOptions) {
+        self.ends[end].options = options;
+        for end in [0, 1] {
+            let receive_buffer = self.ends[1 - end].options.receive_buffer;
+            let this = &mut self.ends[end];
+            let window = this.options.send_buffer + receive_buffer;
+            if let Some(writer) = this.writer.take_if(|_| window > this.window) {
+                writer.wake();
+            }
+            (this.window, this.largest_window) = (window, window.max(this.largest_window));
+        }
+    }
+
+    /// Returns the largest payload of a packet in bytes. The defaults are Linux's for a new
+    /// connection on loopback, and for an MTU of 1,500 bytes.
+    pub(super) fn max_segment(&self) -> usize {
+        let default = match self.ends[0].addr {
+            _ if self.ends[0].host == self.ends[1].host => 32_741,
+            SocketAddr::V4(_) => 1_448,
+            SocketAddr::V6(_) => 1_428,
+        };
+        let limits = self.ends.iter().filter_map(|end| end.options.max_segment);
+        limits.fold(default, usize::min).max(1)
+    }
 }

@@ -81,6 +81,7 @@ mod tests {
         let conn = |host| {
             move || Conn {
                 ends: [0, 1].map(|_| End::new(host, 1, addr, EndState::Open)),
+                opened: squall_history::SimTime(0),
             }
         };
         let mut conns = Conns::default();

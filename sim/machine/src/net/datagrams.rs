@@ -21,6 +21,10 @@ pub struct Datagram {
     pub to: SocketAddr,
     /// The payload.
     pub bytes: Vec<u8>,
+    /// The time to live, or hop limit. No router lies between two hosts, so it never decreases.
+    pub hops: u8,
+    /// The type of service, or traffic class.
+    pub class: u8,
 }
 
 /// The settings of a UDP socket.
@@ -35,6 +39,8 @@ pub struct UdpOptions {
     pub multicast_loop: bool,
     /// If true, other sockets with this setting may be bound to the same address.
     pub is_shared: bool,
+    /// If true, the socket learns of a closed port even if it is not connected.
+    pub receives_errors: bool,
 }
 
 impl Default for UdpOptions {
@@ -45,6 +51,7 @@ impl Default for UdpOptions {
             groups: BTreeSet::new(),
             multicast_loop: true,
             is_shared: false,
+            receives_errors: false,
         }
     }
 }
@@ -58,20 +65,22 @@ pub(super) struct Endpoint {
     pub(super) peer: Option<SocketAddr>,
     pub(super) inbox: VecDeque<Datagram>,
     /// The space in bytes that `inbox` takes.
-    used: usize,
+    pub(super) used: usize,
     /// True if the peer has reported that its port is closed, and no call has returned that yet.
     pub(super) is_refused: bool,
     pub(super) waker: Waker,
 }
 
 impl Endpoint {
-    /// Adds a datagram to the receive buffer, unless that is full.
-    pub(super) fn push(&mut self, datagram: Datagram) {
-        if self.used < self.options.receive_buffer {
+    /// Adds a datagram to the receive buffer, unless that is full. Returns whether it did.
+    pub(super) fn push(&mut self, datagram: Datagram) -> bool {
+        let fits = self.used < self.options.receive_buffer;
+        if fits {
             self.used += datagram.bytes.len() + OVERHEAD;
             self.inbox.push_back(datagram);
             self.waker.wake_by_ref();
         }
+        fits
     }
 
     pub(super) fn pop(&mut self) -> Option<Datagram> {

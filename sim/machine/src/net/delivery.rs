@@ -10,7 +10,10 @@ use super::{
     datagrams::{Datagram, Packet},
     traffic::Traffic,
 };
-use crate::queue::TimerEvent;
+use crate::{
+    queue::TimerEvent,
+    tap::{Loss, PacketEvent},
+};
 use squall_history::SimTime;
 use std::net::SocketAddr;
 
@@ -32,7 +35,11 @@ impl Traffic<'_> {
         let targets: Vec<usize> = match () {
             _ if ip.is_loopback() => vec![host],
             _ if is_for_all_hosts(datagram.to) => (0..self.net.nics.len())
-                .filter(|to| *to != host || multicast_loop || !ip.is_multicast())
+                .filter(|to| match *to == host {
+                    _ if !ip.is_multicast() => true,
+                    true => multicast_loop,
+                    false => datagram.hops > 0,
+                })
                 .collect(),
             _ => self.net.host_of(ip).into_iter().collect(),
         };
@@ -42,59 +49,86 @@ impl Traffic<'_> {
     }
 
     fn send_packet(&mut self, now: SimTime, from: usize, to: usize, packet: Packet) {
-        // As on Linux, a packet for the same host is delivered before the call returns.
-        if from == to {
-            return self.deliver(now, from, to, packet);
-        }
-        if self.net.is_cut(from, to) {
-            return;
-        }
-        let len = match &packet {
-            Packet::Data(datagram) => datagram.bytes.len(),
-            Packet::Unreachable { .. } => 0,
+        let arrivals = match &packet {
+            _ if from == to => vec![Ok(now)],
+            _ if self.net.is_cut(from, to) => vec![Err(Loss::LinkCut)],
+            Packet::Data(data) => self.net.datagram_arrivals(now, from, to, data.bytes.len()),
+            Packet::Unreachable { .. } => self.net.datagram_arrivals(now, from, to, 0),
         };
-        for arrives in self.net.datagram_arrivals(now, from, to, len) {
+        for (copy, arrival) in arrivals.into_iter().enumerate() {
             let id = self.net.datagrams.new_id();
+            if let Packet::Data(datagram) = &packet {
+                let event = PacketEvent::DatagramSent {
+                    id,
+                    ports: [datagram.from.port(), datagram.to.port()],
+                    bytes: &datagram.bytes,
+                    is_duplicate: copy > 0,
+                };
+                self.net.emit_packet(now, from, to, event);
+            }
             let in_flight = &mut self.net.datagrams.in_flight;
             in_flight.insert(id, (from, to, packet.clone()));
-            self.queue.push(arrives, TimerEvent::Datagram { id });
+            match arrival {
+                Ok(at) if from != to => _ = self.queue.push(at, TimerEvent::Datagram { id }),
+                // As on Linux, a packet for the same host is delivered before the call returns.
+                _ => self.finish_packet(now, id, arrival.err()),
+            }
         }
     }
 
     pub(crate) fn datagram_arrives(&mut self, now: SimTime, id: u64) {
+        let (from, to, _) = self.net.datagrams.in_flight[&id];
+        let cut = self.net.is_cut(from, to).then_some(Loss::LinkCut);
+        let down = (!self.net.nics[to].powered).then_some(Loss::HostDown);
+        self.finish_packet(now, id, cut.or(down));
+    }
+
+    /// Takes a packet off its link, and delivers it unless it is lost.
+    fn finish_packet(&mut self, now: SimTime, id: u64, loss: Option<Loss>) {
         let packet = self.net.datagrams.in_flight.remove(&id);
-        let (from, to, packet) = packet.expect("a packet must arrive only once");
-        if !self.net.is_cut(from, to) && self.net.nics[to].powered {
-            self.deliver(now, from, to, packet);
+        match packet.expect("a packet must arrive only once") {
+            (from, to, Packet::Data(datagram)) => {
+                let loss = loss.or_else(|| self.deliver(now, from, to, datagram).err());
+                let event = PacketEvent::DatagramEnded { id, loss };
+                self.net.emit_packet(now, from, to, event);
+            }
+            (_, _, Packet::Unreachable { .. }) if loss.is_some() => {}
+            (_, to, Packet::Unreachable { sender, closed }) => {
+                for socket in self.net.datagrams.receivers(to, closed, sender) {
+                    if socket.peer.is_some() || socket.options.receives_errors {
+                        socket.is_refused = true;
+                        socket.waker.wake_by_ref();
+                    }
+                }
+            }
         }
     }
 
-    fn deliver(&mut self, now: SimTime, from: usize, to: usize, packet: Packet) {
-        let datagram = match packet {
-            Packet::Data(datagram) => datagram,
-            Packet::Unreachable { sender, closed } => {
-                let sockets = self.net.datagrams.receivers(to, closed, sender);
-                for socket in sockets.into_iter().filter(|socket| socket.peer.is_some()) {
-                    socket.is_refused = true;
-                    socket.waker.wake_by_ref();
-                }
-                return;
-            }
-        };
+    fn deliver(
+        &mut self,
+        now: SimTime,
+        from: usize,
+        to: usize,
+        datagram: Datagram,
+    ) -> Result<(), Loss> {
         let (sender, target) = (datagram.from, datagram.to);
         let mut sockets = self.net.datagrams.receivers(to, sender, target);
-        if is_for_all_hosts(target) {
-            return (sockets.into_iter()).for_each(|socket| socket.push(datagram.clone()));
-        }
-        let best = sockets.iter().map(|socket| socket.specificity()).max();
-        sockets.retain(|socket| Some(socket.specificity()) == best);
-        match sockets.len() {
-            0 => {
+        if sockets.is_empty() {
+            if !is_for_all_hosts(target) {
                 let closed = target;
                 self.send_packet(now, to, from, Packet::Unreachable { sender, closed });
             }
-            // Among sockets that share an address, each sender always reaches the same one.
-            count => sockets[(from + usize::from(sender.port())) % count].push(datagram),
+            return Err(Loss::PortClosed);
         }
+        let is_received = if is_for_all_hosts(target) {
+            (sockets.into_iter()).fold(false, |any, socket| any | socket.push(datagram.clone()))
+        } else {
+            let best = sockets.iter().map(|socket| socket.specificity()).max();
+            sockets.retain(|socket| Some(socket.specificity()) == best);
+            // Among sockets that share an address, each sender always reaches the same one.
+            let index = (from + usize::from(sender.port())) % sockets.len();
+            sockets[index].push(datagram)
+        };
+        is_received.then_some(()).ok_or(Loss::BufferFull)
     }
 }

@@ -1,10 +1,11 @@
 //! Listening and connecting: the SYN, its response, its retries and the accept queue.
 
 use super::{
-    BACKLOG, CONNECT_TIMEOUT,
+    RTO_MAX,
     address::{Binding, EPHEMERAL_PORTS, destination},
     conn::{Body, Conn, End, EndState},
     network::{Attempt, Connecting},
+    options::TcpOptions,
     traffic::Traffic,
 };
 use crate::{ids::ConnId, queue::TimerEvent, tap::WireEvent};
@@ -65,8 +66,28 @@ impl Traffic<'_> {
                 conn.ends[1].state = EndState::Gone;
             }
             self.send_reset(now, id, 1);
-            self.reap(id);
+            self.reap(now, id);
         }
+    }
+
+    /// Returns the source address for a connection to `remote`: `bound`, with the host's address
+    /// for a wildcard, and for port 0 a port on which nothing listens.
+    fn source(&mut self, host: usize, bound: Option<SocketAddr>, remote: SocketAddr) -> SocketAddr {
+        let nic = &mut self.net.nics[host];
+        let ip = bound
+            .map(|bound| bound.ip())
+            .filter(|ip| !ip.is_unspecified());
+        let port = bound.map_or(0, |bound| bound.port());
+        let mut local = SocketAddr::new(ip.unwrap_or(nic.source_for(remote.ip())), port);
+        if port == 0 {
+            for _ in EPHEMERAL_PORTS {
+                local.set_port(nic.take_port());
+                if self.net.listening.receiving(host, local).is_none() {
+                    break;
+                }
+            }
+        }
+        local
     }
 
     /// Starts to connect from the address `bound`, or else from an ephemeral port.
@@ -77,17 +98,12 @@ impl Traffic<'_> {
         incarnation: u32,
         bound: Option<SocketAddr>,
         remote: SocketAddr,
+        options: TcpOptions,
     ) -> ConnId {
         let id = ConnId(self.net.next_conn);
         self.net.next_conn += 1;
-        let (remote, nic) = (destination(remote), &mut self.net.nics[host]);
-        let source = bound
-            .map(|bound| bound.ip())
-            .filter(|ip| !ip.is_unspecified());
-        let local = SocketAddr::new(
-            source.unwrap_or(nic.source_for(remote.ip())),
-            bound.map_or_else(|| nic.take_port(), |bound| bound.port()),
-        );
+        let remote = destination(remote);
+        let local = self.source(host, bound, remote);
         let target = match remote.ip().is_loopback() {
             true => Some(host),
             false => self.net.host_of(remote.ip()),
@@ -100,6 +116,7 @@ impl Traffic<'_> {
             remote,
             target,
             started: now,
+            options,
             rto: SYN_RTO,
             retry: None,
             waker: None,
@@ -113,12 +130,26 @@ impl Traffic<'_> {
         id
     }
 
+    /// Completes a handshake within one host now, as Linux does before `connect` returns.
+    pub(super) fn finish_local_handshake(&mut self, now: SimTime, id: ConnId) {
+        let attempt = &self.net.connecting[&id];
+        if attempt.target == Some(attempt.host)
+            && let Some(accepted) = self.answer_syn(now, id)
+        {
+            self.syn_response_arrives(now, id, accepted);
+            if let Some(hello) = self.conn(id).and_then(|c| c.ends[0].pipe.queue.front_mut()) {
+                hello.arrives = now;
+                self.segments_arrive(now, id, 0);
+            }
+        }
+    }
+
     fn send_syn(&mut self, now: SimTime, id: ConnId) {
         let Some(c) = self.net.connecting.get_mut(&id) else {
             return;
         };
-        let (from, target, rto, deadline) = (c.host, c.target, c.rto, c.started + CONNECT_TIMEOUT);
-        c.rto *= 2;
+        let (from, target, rto, deadline) = (c.host, c.target, c.rto, c.deadline());
+        c.rto = (rto * 2).min(RTO_MAX);
         c.retry = Some(
             self.queue
                 .push((now + rto).min(deadline), TimerEvent::SynRetry { conn: id }),
@@ -139,7 +170,7 @@ impl Traffic<'_> {
         if c.attempt != Attempt::Waiting {
             return;
         }
-        match now >= c.started + CONNECT_TIMEOUT {
+        match now >= c.deadline() {
             true => self.finish_attempt(now, id, Attempt::Failed(io::ErrorKind::TimedOut)),
             false => self.send_syn(now, id),
         }
@@ -167,32 +198,41 @@ impl Traffic<'_> {
         }
     }
 
-    pub(crate) fn syn_arrives(&mut self, now: SimTime, id: ConnId) {
-        let Some(c) = self.net.connecting.get(&id) else {
-            return;
-        };
-        let Some(to) = c.target else { return };
-        let (from, local, remote, incarnation) = (c.host, c.local, c.remote, c.incarnation);
-        if self.net.is_cut(from, to) || !self.net.nics[to].powered {
-            return;
+    /// Returns whether the target accepts a SYN, or `None` if it does not respond.
+    fn answer_syn(&mut self, now: SimTime, id: ConnId) -> Option<bool> {
+        let c = self.net.connecting.get(&id)?;
+        let to = c.target?;
+        if self.net.is_cut(c.host, to) || !self.net.nics[to].powered {
+            return None;
         }
-        let refuses = self.net.refuses(to) && !remote.ip().is_loopback();
-        let accepted = match self.net.listening.receiving(to, remote) {
-            _ if refuses => false,
-            None => false,
-            Some(listening) if listening.ready.len() >= BACKLOG => return,
-            Some(listening) => {
-                let server = listening.incarnation;
-                self.net.conns.insert_new(id, || Conn {
-                    // Neither application owns its end yet.
-                    ends: [
-                        End::new(from, incarnation, local, EndState::Open),
-                        End::new(to, server, remote, EndState::Open),
-                    ],
-                });
-                true
-            }
+        let refuses = self.net.refuses(to) && !c.remote.ip().is_loopback();
+        let listening = self.net.listening.receiving(to, c.remote);
+        let Some(listening) = listening.filter(|_| !refuses) else {
+            return Some(false);
         };
+        if listening.is_full() {
+            return None;
+        }
+        self.net.conns.insert_new(id, || {
+            // Neither application owns its end yet.
+            let ends = [
+                End::new(c.host, c.incarnation, c.local, EndState::Open),
+                End::new(to, listening.incarnation, c.remote, EndState::Open),
+            ];
+            let mut conn = Conn { ends, opened: now };
+            conn.set_options(0, c.options);
+            conn.set_options(1, listening.options);
+            conn
+        });
+        Some(true)
+    }
+
+    pub(crate) fn syn_arrives(&mut self, now: SimTime, id: ConnId) {
+        let Some(accepted) = self.answer_syn(now, id) else {
+            return;
+        };
+        let c = &self.net.connecting[&id];
+        let (from, to) = (c.host, c.target.expect("a host has responded"));
         let arrives = self.net.link(to, from).transit(now, id.0, 0).0;
         self.queue
             .push(arrives, TimerEvent::SynResponse { conn: id, accepted });
@@ -226,14 +266,41 @@ impl Traffic<'_> {
         self.net
             .listening
             .receiving(conn.ends[1].host, conn.ends[1].addr)
-            .is_some_and(|l| l.ready.len() >= BACKLOG)
+            .is_some_and(|listening| listening.is_full())
     }
 
     /// Completes the handshake at the accepting host.
     pub(super) fn hello_arrives(&mut self, now: SimTime, id: ConnId) {
-        let Some(conn) = self.net.conns.get(id) else {
+        let Some(conn) = self.conn(id) else { return };
+        let delay = conn.ends[1].options.accept_delay;
+        if delay.is_zero() {
+            return self.admit(now, id);
+        }
+        conn.ends[1].is_deferred = true;
+        self.queue.push(now + delay, TimerEvent::Admit { conn: id });
+    }
+
+    /// Stops hiding a connection from its listener, although the peer has sent nothing.
+    pub(crate) fn accept_delay_ends(&mut self, now: SimTime, id: ConnId) {
+        let Some(conn) = self.conn(id).filter(|conn| conn.ends[1].is_deferred) else {
             return;
         };
+        if conn.ends[1].is_forgotten() {
+            self.close(now, id, 1);
+        } else if self.backlog_is_full(id) {
+            self.queue
+                .push(now + SYN_RTO, TimerEvent::Admit { conn: id });
+        } else {
+            self.admit(now, id);
+        }
+    }
+
+    /// Adds a connection to its listener's queue, or resets it if the listener is gone.
+    pub(super) fn admit(&mut self, now: SimTime, id: ConnId) {
+        let Some(conn) = self.net.conns.get_mut(id) else {
+            return;
+        };
+        (conn.ends[1].is_deferred, conn.ends[1].is_admitted) = (false, true);
         let (addr, incarnation, open) = (
             conn.ends[1].addr,
             conn.ends[1].incarnation,
@@ -242,7 +309,7 @@ impl Traffic<'_> {
         match self.net.listening.receiving(conn.ends[1].host, addr) {
             Some(listening) if open && listening.incarnation == incarnation => {
                 assert!(
-                    listening.ready.len() < BACKLOG,
+                    !listening.is_full(),
                     "cannot add {id:?} to the accept queue of {addr}: it is full"
                 );
                 listening.ready.push_back(id);

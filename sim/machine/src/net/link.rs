@@ -1,5 +1,6 @@
 //! A directed link between two hosts. Each link has its own random stream.
 
+use crate::tap::{Corruption, Loss};
 use squall_effect::{LinkChange, Probability};
 use squall_history::{SeededStream, SimTime};
 use std::time::Duration;
@@ -39,6 +40,8 @@ pub(crate) struct Link {
     /// The changes made by active faults. Their effects are combined.
     changes: Vec<LinkChange>,
     cuts: u32,
+    /// If true, a corrupted segment is lost instead of being delivered.
+    pub(super) verifies_checksums: bool,
     free_at: SimTime,
     /// The time before which no further datagram arrives, so that varying latencies keep their order.
     last_datagram: SimTime,
@@ -51,6 +54,7 @@ impl Link {
             profile,
             changes: Vec::new(),
             cuts: 0,
+            verifies_checksums: false,
             free_at: SimTime(0),
             last_datagram: SimTime(0),
             rng,
@@ -169,18 +173,18 @@ impl Link {
         self.free_at
     }
 
-    /// Returns the arrival times of a datagram of `bytes` bytes that is sent now: none if it is
-    /// lost, and two if it is duplicated. Only `Delay` and `Reorder` faults change the order of
+    /// Returns the arrival time of a datagram of `bytes` bytes that is sent now, or why it is lost.
+    /// A duplicated one has two results. Only `Delay` and `Reorder` faults change the order of
     /// datagrams. A corrupted datagram fails its checksum, and so is lost.
     pub(super) fn datagram_arrivals(
         &mut self,
         now: SimTime,
         bytes: usize,
         rng: &mut SeededStream,
-    ) -> Vec<SimTime> {
+    ) -> Vec<Result<SimTime, Loss>> {
         let copies = 1 + usize::from(self.should_duplicate(rng));
         (0..copies)
-            .filter_map(|_| self.datagram_arrival(now, bytes, rng))
+            .map(|_| self.datagram_arrival(now, bytes, rng))
             .collect()
     }
 
@@ -189,9 +193,9 @@ impl Link {
         now: SimTime,
         bytes: usize,
         rng: &mut SeededStream,
-    ) -> Option<SimTime> {
+    ) -> Result<SimTime, Loss> {
         if self.free_at > now + QUEUE_DELAY_MAX {
-            return None;
+            return Err(Loss::LinkFull);
         }
         let latency = rng.duration(self.profile.latency_min, self.profile.latency_max);
         let mut arrives = self.depart(now, bytes) + latency;
@@ -203,15 +207,19 @@ impl Link {
                 LinkChange::Delay(by) | LinkChange::Reorder(by) => {
                     arrives = arrives + rng.duration(by.min, by.max);
                 }
-                LinkChange::Corrupt(rate) if occurs(*rate, &mut entropy) => return None,
+                LinkChange::Corrupt(rate)
+                    if !self.verifies_checksums && occurs(*rate, &mut entropy) =>
+                {
+                    return Err(Loss::Corrupted);
+                }
                 _ => {}
             }
         }
-        (!self.is_lost(&mut entropy)).then_some(arrives)
+        self.loss(&mut entropy).map_or(Ok(arrives), Err)
     }
 
-    /// Returns the arrival time of a segment of `bytes` bytes that is sent now, and the bit to flip
-    /// if the segment is corrupted.
+    /// Returns the arrival time of a segment of `bytes` bytes that is sent now, and how it is
+    /// corrupted, if at all.
     ///
     /// Every segment takes exactly three random values, for its latency, its losses and its extra
     /// delays. Profiles and faults therefore never shift the values that later segments get.
@@ -220,7 +228,7 @@ impl Link {
         now: SimTime,
         connection: u64,
         bytes: usize,
-    ) -> (SimTime, Option<u32>) {
+    ) -> (SimTime, Option<Corruption>) {
         let latency = self
             .rng
             .duration(self.profile.latency_min, self.profile.latency_max);
@@ -255,33 +263,36 @@ impl Link {
                 None
             }
         });
-        let flips = corrupt
-            .any(|rate| occurs(*rate, &mut delay_entropy))
-            .then_some((delay_entropy >> 61) as u32);
+        let flips =
+            !self.verifies_checksums && corrupt.any(|rate| occurs(*rate, &mut delay_entropy));
+        let mut corruption = flips.then_some(Corruption::Flipped((delay_entropy >> 61) as u8));
         let mut rto = self.rto();
-        while self.is_lost(&mut entropy) && rto < LOSS_RTO_MAX {
+        while let Some(loss) = self.loss(&mut entropy).filter(|_| rto < LOSS_RTO_MAX) {
+            if loss == Loss::Corrupted {
+                corruption = Some(Corruption::Detected);
+            }
             arrives = arrives + rto;
             rto *= 2;
         }
-        (arrives, flips)
+        (arrives, corruption)
     }
 
     /// Decides whether one transmission is lost, using the link's base loss rate and the loss rates
     /// of active faults.
-    fn is_lost(&self, entropy: &mut u64) -> bool {
+    fn loss(&self, entropy: &mut u64) -> Option<Loss> {
         let faults = self.changes.iter().filter_map(|change| match change {
-            LinkChange::Loss(rate) => Some(*rate),
+            LinkChange::Loss(rate) => Some((*rate, Loss::Dropped)),
+            LinkChange::Corrupt(rate) if self.verifies_checksums => Some((*rate, Loss::Corrupted)),
             LinkChange::Delay(_)
             | LinkChange::Bandwidth(_)
             | LinkChange::Reorder(_)
             | LinkChange::Corrupt(_)
             | LinkChange::Duplicate(_) => None,
         });
-        let lossy = |ratio: &Probability| ratio.numerator > 0;
-        std::iter::once(self.profile.loss)
+        std::iter::once((self.profile.loss, Loss::Dropped))
             .chain(faults)
-            .filter(lossy)
-            .any(|ratio| occurs(ratio, entropy))
+            .find(|(rate, _)| rate.numerator > 0 && occurs(*rate, entropy))
+            .map(|(_, loss)| loss)
     }
 }
 

@@ -1,6 +1,11 @@
 //! The listening sockets of all hosts, and which one receives a connection to a given address.
 
-use super::address::Binding;
+use super::{
+    BACKLOG,
+    address::Binding,
+    options::TcpOptions,
+    states::{TcpInfo, TcpState},
+};
 use crate::ids::ConnId;
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -12,10 +17,17 @@ use std::{
 pub(super) struct Listening {
     binding: Binding,
     pub(super) incarnation: u32,
+    pub(super) options: TcpOptions,
     pub(super) ready: VecDeque<ConnId>,
     /// The wakers of the tasks that wait in `accept`, keyed by a number that identifies each
     /// waiter.
     pub(super) waiters: BTreeMap<u64, Waker>,
+}
+
+impl Listening {
+    pub(super) fn is_full(&self) -> bool {
+        self.ready.len() >= self.options.backlog.min(BACKLOG)
+    }
 }
 
 /// Listeners by host and bound address. Loopback and wildcard addresses exist on every host.
@@ -54,6 +66,14 @@ impl Listeners {
             .collect()
     }
 
+    pub(super) fn on_host(&self, host: usize) -> impl Iterator<Item = TcpInfo> {
+        let own = self.0.iter().filter(move |((on, _), _)| *on == host);
+        own.map(|((_, addr), listening)| TcpInfo {
+            receive_queue: listening.ready.len(),
+            ..TcpInfo::new(TcpState::Listen, *addr, listening.options)
+        })
+    }
+
     /// Returns the number of listeners on all hosts.
     pub(super) fn count(&self) -> usize {
         self.0.len()
@@ -65,6 +85,7 @@ impl Listeners {
             Listening {
                 binding,
                 incarnation,
+                options: TcpOptions::default(),
                 ready: VecDeque::new(),
                 waiters: BTreeMap::new(),
             },

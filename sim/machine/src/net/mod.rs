@@ -12,7 +12,7 @@
 //! without power is silent. A segment for an unknown connection causes a reset, and a listener
 //! with a full backlog drops SYNs.
 //!
-//! IP, packets, congestion control and selective acknowledgement are not modelled. An
+//! IP, congestion control and selective acknowledgement are not modelled. An
 //! acknowledgement takes no time, but it needs the reverse link. While that link is cut, the
 //! sender's window fills and its retransmission timer runs.
 
@@ -20,15 +20,20 @@ mod address;
 mod conn;
 mod conns;
 mod contacted;
+mod cork;
 mod datagrams;
 mod delivery;
 mod handshake;
 mod held;
+mod inspect;
 mod keepalive;
 mod link;
 mod listeners;
 mod network;
+mod options;
+mod pieces;
 mod readiness;
+mod states;
 mod stream;
 mod teardown;
 mod traffic;
@@ -37,16 +42,19 @@ mod udp;
 pub use address::{BROADCAST, Binding, host_ipv6, is_broadcast};
 pub use conn::Keepalive;
 pub use datagrams::{Datagram, UdpOptions};
+pub use inspect::Lingering;
 pub use link::LinkProfile;
 pub(crate) use network::{Network, Nic};
+pub use options::TcpOptions;
 pub use readiness::StreamStatus;
+pub use states::{TcpInfo, TcpState};
 pub use stream::{SimListener, SimNet, SimStream};
 pub(crate) use traffic::Traffic;
 pub use udp::SimUdpSocket;
 
 use std::time::Duration;
 
-/// The maximum number of bytes that a sender may have unread or in flight. It models the socket
+/// The number of bytes that a sender may have unread or in flight by default. It models the socket
 /// buffers of both ends.
 pub const WINDOW: usize = 512 << 10;
 
@@ -66,6 +74,9 @@ pub const RETRANSMIT_TIMEOUT: Duration = Duration::from_millis(924_600);
 /// The time for which data may stay unacknowledged on a socket that its process has closed. It
 /// applies instead of [`RETRANSMIT_TIMEOUT`] (Linux: `tcp_orphan_retries`, effectively 8).
 const ORPHAN_TIMEOUT: Duration = Duration::from_millis(102_200);
+
+/// The time for which the end of a connection that closed first continues to hold its address.
+const TIME_WAIT: Duration = Duration::from_secs(60);
 
 /// The user timeout (RFC 5482) that gRPC sets by default. A socket has none until
 /// [`SimStream::set_user_timeout`] is called.

@@ -7,11 +7,13 @@ use super::{
     datagrams::Datagrams,
     link::{Link, LinkProfile},
     listeners::Listeners,
+    options::TcpOptions,
+    states::TimeWaits,
 };
 use crate::{
     ids::{ConnId, HostId},
     queue::Key,
-    tap::{Tap, Wire, WireEvent},
+    tap::{Loss, PacketEvent, Tap, Wire, WireEvent},
 };
 use squall_history::{SeededStream, SimTime, stream};
 use std::{
@@ -49,6 +51,14 @@ pub(super) struct Connecting {
     pub(super) retry: Option<Key>,
     pub(super) waker: Option<Waker>,
     pub(super) attempt: Attempt,
+    pub(super) options: TcpOptions,
+}
+
+impl Connecting {
+    /// Returns the time at which the attempt fails if it gets no response.
+    pub(super) fn deadline(&self) -> SimTime {
+        self.started + self.options.connect_timeout
+    }
 }
 
 /// A host's network interface.
@@ -62,6 +72,7 @@ pub(crate) struct Nic {
     pub(crate) powered: bool,
     /// The next ephemeral port to assign.
     next_port: u16,
+    pub(super) time_waits: TimeWaits,
     /// The id of the latest blocking disk sync that is in flight on this host, if any.
     pub(super) blocked_on: Option<u64>,
     /// The network output that is held back until a blocking sync completes. Each element holds the
@@ -78,6 +89,7 @@ impl Nic {
             ipv6: host_ipv6(ip).into(),
             powered: true,
             next_port: *EPHEMERAL_PORTS.start(),
+            time_waits: TimeWaits::default(),
             blocked_on: None,
             held: VecDeque::new(),
         }
@@ -139,11 +151,15 @@ pub(crate) struct Network {
     pub(super) listening: Listeners,
     pub(super) next_conn: u64,
     pub(super) datagrams: Datagrams,
-    /// The seed of `datagram_rngs`.
+    /// The seed of `datagram_rngs` and `piece_rngs`.
     seed: u64,
     /// The random stream of each directed link that has carried a datagram. Datagrams do not draw
     /// from the link's own stream, so they never change the latency of a TCP segment.
     datagram_rngs: BTreeMap<(usize, usize), SeededStream>,
+    /// True if the streams between hosts arrive in pieces.
+    pub(crate) splits_streams: bool,
+    /// The random stream that splits the data on each directed link.
+    piece_rngs: BTreeMap<(usize, usize), SeededStream>,
     /// The number of links that are cut.
     cuts: usize,
     /// For each host, the number of faults that make it refuse new connections.
@@ -178,6 +194,8 @@ impl Network {
             datagrams: Datagrams::default(),
             seed: world_seed,
             datagram_rngs: BTreeMap::new(),
+            splits_streams: false,
+            piece_rngs: BTreeMap::new(),
             cuts: 0,
             refusing: BTreeMap::new(),
             duplicate_rng: stream(world_seed, DUPLICATE_LABEL),
@@ -194,6 +212,7 @@ impl Network {
         self.duplicate_rng = stream(seed, DUPLICATE_LABEL);
         self.seed = seed;
         self.datagram_rngs.clear();
+        self.piece_rngs.clear();
     }
 
     /// Reports an event on a connection to the tap (an observer of low-level events), if there is
@@ -218,6 +237,40 @@ impl Network {
         }
     }
 
+    /// Reports a datagram or a corrupted segment to the tap, if there is one.
+    pub(super) fn emit_packet(&self, at: SimTime, from: usize, to: usize, event: PacketEvent<'_>) {
+        if let Some(tap) = &self.tap {
+            tap.packet(at, HostId(from), HostId(to), event);
+        }
+    }
+
+    /// Makes every link drop the segments that it corrupts.
+    pub(crate) fn verify_checksums(&mut self) {
+        for link in &mut self.links {
+            link.verifies_checksums = true;
+        }
+    }
+
+    /// Returns whether the streams from one host to another arrive in pieces.
+    pub(super) fn splits(&self, from: usize, to: usize) -> bool {
+        self.splits_streams && from != to
+    }
+
+    /// Returns a connection, with the random stream that splits its data from one host to another.
+    pub(super) fn with_piece_rng(
+        &mut self,
+        id: ConnId,
+        from: usize,
+        to: usize,
+    ) -> (&mut Conn, &mut SeededStream) {
+        let rng = self.piece_rngs.entry((from, to)).or_insert_with(|| {
+            let (from, to) = (&self.nics[from].label, &self.nics[to].label);
+            stream(self.seed, &format!("pieces {from}>{to}"))
+        });
+        let conn = self.conns.get_mut(id);
+        (conn.expect("a connection that sends must exist"), rng)
+    }
+
     /// Returns the link from one host to another.
     pub(crate) fn link(&mut self, from: usize, to: usize) -> &mut Link {
         &mut self.links[from * self.nics.len() + to]
@@ -231,14 +284,14 @@ impl Network {
         self.links[from * self.nics.len() + to].should_duplicate(&mut self.duplicate_rng)
     }
 
-    /// Returns the times at which the copies of a datagram of `len` bytes arrive, if it is sent now.
+    /// Returns when each copy of a datagram of `len` bytes arrives, or why it is lost.
     pub(super) fn datagram_arrivals(
         &mut self,
         now: SimTime,
         from: usize,
         to: usize,
         len: usize,
-    ) -> Vec<SimTime> {
+    ) -> Vec<Result<SimTime, Loss>> {
         let rng = self.datagram_rngs.entry((from, to)).or_insert_with(|| {
             let (from, to) = (&self.nics[from].label, &self.nics[to].label);
             stream(self.seed, &format!("datagrams {from}>{to}"))

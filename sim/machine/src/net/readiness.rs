@@ -41,7 +41,7 @@ impl SimStream {
             this.writer.get_or_insert_with(|| waker.clone());
         }
         StreamStatus {
-            readable: this.inbox.iter().map(Vec::len).sum::<usize>() - this.consumed,
+            readable: this.unread(),
             writable,
             peer_closed: this.fin_received,
             shut_down: this.is_shut_down,

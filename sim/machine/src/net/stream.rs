@@ -7,6 +7,7 @@ use super::{
     address::Binding,
     conn::{Body, Keepalive},
     network::{Attempt, Output},
+    options::TcpOptions,
 };
 use crate::{ids::ConnId, machine::State, process::Process};
 use spin::MutexGuard;
@@ -129,6 +130,45 @@ impl SimNet {
             id: None,
         }
     }
+
+    /// Like [`connect_from`](Self::connect_from), but with `options`, and the attempt starts now.
+    /// Also returns the local address, unless the process is dead. Port 0 in `bound` selects a free
+    /// port. A handshake within the host takes no time.
+    pub fn start_connect(
+        &self,
+        bound: Option<SocketAddr>,
+        remote: SocketAddr,
+        options: TcpOptions,
+    ) -> (
+        Option<SocketAddr>,
+        impl Future<Output = io::Result<SimStream>> + Send + use<>,
+    ) {
+        let process = self.process.clone();
+        let started = process.is_alive().then(|| {
+            let (now, mut state) = process.machine().lock();
+            let mut traffic = state.traffic();
+            let id = traffic.connect(
+                now,
+                process.host,
+                process.incarnation,
+                bound,
+                remote,
+                options,
+            );
+            traffic.finish_local_handshake(now, id);
+            (id, traffic.net.connecting[&id].local)
+        });
+        let (id, local) = started.unzip();
+        (
+            local,
+            ConnectFuture {
+                process,
+                bound,
+                remote,
+                id,
+            },
+        )
+    }
 }
 
 impl Net for SimNet {
@@ -176,6 +216,7 @@ impl Future for ConnectFuture {
                 this.process.incarnation,
                 this.bound,
                 this.remote,
+                TcpOptions::default(),
             )),
         };
         let Some(connecting) = state.net.connecting.get_mut(&id) else {
@@ -261,6 +302,16 @@ impl Listener for SimListener {
 }
 
 impl SimListener {
+    /// Replaces the listener's settings.
+    pub fn set_options(&self, options: TcpOptions) {
+        if self.process.is_alive() {
+            let (_, mut state) = self.process.machine().lock();
+            if let Some(listening) = state.net.listening.bound_to(self.process.host, self.addr) {
+                listening.options = options;
+            }
+        }
+    }
+
     /// Accepts the next connection. Any number of tasks may wait here at once.
     ///
     /// # Errors
@@ -331,7 +382,7 @@ impl Drop for SimListener {
 
 /// One end of a connection.
 pub struct SimStream {
-    process: Arc<Process>,
+    pub(super) process: Arc<Process>,
     pub(super) id: ConnId,
     pub(super) end: usize,
     local: SocketAddr,
@@ -359,6 +410,35 @@ impl SimStream {
             Ok((self.local, self.peer))
         } else {
             Err(io::ErrorKind::NotConnected.into())
+        }
+    }
+
+    /// Replaces the settings of this end. Removing the cork sends the data that it held back.
+    pub fn set_options(&self, options: TcpOptions) {
+        if let Some((now, mut state)) = self.live()
+            && let Some(conn) = state.net.conns.get_mut(self.id)
+        {
+            let was_corked = conn.ends[self.end].options.is_corked;
+            conn.set_options(self.end, options);
+            if was_corked && !options.is_corked {
+                state.traffic().uncork(now, self.id, self.end);
+            }
+        }
+    }
+
+    /// Sends the data that waits to fill a packet.
+    pub fn push(&self) {
+        if let Some((now, mut state)) = self.live() {
+            state.traffic().uncork(now, self.id, self.end);
+        }
+    }
+
+    /// Sets whether the following writes wait to fill a packet, like `MSG_MORE`.
+    pub fn set_has_more(&self, has_more: bool) {
+        if let Some((_, mut state)) = self.live()
+            && let Some(conn) = state.net.conns.get_mut(self.id)
+        {
+            conn.ends[self.end].has_more = has_more;
         }
     }
 
@@ -445,8 +525,13 @@ impl SimStream {
         }
         if n > 0 {
             self.process.boot.contacts.note_send(self.peer.ip());
-            let mut bytes = Vec::with_capacity(n);
-            copy(&mut bytes, n);
+        }
+        let mut bytes = Vec::with_capacity(n);
+        copy(&mut bytes, n);
+        if this.is_corked() || !this.corked.is_empty() {
+            bytes = state.traffic().cork(now, self.id, self.end, &bytes);
+        }
+        if !bytes.is_empty() {
             state.traffic().output(
                 now,
                 self.process.host,

@@ -2,7 +2,8 @@
 
 use super::{
     conn::{Body, EndState},
-    traffic::Traffic,
+    states::TimeWaits,
+    traffic::{ROUTED, Traffic},
 };
 use crate::{ids::ConnId, queue::TimerEvent, tap::WireEvent};
 use squall_history::SimTime;
@@ -40,7 +41,7 @@ impl Traffic<'_> {
                 this.state = EndState::Gone;
             }
         }
-        self.reap(id);
+        self.reap(now, id);
     }
 
     /// Sends a reset from `end` to the other end. A reset is not retransmitted, so it is lost on a
@@ -51,6 +52,7 @@ impl Traffic<'_> {
         };
         let arrives = self.net.link(from, to).transit(now, id.0, 0).0;
         let Some(conn) = self.conn(id) else { return };
+        conn.ends[end].has_sent_reset = true;
         let arrives = arrives.max(conn.ends[end].pipe.last_arrival);
         self.queue.push(
             arrives,
@@ -77,6 +79,18 @@ impl Traffic<'_> {
         self.abort(now, id, 1, io::ErrorKind::ConnectionReset);
     }
 
+    /// Flushes the data of `end` before its FIN, and records whether it is the first to close.
+    pub(super) fn prepare_fin(&mut self, now: SimTime, id: ConnId, end: usize) {
+        self.uncork(now, id, end);
+        let (from, to) = self.route(id, end).expect(ROUTED);
+        let ends = &mut self.conn(id).expect(ROUTED).ends;
+        // Two FINs cannot cross within one host.
+        let is_second = ends[end].fin_received || (from == to && ends[1 - end].pipe.fin_queued);
+        ends[end].closed_first = !is_second;
+        self.net
+            .emit(now, id, end, (from, to), WireEvent::Closed(None));
+    }
+
     /// Closes `end` because the application dropped its handle.
     pub(super) fn close(&mut self, now: SimTime, id: ConnId, end: usize) {
         let Some(conn) = self.conn(id) else { return };
@@ -86,13 +100,14 @@ impl Traffic<'_> {
         }
         this.reader = None;
         this.writer = None;
+        this.closed_at = Some(now);
         let unread = !this.inbox.is_empty();
         this.inbox.clear();
         if this.error.is_some() {
             this.state = EndState::Gone;
         } else if unread || this.resets_on_close {
             this.state = EndState::Gone;
-            self.clear_pipe(id, end);
+            self.stop_sending(id, end);
             self.send_reset(now, id, end);
         } else {
             this.state = EndState::Closed;
@@ -100,13 +115,22 @@ impl Traffic<'_> {
                 self.send(now, id, end, Body::Fin);
             }
         }
-        self.reap(id);
+        self.reap(now, id);
     }
 
     /// Removes the connection if neither end is open.
-    pub(super) fn reap(&mut self, id: ConnId) {
-        let Some(conn) = self.conn(id) else { return };
+    pub(super) fn reap(&mut self, now: SimTime, id: ConnId) {
+        let Some(conn) = self.net.conns.get_mut(id) else {
+            return;
+        };
         if conn.ends.iter().all(|end| end.state != EndState::Open) {
+            for end in [0, 1] {
+                // A `close` may linger until now.
+                conn.ends[end].wake();
+                self.net.nics[conn.ends[end].host]
+                    .time_waits
+                    .add(now, conn, end);
+            }
             for end in [0, 1] {
                 self.clear_pipe(id, end);
             }
@@ -152,19 +176,23 @@ impl Traffic<'_> {
             self.close(now, id, end);
         }
         for (id, end) in dying {
-            self.clear_stalled(id, end);
+            self.stop_sending(id, end);
             if !power_loss {
                 self.send_reset(now, id, end);
             }
-            self.reap(id);
+            self.reap(now, id);
         }
         self.abort_handshakes(now, host, incarnation);
         self.net.datagrams.close_all(host);
+        if power_loss {
+            self.net.nics[host].time_waits = TimeWaits::default();
+        }
     }
 
-    /// Stops the retransmissions of a dead sender. Segments that are already in flight still
-    /// arrive.
-    fn clear_stalled(&mut self, id: ConnId, end: usize) {
+    /// Stops the transmissions of a sender that is gone. Segments that are already in flight still
+    /// arrive, before any reset.
+    fn stop_sending(&mut self, id: ConnId, end: usize) {
+        self.discard_unsent(id, end);
         let Some(conn) = self.net.conns.get_mut(id) else {
             return;
         };

@@ -7,14 +7,14 @@
 //! ```
 
 use super::{
-    RTO_MAX, WINDOW,
+    RTO_MAX,
     conn::{Body, Conn, EndState, Segment, Stall},
     network::Network,
 };
 use crate::{
     ids::ConnId,
     queue::{Queue, TimerEvent},
-    tap::WireEvent,
+    tap::{Corruption, PacketEvent, WireEvent},
 };
 use squall_history::SimTime;
 use std::io;
@@ -53,13 +53,13 @@ impl Traffic<'_> {
             Body::Data(bytes) => self
                 .net
                 .emit(now, id, end, (from, to), WireEvent::Sent(bytes)),
-            Body::Fin => self
-                .net
-                .emit(now, id, end, (from, to), WireEvent::Closed(None)),
+            Body::Fin => self.prepare_fin(now, id, end),
         }
         let cut = self.net.is_cut(from, to);
         let is_throttled = self.net.link(from, to).bandwidth().is_some();
-        let pipe = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
+        let splits = self.net.splits(from, to);
+        let sender = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end];
+        let (window, pipe) = (sender.largest_window, &mut sender.pipe);
         assert!(
             !pipe.fin_queued,
             "end {end} of {id:?} sends a segment of {size} bytes after its FIN"
@@ -68,43 +68,34 @@ impl Traffic<'_> {
         pipe.written += size as u64;
         pipe.unacked += size;
         assert!(
-            pipe.unacked <= WINDOW,
-            "end {end} of {id:?} has {} unacknowledged bytes, but the window is {WINDOW}",
+            pipe.unacked <= window,
+            "end {end} of {id:?} has {} unacknowledged bytes, but the window is {window}",
             pipe.unacked
         );
         pipe.fin_queued |= matches!(body, Body::Fin);
-        if pipe.stall.is_some() {
-            pipe.queue.push_back(Segment {
-                body,
-                offset,
-                sent: now,
-                arrives: SimTime::MAX,
-            });
-            return;
-        }
-        // Writes at the same instant are merged into one segment, unless the bandwidth is limited.
-        if !is_throttled
-            && let (
-                Body::Data(more),
-                Some(Segment {
-                    body: Body::Data(last),
-                    sent,
-                    arrives,
-                    ..
-                }),
-            ) = (&body, pipe.queue.back_mut())
-            && *sent == now
-            && *arrives != SimTime::MAX
-        {
-            last.extend_from_slice(more);
-            return;
-        }
-        pipe.queue.push_back(Segment {
+        let segment = Segment {
             body,
             offset,
             sent: now,
             arrives: SimTime::MAX,
-        });
+        };
+        if pipe.stall.is_some() {
+            return pipe.queue.push_back(segment);
+        }
+        // Writes at the same instant share one transmission, unless the bandwidth is limited.
+        if !is_throttled
+            && let Some(last) = pipe.queue.back_mut()
+            && let (Body::Data(more), Body::Data(bytes)) = (&segment.body, &mut last.body)
+            && last.sent == now
+            && last.arrives != SimTime::MAX
+        {
+            if !splits {
+                return bytes.extend_from_slice(more);
+            }
+            pipe.queue.push_back(segment);
+            return self.schedule_pieces(id, end, false);
+        }
+        pipe.queue.push_back(segment);
         match cut {
             true => self.stall(now, id, end),
             false => self.transmit(now, id, end, size),
@@ -116,18 +107,55 @@ impl Traffic<'_> {
         let Some((from, to)) = self.route(id, end) else {
             return;
         };
-        let (arrives, flips) = self.net.link(from, to).transit(now, id.0, size);
+        let (arrives, corruption) = self.net.link(from, to).transit(now, id.0, size);
+        if let Some(corruption) = corruption {
+            self.corrupt(now, arrives, id, end, corruption);
+        }
+        let splits = self.net.splits(from, to);
         let pipe = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
+        if splits {
+            pipe.transmission_arrives = arrives;
+            return self.schedule_pieces(id, end, true);
+        }
         let arrives = arrives.max(pipe.last_arrival);
         pipe.last_arrival = arrives;
         for segment in pipe.queue.iter_mut().filter(|s| s.arrives == SimTime::MAX) {
             segment.arrives = arrives;
-            if let (Some(bit), Body::Data(bytes)) = (flips, &mut segment.body) {
-                bytes[0] ^= 1 << bit;
-            }
         }
         self.queue
             .push(arrives, TimerEvent::Arrival { conn: id, end });
+    }
+
+    /// Applies `corruption` to the first byte of each waiting segment, and reports it.
+    fn corrupt(
+        &mut self,
+        now: SimTime,
+        arrives: SimTime,
+        id: ConnId,
+        end: usize,
+        corruption: Corruption,
+    ) {
+        let (from, to) = self.route(id, end).expect(ROUTED);
+        let pipe = &mut self.conn(id).expect(ROUTED).ends[end].pipe;
+        let mut offsets = Vec::new();
+        for segment in pipe.queue.iter_mut().filter(|s| s.arrives == SimTime::MAX) {
+            if let Body::Data(bytes) = &mut segment.body {
+                offsets.push(segment.offset);
+                if let Corruption::Flipped(bit) = corruption {
+                    bytes[0] ^= 1 << bit;
+                }
+            }
+        }
+        for offset in offsets {
+            let event = PacketEvent::Corrupted {
+                conn: id.0,
+                arrives,
+                end,
+                offset,
+                corruption,
+            };
+            self.net.emit_packet(now, from, to, event);
+        }
     }
 
     /// Marks all segments in the send queue of `end` as undelivered, and schedules a
@@ -197,7 +225,8 @@ impl Traffic<'_> {
         };
         let cut = self.net.is_cut(from, to) || !self.net.nics[to].powered;
         let due = |s: &Segment| s.arrives <= now;
-        let pipe = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
+        let ends = &self.net.conns.get(id).expect(ROUTED).ends;
+        let (pipe, is_deferred) = (&ends[end].pipe, ends[1 - end].is_deferred);
         if !pipe.queue.front().is_some_and(due) {
             return;
         }
@@ -210,7 +239,7 @@ impl Traffic<'_> {
         );
         // As on Linux, a full accept queue drops the final ACK of the handshake, which is then
         // resent.
-        if cut || (hello && self.backlog_is_full(id)) {
+        if cut || ((hello || is_deferred) && self.backlog_is_full(id)) {
             return self.stall(now, id, end);
         }
         let (mut acked, mut bytes_in) = (0, 0);
@@ -251,6 +280,7 @@ impl Traffic<'_> {
             sender.pipe.delivered += segment.body.len() as u64;
             sender.pipe.stall = None;
             peer.last_received = now;
+            let was_deferred = peer.is_deferred;
             match sender.pipe.queue.pop_front().map(|s| s.body) {
                 Some(Body::Hello) => self.hello_arrives(now, id),
                 Some(Body::Data(bytes)) => {
@@ -261,9 +291,16 @@ impl Traffic<'_> {
                 }
                 Some(Body::Fin) => {
                     peer.fin_received = true;
+                    // A `close` may linger until now.
+                    if sender.state == EndState::Closed {
+                        sender.wake();
+                    }
                     peer.wake_reader();
                 }
                 None => unreachable!("expected a queued segment to deliver"),
+            }
+            if was_deferred {
+                self.admit(now, id);
             }
         }
         if acked > 0 {

@@ -8,6 +8,9 @@ use super::{
 use crate::process::Process;
 use std::{io, net::SocketAddr, sync::Arc, task::Waker};
 
+/// The default time to live of a datagram.
+const HOPS: u8 = 64;
+
 /// A bound UDP socket. No operation waits: sending never blocks, and receiving returns only what
 /// has arrived.
 ///
@@ -94,6 +97,21 @@ impl SimUdpSocket {
     /// `ConnectionRefused` once after the peer has reported a closed port, `NetworkUnreachable` if
     /// `to` is of the wrong family, or `InvalidInput` if a loopback socket sends to another host.
     pub fn send_to(&self, bytes: &[u8], to: SocketAddr) -> io::Result<()> {
+        self.send_with_header(bytes, to, None, 0)
+    }
+
+    /// Like [`send_to`](Self::send_to), but sets [`Datagram::hops`], unless that is `None`, and
+    /// [`Datagram::class`]. A multicast datagram with no hops stays on its host.
+    ///
+    /// # Errors
+    /// The same as for `send_to`.
+    pub fn send_with_header(
+        &self,
+        bytes: &[u8],
+        to: SocketAddr,
+        hops: Option<u8>,
+        class: u8,
+    ) -> io::Result<()> {
         self.take_error()?;
         let (to, host) = (destination(to), self.process.host);
         let from = self.source_for(to);
@@ -108,7 +126,14 @@ impl SimUdpSocket {
         if self.process.is_alive() {
             self.process.boot.contacts.note_send(to.ip());
             let bytes = bytes.to_vec();
-            let datagram = Datagram { from, to, bytes };
+            let hops = hops.unwrap_or(if to.ip().is_multicast() { 1 } else { HOPS });
+            let datagram = Datagram {
+                from,
+                to,
+                bytes,
+                hops,
+                class,
+            };
             (state.traffic()).send_datagram(now, host, datagram, multicast_loop);
         }
         Ok(())
@@ -118,7 +143,14 @@ impl SimUdpSocket {
     /// involved.
     pub fn inject(&self, from: SocketAddr, bytes: Vec<u8>) {
         let to = self.source_for(from);
-        self.with_endpoint(|endpoint| endpoint.push(Datagram { from, to, bytes }));
+        let datagram = Datagram {
+            from,
+            to,
+            bytes,
+            hops: HOPS,
+            class: 0,
+        };
+        self.with_endpoint(|endpoint| endpoint.push(datagram));
     }
 
     /// Returns the oldest datagram in the receive buffer, and removes it unless `peek` is true.
@@ -137,6 +169,11 @@ impl SimUdpSocket {
     /// Returns the length of the oldest datagram in the receive buffer.
     pub fn next_len(&self) -> Option<usize> {
         self.with_endpoint(|endpoint| Some(endpoint.inbox.front()?.bytes.len()))
+    }
+
+    /// Returns the space in bytes that is used in the receive buffer.
+    pub fn buffered(&self) -> usize {
+        self.with_endpoint(|endpoint| endpoint.used)
     }
 
     /// Returns whether [`SimUdpSocket::take_error`] would fail.

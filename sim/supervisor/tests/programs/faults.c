@@ -95,6 +95,7 @@ CASE(watch_mapping) {
 
 CASE(echo_server) {
     int listener = tcp(0);
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, sizeof(int));
     MUST(bind(listener, address("0.0.0.0", 7000), 16) | listen(listener, 1));
     puts("ready");
     int fd = MUST(accept(listener, NULL, NULL));

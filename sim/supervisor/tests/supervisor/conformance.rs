@@ -87,6 +87,17 @@ cases! { "streams":
     poll_and_select,
 }
 
+cases! { "tcp":
+    data_precedes_reset,
+    time_wait,
+    connection_in_progress,
+    option_values,
+    small_buffers_and_lingering,
+    waiting_for_data,
+    datagram_headers,
+    socket_tables,
+}
+
 cases! { "threads":
     futexes,
     mutexes_and_conditions,

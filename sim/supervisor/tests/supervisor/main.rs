@@ -16,3 +16,4 @@ mod resources;
 mod safety;
 mod simulation;
 mod spinning;
+mod tcp;

@@ -51,7 +51,7 @@ macro_rules! symbolic {
         impl fmt::Display for $name {
             fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
                 let values = &[$((libc::$value, stringify!($value))),*];
-                show(f, self.0, $mask, values, &[$((libc::$flag, stringify!($flag))),*])
+                show(f, self.0, $mask, values, &[$((libc::$flag as i32, stringify!($flag))),*])
             }
         }
     )*};
@@ -72,6 +72,8 @@ symbolic! {
     Domain: -1 [AF_UNIX AF_INET AF_INET6 AF_NETLINK AF_PACKET] [];
     SocketKind: 0xf [SOCK_STREAM SOCK_DGRAM SOCK_RAW SOCK_SEQPACKET] [SOCK_CLOEXEC SOCK_NONBLOCK];
     MsgFlags: 0 [] [MSG_PEEK MSG_TRUNC MSG_DONTWAIT MSG_WAITALL MSG_NOSIGNAL MSG_MORE];
+    PollEvents: 0 [] [POLLIN POLLPRI POLLOUT POLLERR POLLHUP POLLNVAL POLLRDNORM POLLWRNORM
+        POLLRDHUP];
     EpollOp: -1 [EPOLL_CTL_ADD EPOLL_CTL_MOD EPOLL_CTL_DEL] [];
     FutexOp: 0x7f [FUTEX_WAIT FUTEX_WAKE FUTEX_WAIT_BITSET FUTEX_WAKE_BITSET FUTEX_REQUEUE
         FUTEX_CMP_REQUEUE] [FUTEX_PRIVATE_FLAG FUTEX_CLOCK_REALTIME];

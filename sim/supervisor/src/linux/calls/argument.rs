@@ -4,7 +4,7 @@
 //! call, and never shows a buffer's stale contents. Any other pointer is shown as its address.
 
 use crate::linux::{
-    abi::{Mode, Ptr, Symbolic, Text},
+    abi::{Mode, PollEvents, Ptr, Symbolic, Text},
     objects::Address,
     sys::{plain::Plain, trace::SignalInfo},
     tracee::Excerpts,
@@ -111,7 +111,7 @@ formats! {
     u64: |word| "[{:#x}]", word;
     [i32; 2]: |fds| "{:?}", fds;
     libc::epoll_event: |event| "{{events={:#x}, data={:#x}}}", event.events, event.u64;
-    libc::pollfd: |entry| "{{fd={}, events={:#x}}}", entry.fd, entry.events;
+    libc::pollfd: |entry| "{{fd={}, events={}}}", entry.fd, PollEvents(entry.events.into());
     libc::rlimit: |limit| "{{rlim_cur={}, rlim_max={}}}", limit.rlim_cur, limit.rlim_max;
     libc::stat: |status| "{{st_mode=0{:o}, st_size={}}}", status.st_mode, status.st_size;
     libc::timespec: |time| "{{tv_sec={}, tv_nsec={}}}", time.tv_sec, time.tv_nsec;

@@ -4,7 +4,7 @@ use super::sockets::socket_of;
 use crate::linux::{
     abi::{Ptr, pack},
     kernel::{Kernel, Reply, unsupported},
-    objects::{Incoming, PassedFile},
+    objects::{Header, Incoming, PassedFile},
     sys::plain::Plain,
     tracee::USER_ID,
 };
@@ -58,7 +58,7 @@ pub(super) fn read_control(
                 return Err(Errno::EPERM.into());
             }
             (SOL_SOCKET, libc::SCM_RIGHTS | libc::SCM_CREDENTIALS) => {}
-            // A node has one address of each family to send from, and packets have no headers.
+            // A node has one address of each family to send from, and only options set headers.
             (IPPROTO_IP, libc::IP_PKTINFO | libc::IP_TOS | libc::IP_TTL)
             | (IPPROTO_IPV6, libc::IPV6_PKTINFO | libc::IPV6_TCLASS | libc::IPV6_HOPLIMIT) => {}
             _ => {
@@ -104,10 +104,11 @@ impl Control {
         }
     }
 
-    /// Adds the details of a UDP datagram to `ip`, for each option that `is_on`.
-    fn add_packet_details(&mut self, ip: IpAddr, is_on: impl Fn(i32, i32) -> bool) {
+    /// Adds the details of a UDP datagram, for each option that `is_on`.
+    fn add_packet_details(&mut self, header: Header, is_on: impl Fn(i32, i32) -> bool) {
+        let ip = header.destination;
         let interface = if ip.is_loopback() { 1_u32 } else { 2 }.to_le_bytes();
-        let (hops, class) = (64_u32.to_le_bytes(), [0; 4]);
+        let [hops, class] = [header.hops, header.class].map(|byte| u32::from(byte).to_le_bytes());
         let mut details = Vec::new();
         let v6 = match ip {
             IpAddr::V4(ip) => {
@@ -115,7 +116,12 @@ impl Control {
                 details.extend([
                     (IPPROTO_IP, libc::IP_PKTINFO, libc::IP_PKTINFO, info),
                     (IPPROTO_IP, libc::IP_RECVTTL, libc::IP_TTL, hops.to_vec()),
-                    (IPPROTO_IP, libc::IP_RECVTOS, libc::IP_TOS, vec![0]),
+                    (
+                        IPPROTO_IP,
+                        libc::IP_RECVTOS,
+                        libc::IP_TOS,
+                        vec![header.class],
+                    ),
                 ]);
                 ip.to_ipv6_mapped()
             }
@@ -170,8 +176,8 @@ pub(super) fn control_for(
         is_truncated: false,
     };
     let options = socket_of(k, fd)?.transport.options();
-    if let Some(ip) = message.destination {
-        control.add_packet_details(ip, |level, name| options.is_on(level, name));
+    if let Some(header) = message.header {
+        control.add_packet_details(header, |level, name| options.is_on(level, name));
     }
     if let Some(pid) = message
         .sender

@@ -48,6 +48,9 @@ impl CompletedCall {
             Some(address @ 0x1_0000_0000..) => write!(line, "{address:#x}"),
             Some(value) => write!(line, "{value}"),
         }?;
+        if let Some(summary) = &self.accesses.summary {
+            write!(line, " {summary}")?;
+        }
         if self.accesses.checksum != 0 {
             write!(line, " data {:08x}", self.accesses.checksum)?;
         }

@@ -1,6 +1,6 @@
 //! Creating, duplicating, configuring and closing descriptors.
 
-use super::{interfaces, locks, notify::report_descriptor};
+use super::{interfaces, linger, locks, notify::report_descriptor};
 use crate::linux::{
     abi::{Command, FdFlags, Flags, Ptr, Symbolic, pack},
     kernel::{Kernel, Reply, unavailable, unsupported},
@@ -46,8 +46,11 @@ pub(super) fn release_passed_files(k: &mut Kernel) {
 }
 
 pub(super) fn close(k: &mut Kernel, fd: i32) -> Reply {
-    close_descriptor(k, fd)?;
-    Ok(0)
+    if !k.call().has_waited {
+        linger::prepare(k, fd)?;
+        close_descriptor(k, fd)?;
+    }
+    linger::wait(k)
 }
 
 pub(super) fn close_range(k: &mut Kernel, first: u32, last: u32, flags: u32) -> Reply {
@@ -178,6 +181,12 @@ pub(super) fn ioctl(k: &mut Kernel, fd: i32, request: Flags, argument: Ptr<u32>)
                 _ => return Err(Errno::ENOTTY.into()),
             };
             memory.set(argument, available as u32)?;
+        }
+        libc::TIOCOUTQ
+            if let Object::Socket(socket) = &open.object
+                && let Some(info) = socket.transport.stream().and_then(|stream| stream.info()) =>
+        {
+            memory.set(argument, info.send_queue as u32)?;
         }
         // Nothing is a terminal, so Linux would also reject these.
         libc::TCGETS..=libc::TIOCSPGRP | libc::TIOCGWINSZ => return Err(Errno::ENOTTY.into()),

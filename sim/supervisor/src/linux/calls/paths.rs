@@ -255,6 +255,8 @@ pub(super) fn list(k: &mut Kernel, fd: i32) -> Result<Vec<DirEntry>, Errno> {
                 names.extend(k.fs.outside.list(&path)?);
                 if path == "/proc" {
                     names.extend(proc_files::top_level(k));
+                } else if path == "/proc/net" {
+                    names.extend(super::socket_tables::NAMES.map(String::from));
                 }
             }
         },

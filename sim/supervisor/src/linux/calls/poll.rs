@@ -5,12 +5,33 @@ use super::{
     time::{timeout_at, timeout_in_millis, write_duration},
 };
 use crate::linux::{
-    abi::{Ptr, Time, pack},
+    abi::{PollEvents, Ptr, Time, pack},
     kernel::{Deadline, Kernel, OnSignal, Reply, Wait},
     objects::flags::{ERR, HUP, IN, OUT},
 };
 use libc::{pollfd, timespec};
 use nix::errno::Errno;
+
+/// The most ready descriptors that the call log shows for one call.
+const LOGGED_MAX: usize = 16;
+
+/// Logs the ready descriptors with their events, and returns their number.
+fn report_ready(k: &Kernel, ready: &[(i32, i16)]) -> Reply {
+    if !ready.is_empty() {
+        k.memory().summarize(|| {
+            let describe =
+                |(fd, events): &(i32, i16)| format!("{fd} {}", PollEvents((*events).into()));
+            let shown: Vec<String> = ready.iter().take(LOGGED_MAX).map(describe).collect();
+            let more = if ready.len() > LOGGED_MAX {
+                ", ..."
+            } else {
+                ""
+            };
+            format!("ready [{}{more}]", shown.join(", "))
+        });
+    }
+    Ok(ready.len() as i64)
+}
 
 fn readiness(k: &mut Kernel, fd: i32) -> Result<u32, Errno> {
     let id = k.file_id(fd)?;
@@ -35,7 +56,7 @@ fn poll_until(
     if u64::from(count) > k.fds().limit {
         return Err(Errno::EINVAL.into());
     }
-    let (mut bytes, mut ready) = (Vec::new(), 0);
+    let (mut bytes, mut ready) = (Vec::new(), Vec::new());
     for entry in k.memory().get_array(entries, count as usize)? {
         let (fd, wanted) = (entry.fd, u32::from(entry.events as u16));
         let events = match readiness(k, fd) {
@@ -49,13 +70,13 @@ fn poll_until(
             revents: events as i16
         });
         bytes.extend(result.0);
-        ready += i64::from(events != 0);
+        ready.extend((events != 0).then_some((fd, events as i16)));
     }
-    if ready == 0 && !k.has_passed(deadline) {
+    if ready.is_empty() && !k.has_passed(deadline) {
         return Err(Wait::io(deadline, OnSignal::Fail).into());
     }
     k.memory().write(entries, &bytes)?;
-    Ok(ready)
+    report_ready(k, &ready)
 }
 
 pub(super) fn poll(k: &mut Kernel, entries: Ptr<pollfd>, count: u32, millis: i32) -> Reply {
@@ -89,9 +110,13 @@ pub(super) fn select<T: Time>(
     let count = usize::try_from(count)
         .map_err(|_| Errno::EINVAL)?
         .min(k.fds().capacity());
-    let (mut sets, mut ready) = (Vec::new(), 0);
+    let (mut sets, mut ready) = (Vec::new(), Vec::new());
     // Nothing sends urgent data, so the third set is never ready.
-    for (address, wanted) in [(read, IN | HUP | ERR), (write, OUT | ERR), (urgent, 0)] {
+    for (address, wanted, event) in [
+        (read, IN | HUP | ERR, libc::POLLIN),
+        (write, OUT | ERR, libc::POLLOUT),
+        (urgent, 0, libc::POLLPRI),
+    ] {
         if address.is_null() {
             continue;
         }
@@ -100,19 +125,19 @@ pub(super) fn select<T: Time>(
         for fd in (0..count).filter(|fd| requested[fd / 8] >> (fd % 8) & 1 == 1) {
             if readiness(k, fd as i32)? & wanted != 0 {
                 set[fd / 8] |= 1 << (fd % 8);
-                ready += 1;
+                ready.push((fd as i32, event));
             }
         }
         sets.push((address, set));
     }
-    if ready == 0 && !k.has_passed(deadline) {
+    if ready.is_empty() && !k.has_passed(deadline) {
         return Err(Wait::io(deadline, OnSignal::Fail).into());
     }
     for (address, set) in sets {
         k.memory().write(address, &set)?;
     }
 
-    Ok(ready)
+    report_ready(k, &ready)
 }
 
 pub(super) fn pselect(

@@ -1,6 +1,7 @@
 //! The files in `/proc` that change while a program runs.
 
 use super::proc_process::{self as process, Task};
+use super::socket_tables;
 use crate::linux::{
     kernel::{Kernel, Reply, TICK, ThreadName},
     objects::Object,
@@ -44,7 +45,12 @@ const PROCESS_OTHERS: [&str; 9] = [
 ];
 
 /// The files that describe the whole node.
-const NODE_FILES: [(&str, Generator); 3] = [
+const NODE_FILES: [(&str, Generator); 8] = [
+    ("net/tcp", |k, _| Ok(socket_tables::tcp(k, false))),
+    ("net/tcp6", |k, _| Ok(socket_tables::tcp(k, true))),
+    ("net/udp", |k, _| Ok(socket_tables::udp(k, false))),
+    ("net/udp6", |k, _| Ok(socket_tables::udp(k, true))),
+    ("net/unix", |k, _| Ok(socket_tables::unix(k))),
     ("stat", |k, _| Ok(node_stat(k).into())),
     ("uptime", |k, _| {
         let ticks = k.clock.now() / TICK;

@@ -1,22 +1,29 @@
 //! Socket options. One that is not listed here fails with `ENOPROTOOPT`.
 
-use super::{control::credentials, sockets::socket_of};
+use super::{control::credentials, sockets::socket_of, tcp_info};
 use crate::linux::{
     abi::{Ptr, Time, field},
     kernel::{Kernel, Reply, unavailable},
-    objects::{Address, SocketType},
+    objects::{Address, SocketType, handshake_timeouts},
     tracee::Memory,
 };
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
 use nix::errno::Errno;
-use squall_machine::{UdpOptions, WINDOW};
+use squall_machine::{SimStream, UdpOptions, WINDOW};
 use std::{net::IpAddr, ops::RangeInclusive};
 
 /// The largest size in bytes that a program can request for a buffer.
 const BUFFER_MAX: i64 = 8 << 20;
 
-/// The smallest size in bytes of a buffer.
-const BUFFER_MIN: i64 = 2_304;
+/// The smallest sizes in bytes of the buffers.
+const RECEIVE_BUFFER_MIN: i64 = 2_304;
+const SEND_BUFFER_MIN: i64 = 4_608;
+
+/// The names of the congestion control algorithms, starting with the default.
+const ALGORITHMS: [&str; 2] = ["cubic", "reno"];
+
+/// The size in bytes of an algorithm's name, with its padding.
+const ALGORITHM_LEN: usize = 16;
 
 /// The type of an option's value.
 enum Kind {
@@ -24,8 +31,14 @@ enum Kind {
     Flag(bool),
     /// An `int`, with its default and its valid range.
     Number(i64, RangeInclusive<i64>),
-    /// The size of a buffer. As on Linux, the request is doubled.
-    Buffer,
+    /// An `int`, with its default and a function that returns the value to store, if it is valid.
+    Adjusted(i64, fn(i64) -> Option<i64>),
+    /// A byte of the IP header, with its default and its minimum. -1 selects the default.
+    HeaderField(i64, i64),
+    /// The size of a buffer, with its minimum. As on Linux, the request is doubled.
+    Buffer(i64),
+    /// The name of one of [`ALGORITHMS`], which is stored as its index.
+    Algorithm,
     /// A `linger` structure.
     Linger,
     /// A `timeval`.
@@ -36,21 +49,51 @@ enum Kind {
     Membership(bool),
 }
 
-/// Returns the type of an option that can be set.
-///
-/// Keepalive, timeouts, lingering, address reuse, `IPV6_V6ONLY`, broadcast, multicast, the requests
-/// for control messages and UDP's receive buffer take effect. The other options only tune buffers
-/// and packets, which the network does not model, so they are just stored.
+fn tcp_kind_of(name: i32) -> Option<Kind> {
+    Some(match name {
+        libc::TCP_NODELAY | libc::TCP_CORK => Kind::Flag(false),
+        libc::TCP_QUICKACK => Kind::Flag(true),
+        libc::TCP_KEEPIDLE => Kind::Number(7_200, 1..=32_767),
+        libc::TCP_KEEPINTVL => Kind::Number(75, 1..=32_767),
+        libc::TCP_KEEPCNT => Kind::Number(9, 1..=127),
+        libc::TCP_SYNCNT => Kind::Number(6, 1..=127),
+        libc::TCP_USER_TIMEOUT | libc::TCP_FASTOPEN => Kind::Number(0, 0..=i32::MAX.into()),
+        libc::TCP_NOTSENT_LOWAT => Kind::Adjusted(0, Some),
+        libc::TCP_MAXSEG => {
+            Kind::Adjusted(536, |size| matches!(size, 0 | 88..=32_767).then_some(size))
+        }
+        libc::TCP_LINGER2 => Kind::Adjusted(60, |seconds| match seconds {
+            0 => Some(60),
+            _ => Some(seconds.clamp(-1, 120)),
+        }),
+        libc::TCP_WINDOW_CLAMP => Kind::Adjusted(0, |size| match size {
+            0 => Some(0),
+            _ => Some(size.max(RECEIVE_BUFFER_MIN / 2)),
+        }),
+        // The time is rounded up to a retransmission of the SYN-ACK.
+        libc::TCP_DEFER_ACCEPT => Kind::Adjusted(0, |seconds| {
+            let later = |total, next| if total < seconds { next as i64 } else { total };
+            Some(handshake_timeouts().fold(0, later))
+        }),
+        libc::TCP_CONGESTION => Kind::Algorithm,
+        _ => return None,
+    })
+}
+
+/// Returns the type of an option that can be set. `docs/reference/sockets.md` lists their effects.
 fn kind_of(socket: SocketType, level: i32, name: i32) -> Reply<Kind> {
     let unknown = || unavailable(Errno::ENOPROTOOPT, format!("level {level}, option {name}"));
-    let (any, natural) = (i32::MIN.into()..=i32::MAX.into(), 0..=i32::MAX.into());
     Ok(match (level, name) {
         (SOL_SOCKET, libc::SO_KEEPALIVE | libc::SO_REUSEADDR | libc::SO_REUSEPORT)
         | (SOL_SOCKET, libc::SO_BROADCAST | libc::SO_PASSCRED | libc::SO_OOBINLINE) => {
             Kind::Flag(false)
         }
-        (SOL_SOCKET, libc::SO_SNDBUF | libc::SO_RCVBUF) => Kind::Buffer,
-        (SOL_SOCKET, libc::SO_PRIORITY) => Kind::Number(0, any),
+        (SOL_SOCKET, libc::SO_SNDBUF) => Kind::Buffer(SEND_BUFFER_MIN),
+        (SOL_SOCKET, libc::SO_RCVBUF) => Kind::Buffer(RECEIVE_BUFFER_MIN),
+        (SOL_SOCKET, libc::SO_RCVLOWAT) => Kind::Adjusted(1, |len| {
+            Some((len as u64).clamp(1, BUFFER_MAX as u64) as i64)
+        }),
+        (SOL_SOCKET, libc::SO_PRIORITY) => Kind::Adjusted(0, Some),
         (SOL_SOCKET, libc::SO_LINGER) => Kind::Linger,
         (SOL_SOCKET, libc::SO_RCVTIMEO | libc::SO_SNDTIMEO) => Kind::Timeout,
         (SOL_SOCKET, _) => return Err(unknown()),
@@ -60,13 +103,7 @@ fn kind_of(socket: SocketType, level: i32, name: i32) -> Reply<Kind> {
             return Err(Errno::ENOPROTOOPT.into());
         }
 
-        (IPPROTO_TCP, libc::TCP_NODELAY | libc::TCP_CORK | libc::TCP_QUICKACK) => Kind::Flag(false),
-        (IPPROTO_TCP, libc::TCP_KEEPIDLE) => Kind::Number(7_200, 1..=32_767),
-        (IPPROTO_TCP, libc::TCP_KEEPINTVL) => Kind::Number(75, 1..=32_767),
-        (IPPROTO_TCP, libc::TCP_KEEPCNT) => Kind::Number(9, 1..=127),
-        (IPPROTO_TCP, libc::TCP_MAXSEG) => Kind::Number(1_460, natural),
-        (IPPROTO_TCP, libc::TCP_USER_TIMEOUT | libc::TCP_FASTOPEN) => Kind::Number(0, natural),
-        (IPPROTO_TCP, libc::TCP_DEFER_ACCEPT | libc::TCP_NOTSENT_LOWAT) => Kind::Number(0, any),
+        (IPPROTO_TCP, _) => tcp_kind_of(name).ok_or_else(unknown)?,
 
         (IPPROTO_IP, libc::IP_PKTINFO | libc::IP_RECVTOS | libc::IP_RECVTTL | libc::IP_RECVERR)
         | (IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT)
@@ -74,15 +111,15 @@ fn kind_of(socket: SocketType, level: i32, name: i32) -> Reply<Kind> {
         | (IPPROTO_IPV6, libc::IPV6_RECVHOPLIMIT | libc::IPV6_RECVERR | libc::IPV6_DONTFRAG) => {
             Kind::Flag(false)
         }
-        (IPPROTO_IP, libc::IP_TOS) | (IPPROTO_IPV6, libc::IPV6_TCLASS) => Kind::Number(0, any),
-        (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) => {
-            Kind::Number(64, -1..=255)
-        }
+        (IPPROTO_IP, libc::IP_TOS) => Kind::Adjusted(0, |class| Some(class & 0xff)),
+        (IPPROTO_IPV6, libc::IPV6_TCLASS) => Kind::HeaderField(0, 0),
+        (IPPROTO_IP, libc::IP_TTL) => Kind::HeaderField(64, 1),
+        (IPPROTO_IPV6, libc::IPV6_UNICAST_HOPS) => Kind::HeaderField(64, 0),
         (IPPROTO_IP, libc::IP_MTU_DISCOVER) | (IPPROTO_IPV6, libc::IPV6_MTU_DISCOVER) => {
             Kind::Number(1, 0..=5)
         }
         (IPPROTO_IP, libc::IP_MULTICAST_TTL) | (IPPROTO_IPV6, libc::IPV6_MULTICAST_HOPS) => {
-            Kind::Number(1, -1..=255)
+            Kind::HeaderField(1, 0)
         }
         (IPPROTO_IP, libc::IP_MULTICAST_LOOP) | (IPPROTO_IPV6, libc::IPV6_MULTICAST_LOOP) => {
             Kind::Flag(true)
@@ -137,7 +174,19 @@ fn read_value(
         Kind::Flag(_) => [(int(0)? != 0).into(), 0],
         Kind::Number(_, range) if !range.contains(&int(0)?) => return Err(Errno::EINVAL),
         Kind::Number(..) | Kind::Interface | Kind::Membership(_) => [int(0)?, 0],
-        Kind::Buffer => [(2 * int(0)?.min(BUFFER_MAX)).max(BUFFER_MIN), 0],
+        Kind::Adjusted(_, adjust) => [adjust(int(0)?).ok_or(Errno::EINVAL)?, 0],
+        Kind::HeaderField(default, min) => match int(0)? {
+            -1 => [*default, 0],
+            value if (*min..=255).contains(&value) => [value, 0],
+            _ => return Err(Errno::EINVAL),
+        },
+        Kind::Buffer(min) => [(2 * i64::from(int(0)? as u32).min(BUFFER_MAX)).max(*min), 0],
+        Kind::Algorithm => {
+            let bytes = memory.read(data, ALGORITHM_LEN.min(len as usize))?;
+            let name = bytes.split(|byte| *byte == 0).next();
+            let index = ALGORITHMS.iter().position(|it| Some(it.as_bytes()) == name);
+            [index.ok_or(Errno::ENOENT)? as i64, 0]
+        }
         Kind::Linger => [(int(0)? != 0).into(), int(1)?],
         Kind::Timeout if len < 16 => return Err(Errno::EINVAL),
         Kind::Timeout => match memory.get::<libc::timeval>(data.cast())?.parts() {
@@ -175,6 +224,11 @@ pub(super) fn setsockopt(
     }
     options.values.insert((level, name), value);
     transport.set_options(options);
+    if (level, name, value[0]) == (IPPROTO_TCP, libc::TCP_NODELAY, 1)
+        && let Some(stream) = transport.stream()
+    {
+        stream.push();
+    }
     Ok(0)
 }
 
@@ -189,7 +243,18 @@ pub(super) fn getsockopt(
     let socket = socket_of(k, fd)?;
     let (socket_type, transport) = (socket.socket_type, &mut socket.transport);
     let int = |value: i64| (value as i32).to_le_bytes().to_vec();
+    let tcp = (level == IPPROTO_TCP)
+        .then(|| transport.tcp_info())
+        .flatten();
     let bytes = match (level, name) {
+        (_, libc::TCP_INFO) if let Some(info) = tcp => {
+            let round_trip = transport.stream().and_then(SimStream::round_trip);
+            tcp_info::encode(&info, round_trip.unwrap_or_default())
+        }
+        (_, libc::TCP_MAXSEG) if let Some(info) = tcp.filter(|info| info.peer.is_some()) => {
+            int(info.max_segment as i64)
+        }
+        (SOL_SOCKET, libc::SO_SNDLOWAT) => int(1),
         (SOL_SOCKET, libc::SO_DOMAIN) => int(socket_type.domain.into()),
         (SOL_SOCKET, libc::SO_TYPE) => int(socket_type.kind.into()),
         (SOL_SOCKET, libc::SO_PROTOCOL) => int(socket_type.protocol.into()),
@@ -203,9 +268,15 @@ pub(super) fn getsockopt(
             let number = |default: i64| int(value.map_or(default, |value| value[0]));
             match kind_of(socket_type, level, name)? {
                 Kind::Flag(default) => number(default.into()),
-                Kind::Number(default, _) => number(default),
-                Kind::Buffer if socket_type.protocol == IPPROTO_TCP => number(WINDOW as i64 / 2),
-                Kind::Buffer => number(UdpOptions::default().receive_buffer as i64),
+                Kind::Number(default, _)
+                | Kind::Adjusted(default, _)
+                | Kind::HeaderField(default, _) => number(default),
+                Kind::Buffer(_) if socket_type.protocol == IPPROTO_TCP => number(WINDOW as i64 / 2),
+                Kind::Algorithm => {
+                    let name = ALGORITHMS[value.unwrap_or_default()[0] as usize];
+                    format!("{name:\0<ALGORITHM_LEN$}").into()
+                }
+                Kind::Buffer(_) => number(UdpOptions::default().receive_buffer as i64),
                 Kind::Interface => number(0),
                 Kind::Linger => value.unwrap_or_default().map(int).concat(),
                 Kind::Timeout => value.unwrap_or_default().map(i64::to_le_bytes).concat(),

@@ -140,7 +140,14 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
     request.buffers.advance(k.call().transferred);
     let is_stream = socket_of(k, request.fd)?.is_stream();
     let peek = request.has_flag(libc::MSG_PEEK);
-    let wants_all = is_stream && request.has_flag(libc::MSG_WAITALL);
+    let wanted = match request.has_flag(libc::MSG_WAITALL) {
+        _ if !is_stream => 0,
+        true => usize::MAX,
+        false => socket_of(k, request.fd)?
+            .transport
+            .options()
+            .low_water_mark(),
+    };
     loop {
         let len = request.buffers.len();
         let message = match socket_of(k, request.fd)?.transport.receive(len, peek) {
@@ -151,7 +158,7 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
             received => received?,
         };
         let copied = message.bytes.len().min(len);
-        if peek && wants_all && copied < len {
+        if peek && copied < len.min(wanted) {
             let id = k.file_id(request.fd)?;
             if k.files.readiness(id) & RDHUP == 0
                 && let Err(blocked @ Stop::Blocked(_)) = request.wait(k, libc::SO_RCVTIMEO)
@@ -170,7 +177,8 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
         } else {
             copied
         };
-        if copied == 0 || copied == len || peek || !wants_all || !message.files.is_empty() {
+        let has_enough = copied == len || k.call().transferred >= wanted;
+        if copied == 0 || has_enough || peek || !message.files.is_empty() {
             return Ok((k.call().transferred as i64, message));
         }
         request.buffers.advance(copied);
@@ -275,6 +283,7 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
         to: request.to.as_ref(),
         files: &request.files,
         sender: k.pid(),
+        has_more: request.has_flag(libc::MSG_MORE),
     };
     let sent = match &mut k.files.get(k.file_id(request.fd)?).object {
         Object::Socket(socket) if !socket.is_stream() => {

@@ -9,6 +9,7 @@ use crate::linux::{
 };
 use futures_util::future::BoxFuture;
 use linux_raw_sys::general::robust_list_head;
+use squall_machine::Lingering;
 use std::io;
 
 /// The effect of a signal handler on a waiting call.
@@ -93,6 +94,8 @@ pub(crate) struct Call {
     pub(crate) excerpts: Excerpts,
     /// The file lock that the call waits for.
     pub(crate) wanted_lock: Option<Lock>,
+    /// The socket that the call has closed, while it waits for the delivery of its data.
+    pub(crate) lingering: Option<Lingering>,
     /// The process that the call has created.
     pub(crate) child: Option<u32>,
 }

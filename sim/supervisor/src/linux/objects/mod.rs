@@ -25,8 +25,8 @@ pub(crate) use open_file::{EventFd, Object, OpenFile};
 pub(crate) use pipe::{NamedPipes, Pipe};
 pub(crate) use signal_fd::SignalBoard;
 pub(crate) use socket::{
-    Address, Incoming, Interface, NAME_SERVER, Network, Outgoing, PassedFile, Socket, SocketType,
-    UnixName, interfaces,
+    Address, Header, Incoming, Interface, NAME_SERVER, Network, Outgoing, PassedFile, Socket,
+    SocketType, UnixName, handshake_timeouts, interfaces,
 };
 pub(crate) use table::{FileId, FileTable};
 pub(crate) use timer::{Now, Schedule, TimerFd, TimerFds};

@@ -111,7 +111,8 @@ impl OpenFile {
             ReadOnlyFile(file) => Ok(file.status),
             Directory(dir, _) => dir.status(),
             Device(device) => Ok(device.status()),
-            Socket(_) => anonymous(libc::S_IFSOCK | 0o777),
+            // Tools such as `ss` store a socket's inode number in an `int`.
+            Socket(_) => Ok(Status::fixed((1 << 30) + id, libc::S_IFSOCK | 0o777, 0)),
             Pipe(_) | Output(_) => anonymous(libc::S_IFIFO | 0o600),
             SignalFd(_) | EventFd(_) | Epoll(_) | Inotify(_) | TimerFd(_) => anonymous(0o600),
         }

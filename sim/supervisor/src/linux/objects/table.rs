@@ -4,6 +4,7 @@ use super::{
     epoll::Epoll,
     events::flags::{IN, when},
     open_file::{Object, OpenFile},
+    socket::Socket,
 };
 
 use std::collections::BTreeMap;
@@ -45,6 +46,17 @@ impl FileTable {
 
     pub(crate) fn get(&mut self, id: FileId) -> &mut OpenFile {
         self.files.get_mut(&id).expect("the file must be open")
+    }
+
+    /// Returns the open sockets, each with its inode number.
+    pub(crate) fn sockets(&mut self) -> impl Iterator<Item = (u64, &mut Socket)> {
+        self.files.iter_mut().filter_map(|(id, file)| {
+            let inode = file.status(*id).ok()?.inode;
+            match &mut file.object {
+                Object::Socket(socket) => Some((inode, socket)),
+                _ => None,
+            }
+        })
     }
 
     /// Asserts that the counts of references match `held`, the files of all descriptors.

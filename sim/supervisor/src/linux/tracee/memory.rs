@@ -87,6 +87,8 @@ pub(crate) struct Accesses {
     /// The checksum of all bytes, which is 0 if there were none.
     pub(crate) checksum: u32,
     pub(crate) excerpts: Excerpts,
+    /// A description of the results that the call has written, if the arguments do not show them.
+    pub(crate) summary: Option<String>,
 }
 
 pub(crate) struct Memory {
@@ -110,12 +112,20 @@ impl Memory {
     pub(crate) fn start_recording(&self, excerpts: Excerpts) {
         *self.accesses() = Some(Accesses {
             checksum: 0,
+            summary: None,
             excerpts,
         });
     }
 
     pub(crate) fn finish_recording(&self) -> Accesses {
         self.accesses().take().unwrap_or_default()
+    }
+
+    /// Sets [`Accesses::summary`], if accesses are being recorded.
+    pub(crate) fn summarize(&self, summary: impl FnOnce() -> String) {
+        if let Some(accesses) = &mut *self.accesses() {
+            accesses.summary = Some(summary());
+        }
     }
 
     fn record(&self, buffers: &Buffers, bytes: &[u8]) {

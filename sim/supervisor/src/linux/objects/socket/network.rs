@@ -14,7 +14,7 @@ use super::{
 };
 use crate::linux::objects::events::Edges;
 use nix::errno::Errno;
-use squall_machine::{Process, SimNet};
+use squall_machine::{Process, SimNet, TcpInfo};
 use std::{
     net::{IpAddr, Ipv4Addr},
     sync::{Arc, Mutex},
@@ -50,6 +50,11 @@ impl Network {
             IpAddr::V4(ip) => ip,
             IpAddr::V6(_) => unreachable!("the main address of a host is an IPv4 address"),
         }
+    }
+
+    /// Returns all TCP listeners and connections of the host, including the closed ones.
+    pub(crate) fn tcp_sockets(&self) -> Vec<TcpInfo> {
+        self.net.tcp_sockets(None)
     }
 
     /// Creates a socket. A protocol of 0 selects the default one.

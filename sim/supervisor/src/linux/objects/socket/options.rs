@@ -31,6 +31,12 @@ impl Options {
         self.number(level, name).is_some_and(|on| on != 0)
     }
 
+    /// Returns the number of bytes for which a read from a stream waits (`SO_RCVLOWAT`).
+    pub(crate) fn low_water_mark(&self) -> usize {
+        self.number(libc::SOL_SOCKET, libc::SO_RCVLOWAT)
+            .unwrap_or(1) as usize
+    }
+
     fn is_v6_only(&self) -> bool {
         self.is_on(libc::IPPROTO_IPV6, libc::IPV6_V6ONLY)
     }

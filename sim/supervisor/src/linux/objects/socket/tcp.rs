@@ -15,20 +15,21 @@ use crate::linux::objects::{
 };
 use futures_util::{FutureExt, future::BoxFuture};
 use nix::errno::Errno;
-use squall_machine::{Keepalive, SimStream};
+use squall_machine::{SimStream, TcpInfo, TcpOptions, TcpState};
 use std::{
     io,
+    net::SocketAddr,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
-    time::Duration,
 };
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 enum State {
     Unconnected,
     Listening(Arc<AcceptQueue>),
-    Connecting(BoxFuture<'static, io::Result<SimStream>>),
+    /// An attempt to connect, with its local and its remote address.
+    Connecting(BoxFuture<'static, io::Result<SimStream>>, [SocketAddr; 2]),
     Connected(SimStream),
     /// The attempt to connect has failed. The error is reported once.
     Failed(Option<Errno>),
@@ -39,6 +40,10 @@ pub(super) struct TcpSocket {
     ports: Arc<TcpPorts>,
     state: State,
     bound: Option<Arc<Reservation>>,
+    /// The address from a `bind` that left the choice of the port to `connect`.
+    source: Option<SocketAddr>,
+    /// The argument of `listen`.
+    backlog: usize,
     /// True from the start of a connection attempt until `connect` has reported its result.
     is_connect_pending: bool,
     is_read_shut_down: bool,
@@ -60,6 +65,8 @@ impl TcpSocket {
             ports,
             state: State::Unconnected,
             bound: None,
+            source: None,
+            backlog: 0,
             is_connect_pending: false,
             is_read_shut_down: false,
             options: Options::default(),
@@ -69,7 +76,7 @@ impl TcpSocket {
 
     /// Completes the connection attempt, if it has succeeded or failed.
     fn advance(&mut self) {
-        let State::Connecting(attempt) = &mut self.state else {
+        let State::Connecting(attempt, _) = &mut self.state else {
             return;
         };
         match ready(attempt.poll_unpin(&mut Context::from_waker(self.edges.waker()))) {
@@ -82,9 +89,22 @@ impl TcpSocket {
         }
     }
 
+    fn bound_address(&self) -> Option<SocketAddr> {
+        let reserved = self.bound.as_ref().map(|bound| bound.binding.addr);
+        reserved.or(self.source)
+    }
+
+    fn own_address(&self) -> SocketAddr {
+        match &self.state {
+            State::Connected(stream) => stream.local_addr(),
+            State::Connecting(_, [local, _]) => *local,
+            _ => self.bound_address().unwrap_or(self.family.wildcard()),
+        }
+    }
+
     fn start_to_connect(&mut self, address: &Address) -> Result<(), Errno> {
         let remote = self.options.remote(self.family, address)?;
-        let bound = self.bound.as_ref().map(|bound| bound.binding.addr);
+        let bound = self.bound_address();
         match bound
             .map(|bound| bound.ip())
             .filter(|ip| !ip.is_unspecified())
@@ -95,9 +115,14 @@ impl TcpSocket {
             }
             _ => {}
         }
-        self.state = State::Connecting(self.ports.net.connect_from(bound, remote).boxed());
+        let (local, attempt) = self.ports.net.start_connect(bound, remote, self.settings());
+        let local = local.unwrap_or(self.family.wildcard());
+        self.state = State::Connecting(attempt.boxed(), [local, remote]);
         self.is_connect_pending = true;
         self.advance();
+        if !matches!(self.state, State::Connecting(..)) {
+            self.edges.add();
+        }
         Err(Errno::EINPROGRESS)
     }
 
@@ -106,7 +131,7 @@ impl TcpSocket {
         let available = self.available();
         let stream = match &mut self.state {
             State::Connected(stream) => stream,
-            State::Connecting(_) => return Err(Errno::EAGAIN),
+            State::Connecting(..) => return Err(Errno::EAGAIN),
             State::Failed(error) => return error.take().map_or(Ok(Vec::new()), Err),
             State::Unconnected | State::Listening(_) => return Err(Errno::ENOTCONN),
         };
@@ -125,23 +150,20 @@ impl TcpSocket {
         Ok(bytes)
     }
 
-    /// Passes the options that the network models to the connection.
+    fn settings(&self) -> TcpOptions {
+        let mut settings = self.options.for_tcp(self.family);
+        // Linux queues one connection more than requested.
+        settings.backlog = self.backlog + 1;
+        settings
+    }
+
+    /// Passes the options that the network models to the connection or the listener.
     fn apply_options(&self) {
-        let (State::Connected(stream), options) = (&self.state, &self.options) else {
-            return;
-        };
-        let tcp = |name| options.number(libc::IPPROTO_TCP, name);
-        let default = Keepalive::default();
-        let keepalive = Keepalive {
-            idle: tcp(libc::TCP_KEEPIDLE).map_or(default.idle, Duration::from_secs),
-            interval: tcp(libc::TCP_KEEPINTVL).map_or(default.interval, Duration::from_secs),
-            retries: tcp(libc::TCP_KEEPCNT).map_or(default.retries, |count| count as u32),
-        };
-        let is_enabled = options.is_on(libc::SOL_SOCKET, libc::SO_KEEPALIVE);
-        let applied = stream.set_keepalive(is_enabled.then_some(keepalive));
-        applied.expect("keepalive settings are checked when they are set");
-        stream.set_user_timeout(tcp(libc::TCP_USER_TIMEOUT).map(Duration::from_millis));
-        stream.set_reset_on_close(options.get(libc::SOL_SOCKET, libc::SO_LINGER) == Some([1, 0]));
+        match &self.state {
+            State::Connected(stream) => self.options.apply_to(stream, self.family),
+            State::Listening(queue) => queue.listener.set_options(self.settings()),
+            State::Unconnected | State::Connecting(..) | State::Failed(_) => {}
+        }
     }
 }
 
@@ -158,13 +180,13 @@ impl Transport for TcpSocket {
                 queue.listener.waiting_connections(self.edges.waker()) > 0,
                 IN,
             ),
-            State::Connecting(_) => 0,
+            State::Connecting(..) => 0,
             State::Failed(error) => IN | OUT | HUP | RDHUP | when(error.is_some(), ERR),
             State::Connected(stream) => {
                 let status = stream.status(self.edges.waker());
                 let read_closed = status.peer_closed || status.failed || self.is_read_shut_down;
                 let write_closed = status.shut_down || status.failed;
-                when(status.readable > 0, IN)
+                when(status.readable >= self.options.low_water_mark(), IN)
                     | when(read_closed, IN | RDHUP)
                     | when(status.writable > 0 || write_closed, OUT)
                     | when(read_closed && write_closed, HUP)
@@ -187,7 +209,12 @@ impl Transport for TcpSocket {
         if self.bound.is_some() || !matches!(self.state, State::Unconnected) {
             return Err(Errno::EINVAL);
         }
-        self.bound = Some(self.ports.reserve(binding, &self.options)?);
+        let reservation = self.ports.reserve(binding, &self.options)?;
+        let defers_port = (self.options).is_on(libc::IPPROTO_IP, libc::IP_BIND_ADDRESS_NO_PORT);
+        match defers_port && binding.addr.port() == 0 {
+            true => self.source = Some(binding.addr),
+            false => self.bound = Some(reservation),
+        }
         Ok(())
     }
 
@@ -203,7 +230,7 @@ impl Transport for TcpSocket {
                 Ok(())
             }
             State::Unconnected => self.start_to_connect(&address),
-            State::Connecting(_) => Err(Errno::EALREADY),
+            State::Connecting(..) => Err(Errno::EALREADY),
             State::Connected(_) if std::mem::take(&mut self.is_connect_pending) => Ok(()),
             State::Connected(_) | State::Listening(_) => Err(Errno::EISCONN),
             State::Failed(error) => {
@@ -213,21 +240,25 @@ impl Transport for TcpSocket {
         }
     }
 
-    fn listen(&mut self, _: usize, pid: u32) -> Result<(), Errno> {
+    fn listen(&mut self, backlog: usize, _: u32) -> Result<(), Errno> {
         if matches!((&self.state, &self.bound), (State::Unconnected, None)) {
-            self.bind(Address::Ip(self.family.wildcard()), pid)?;
+            let address = self.local_address();
+            let binding = self.options.binding(self.family, &address)?;
+            self.bound = Some(self.ports.reserve(binding, &self.options)?);
         }
         match (&self.state, &self.bound) {
-            (State::Listening(_), _) => Ok(()),
+            (State::Listening(_), _) => {}
             (State::Unconnected, Some(bound)) => {
                 let queue = self.ports.listen(bound, &self.edges)?;
                 self.edges = queue.edges.clone();
                 self.state = State::Listening(queue);
                 self.edges.add();
-                Ok(())
             }
-            _ => Err(Errno::EINVAL),
+            _ => return Err(Errno::EINVAL),
         }
+        self.backlog = backlog;
+        self.apply_options();
+        Ok(())
     }
 
     fn is_listening(&self) -> bool {
@@ -248,11 +279,7 @@ impl Transport for TcpSocket {
 
     fn local_address(&mut self) -> Address {
         self.advance();
-        self.family.present(match (&self.state, &self.bound) {
-            (State::Connected(stream), _) => stream.local_addr(),
-            (_, Some(bound)) => bound.binding.addr,
-            (_, None) => self.family.wildcard(),
-        })
+        self.family.present(self.own_address())
     }
 
     fn peer_address(&mut self) -> Result<Address, Errno> {
@@ -281,6 +308,36 @@ impl Transport for TcpSocket {
         }
     }
 
+    fn tcp_info(&mut self) -> Option<TcpInfo> {
+        self.advance();
+        let mut info = TcpInfo::new(TcpState::Closed, self.own_address(), self.settings());
+        match &self.state {
+            // In `TIME_WAIT`, the connection no longer belongs to its socket.
+            State::Connected(stream) => {
+                let live = stream
+                    .info()
+                    .filter(|live| live.state != TcpState::TimeWait);
+                info = live.unwrap_or(info);
+            }
+            State::Connecting(_, [_, remote]) => {
+                (info.state, info.peer) = (TcpState::SynSent, Some(*remote))
+            }
+            State::Listening(queue) => {
+                info.state = TcpState::Listen;
+                info.receive_queue = queue.listener.waiting_connections(self.edges.waker());
+            }
+            State::Unconnected | State::Failed(_) => {}
+        }
+        Some(info)
+    }
+
+    fn stream(&self) -> Option<&SimStream> {
+        match &self.state {
+            State::Connected(stream) => Some(stream),
+            _ => None,
+        }
+    }
+
     fn space(&self) -> usize {
         match &self.state {
             State::Connected(stream) => stream.status(self.edges.waker()).writable,
@@ -299,11 +356,12 @@ impl Transport for TcpSocket {
         self.advance();
         let stream = match &mut self.state {
             State::Connected(stream) => stream,
-            State::Connecting(_) => return Err(Errno::EAGAIN),
+            State::Connecting(..) => return Err(Errno::EAGAIN),
             State::Failed(error) => return Err(error.take().unwrap_or(Errno::EPIPE)),
             State::Unconnected | State::Listening(_) => return Err(Errno::EPIPE),
         };
         let context = &mut Context::from_waker(self.edges.waker());
+        stream.set_has_more(message.has_more);
         let written = ready(Pin::new(&mut *stream).poll_write(context, message.bytes))?;
         // If the send buffer is full now, this requests an event for when it has space again.
         stream.status(self.edges.waker());
@@ -315,7 +373,7 @@ impl Transport for TcpSocket {
         self.edges.add();
         match &mut self.state {
             State::Listening(_) if !reading => {}
-            State::Listening(_) | State::Connecting(_) => self.state = State::Unconnected,
+            State::Listening(_) | State::Connecting(..) => self.state = State::Unconnected,
             State::Connected(stream) => {
                 stream.addrs().map_err(errno_of)?;
                 self.is_read_shut_down |= reading;

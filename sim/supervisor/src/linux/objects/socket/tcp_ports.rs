@@ -4,7 +4,7 @@ use super::options::Options;
 use crate::linux::objects::{errors::errno_of, events::Edges};
 use nix::errno::Errno;
 use squall_env::Listener;
-use squall_machine::{Binding, SimListener, SimNet};
+use squall_machine::{Binding, SimListener, SimNet, TcpInfo};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
 /// The number of ephemeral ports to try before giving up, which is more than there are.
@@ -58,6 +58,14 @@ impl TcpPorts {
             .collect()
     }
 
+    /// Returns the connections whose local address `binding` covers. Even a closed one holds its
+    /// address until its `TIME_WAIT` ends.
+    fn connections(&self, binding: Binding) -> Vec<TcpInfo> {
+        let mut sockets = self.net.tcp_sockets(Some(binding.addr.port()));
+        sockets.retain(|socket| socket.peer.is_some() && binding.covers(socket.local));
+        sockets
+    }
+
     /// Checks that the address is the node's, and replaces port 0 with a free port.
     fn complete(&self, binding: Binding) -> Result<Binding, Errno> {
         for _ in 0..PORT_ATTEMPTS {
@@ -67,7 +75,10 @@ impl TcpPorts {
                 listener => listener?.local_addr(),
             };
             let completed = Binding::new(addr, binding.v6_only);
-            if completed == binding || self.overlapping(completed).is_empty() {
+            if completed == binding
+                || (self.overlapping(completed).is_empty()
+                    && self.connections(completed).is_empty())
+            {
                 return Ok(completed);
             }
         }
@@ -88,7 +99,11 @@ impl TcpPorts {
             (new.reuses_port && other.reuses_port)
                 || (new.reuses_address && other.reuses_address && queue.is_none())
         });
-        if !may_share {
+        let may_reuse = self.connections(new.binding).iter().all(|other| {
+            (new.reuses_port && other.options.reuses_port)
+                || (new.reuses_address && other.options.reuses_address)
+        });
+        if !(may_share && may_reuse) {
             return Err(Errno::EADDRINUSE);
         }
         self.entries().push(Entry {

@@ -3,6 +3,7 @@
 use super::{address::Address, options::Options};
 use crate::linux::objects::events::Edges;
 use nix::errno::Errno;
+use squall_machine::{SimStream, TcpInfo};
 use std::{
     net::IpAddr,
     sync::{Arc, Mutex},
@@ -29,6 +30,16 @@ pub(crate) struct Outgoing<'m> {
     pub(crate) files: &'m [Arc<PassedFile>],
     /// The id of the sending process.
     pub(crate) sender: u32,
+    /// True if the call has `MSG_MORE`.
+    pub(crate) has_more: bool,
+}
+
+/// The fields of a UDP datagram's IP header that a program can read.
+#[derive(Clone, Copy)]
+pub(crate) struct Header {
+    pub(crate) destination: IpAddr,
+    pub(crate) hops: u8,
+    pub(crate) class: u8,
 }
 
 /// The result of one receive. A datagram is complete, even if the caller has less space.
@@ -36,8 +47,7 @@ pub(crate) struct Outgoing<'m> {
 pub(crate) struct Incoming {
     pub(crate) bytes: Vec<u8>,
     pub(crate) from: Option<Address>,
-    /// The address that a UDP datagram was sent to.
-    pub(crate) destination: Option<IpAddr>,
+    pub(crate) header: Option<Header>,
     pub(crate) files: Vec<Arc<PassedFile>>,
     /// The id of the process that sent to a Unix socket.
     pub(crate) sender: Option<u32>,
@@ -96,6 +106,21 @@ pub(crate) trait Transport: Send {
 
     /// Returns the number of bytes that can be read from a stream, or the next datagram's length.
     fn available(&self) -> usize;
+
+    /// Returns the space in bytes that is used in the receive buffer.
+    fn buffered(&self) -> usize {
+        self.available()
+    }
+
+    /// Returns the kernel's view of a TCP socket.
+    fn tcp_info(&mut self) -> Option<TcpInfo> {
+        None
+    }
+
+    /// Returns the connection of a TCP socket.
+    fn stream(&self) -> Option<&SimStream> {
+        None
+    }
 
     /// Returns the number of bytes that can be written to a stream.
     fn space(&self) -> usize {

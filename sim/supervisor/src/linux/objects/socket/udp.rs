@@ -4,7 +4,7 @@ use super::{
     address::{Address, Family},
     dns::{NAME_SERVER, NameServer},
     options::Options,
-    transport::{Incoming, Outgoing, Transport},
+    transport::{Header, Incoming, Outgoing, Transport},
 };
 use crate::linux::objects::{
     errors::errno_of,
@@ -13,7 +13,7 @@ use crate::linux::objects::{
         flags::{ERR, HUP, IN, OUT, RDHUP, when},
     },
 };
-use libc::SOL_SOCKET;
+use libc::{IPPROTO_IP, IPPROTO_IPV6, SOL_SOCKET};
 use nix::errno::Errno;
 use squall_machine::{SimNet, SimUdpSocket, UdpOptions, is_broadcast};
 use std::{net::SocketAddr, sync::Arc};
@@ -21,6 +21,10 @@ use std::{net::SocketAddr, sync::Arc};
 /// The largest payloads in bytes, which are 65,535 less the headers.
 const IPV4_PAYLOAD_MAX: usize = 65_507;
 const IPV6_PAYLOAD_MAX: usize = 65_527;
+
+/// The largest payloads in bytes that reach another host without fragmentation.
+const IPV4_UNFRAGMENTED_MAX: usize = 1_472;
+const IPV6_UNFRAGMENTED_MAX: usize = 1_452;
 
 pub(super) struct UdpSocket {
     family: Family,
@@ -59,10 +63,12 @@ impl UdpSocket {
             options.receive_buffer = size as usize;
         }
         let loops = [
-            own.number(libc::IPPROTO_IP, libc::IP_MULTICAST_LOOP),
-            own.number(libc::IPPROTO_IPV6, libc::IPV6_MULTICAST_LOOP),
+            own.number(IPPROTO_IP, libc::IP_MULTICAST_LOOP),
+            own.number(IPPROTO_IPV6, libc::IPV6_MULTICAST_LOOP),
         ];
         options.multicast_loop = !loops.contains(&Some(0));
+        options.receives_errors =
+            own.is_on(IPPROTO_IP, libc::IP_RECVERR) || own.is_on(IPPROTO_IPV6, libc::IPV6_RECVERR);
         options.groups = own.groups.clone();
         options.is_shared =
             own.is_on(SOL_SOCKET, libc::SO_REUSEADDR) || own.is_on(SOL_SOCKET, libc::SO_REUSEPORT);
@@ -87,6 +93,30 @@ impl UdpSocket {
         match is_broadcast(remote.ip()) && !self.options.is_on(SOL_SOCKET, libc::SO_BROADCAST) {
             true => Err(Errno::EACCES),
             false => Ok(remote),
+        }
+    }
+
+    /// Returns the value of the IPv4 or the IPv6 option, whichever applies to a datagram for `to`.
+    fn ip_option(&self, to: SocketAddr, v4: i32, v6: i32) -> Option<u8> {
+        let value = match to {
+            SocketAddr::V4(_) => self.options.number(IPPROTO_IP, v4),
+            SocketAddr::V6(_) => self.options.number(IPPROTO_IPV6, v6),
+        };
+        value.map(|value| value as u8)
+    }
+
+    fn payload_max(&self, to: SocketAddr) -> usize {
+        let discovery = self.ip_option(to, libc::IP_MTU_DISCOVER, libc::IPV6_MTU_DISCOVER);
+        let forbids_fragments = matches!(
+            discovery.map(i32::from),
+            Some(libc::IP_PMTUDISC_DO..=libc::IP_PMTUDISC_INTERFACE)
+        ) || (to.is_ipv6()
+            && self.options.is_on(IPPROTO_IPV6, libc::IPV6_DONTFRAG));
+        match (to, forbids_fragments && !self.net.is_local(to.ip())) {
+            (SocketAddr::V4(_), false) => IPV4_PAYLOAD_MAX,
+            (SocketAddr::V6(_), false) => IPV6_PAYLOAD_MAX,
+            (SocketAddr::V4(_), true) => IPV4_UNFRAGMENTED_MAX,
+            (SocketAddr::V6(_), true) => IPV6_UNFRAGMENTED_MAX,
         }
     }
 
@@ -163,13 +193,21 @@ impl Transport for UdpSocket {
         next.unwrap_or(0)
     }
 
+    fn buffered(&self) -> usize {
+        self.bound.as_ref().map_or(0, SimUdpSocket::buffered)
+    }
+
     fn receive(&mut self, _: usize, peek: bool) -> Result<Incoming, Errno> {
         let received = self.bound.as_ref().map(|socket| socket.receive(peek));
         match received.transpose().map_err(errno_of)?.flatten() {
             Some(datagram) => Ok(Incoming {
                 bytes: datagram.bytes,
                 from: Some(self.family.present(datagram.from)),
-                destination: Some(datagram.to.ip()),
+                header: Some(Header {
+                    destination: datagram.to.ip(),
+                    hops: datagram.hops,
+                    class: datagram.class,
+                }),
                 ..Incoming::default()
             }),
             None if self.is_read_shut_down => Ok(Incoming::default()),
@@ -183,20 +221,21 @@ impl Transport for UdpSocket {
             Some(address) => self.remote(address)?,
             None => self.peer().ok_or(Errno::EDESTADDRREQ)?,
         };
-        let limit = if to.is_ipv4() {
-            IPV4_PAYLOAD_MAX
-        } else {
-            IPV6_PAYLOAD_MAX
-        };
         match () {
-            _ if bytes.len() > limit => return Err(Errno::EMSGSIZE),
+            _ if bytes.len() > self.payload_max(to) => return Err(Errno::EMSGSIZE),
             _ if to.port() == 0 => return Err(Errno::EINVAL),
             _ if self.is_write_shut_down => return Err(Errno::EPIPE),
             _ => {}
         }
         let socket = self.bound.as_ref().expect("the socket has just been bound");
         if to != NAME_SERVER {
-            socket.send_to(bytes, to).map_err(errno_of)?;
+            let hops = match to.ip().is_multicast() {
+                true => self.ip_option(to, libc::IP_MULTICAST_TTL, libc::IPV6_MULTICAST_HOPS),
+                false => self.ip_option(to, libc::IP_TTL, libc::IPV6_UNICAST_HOPS),
+            };
+            let class = self.ip_option(to, libc::IP_TOS, libc::IPV6_TCLASS);
+            let sent = socket.send_with_header(bytes, to, hops, class.unwrap_or(0));
+            sent.map_err(errno_of)?;
         } else if let Some(response) = self.name_server.respond(bytes) {
             socket.inject(NAME_SERVER, response);
         }

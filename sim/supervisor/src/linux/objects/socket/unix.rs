@@ -264,7 +264,11 @@ impl Transport for UnixSocket {
             }
             Some(to) if to.peer.as_ref().is_some_and(|own| own.id != self.id) => Err(Errno::EPERM),
             Some(to) if to.is_read_closed => Err(Errno::EPIPE),
-            Some(to) => to.push(&message, name),
+            Some(to) => {
+                let size = self.options.number(libc::SOL_SOCKET, libc::SO_SNDBUF);
+                to.send_buffer = size.map(|size| size as usize);
+                to.push(&message, name)
+            }
         }
     }
 

@@ -11,7 +11,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
 };
 
-/// The size of a socket's receive buffer in bytes.
+/// The default size of a socket's receive buffer in bytes.
 const CAPACITY: usize = 208 << 10;
 
 /// The space in bytes that a datagram takes in addition to its payload.
@@ -42,6 +42,8 @@ pub(super) struct Endpoint {
     pub(super) inbox: VecDeque<Incoming>,
     /// The space in bytes that `inbox` takes.
     pub(super) used: usize,
+    /// The `SO_SNDBUF` of the latest sender, which limits `used` if it is set.
+    pub(super) send_buffer: Option<usize>,
     pub(super) is_read_closed: bool,
     pub(super) is_write_closed: bool,
     pub(super) error: Option<Errno>,
@@ -50,7 +52,8 @@ pub(super) struct Endpoint {
 
 impl Endpoint {
     pub(super) fn space(&self) -> usize {
-        CAPACITY.saturating_sub(self.used)
+        let capacity = self.send_buffer.map(|size| size + libc::PIPE_BUF);
+        capacity.unwrap_or(CAPACITY).saturating_sub(self.used)
     }
 
     /// Returns whether senders count as unable to write.
@@ -63,7 +66,9 @@ impl Endpoint {
         let (is_stream, offered) = (self.kind == libc::SOCK_STREAM, message.bytes.len());
         let len = match is_stream {
             true if offered == 0 => return Ok(0),
-            false if offered > CAPACITY => return Err(Errno::EMSGSIZE),
+            false if offered > self.send_buffer.unwrap_or(CAPACITY).min(CAPACITY) => {
+                return Err(Errno::EMSGSIZE);
+            }
             _ if self.is_full() => return Err(Errno::EAGAIN),
             true => offered.min(self.space()),
             false => offered,
@@ -82,7 +87,7 @@ impl Endpoint {
             _ => self.inbox.push_back(Incoming {
                 bytes: bytes.to_vec(),
                 from: (!from.bytes.is_empty()).then_some(Address::Unix(from)),
-                destination: None,
+                header: None,
                 files: message.files.to_vec(),
                 sender,
             }),
@@ -144,6 +149,7 @@ impl UnixTable {
             backlog: None,
             inbox: VecDeque::new(),
             used: 0,
+            send_buffer: None,
             is_read_closed: false,
             is_write_closed: false,
             error: None,
