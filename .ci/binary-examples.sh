@@ -41,7 +41,7 @@ reproduce() {
   cp "$root/docs/findings/$plan" "$work/failing.yaml"
   for ((timing = 1; timing <= 100; timing++)); do
     squall replay "$work/failing.yaml" "$@" --json &>"$work/output" || [[ $? = [14] ]] || fail "cannot replay $plan: $(cat "$work/output")"
-    if grep -qF "\"fingerprint\":\"$violation" "$work/output"; then
+    if grep -qF "\"standard_fingerprint\":\"$violation" "$work/output"; then
       echo "$plan fails with $violation (attempt $timing)"
       return
     fi

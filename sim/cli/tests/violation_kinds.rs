@@ -1,8 +1,9 @@
 //! Tests the reference of violation kinds, and that files with their former names keep working.
 
 use crate::support::{expect_exit, files_below, scenarios, squall, text};
+use serde_json::Value;
 use squall_etcd_model::rule;
-use squall_judge::{RENAMED_KINDS, current_fingerprint};
+use squall_judge::{RENAMED_KINDS, current_fingerprint, former_fingerprint};
 use squall_report::FailureSummary;
 use std::{fs, path::Path};
 
@@ -57,6 +58,7 @@ fn former_names_lead_to_current_kinds_of_the_same_checker() {
             let [stored, expected] = [former, current].map(|k| format!("{checker}/{k}{cause}"));
             assert_eq!(current_fingerprint(&stored), expected);
             assert_eq!(current_fingerprint(&expected), expected);
+            assert_eq!(former_fingerprint(&expected), stored);
         }
     }
     for other in ["", "watch", "custom/left-out", "watch/left-out-twice"] {
@@ -86,7 +88,6 @@ fn sweeps_nights_and_known_failures_may_use_former_names() {
     assert!(read(dir.join("reports/latest/records.jsonl")).contains(FORMER));
     let merge = "merge reports/latest --reports merged";
     assert!(command(dir, merge, 1).contains("A watch must deliver every change"));
-    assert!(command(dir, &format!("{merge} --json"), 1).contains(CURRENT));
 
     let entry = format!("{{ fingerprint: watch/{FORMER}, link: T-1, until: 2999-01-01 }}");
     let list = format!("format: 1\nknown_failures: [{entry}]\n");
@@ -116,4 +117,75 @@ fn a_regression_may_use_a_former_name() {
         let shown = command(project.path(), "verify plan.yaml --timings 1", 1);
         assert!(shown.contains("NOT FIXED"), "{shown}");
     }
+}
+
+#[test]
+fn output_for_programs_has_former_names_next_to_current_ones() {
+    let project = tempfile::tempdir().unwrap();
+    let dir = project.path();
+    fs::write(dir.join("plan.yaml"), failing_plan()).unwrap();
+    let output = |line: &str| expect_exit(&squall(dir, &Vec::from_iter(line.split(' '))), 1);
+    let json = |text: String| serde_json::from_str::<Value>(&text).unwrap();
+    let file = |path: &str| json(read(dir.join(path)));
+    let [former, current] = [FORMER, CURRENT].map(|kind| format!("watch/{kind}"));
+
+    let sweep = json(output("sweep plan.yaml --recheck 0% --json"));
+    assert_eq!(sweep["broken"][0]["kind"], former);
+    assert_eq!(sweep["violations"][0]["kind"], current);
+    let record = file("reports/latest/records.jsonl");
+    assert!(record["broken"][&former].is_f64() && record["violations"][&current].is_f64());
+
+    let saved = record["kept"].as_str().unwrap();
+    let verdict = file(&format!("{saved}/verdict.json"));
+    output("night add reports");
+    for object in [
+        &record,
+        &verdict,
+        &sweep["failures"][0],
+        &sweep["fingerprints"][0],
+        &file("nights.jsonl")["night"]["found"][0],
+    ] {
+        assert_eq!(object["fingerprint"], former);
+        assert_eq!(object["standard_fingerprint"], current);
+    }
+    let check = format!("check {saved}/history.jsonl");
+    for object in [
+        &verdict["checkers"]["watch"],
+        &json(output(&format!("{check} --json")))["checkers"]["watch"],
+        &file(&format!("{saved}/failure.json"))["violations"][0],
+    ] {
+        assert_eq!(object["kind"], FORMER);
+        assert_eq!(object["standard_kind"], CURRENT);
+    }
+    for command in [&check, "merge reports/latest --reports merged"] {
+        let xml = output(&format!("{command} --format junit"));
+        let attributes = format!("message=\"{current}\" type=\"{former}\"");
+        assert!(xml.contains(&attributes), "{xml}");
+    }
+}
+
+#[test]
+fn a_missed_canary_keeps_its_junit_type() {
+    let project = tempfile::tempdir().unwrap();
+    let plan = failing_plan() + "expect: { violation: raft, within_seeds: 1 }\n";
+    fs::write(project.path().join("plan.yaml"), plan).unwrap();
+    let xml = command(
+        project.path(),
+        "sweep plan.yaml --recheck 0% --format junit",
+        1,
+    );
+    assert!(xml.contains("type=\"mute-canary\""), "{xml}");
+}
+
+#[test]
+fn a_reworded_error_keeps_the_fingerprint_of_release_eedefd9c() {
+    let project = tempfile::tempdir().unwrap();
+    let canary = read("scenarios/canary/large-entry-breaks-log.yaml");
+    fs::write(project.path().join("s.yaml"), canary).unwrap();
+    let run = squall(
+        project.path(),
+        &["run", "s.yaml", "--seeds", "0..12", "--json"],
+    );
+    let (records, stored) = (text(&run.stdout), "refusal/the-log-is-corrupt-at-6d9b");
+    assert!(records.contains(stored), "{records}");
 }

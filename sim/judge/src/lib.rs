@@ -65,7 +65,9 @@ pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use named_model::check_with_model;
 pub use quorum_writes::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
-pub use renamed::{RENAMED_KINDS, current_fingerprint, current_kind};
+pub use renamed::{
+    RENAMED_KINDS, current_fingerprint, current_kind, former_fingerprint, former_kind,
+};
 pub use results::{CheckResults, check_history};
 pub use slack::{DEADLINE_SLACK, time_until};
 pub use verdict::{Verdict, VerdictKind, Witness, worst_verdict};

@@ -1,4 +1,4 @@
-//! Translates the names of violations that earlier releases stored.
+//! Translates between the current names of violations and those that JSON and JUnit have always had.
 //!
 //! The table is not in a pack, because commands such as `merge` read fingerprints without one.
 
@@ -58,10 +58,26 @@ pub fn current_kind<'k>(checker: &str, kind: &'k str) -> &'k str {
 /// Returns `CHECKER/KIND` or `CHECKER/KIND/CAUSE` with the current name of the kind. Any other text
 /// is returned unchanged.
 pub fn current_fingerprint(stored: &str) -> Cow<'_, str> {
-    let (checker, rest) = stored.split_once('/').unwrap_or_default();
+    rename(stored, current_kind)
+}
+
+/// The inverse of [`current_kind`].
+pub fn former_kind<'k>(checker: &str, kind: &'k str) -> &'k str {
+    let mut renamed = RENAMED_KINDS.iter();
+    let found = renamed.find(|(owner, _, current)| (*owner, *current) == (checker, kind));
+    found.map_or(kind, |(_, former, _)| former)
+}
+
+/// The inverse of [`current_fingerprint`].
+pub fn former_fingerprint(current: &str) -> Cow<'_, str> {
+    rename(current, former_kind)
+}
+
+fn rename<'f>(fingerprint: &'f str, name_of: fn(&str, &'f str) -> &'f str) -> Cow<'f, str> {
+    let (checker, rest) = fingerprint.split_once('/').unwrap_or_default();
     let (kind, cause) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
-    match current_kind(checker, kind) {
-        current if current == kind => stored.into(),
-        current => format!("{checker}/{current}{cause}").into(),
+    match name_of(checker, kind) {
+        name if name == kind => fingerprint.into(),
+        name => format!("{checker}/{name}{cause}").into(),
     }
 }

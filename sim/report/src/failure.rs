@@ -13,7 +13,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{Entry, SimTime};
-use squall_judge::current_kind;
+use squall_judge::{current_kind, former_kind};
 
 /// The version of the JSON format in which a summary is stored.
 const FORMAT: u32 = 1;
@@ -135,7 +135,12 @@ impl FailureSummary {
 
     /// Serializes the summary as JSON.
     pub fn to_json(&self) -> String {
-        serde_json::to_string(self).expect("summaries serialize to JSON") + "\n"
+        let mut all = serde_json::json!(self);
+        for (index, Violation { checker, kind, .. }) in self.violations.iter().enumerate() {
+            all["violations"][index]["kind"] = former_kind(checker, kind).into();
+            all["violations"][index]["standard_kind"] = kind.as_str().into();
+        }
+        format!("{all}\n")
     }
 
     /// Returns the events that led to the main violation as text. The last line is the violation

@@ -17,6 +17,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
+use squall_judge::current_fingerprint;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The version of the stored format.
@@ -78,7 +79,7 @@ pub struct NightlyFailure {
     /// The path of the scenario's file.
     pub file: String,
     /// The fingerprint, such as `liveness/not-served`.
-    #[serde(deserialize_with = "renamed::fingerprint")]
+    #[serde(with = "renamed")]
     pub fingerprint: String,
     /// The number of failed runs.
     pub count: u64,
@@ -96,7 +97,7 @@ pub struct NightlyFailure {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownIssue {
     /// The finding's fingerprint, such as `liveness/not-served`.
-    #[serde(deserialize_with = "renamed::fingerprint")]
+    #[serde(with = "renamed")]
     pub fingerprint: String,
     /// A link to the issue that tracks the finding.
     pub link: String,
@@ -339,7 +340,7 @@ impl StoredIssue {
 #[derive(Serialize, Deserialize)]
 struct StoredCommand {
     scenario: String,
-    #[serde(deserialize_with = "renamed::fingerprint")]
+    #[serde(with = "renamed")]
     fingerprint: String,
     arguments: CommandLine,
 }
@@ -375,6 +376,9 @@ impl NightlyHistory {
             })
         };
         let mut line = serde_json::json!({ "night": night });
+        for (index, found) in night.found.iter().enumerate() {
+            line["night"]["found"][index]["standard_fingerprint"] = (*found.fingerprint).into();
+        }
         line["night"]["commands"] =
             serde_json::json!(night.found.iter().filter_map(stored).collect::<Vec<_>>());
         let issues = night
@@ -548,7 +552,7 @@ impl NightlyHistory {
             }
             let consequences = Vec::<Consequence>::deserialize(&value["night"]["consequences"]);
             for (scenario, cause, kind) in consequences.unwrap_or_default() {
-                let [cause, kind] = [cause, kind].map(renamed::current);
+                let [cause, kind] = [cause, kind].map(|it| current_fingerprint(&it).into_owned());
                 self.consequences.insert((scenario, cause, kind));
             }
             for stored in

@@ -114,16 +114,16 @@ pub struct Record {
     pub checkers: BTreeMap<String, String>,
     /// The reason for each verdict other than `valid`, by checker. A sweep adds the violations that
     /// follow a checker's first one, by `CHECKER/KIND/CAUSE`.
-    #[serde(default, deserialize_with = "renamed::keys")]
+    #[serde(default, with = "renamed")]
     pub reasons: BTreeMap<String, String>,
     /// The key that groups failures with the same probable cause: `CHECKER/KIND`, followed by
     /// `/CAUSE` for a panic, a fatal error or a crash. It is `unknown/CHECKER` if a checker could
     /// not decide.
-    #[serde(default, deserialize_with = "renamed::optional")]
+    #[serde(default, with = "renamed")]
     pub fingerprint: Option<String>,
     /// The time of each violation in virtual seconds, by `CHECKER/KIND`.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    #[serde(deserialize_with = "renamed::keys")]
+    #[serde(with = "renamed")]
     pub broken: BTreeMap<String, f64>,
     /// The number of occurrences of each event that the scenario lists under `sometimes`.
     pub sometimes: BTreeMap<String, u64>,
@@ -509,6 +509,24 @@ impl Record {
 
     /// Serializes the record as one line of JSON, without a trailing newline.
     pub fn to_line(&self) -> String {
-        serde_json::to_string(self).expect("records serialize to JSON")
+        serde_json::to_string(&self.with_standard_names()).expect("records serialize to JSON")
+    }
+
+    /// Returns the record's JSON form, which has the current names next to the former ones.
+    pub(crate) fn with_standard_names(&self) -> impl Serialize {
+        #[derive(Serialize)]
+        struct Both<'r> {
+            #[serde(flatten)]
+            record: &'r Record,
+            #[serde(skip_serializing_if = "Option::is_none")]
+            standard_fingerprint: Option<&'r str>,
+            #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+            violations: &'r BTreeMap<String, f64>,
+        }
+        Both {
+            record: self,
+            standard_fingerprint: self.fingerprint.as_deref(),
+            violations: &self.broken,
+        }
     }
 }

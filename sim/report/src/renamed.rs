@@ -1,24 +1,45 @@
-//! Deserializes stored fingerprints, and gives renamed kinds of violation their current names.
+//! A serde adapter for fingerprints. A renamed kind of violation has its former name in JSON, which
+//! scripts compare, and its current name in memory.
 
-use serde::{Deserialize, Deserializer};
-use squall_judge::current_fingerprint;
-use std::collections::BTreeMap;
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use squall_judge::{current_fingerprint, former_fingerprint};
+use std::{borrow::Cow, collections::BTreeMap};
 
-pub(crate) fn current(stored: String) -> String {
-    current_fingerprint(&stored).into_owned()
+type Rename = fn(&str) -> Cow<'_, str>;
+
+/// A value that holds fingerprints.
+pub(crate) trait Fingerprints {
+    fn renamed(&self, rename: Rename) -> Self;
 }
 
-pub(crate) fn fingerprint<'de, D: Deserializer<'de>>(input: D) -> Result<String, D::Error> {
-    String::deserialize(input).map(current)
+impl Fingerprints for String {
+    fn renamed(&self, rename: Rename) -> Self {
+        rename(self).into_owned()
+    }
 }
 
-pub(crate) fn optional<'de, D: Deserializer<'de>>(input: D) -> Result<Option<String>, D::Error> {
-    Ok(Option::deserialize(input)?.map(current))
+impl Fingerprints for Option<String> {
+    fn renamed(&self, rename: Rename) -> Self {
+        Some(self.as_ref()?.renamed(rename))
+    }
 }
 
-pub(crate) fn keys<'de, D: Deserializer<'de>, V: Deserialize<'de>>(
+impl<V: Clone> Fingerprints for BTreeMap<String, V> {
+    fn renamed(&self, rename: Rename) -> Self {
+        let entry = |(key, value): (&String, &V)| (key.renamed(rename), value.clone());
+        self.iter().map(entry).collect()
+    }
+}
+
+pub(crate) fn serialize<S: Serializer>(
+    value: &(impl Fingerprints + Serialize),
+    output: S,
+) -> Result<S::Ok, S::Error> {
+    value.renamed(former_fingerprint).serialize(output)
+}
+
+pub(crate) fn deserialize<'de, D: Deserializer<'de>, T: Fingerprints + Deserialize<'de>>(
     input: D,
-) -> Result<BTreeMap<String, V>, D::Error> {
-    let stored = BTreeMap::<String, V>::deserialize(input)?.into_iter();
-    Ok(stored.map(|(key, value)| (current(key), value)).collect())
+) -> Result<T, D::Error> {
+    Ok(T::deserialize(input)?.renamed(current_fingerprint))
 }

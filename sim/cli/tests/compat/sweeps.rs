@@ -120,8 +120,11 @@ fn nightly_history_is_read_and_extended(release: &str, position: &str) {
     );
     let (added, recorded) = (
         &documents(&read(&dir, "fresh.jsonl"))[0]["night"],
-        &documents(&before)[0]["night"],
+        &mut documents(&before)[0]["night"],
     );
+    for found in recorded["found"].as_array_mut().unwrap() {
+        found["standard_fingerprint"] = found["fingerprint"].clone();
+    }
     for (key, value) in recorded.as_object().unwrap() {
         assert_eq!(&added[key], value, "{key}");
     }

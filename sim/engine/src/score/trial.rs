@@ -44,8 +44,11 @@ pub struct FailedRun {
     /// The run's status.
     pub verdict: RunStatus,
     /// The failure's [fingerprint](Record::fingerprint). For a violation it starts with
-    /// `CHECKER/KIND`.
+    /// `CHECKER/KIND`, where a renamed kind has its former name.
     pub fingerprint: String,
+    /// The fingerprint with the kind's current name.
+    #[serde(default)]
+    pub standard_fingerprint: String,
     /// The shell command that repeats the run. It is not read from stored results.
     #[serde(skip_deserializing, skip_serializing_if = "String::is_empty")]
     pub command: String,
@@ -53,11 +56,13 @@ pub struct FailedRun {
 
 impl FailedRun {
     fn new(record: &Record, seed: u64) -> FailedRun {
+        let fingerprint = record.fingerprint.clone().unwrap_or_default();
         FailedRun {
             scenario: record.scenario.clone(),
             seed,
             verdict: record.verdict,
-            fingerprint: record.fingerprint.clone().unwrap_or_default(),
+            fingerprint: squall_judge::former_fingerprint(&fingerprint).into_owned(),
+            standard_fingerprint: fingerprint,
             command: String::new(),
         }
     }

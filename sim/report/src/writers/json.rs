@@ -7,11 +7,11 @@ use crate::{
 };
 use serde_json::{Map, Value, json};
 use squall_history::Entry;
-use squall_judge::Verdict;
+use squall_judge::{Verdict, former_fingerprint, former_kind};
 use squall_linear::{
     Anomaly, CallId, Counterexample, HistoryVerdict, PartialLinearization, Remark,
 };
-use std::{collections::BTreeMap, time::Duration};
+use std::{borrow::Cow, collections::BTreeMap, time::Duration};
 
 pub(super) const FORMAT: Format = Format {
     run: Some(run),
@@ -29,17 +29,18 @@ pub(super) const FORMAT: Format = Format {
 ///
 /// * Every object has `verdict`.
 /// * An unknown verdict adds `why`.
-/// * A violation adds `kind`, `summary`, `details`, `at_ns` (virtual nanoseconds) and `ops` (the
-///   ids of the witness's operations).
+/// * A violation adds `kind`, `standard_kind`, `summary`, `details`, `at_ns` (virtual nanoseconds)
+///   and `ops` (the ids of the witness's operations).
 /// * A linearizability violation may add `surviving`. Each element has an `order` that explains
 ///   every response except the last, and the state that it `leaves`.
-pub(super) fn verdict_json(verdict: &Verdict) -> Value {
+pub(super) fn verdict_json(checker: &str, verdict: &Verdict) -> Value {
     let mut object = json!({ "verdict": verdict.as_str() });
     match verdict {
         Verdict::Valid => {}
         Verdict::Unknown(why) => object["why"] = why.as_str().into(),
         Verdict::Invalid(witness) => {
-            object["kind"] = witness.kind.into();
+            object["kind"] = former_kind(checker, witness.kind).into();
+            object["standard_kind"] = witness.kind.into();
             object["summary"] = witness.summary.as_str().into();
             object["details"] = witness.details.clone().into();
             object["at_ns"] = witness.at.0.into();
@@ -91,8 +92,7 @@ fn scenario(sweep: &Sweep, selected: &SelectedScenario) -> Value {
 }
 
 /// The deprecated keys of a sweep that are copies of a current key.
-const SWEEP_ALIASES: [(&str, &str); 6] = [
-    ("broken", "violations"),
+const SWEEP_ALIASES: [(&str, &str); 5] = [
     ("mute_canaries", "missed_canaries"),
     ("vacuous", "missing_events"),
     ("unjudged", "idle_checkers"),
@@ -107,17 +107,20 @@ fn sweep(sweep: &Sweep) -> String {
         .map(|selected| scenario(sweep, selected));
     let groups = sweep.groups().into_iter().map(|group| {
         json!({
-            "fingerprint": group.fingerprint,
+            "fingerprint": former_fingerprint(&group.fingerprint),
+            "standard_fingerprint": group.fingerprint,
             "count": group.count,
             "scenario": group.cheapest.scenario,
             "seed": group.cheapest.seed,
             "commands": strings(&sweep.commands(group.cheapest)),
         })
     });
-    let violations = sweep
-        .violation_counts()
-        .into_iter()
-        .map(|count| json!({ "kind": count.kind, "runs": count.runs, "after": count.after }));
+    let violations = |name: fn(&str) -> Cow<'_, str>| {
+        Value::from_iter(sweep.violation_counts().into_iter().map(|count| {
+            let after = count.after.map(|(kind, runs)| (name(kind), runs));
+            json!({ "kind": name(count.kind), "runs": count.runs, "after": after })
+        }))
+    };
     let missing_events = sweep
         .missing_events()
         .into_iter()
@@ -160,7 +163,8 @@ fn sweep(sweep: &Sweep) -> String {
         "cut_short": sweep.cut_short,
         "scenarios": Value::from_iter(scenarios),
         "fingerprints": Value::from_iter(groups),
-        "violations": Value::from_iter(violations),
+        "violations": violations(|kind| kind.into()),
+        "broken": violations(former_fingerprint),
         "missed_canaries": Vec::from_iter(sweep.missed_canaries().iter().map(|s| &s.scenario)),
         "missing_events": Value::from_iter(missing_events),
         "checkers": Value::from_iter(checkers),
@@ -169,7 +173,7 @@ fn sweep(sweep: &Sweep) -> String {
         "operations_without_success": Value::from_iter(failing_verbs),
         "unfired_faults": Value::from_iter(unfired_faults),
         "coverage": sweep.coverage().into_iter().collect::<BTreeMap<_, _>>(),
-        "failures": sweep.failures(),
+        "failures": Vec::from_iter(sweep.failures().into_iter().map(Record::with_standard_names)),
         "known_runs": sweep.known_runs(),
         "known_failures": Value::from_iter(known),
     });
@@ -204,7 +208,7 @@ fn check(check: &CheckReport<'_>) -> String {
             object["format"] = "squall".into();
             object["checkers"] = verdicts
                 .iter()
-                .map(|(name, v)| ((*name).to_string(), verdict_json(v)))
+                .map(|(name, v)| ((*name).to_string(), verdict_json(name, v)))
                 .collect();
             // `at`, in seconds, is the deprecated predecessor of `at_ns`.
             for (name, verdict) in *verdicts {

@@ -7,7 +7,7 @@ use crate::{
     plain::{count, one_line, xml},
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use squall_judge::VerdictKind;
+use squall_judge::{VerdictKind, former_fingerprint};
 use std::time::Duration;
 
 pub(super) const FORMAT: Format = Format {
@@ -80,7 +80,7 @@ fn failure_case(sweep: &Sweep, record: &Record) -> TestCase {
         .iter()
         .map(ToString::to_string)
         .collect();
-    let mut status = failed(kind, fingerprint, fingerprint);
+    let mut status = failed(kind, &former_fingerprint(fingerprint), fingerprint);
     status.set_description(cut(&why));
     let mut case = case(&record.scenario, format!("seed {}", record.seed), status);
     if !commands.is_empty() {
@@ -117,14 +117,14 @@ fn known_cases(sweep: &Sweep, scenario: &str) -> Vec<TestCase> {
 
 fn problem_case(suite: &str, problem: &Problem) -> TestCase {
     use NonSuccessKind::{Error, Failure};
-    let (name, kind, type_name) = match problem.kind {
-        "mute-canary" => ("canary".to_string(), Failure, "missed-canary"),
-        "undecided-canary" => ("canary".to_string(), Error, problem.kind),
+    let (name, kind) = match problem.kind {
+        "mute-canary" => ("canary".to_string(), Failure),
+        "undecided-canary" => ("canary".to_string(), Error),
         // Servers merge cases that have the same name, and a scenario can have several gaps.
-        "coverage-gap" => (one_line(&problem.message, 200), Error, problem.kind),
-        other => (other.to_string(), Error, other),
+        "coverage-gap" => (one_line(&problem.message, 200), Error),
+        other => (other.to_string(), Error),
     };
-    let mut case = case(suite, name, failed(kind, type_name, &problem.message));
+    let mut case = case(suite, name, failed(kind, problem.kind, &problem.message));
     if let Some(command) = &problem.command {
         case.set_system_out(command.to_string());
     }
@@ -236,7 +236,7 @@ fn check(check: &CheckReport<'_>) -> String {
         if finding.verdict != VerdictKind::Valid {
             let kind = finding.fingerprint();
             status
-                .set_type(kind.clone())
+                .set_type(former_fingerprint(&kind).into_owned())
                 .set_message(kind)
                 .set_description(cut(&reason(&finding.checker, &finding.why)));
         }

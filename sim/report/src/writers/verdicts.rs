@@ -4,7 +4,7 @@ use super::{Format, SavedFiles, json::verdict_json};
 use crate::{RunReport, cause, fingerprint};
 use serde_json::{Map, Value, json};
 use squall_history::Entry;
-use squall_judge::Verdict;
+use squall_judge::{Verdict, former_fingerprint};
 
 pub(super) const FORMAT: Format = Format {
     run: Some(write),
@@ -19,13 +19,15 @@ pub(super) const FORMAT: Format = Format {
 const VERSION: u64 = 1;
 
 fn write(report: &RunReport, _: &[Entry]) -> String {
-    let entry = |(name, verdict): &(&str, Verdict)| ((*name).to_string(), verdict_json(verdict));
+    let entry =
+        |(name, verdict): &(&str, Verdict)| ((*name).to_string(), verdict_json(name, verdict));
     let checkers: Map<String, Value> = report.verdicts.iter().map(entry).collect();
     let fingerprint = cause::extend(fingerprint(&report.verdicts), &report.verdicts);
     let all = json!({
         "format": VERSION,
         "verdict": report.verdict().as_str(),
-        "fingerprint": fingerprint,
+        "fingerprint": fingerprint.as_deref().map(former_fingerprint),
+        "standard_fingerprint": fingerprint,
         "checkers": checkers,
         "not_applicable": report.not_applicable,
     });
