@@ -7,7 +7,7 @@ use std::{io, net::SocketAddr};
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
     /// The configuration is invalid.
-    #[error("invalid configuration: {0}")]
+    #[error("bad configuration: {0}")]
     Config(String),
     /// The address is in use or does not belong to this host.
     #[error("cannot listen on {0}: {1}")]

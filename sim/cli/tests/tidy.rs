@@ -450,6 +450,7 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "describes admin requests as histories record them",
     ),
     ("sim/judge/src/renamed.rs", "translates stored fingerprints"),
+    ("sim/report/src/cause.rs", "keeps stored causes valid"),
     ("sim/report/src/record.rs", "ranks checkers by name"),
 ];
 

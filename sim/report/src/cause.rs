@@ -23,6 +23,21 @@ const STANDARD_PANICS: &[&str] = &[
     "range",
 ];
 
+/// The reworded phrases in fatal errors of the built-in cluster, as lines of `CURRENT => ORIGINAL`.
+/// A stored cause is a hash, which cannot be translated, so causes keep the original wording.
+const REWORDED: &str = include_str!("reworded.txt");
+
+/// The first words of those errors. Another service's use of a phrase must not change its cause.
+const REWORDED_STARTS: &[&str] = &[
+    "cannot access the data directory",
+    "member is a voter",
+    "raft ",
+    "the data directory",
+    "the log cannot be read",
+    "the log is corrupt",
+    "the snapshot cannot be read",
+];
+
 /// The checker whose fingerprints have a cause.
 pub(crate) const NO_PANIC: &str = "no-panic";
 
@@ -104,7 +119,8 @@ fn location(word: &str) -> Option<(&str, u32)> {
     Some((file, parts.next()?.parse().ok()?))
 }
 
-fn cause(message: &str, location: Option<(&str, u32)>) -> String {
+/// Returns the words of `message` that do not vary between seeds, in lower case.
+fn constant_words(message: &str) -> String {
     let template = without_values(message);
     let is_constant =
         |token: &&str| !token.contains(|c: char| c.is_ascii_digit() || c == '/' || c == '=');
@@ -114,9 +130,30 @@ fn cause(message: &str, location: Option<(&str, u32)>) -> String {
         .filter(|word| !word.is_empty())
         .map(str::to_lowercase)
         .collect();
+    words.join(" ")
+}
+
+/// Gives the `words` of a fatal error of the built-in cluster their original wording.
+fn with_original_wording(words: String) -> String {
+    if !REWORDED_STARTS.iter().any(|start| words.starts_with(start)) {
+        return words;
+    }
+    let phrases = REWORDED.lines().filter_map(|line| line.split_once(" => "));
+    phrases.fold(words, |words, (current, original)| {
+        let [current, original] = [current, original].map(constant_words);
+        // A stored history has the original, which may contain the current phrase.
+        match words.contains(&original) && original.contains(&current) {
+            true => words,
+            false => words.replace(&current, &original),
+        }
+    })
+}
+
+fn cause(message: &str, location: Option<(&str, u32)>) -> String {
+    let template = with_original_wording(constant_words(message));
+    let words: Vec<&str> = template.split_whitespace().collect();
     let hash = Sha256::digest(format!(
-        "{} {}",
-        words.join(" "),
+        "{template} {}",
         location.map_or("", |(file, _)| file)
     ));
     let shown = words
@@ -130,7 +167,7 @@ fn cause(message: &str, location: Option<(&str, u32)>) -> String {
     match location.filter(|_| {
         words
             .first()
-            .is_some_and(|word| STANDARD_PANICS.contains(&word.as_str()))
+            .is_some_and(|word| STANDARD_PANICS.contains(word))
     }) {
         Some((file, line)) => format!("{cause}/{file}:{line}"),
         None => cause,
@@ -210,6 +247,31 @@ mod tests {
             fingerprint_with_cause(&[("liveness", Verdict::Valid)]),
             None
         );
+    }
+
+    #[test]
+    fn rewording_the_cluster_keeps_its_causes() {
+        let cause = |message: &str| of_summary(&format!("n1 exited with an error: {message}"));
+        let (corrupt, fix) = (
+            "the log is corrupt: wal/01.log at byte 7:",
+            "restore the file, or replace the node",
+        );
+        for (current, original) in [
+            (
+                "the file has 3 bytes, expected 9",
+                "the file has 3 bytes, and had 9",
+            ),
+            (
+                "a segment is missing after 01.log",
+                "the segment before it is 01.log, one is missing",
+            ),
+        ] {
+            let original = format!("{corrupt} {original}; this node must not go on with it: {fix}");
+            let current = format!("{corrupt} {current}; {fix}");
+            assert_eq!(cause(&current), cause(&original));
+        }
+        assert!(cause("raft: the snapshot is truncated").starts_with("raft-a-snapshot-that-is-"));
+        assert!(cause("the snapshot is truncated").starts_with("the-snapshot-is-truncated-"));
     }
 
     #[test]
