@@ -33,7 +33,8 @@ impl<O: Operation, A: Response> Harness<O, A> {
     }
 
     /// Declares that the service is not meant to survive a kind of fault, such as `wipe`. Swarms
-    /// leave it out, and a scenario that names it is rejected.
+    /// leave out this kind and those that include it, as `crash-loop` includes `kill`. A scenario
+    /// that names it is rejected.
     ///
     /// # Panics
     /// Panics if there is no such kind.

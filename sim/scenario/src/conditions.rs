@@ -79,13 +79,12 @@ pub(crate) fn draw_tail(
             .as_ref()
             .map_or(plan.liveness.within, |property| property.within)
             + OVERTIME;
-        let fault = faults::long_fault::draw(&mut rng, plan.profile.capabilities, nodes, length);
-        append(
-            plan,
-            plan.duration.max(faults_end + recovery),
-            length,
-            fault,
-        );
+        let draw = |_| faults::long_fault::draw(&mut rng, plan.profile.capabilities, nodes, length);
+        let mut drawn = (0..crate::swarm_fit::ATTEMPTS).map(draw);
+        if let Some(fault) = drawn.find(|fault| plan.supports(fault.kind())) {
+            let start = plan.duration.max(faults_end + recovery);
+            append(plan, start, length, fault);
+        }
     }
     tail
 }

@@ -13,6 +13,12 @@ use crate::{
 use squall_history::{Event, Op};
 use std::sync::Arc;
 
+/// The fix for an entry that needs something which the scenario lacks.
+const MISSING: &str = "remove this entry, or add the missing fault, workload or setting";
+
+/// The fix for a fault that the system rules out.
+const UNSUPPORTED: &str = "remove this entry, or choose a fault that the system supports";
+
 /// A summary of the faults and operations that a scenario can produce.
 struct Reachability {
     service: Arc<Service>,
@@ -194,7 +200,25 @@ impl Scenario {
         let mut named = self.swarm.iter().flat_map(|swarm| &swarm.kinds.0);
         let is_named = named.any(|name| name.0 == kind.name);
         let opt_in = reason_for(&self.profile.opt_in_faults, kind.name);
-        self.why_no_effect(kind).or(opt_in.filter(|_| !is_named))
+        let unfit = if kind.includes.iter().any(|other| !self.supports(other)) {
+            Some("that would also inject an unsupported fault")
+        } else if kind.requires(Requirement::Peers) && !self.may_have_peers() {
+            Some("a single node has no links to other nodes")
+        } else {
+            opt_in.filter(|_| !is_named)
+        };
+        self.why_no_effect(kind).or(unfit)
+    }
+
+    /// Returns false if the profile excludes the fault kind with this name.
+    pub(crate) fn supports(&self, kind: &str) -> bool {
+        reason_for(&self.profile.unsupported_faults, kind).is_none()
+    }
+
+    fn may_have_peers(&self) -> bool {
+        self.cluster.nodes.0 != [1]
+            || self.profile.capabilities.admin
+                && Reachability::of(self).has_fault(&[Family::Membership])
     }
 
     /// Returns the reason why faults of this kind cannot affect the system, or `None` if they can.
@@ -292,8 +316,7 @@ pub(crate) fn check_never(d: &mut Decoder, scenario: &Scenario, places: &[Source
         let event = never.limit().event;
         if let Some(reason) = possible.why_impossible(event) {
             let text = format!("forbidding `{}` checks nothing: {reason}", event.name());
-            let help = "remove this entry, or add the missing fault, workload or setting";
-            d.mistakes.push(Diagnostic::new(*place, text).help(help));
+            d.mistakes.push(Diagnostic::new(*place, text).help(MISSING));
         }
     }
 }
@@ -312,11 +335,9 @@ pub(crate) fn check_reachability(
 ) {
     let possible = Reachability::of(scenario);
     let binary = scenario.profile.binary.as_ref();
-    let mut report = |place: &SourceLocation, what: String, reason: &str| {
-        d.mistakes.push(
-            Diagnostic::new(*place, format!("{what}: {reason}"))
-                .help("remove this entry, or add the missing fault, workload or setting"),
-        );
+    let mut report = |place: &SourceLocation, what: &str, reason: &str, help: &str| {
+        let error = Diagnostic::new(*place, format!("{what}: {reason}"));
+        d.mistakes.push(error.help(help));
     };
     // A plan inherits `sometimes` from its scenario, where it applies to all seeds together. One
     // plan need not be able to produce those events.
@@ -327,11 +348,8 @@ pub(crate) fn check_reachability(
         .filter(|_| !is_plan)
     {
         if let Some(reason) = possible.why_impossible(*event) {
-            report(
-                node,
-                format!("`{}` can never happen here", event.name()),
-                reason,
-            );
+            let what = format!("`{}` can never happen here", event.name());
+            report(node, &what, reason, MISSING);
         }
     }
     for (place, fault) in places.iter().zip(&scenario.faults) {
@@ -343,14 +361,11 @@ pub(crate) fn check_reachability(
         if let Some((event, reason)) =
             waited_for.and_then(|event| Some((event, possible.why_impossible(event)?)))
         {
-            report(
-                place,
-                format!(
-                    "this fault waits for `{}`, which can never happen here",
-                    event.name()
-                ),
-                reason,
+            let what = format!(
+                "this fault waits for `{}`, which can never happen here",
+                event.name()
             );
+            report(place, &what, reason, MISSING);
         }
         if let Some(reason) = faults::targets(&*fault.fault)
             .iter()
@@ -358,33 +373,26 @@ pub(crate) fn check_reachability(
             // A swarm draws roles for any system, and its plans must load.
             .filter(|_| !is_plan)
         {
-            report(
-                place,
-                "this fault's target can never match".to_string(),
-                reason,
-            );
+            let what = "this fault's target can never match";
+            report(place, what, reason, MISSING);
         }
         if fault.fault.upgrades() && binary.is_some_and(|binary| !binary.can_upgrade) {
-            report(
-                place,
-                "`upgrade` has no effect here".to_string(),
-                "the system file has no `upgrade` section",
-            );
+            let reason = "the system file has no `upgrade` section";
+            report(place, "`upgrade` has no effect here", reason, MISSING);
         }
         if fault.fault.adds_learner() && binary.is_some() {
+            let reason = "the learners of a system file cannot report their final state";
             report(
                 place,
-                "`learner` is not supported here".to_string(),
-                "the learners of a system file cannot report their final state",
+                "`learner` is not supported here",
+                reason,
+                UNSUPPORTED,
             );
         }
         let kind = faults::find(fault.fault.kind());
         if let Some(reason) = kind.and_then(|kind| scenario.why_no_effect(kind)) {
-            report(
-                place,
-                format!("`{}` has no effect here", fault.fault.kind()),
-                reason,
-            );
+            let what = format!("`{}` has no effect here", fault.fault.kind());
+            report(place, &what, reason, UNSUPPORTED);
         }
     }
     if let (Some(swarm), Some(place)) = (&scenario.swarm, swarm) {
@@ -397,17 +405,14 @@ pub(crate) fn check_reachability(
             .first()
             .filter(|_| reasons.iter().all(Option::is_some))
         {
-            report(
-                &place,
-                "no fault of this swarm has any effect here".to_string(),
-                reason,
-            );
+            let what = "no fault of this swarm has any effect here";
+            report(&place, what, reason, UNSUPPORTED);
         }
         let aimed = scenario.swarm_shape.aimed.iter();
         for event in aimed.flat_map(|aimed| &aimed.events.0) {
             if let Some(reason) = possible.why_impossible(*event) {
                 let what = format!("`{}` can never happen here", event.name());
-                report(&place, what, reason);
+                report(&place, &what, reason, MISSING);
             }
         }
         let mut aimed = scenario.swarm_shape.aimed.iter();
@@ -417,20 +422,27 @@ pub(crate) fn check_reachability(
                 .any(|it| it.family == Family::Failpoint && scenario.why_not_drawn(it).is_none())
         {
             let what = "`failpoints` has no effect here".to_string();
-            report(&place, what, "the swarm does not draw the kind `failpoint`");
+            report(
+                &place,
+                &what,
+                "the swarm does not draw the kind `failpoint`",
+                MISSING,
+            );
         }
         for vary in &swarm.vary.0 {
             if let Some(reason) = why_constant(*vary, scenario) {
                 let what = format!("`vary: [{}]` has no effect here", vary.name());
-                report(&place, what, reason);
+                report(&place, &what, reason, MISSING);
             }
         }
         let gives = scenario.profile.capabilities;
         if swarm.vary.0.contains(&Vary::Timeouts) && !gives.tuning && !gives.durable {
+            let reason = "this system has no configurable timeouts and does not use its disk";
             report(
                 &place,
-                "`vary: [timeouts]` has no effect here".to_string(),
-                "this system has no configurable timeouts and does not use its disk",
+                "`vary: [timeouts]` has no effect here",
+                reason,
+                MISSING,
             );
         }
     }

@@ -9,7 +9,7 @@ use crate::{
 };
 
 /// The number of times that a fault's arguments are drawn before its kind counts as unfit.
-const ATTEMPTS: u32 = 100;
+pub(crate) const ATTEMPTS: u32 = 100;
 
 /// Draws a fault of this kind. Returns `None` if the cluster is too small for all of them.
 pub(crate) fn draw(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Option<Box<dyn Fault>> {

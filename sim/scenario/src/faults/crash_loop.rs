@@ -1,6 +1,9 @@
 //! The `crash-loop` fault: processes crash repeatedly, soon after each start.
 
-use super::{Aim, Family, Kind, PlannedEffects, kill::kill_effect};
+use super::{
+    Aim, Family, Kind, PlannedEffects,
+    kill::{Kill, kill_effect},
+};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
@@ -39,6 +42,7 @@ impl Kind for CrashLoop {
     const NAME: &'static str = "crash-loop";
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "crash-loop: { target: one, up: 400ms, down: 100ms, for: 5s }";
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Aim::CRASH;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {

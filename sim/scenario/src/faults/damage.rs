@@ -4,7 +4,10 @@
 //! produce. `bitflip`, `truncate` and `wipe` destroy durable data, so they are limited to a
 //! minority of the nodes unless the scenario has `allow_data_loss: true`.
 
-use super::{Aim, Family, Kind, PlannedEffects, Requirement, effects_for_each, kill::kill_effect};
+use super::{
+    Aim, Family, Kind, PlannedEffects, Requirement, effects_for_each,
+    kill::{Kill, kill_effect},
+};
 use crate::{
     Service,
     effect::{ClusterView, Damage, Effect, PowerLoss},
@@ -109,6 +112,7 @@ impl Kind for LoseUnsynced {
     const NAME: &'static str = "disk-lose-unsynced";
     const FAMILY: Family = Family::Disk;
     const EXAMPLE: &'static str = "disk: { lose-unsynced: { target: all, restart_after: 500ms } }";
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Aim::CRASH;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
@@ -124,6 +128,7 @@ impl Kind for TornWrite {
     const FAMILY: Family = Family::Disk;
     const EXAMPLE: &'static str =
         "disk: { torn-write: { target: minority, restart_after: 500ms } }";
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Aim::CRASH.weights([6, 6, 16]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
@@ -140,6 +145,7 @@ impl Kind for BitFlip {
     const EXAMPLE: &'static str =
         "disk: { bitflip: { target: one, files: wal, bits: 2, restart_after: 500ms } }";
     const DESTROYS: bool = true;
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Aim::DATA_LOSS;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
@@ -159,6 +165,7 @@ impl Kind for Truncate {
     const EXAMPLE: &'static str =
         "disk: { truncate: { target: one, files: wal, bytes: 4KiB, restart_after: 500ms } }";
     const DESTROYS: bool = true;
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Aim::DATA_LOSS;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
@@ -177,6 +184,7 @@ impl Kind for Wipe {
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "wipe: { target: one, restart_after: 1s }";
     const DESTROYS: bool = true;
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Aim::DATA_LOSS.on_subset();
     const REQUIRES: &'static [Requirement] = &[
         Requirement::MemberChanges,

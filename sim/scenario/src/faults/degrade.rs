@@ -4,7 +4,7 @@
 //! bandwidth applies.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects,
+    Aim, Family, Kind, PlannedEffects, Requirement,
     links::{self, Direction, LinkSelector, Links},
 };
 use crate::{
@@ -240,6 +240,7 @@ impl Kind for Duplicate {
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "duplicate: { target: all, rate: 20%, for: 5s }";
     const TAKES_CLIENTS: bool = true;
+    const REQUIRES: &'static [Requirement] = &[Requirement::Peers];
     const AIM: Aim = Aim::PLAIN.weights([3, 2, 1]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {

@@ -1,6 +1,9 @@
 //! The `disk` faults that degrade a disk temporarily.
 
-use super::{Aim, Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
+use super::{
+    Aim, Family, Kind, PlannedEffects, effects_for_each,
+    kill::{Kill, kill_effect},
+};
 use crate::{
     Service,
     effect::{ClusterView, DiskAccess, DiskChange, Effect, Errno},
@@ -181,6 +184,7 @@ impl Kind for Misdirect {
     const EXAMPLE: &'static str =
         "disk: { misdirect: { target: one, rate: 10%, for: 2s, restart_after: 500ms } }";
     const DESTROYS: bool = true;
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Aim::DATA_LOSS;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {

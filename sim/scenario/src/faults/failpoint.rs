@@ -1,6 +1,8 @@
 //! The `failpoint` fault: injects a failure when a node reaches a named location in its code.
 
-use super::{Aim, ChainContext, Family, Kind, PlannedEffects, Strike, effects_for_each};
+use super::{
+    Aim, ChainContext, Family, Kind, PlannedEffects, Strike, effects_for_each, kill, pause,
+};
 use crate::{
     Decoder, Failpoint, Service, Vocabulary,
     effect::{ArmedFailpoint, ClusterView, Effect, Errno, FailpointAction},
@@ -138,6 +140,7 @@ impl Kind for FailpointFault {
     const FAMILY: Family = Family::Failpoint;
     const EXAMPLE: &'static str = "failpoint: { point: after-log-sync, target: leader, \
          action: kill, for: 3s, restart_after: 500ms }";
+    const INCLUDES: &'static [&'static str] = &[kill::Kill::NAME, pause::Pause::NAME];
     const AIM: Aim = Aim::causing(&[
         Event::FailpointHit,
         Event::FailpointHit,

@@ -100,4 +100,6 @@ pub enum Requirement {
     SnapshotRequest,
     /// A node may restart with an empty disk.
     EmptyRestart,
+    /// The cluster has more than one node.
+    Peers,
 }

@@ -3,6 +3,7 @@
 use super::{
     Aim, Family, Kind, PlannedEffects,
     links::{self, LinkSelector},
+    partition::Partition,
 };
 use crate::{
     Service,
@@ -48,6 +49,7 @@ impl Kind for Flap {
     const FAMILY: Family = Family::Network;
     const EXAMPLE: &'static str = "flap: { target: leader, down: 300ms, up: 200ms, for: 3s..6s }";
     const TAKES_CLIENTS: bool = true;
+    const INCLUDES: &'static [&'static str] = &[Partition::NAME];
     const AIM: Aim = Aim::ISOLATION;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {

@@ -28,6 +28,9 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
     const AIM: Aim;
     /// The fault's requirements, in addition to that of its family.
     const REQUIRES: &'static [Requirement] = &[];
+    /// The other kinds whose effects a random fault of this kind may have. A swarm leaves it out if
+    /// the system does not support one of them.
+    const INCLUDES: &'static [&'static str] = &[];
     /// Whether the fault restarts nodes one after another.
     const IS_ROLLING: bool = false;
     /// Whether the fault can target clients as well as nodes.

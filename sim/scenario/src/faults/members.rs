@@ -2,7 +2,7 @@
 
 use super::{
     Aim, ChainContext, Family, Fault, Kind, PlannedEffects, Requirement, Strike, effects_for_each,
-    kill::kill_effect,
+    kill::{Kill, kill_effect},
 };
 use crate::{
     Service,
@@ -121,6 +121,7 @@ impl Kind for Replace {
     const NAME: &'static str = "replace";
     const FAMILY: Family = Family::Membership;
     const EXAMPLE: &'static str = "replace: { target: one-follower }";
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Grow::AIM.weights([3, 2, 1]).on_subset();
     const REQUIRES: &'static [Requirement] = &[Requirement::MemberChanges, Requirement::Joining];
 

@@ -29,6 +29,7 @@ pub struct FaultKind {
     /// Whether the fault restarts nodes one after another.
     pub is_rolling: bool,
     pub(crate) aim: Aim,
+    pub(crate) includes: &'static [&'static str],
     requires: &'static [Requirement],
     about: &'static [&'static str],
     arguments: fn() -> Vec<Argument>,
@@ -47,6 +48,7 @@ impl FaultKind {
             ends_processes: K::ENDS_PROCESSES,
             is_rolling: K::IS_ROLLING,
             aim: K::AIM,
+            includes: K::INCLUDES,
             requires: K::REQUIRES,
             about: K::ABOUT,
             arguments: arguments_of::<K>,

@@ -1,6 +1,9 @@
 //! The `restart` fault: kills nodes and starts them again immediately.
 
-use super::{Aim, Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
+use super::{
+    Aim, Family, Kind, PlannedEffects, effects_for_each,
+    kill::{Kill, kill_effect},
+};
 use crate::{
     Service,
     effect::{ClusterView, Effect},
@@ -23,6 +26,7 @@ impl Kind for Restart {
     const NAME: &'static str = "restart";
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "restart: { target: one }";
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Aim::CRASH;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {

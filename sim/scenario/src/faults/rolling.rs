@@ -1,6 +1,9 @@
 //! The `rolling-restart` fault: restarts the nodes one at a time, as in an upgrade.
 
-use super::{Aim, Family, Kind, PlannedEffects, kill::kill_effect};
+use super::{
+    Aim, Family, Kind, PlannedEffects,
+    kill::{Kill, kill_effect},
+};
 use crate::{
     Decoder, Service, Vocabulary,
     effect::{ClusterView, Effect, Signal},
@@ -126,6 +129,7 @@ impl Kind for RollingRestart {
     const NAME: &'static str = "rolling-restart";
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "rolling-restart: { order: leader-last, down: 300ms, gap: 1s }";
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Aim::CRASH;
     const IS_ROLLING: bool = true;
 

@@ -1,6 +1,9 @@
 //! The `stop` fault: a graceful shutdown, as in an upgrade or when an orchestrator moves a process.
 
-use super::{Aim, Family, Kind, PlannedEffects, effects_for_each, kill::kill_effect};
+use super::{
+    Aim, Family, Kind, PlannedEffects, effects_for_each,
+    kill::{Kill, kill_effect},
+};
 use crate::{
     Service,
     effect::{ClusterView, Effect, Signal},
@@ -32,6 +35,7 @@ impl Kind for Stop {
     const NAME: &'static str = "stop";
     const FAMILY: Family = Family::Process;
     const EXAMPLE: &'static str = "stop: { target: leader, grace: 2s, restart_after: 500ms }";
+    const INCLUDES: &'static [&'static str] = &[Kill::NAME];
     const AIM: Aim = Aim::CRASH.weights([3, 2, 1]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {

@@ -2,8 +2,13 @@
 
 use crate::{
     BinarySystem, Diagnostics, NodeRole, Profile, Scenario, Tolerance, Vocabulary,
-    faults::Requirement, language::Value, parse_value, parse_with_profiles, plan, testing::service,
+    effect::{ClusterView, Effect},
+    faults::{REGISTRY, Requirement},
+    language::Value,
+    parse_value, parse_with_profiles, plan,
+    testing::service,
 };
+use squall_history::NodeId;
 use std::{sync::Arc, time::Duration};
 
 fn read(text: &str, profile: &Profile) -> Result<Scenario, Diagnostics> {
@@ -112,6 +117,54 @@ fn faults_with_an_unmet_requirement_are_rejected_and_never_drawn() {
     };
     let error = scenario("faults: [{ at: 1s, grow: {} }]", &profile).unwrap_err();
     assert_eq!(error.all[0].message, "`grow` has no effect here: no joins");
+    assert!(
+        error
+            .to_string()
+            .contains("a fault that the system supports")
+    );
     let swarm = scenario("swarm: { kinds: [wipe, grow, shrink, replace] }", &profile);
     assert_eq!(swarm.unwrap().applicable_swarm_kinds(), ["shrink"]);
+}
+
+#[test]
+fn no_random_fault_has_the_effect_of_an_unsupported_one() {
+    let profile = Profile {
+        unsupported_faults: vec![("kill", "no"), ("partition", "no")],
+        ..Profile::default()
+    };
+    let view = ClusterView {
+        nodes: (1..=3).map(NodeId).collect(),
+        leader: Some(NodeId(1)),
+        clients: vec![],
+        subject: None,
+        holder: None,
+        bound: [].into(),
+    };
+    let kinds = Vec::from_iter(REGISTRY.iter().map(|kind| kind.name)).join(", ");
+    for more in ["pick: 20", "aimed: {}", "conditions: [long-fault]"] {
+        let swarm = format!("swarm: {{ kinds: [{kinds}], {more} }}");
+        let mut scenario = scenario(&swarm, &profile).unwrap();
+        scenario.duration = Duration::from_secs(10);
+        for planned in (0..10).flat_map(|seed| plan(&scenario, seed).planned_faults().to_vec()) {
+            for (_, effect) in planned.fault.effects(&view) {
+                let is_excluded = matches!(effect, Effect::Kill { .. } | Effect::Cut(_));
+                assert!(!is_excluded, "{more}: {:?}", planned.fault);
+            }
+        }
+    }
+}
+
+#[test]
+fn a_swarm_duplicates_only_if_there_can_be_two_nodes() {
+    let binary = BinarySystem::new("store", service().name);
+    let profile = Profile::new(service().gives, Some(Arc::new(binary)));
+    for (nodes, other, expected) in [(1, "loss", false), (2, "loss", true), (1, "grow", true)] {
+        let text =
+            format!("cluster: {{ nodes: {nodes} }}\nswarm: {{ kinds: [duplicate, {other}] }}");
+        let scenario = scenario(&text, &profile).unwrap();
+        assert_eq!(
+            scenario.applicable_swarm_kinds().contains(&"duplicate"),
+            expected
+        );
+    }
 }
