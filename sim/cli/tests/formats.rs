@@ -404,3 +404,16 @@ fn the_json_of_a_sweep_is_documented_and_keeps_its_deprecated_keys() {
     assert_eq!(json["promises"]["tickets"]["broken"], 1);
     assert!(json["violations"].is_array() && json["violations"] == json["broken"]);
 }
+
+#[test]
+fn one_run_accepts_one_job_and_explains_more() {
+    let (dir, file) = (
+        tempfile::tempdir().unwrap(),
+        crate::support::scenario("tutorial/00-broken-store.yaml"),
+    );
+    let run = |jobs| squall(dir.path(), &["run", &file, "--jobs", jobs]);
+    assert!(text(&run("1").stdout).contains("digest"));
+    let rejected = run("2");
+    expect_exit(&rejected, 2);
+    assert!(text(&rejected.stderr).contains("add --seeds A..B"));
+}

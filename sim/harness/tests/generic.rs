@@ -26,14 +26,27 @@ faults: [{ at: 400ms, pause: { target: n1, for: 100ms } }]";
 struct Store {
     set: Vec<String>,
     queue: VecDeque<String>,
+    balances: BTreeMap<i64, i64>,
     writes: u32,
     is_lossy: bool,
 }
 
 impl Store {
+    fn transfer(&mut self, [from, to, amount]: [i64; 3]) -> bool {
+        let source = self.balances.entry(from).or_insert(100);
+        if *source < amount {
+            return false;
+        }
+        *source -= amount;
+        *self.balances.entry(to).or_insert(100) += amount - i64::from(self.is_lossy);
+        true
+    }
+
     fn apply(&mut self, op: &str, value: &str) -> Json {
         match op {
             "read" => return json!(self.set),
+            "balances" => return json!(self.balances),
+            "transfer" => return json!(self.transfer(serde_json::from_str(value).unwrap())),
             "dequeue" => return json!(self.queue.pop_front()),
             _ if self.is_lossy && self.writes % 5 == 4 => {}
             "add" => self.set.push(value.into()),
@@ -57,11 +70,15 @@ async fn serve(node: Node, store: Arc<Mutex<Store>>) -> io::Result<()> {
 
 async fn call(node: SocketAddr, request: Request) -> Result<Response, CallError> {
     let (mut stream, mut text) = (TcpStream::connect(node).await?, String::new());
-    let head = format!(
-        "POST /{}/{} HTTP/1.0\r\n\r\n",
-        request.names().1,
-        request.value
-    );
+    let path = match request.names() {
+        ("bank", "read") => "balances/".to_string(),
+        ("bank", op) => {
+            let numbers = ["from", "to", "amount"].map(|name| request.number(name));
+            format!("{op}/{}", json!(numbers))
+        }
+        (_, op) => format!("{op}/{}", request.value),
+    };
+    let head = format!("POST /{path} HTTP/1.0\r\n\r\n");
     stream.write_all(head.as_bytes()).await?;
     stream.read_to_string(&mut text).await?;
     let body = text.lines().last().unwrap_or_default();
@@ -126,6 +143,31 @@ http:
             assert_eq!(found, ["valid", expected, expected], "{name}: {all:#?}");
         }
     }
+}
+
+#[test]
+fn a_bank_must_keep_its_total() {
+    let body = "cluster: { nodes: 1 }
+workloads: [bank: { clients: 2, think: 40ms, isolation: strict-serializable }]";
+    for (is_lossy, expected) in [(false, "valid"), (true, "invalid")] {
+        let all = verdicts(&in_process(is_lossy).pack(), body);
+        let found = ["balances", "durable", "linearizable"].map(|it| all[it].as_str());
+        assert_eq!(found, [expected; 3], "{all:#?}");
+    }
+}
+
+#[test]
+fn a_witness_says_which_members_of_a_set_it_shows() {
+    // Only a long history is checked one member at a time.
+    let body = "cluster: { nodes: 1 }\nworkloads: [set: { clients: 4, think: 5ms }]";
+    let all = verdicts(&in_process(true).pack(), body);
+    let Verdict::Invalid(witness) = &all["linearizable"] else {
+        panic!("{all:#?}")
+    };
+    assert!(
+        witness.details[0].starts_with("with everything but "),
+        "{witness:?}"
+    );
 }
 
 #[test]

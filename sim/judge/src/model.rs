@@ -131,10 +131,18 @@ pub(crate) fn no_order<'o>(
     });
     let summary = format!("{prefix}no order of the operations allows that");
     let ops = why.minimal.iter().map(|id| OpId(id.0)).collect();
+    let mut details = why.why;
+    if !why.looked_at.is_empty() {
+        let parts = Vec::from_iter(why.looked_at.iter().map(ToString::to_string)).join(" and ");
+        details.insert(
+            0,
+            format!("with everything but {parts} left out of states and results:"),
+        );
+    }
     Verdict::Invalid(Box::new(Witness {
         kind: "no-order",
         summary,
-        details: why.why,
+        details,
         at,
         ops,
         surviving: why.surviving,

@@ -30,8 +30,8 @@ pub(crate) struct Args {
     /// Run the seeds A..B, excluding B, and stop at the first violation
     #[arg(long, value_parser = seed_range::parse)]
     seeds: Option<Range<u64>>,
-    /// Number of parallel runs
-    #[arg(long, default_value_t = 1, requires = "seeds")]
+    /// Number of seeds from --seeds to run in parallel
+    #[arg(long, default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=256))]
     jobs: u64,
     /// Enable this deliberate bug in the system under test; can be repeated
@@ -106,6 +106,10 @@ impl Output {
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+    if args.jobs > 1 && args.seeds.is_none() {
+        let message = "--jobs runs several seeds in parallel: add --seeds A..B, or remove --jobs";
+        return Err(Error::Usage(message.to_string()));
+    }
     let loaded = scenario::load(&args.scenario, &args.bug, systems)?;
     crate::system_file::note_omitted_faults(&loaded.scenario);
     if loaded.is_plan() && (args.seed.is_some() || args.seeds.is_some()) {
