@@ -3,9 +3,11 @@
 use serde_json::{Value as Json, json};
 use squall_scenario::{
     Decoder, Vocabulary,
-    language::{Value, as_written, schema, serde_yaml::Value as Yaml},
+    language::{Value, as_text, as_written, serde_yaml::Value as Yaml},
     yaml::{Diagnostic, Kind, Node},
 };
+
+pub(super) use squall_scenario::values::List;
 
 /// Parses a date such as `2027-01-31`, and returns its last second in UTC as milliseconds since the
 /// Unix epoch.
@@ -40,22 +42,10 @@ macro_rules! scalars {
         }
 
         impl Value for $name {
-            as_written!();
+            as_text!($form, json!({ "type": "string", "minLength": 1 }));
 
             fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
                 decoder.scalar(node, $form, |text| $is_valid(text).then(|| $name(text.into())))
-            }
-
-            fn write(&self) -> Yaml {
-                self.0.as_str().into()
-            }
-
-            fn form() -> String {
-                $form.to_string()
-            }
-
-            fn schema(_vocabulary: &Vocabulary) -> Json {
-                json!({ "type": "string", "minLength": 1 })
             }
         }
     )*};
@@ -108,35 +98,5 @@ impl<V: Value, const REQUIRED: bool> Value for Values<V, REQUIRED> {
 
     fn schema(vocabulary: &Vocabulary) -> Json {
         json!({ "anyOf": [V::schema(vocabulary), List::<V>::schema(vocabulary)] })
-    }
-}
-
-/// A list, which may be empty.
-#[derive(Clone, Debug, PartialEq)]
-pub(super) struct List<V>(pub(super) Vec<V>);
-
-impl<V: Value> Value for List<V> {
-    as_written!();
-
-    fn absent() -> Option<Self> {
-        Some(List(Vec::new()))
-    }
-
-    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let items = decoder.items(node)?.iter();
-        let all: Vec<Option<V>> = items.map(|item| V::read(decoder, item)).collect();
-        all.into_iter().collect::<Option<_>>().map(List)
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.iter().map(Value::write).collect()
-    }
-
-    fn form() -> String {
-        format!("a list, each {}", V::form())
-    }
-
-    fn schema(vocabulary: &Vocabulary) -> Json {
-        schema::list(&V::schema(vocabulary))
     }
 }

@@ -5,8 +5,8 @@ use crate::{
     spec::{Guarantee, WorkloadSpec},
 };
 use squall_scenario::{
-    Decoder, Vocabulary,
-    language::{Check, Value, as_written, serde_yaml::Value as Yaml, word_value},
+    Decoder,
+    language::{Check, Value, as_written, syntax_of, word_value},
     yaml::{Diagnostic, Node},
 };
 use std::time::Duration;
@@ -44,24 +44,13 @@ impl Settle {
 
 impl Value for Settle {
     as_written!();
+    syntax_of!(Duration);
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         match Duration::read(decoder, node)? {
             settle if settle <= Settle::MAX => Some(Settle(settle)),
             _ => decoder.error(Diagnostic::new(node.place, "`settle` must be at most 10m")),
         }
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.write()
-    }
-
-    fn form() -> String {
-        Duration::form()
-    }
-
-    fn schema(vocabulary: &Vocabulary) -> serde_json::Value {
-        Duration::schema(vocabulary)
     }
 }
 

@@ -270,7 +270,7 @@ impl PlannedEffects for PlannedFull {
 
 impl PlannedEffects for PlannedIoError {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
-        let (on, errno, rate) = (self.fails.clone(), self.errno, self.rate);
+        let (on, errno, rate) = (self.fails.0.clone(), self.errno, self.rate);
         let change = if self.once {
             DiskChange::SingleError { on, errno, rate }
         } else {

@@ -21,6 +21,46 @@ macro_rules! as_written {
     };
 }
 
+/// Implements all of [`Value`](crate::language::Value) but `read` for a wrapper of a `String`, given
+/// its description and its schema.
+#[macro_export]
+macro_rules! as_text {
+    ($form:expr, $schema:expr) => {
+        $crate::language::as_written!();
+
+        fn write(&self) -> $crate::language::serde_yaml::Value {
+            self.0.as_str().into()
+        }
+
+        fn form() -> String {
+            $form.to_string()
+        }
+
+        fn schema(_vocabulary: &$crate::Vocabulary) -> $crate::language::serde_json::Value {
+            $schema
+        }
+    };
+}
+
+/// Implements `write`, `form` and `schema` of [`Value`](crate::language::Value) for a wrapper that
+/// has the syntax of the value in it.
+#[macro_export]
+macro_rules! syntax_of {
+    ($inner:ty) => {
+        fn write(&self) -> $crate::language::serde_yaml::Value {
+            $crate::language::Value::write(&self.0)
+        }
+
+        fn form() -> String {
+            <$inner as $crate::language::Value>::form()
+        }
+
+        fn schema(vocabulary: &$crate::Vocabulary) -> $crate::language::serde_json::Value {
+            <$inner as $crate::language::Value>::schema(vocabulary)
+        }
+    };
+}
+
 /// Defines an enum whose variants are written as keywords, and implements
 /// [`Value`](crate::language::Value) for it.
 ///
@@ -356,4 +396,4 @@ macro_rules! arguments {
     };
 }
 
-pub use crate::{argument, arguments, as_written, word_value, words};
+pub use crate::{argument, arguments, as_text, as_written, syntax_of, word_value, words};

@@ -31,7 +31,7 @@ pub use crate::vocabulary::Argument;
 pub(crate) use crate::vocabulary::join_doc_lines;
 pub use crate::yaml::Alias;
 pub use canonical::canonical;
-pub use macros::{argument, arguments, as_written, word_value, words};
+pub use macros::{argument, arguments, as_text, as_written, syntax_of, word_value, words};
 pub use part::{Part, Visit};
 pub use rng::PlanRng;
 #[doc(hidden)]
@@ -311,6 +311,17 @@ pub fn is_consistent<A: Arguments>(arguments: &A) -> bool {
         has_unknown_keys: false,
     });
     decoder.mistakes.is_empty()
+}
+
+/// Decodes each of `items`. It continues after an error, so that all errors are reported.
+pub fn read_all<V: Value>(decoder: &mut Decoder, items: &[Node]) -> Option<Vec<V>> {
+    let all: Vec<Option<V>> = items.iter().map(|item| V::read(decoder, item)).collect();
+    all.into_iter().collect()
+}
+
+/// Returns a YAML mapping with one entry.
+pub fn single_entry(key: &str, value: Yaml) -> Yaml {
+    Mapping::from_iter([(key.into(), value)]).into()
 }
 
 /// Removes one argument from `fields` and decodes it. Used by [`arguments!`].

@@ -4,9 +4,7 @@ use super::{
     clients::{ClientOptions, Sticky},
     cluster::{Cluster, Disk, Network, Zones},
     limits::{CLIENTS_MAX, DURATION_MAX},
-    names::{
-        BugName, CheckerName, Located, LocatedList, Name, PlanOnly, Prose, SystemName, UniqueList,
-    },
+    names::{BugName, CheckerName, Located, LocatedList, Name, PlanOnly, Prose, SystemName},
     never::{Never, NeverArguments},
     phases::Phase,
     properties::{
@@ -23,7 +21,7 @@ use super::{
 use crate::{
     Decoder, FORMAT, Profile, Vocabulary,
     language::{Alias, Argument, Arguments, Check, Value, arguments, arguments_of, as_written},
-    values::{Number, format_duration},
+    values::{List, Number, UniqueList, format_duration},
     yaml::{Diagnostic, Kind, Node, SourceLocation},
 };
 use serde_json::{Value as Json, json};
@@ -381,7 +379,7 @@ impl Scenario {
             workloads: Workloads(self.workloads.clone()),
             clients: self.client_options.clone(),
             duration: Some(self.duration),
-            faults: LocatedList(self.faults.iter().map(placed(place)).collect()),
+            faults: List(self.faults.iter().map(placed(place)).collect()),
             phases: None,
             swarm: self.swarm.clone().map(|faults| Located {
                 place,
@@ -397,13 +395,13 @@ impl Scenario {
             quorum_writes: self.quorum_writes.clone(),
             prompt: self.prompt.clone(),
             checkers: (!checkers.is_empty()).then_some(UniqueList(checkers)),
-            sometimes: LocatedList(
+            sometimes: List(
                 self.sometimes
                     .iter()
                     .map(|it| Located { place, value: *it })
                     .collect(),
             ),
-            never: LocatedList(
+            never: List(
                 self.never
                     .iter()
                     .cloned()

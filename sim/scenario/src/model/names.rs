@@ -2,10 +2,10 @@
 
 use crate::{
     Decoder, Service, Vocabulary,
-    language::{Value, as_written, schema},
-    values::is_valid_name,
+    language::{Value, as_text, as_written, schema, syntax_of},
+    values::{List, is_valid_name},
     vocabulary::collect_distinct,
-    yaml::{Diagnostic, Node, SourceLocation},
+    yaml::{Node, SourceLocation},
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -15,7 +15,10 @@ use serde_yaml::Value as Yaml;
 pub struct Name(pub String);
 
 impl Value for Name {
-    as_written!();
+    as_text!(
+        "a name of letters, digits and dashes",
+        schema::pattern("^[A-Za-z0-9_-]{1,80}$")
+    );
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let hint = || {
@@ -27,18 +30,6 @@ impl Value for Name {
                 .ok_or_else(hint)
         })
     }
-
-    fn write(&self) -> Yaml {
-        self.0.as_str().into()
-    }
-
-    fn form() -> String {
-        "a name of letters, digits and dashes".to_string()
-    }
-
-    fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern("^[A-Za-z0-9_-]{1,80}$")
-    }
 }
 
 /// Free-form text.
@@ -46,24 +37,12 @@ impl Value for Name {
 pub struct Prose(pub String);
 
 impl Value for Prose {
-    as_written!();
+    as_text!("text", json!({ "type": "string" }));
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         decoder
             .text(node, "plain text")
             .map(|text| Prose(text.to_string()))
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.as_str().into()
-    }
-
-    fn form() -> String {
-        "text".to_string()
-    }
-
-    fn schema(_vocabulary: &Vocabulary) -> Json {
-        json!({ "type": "string" })
     }
 }
 
@@ -74,6 +53,7 @@ pub struct PlanOnly<V>(pub Option<V>);
 
 impl<V: Value<Planned = V>> Value for PlanOnly<V> {
     as_written!();
+    syntax_of!(V);
 
     const OFFERED: bool = false;
 
@@ -83,18 +63,6 @@ impl<V: Value<Planned = V>> Value for PlanOnly<V> {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         V::read(decoder, node).map(|value| PlanOnly(Some(value)))
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.as_ref().map_or(Yaml::Null, Value::write)
-    }
-
-    fn form() -> String {
-        V::form()
-    }
-
-    fn schema(vocabulary: &Vocabulary) -> Json {
-        V::schema(vocabulary)
     }
 }
 
@@ -135,37 +103,7 @@ impl<V: Value<Planned = V>> Value for Located<V> {
 }
 
 /// A list of values, each with its location in the source.
-#[derive(Clone, Debug, PartialEq)]
-pub struct LocatedList<V>(pub Vec<Located<V>>);
-
-impl<V: Value<Planned = V>> Value for LocatedList<V> {
-    as_written!();
-
-    fn absent() -> Option<Self> {
-        Some(LocatedList(vec![]))
-    }
-
-    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let items = decoder.items(node)?;
-        let all: Vec<Option<Located<V>>> = items
-            .iter()
-            .map(|item| Value::read(decoder, item))
-            .collect();
-        all.into_iter().collect::<Option<Vec<_>>>().map(LocatedList)
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.iter().map(Value::write).collect()
-    }
-
-    fn form() -> String {
-        format!("a list, each {}", V::form())
-    }
-
-    fn schema(vocabulary: &Vocabulary) -> Json {
-        schema::list(&V::schema(vocabulary))
-    }
-}
+pub(crate) type LocatedList<V> = List<Located<V>>;
 
 impl<V> LocatedList<V> {
     pub(crate) fn into_values(self) -> Vec<V> {
@@ -256,44 +194,4 @@ known_names! {
         |decoder| collect_distinct(decoder.services(), checkers),
         |vocabulary| vocabulary.collect_distinct(checkers),
         checkers;
-}
-
-/// A list without duplicates.
-#[derive(Clone, Debug, PartialEq)]
-pub struct UniqueList<V>(pub Vec<V>);
-
-impl<V: Value<Planned = V>> Value for UniqueList<V> {
-    as_written!();
-
-    fn absent() -> Option<Self> {
-        Some(UniqueList(vec![]))
-    }
-
-    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let mut all: Vec<V> = Vec::new();
-        for item in decoder.items(node)? {
-            let name = V::read(decoder, item)?;
-            if all.contains(&name) {
-                let text = crate::yaml::flow(&name.write());
-                return decoder.error(Diagnostic::new(
-                    item.place,
-                    format!("`{text}` is listed twice"),
-                ));
-            }
-            all.push(name);
-        }
-        Some(UniqueList(all))
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.iter().map(Value::write).collect()
-    }
-
-    fn form() -> String {
-        format!("a list, each {}", V::form())
-    }
-
-    fn schema(vocabulary: &Vocabulary) -> Json {
-        json!({ "type": "array", "uniqueItems": true, "items": V::schema(vocabulary) })
-    }
 }

@@ -7,7 +7,7 @@ use super::{
     fault_checks::{self, RunBounds},
     growth::last_possible_node,
     limits::DURATION_MAX,
-    names::{Located, UniqueList},
+    names::Located,
     never_checks, phases,
     renamed::with_current_system,
     scenario::Scenario,
@@ -19,6 +19,7 @@ use crate::{
     effect::Party,
     language::Value,
     reachability::{check_never, check_reachability},
+    values::UniqueList,
     vocabulary::Scope,
     yaml::{
         Diagnostic, Diagnostics, Kind, Node, SourceLocation, is_same_word, merged, name_keys,

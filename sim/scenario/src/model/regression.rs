@@ -1,12 +1,12 @@
 //! The `regression` section, with which a saved plan is run under several timing seeds.
 
 use super::{
-    names::{LocatedList, Name, Prose, UniqueList},
+    names::{LocatedList, Name, Prose},
     schedule::ScheduledFault,
 };
 use crate::{
     language::{Check, arguments},
-    values::Number,
+    values::{Number, UniqueList},
 };
 
 /// The largest number of timing seeds that one regression can be run with.

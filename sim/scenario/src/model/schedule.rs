@@ -7,7 +7,7 @@ use super::{
 use crate::{
     Decoder, Vocabulary,
     faults::{self, Fault, PlannedAction},
-    language::{Value, as_written, schema},
+    language::{Value, as_written, schema, single_entry},
     values::{Number, Span},
     yaml::{Diagnostic, Fields, Node},
 };
@@ -290,13 +290,7 @@ impl Value for ScheduledFault {
             }
         };
         let (kind, value) = match faults::keys(self.fault.kind()) {
-            (group, Some(kind)) => (
-                group,
-                [(Yaml::from(kind), self.fault.to_yaml())]
-                    .into_iter()
-                    .collect::<Mapping>()
-                    .into(),
-            ),
+            (group, Some(kind)) => (group, single_entry(kind, self.fault.to_yaml())),
             (kind, None) => (kind, self.fault.to_yaml()),
         };
         let entries = [

@@ -4,8 +4,9 @@ use crate::{
     Decoder, Vocabulary,
     faults::{self, Family, Point},
     language::{Value, arguments, as_written, default_arguments, word_value, words},
-    model::names::UniqueList,
-    values::{Probability, SampledSpan, Span, integer_range_schema, parse_integer_range},
+    values::{
+        Probability, SampledSpan, Span, UniqueList, integer_range_schema, parse_integer_range,
+    },
     yaml::Node,
 };
 use serde_json::{Value as Json, json};

@@ -2,7 +2,7 @@
 
 use crate::{
     Decoder, Service, Vocabulary,
-    language::{Value, arguments, as_written, schema},
+    language::{Value, arguments, as_written, schema, syntax_of},
     values::{Number, Span},
     vocabulary::collect_distinct,
     yaml::{Diagnostic, Fields, Node, invalid},
@@ -152,21 +152,10 @@ pub(crate) struct TriggerDelay(pub(super) Span);
 
 impl Value for TriggerDelay {
     as_written!();
+    syntax_of!(Span);
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         Span::read(decoder, node).map(TriggerDelay)
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.write()
-    }
-
-    fn form() -> String {
-        Span::form()
-    }
-
-    fn schema(vocabulary: &Vocabulary) -> Json {
-        Span::schema(vocabulary)
     }
 }
 

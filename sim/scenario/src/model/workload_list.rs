@@ -2,12 +2,12 @@
 
 use crate::{
     Decoder, Service, Vocabulary,
-    language::{Value, as_written, schema},
+    language::{Value, as_written, read_all, schema, single_entry},
     workloads::{Workload, WorkloadKind},
     yaml::{Diagnostic, Node},
 };
 use serde_json::{Map, Value as Json, json};
-use serde_yaml::{Mapping, Value as Yaml};
+use serde_yaml::Value as Yaml;
 
 impl Value for Box<dyn Workload> {
     as_written!();
@@ -46,10 +46,7 @@ impl Value for Box<dyn Workload> {
     }
 
     fn write(&self) -> Yaml {
-        [(Yaml::from(self.kind()), self.to_yaml())]
-            .into_iter()
-            .collect::<Mapping>()
-            .into()
+        single_entry(self.kind(), self.to_yaml())
     }
 
     fn form() -> String {
@@ -87,17 +84,13 @@ impl Value for Workloads {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let items = decoder.list(node, "`workloads`")?;
-        let all: Vec<Option<Box<dyn Workload>>> = items
-            .iter()
-            .map(|item| Value::read(decoder, item))
-            .collect();
         if items.is_empty() {
             return decoder.error(Diagnostic::new(
                 node.place,
                 "`workloads` must have at least one workload",
             ));
         }
-        all.into_iter().collect::<Option<Vec<_>>>().map(Workloads)
+        read_all(decoder, items).map(Workloads)
     }
 
     fn write(&self) -> Yaml {

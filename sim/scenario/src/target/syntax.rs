@@ -8,7 +8,7 @@ use super::{
 use crate::{
     Decoder, HolderTarget, Service, Vocabulary,
     effect::Party,
-    language::{Part, PlanRng, Value, Visit, schema},
+    language::{Part, PlanRng, Value, Visit, schema, single_entry, syntax_of},
     values::Number,
     vocabulary::collect_distinct,
     yaml::{Alias, Diagnostic, Kind, Node},
@@ -210,19 +210,12 @@ impl Value for Target {
 
     fn write(&self) -> Yaml {
         let word = |w: &str| Yaml::from(w);
-        let one = |key: &str, value: Yaml| {
-            Yaml::from(
-                [(word(key), value)]
-                    .into_iter()
-                    .collect::<serde_yaml::Mapping>(),
-            )
-        };
         match self {
             Target::Role(role) => role.write(),
-            Target::Some(n) => one(NODE_COUNT.standard, (*n).into()),
-            Target::Chosen(PlannedTarget::Follower(n)) => one("follower", (*n).into()),
-            Target::SomeClients(n) => one("clients", (*n).into()),
-            Target::Chosen(PlannedTarget::Bound(name)) => one("as", name.as_str().into()),
+            Target::Some(n) => single_entry(NODE_COUNT.standard, (*n).into()),
+            Target::Chosen(PlannedTarget::Follower(n)) => single_entry("follower", (*n).into()),
+            Target::SomeClients(n) => single_entry("clients", (*n).into()),
+            Target::Chosen(PlannedTarget::Bound(name)) => single_entry("as", name.as_str().into()),
             Target::Chosen(PlannedTarget::Named(parties)) => match &parties[..] {
                 [one] => word(&one.to_string()),
                 several => several.iter().map(|p| word(&p.to_string())).collect(),
@@ -294,6 +287,7 @@ pub(crate) struct NodeTarget(pub(crate) Target);
 
 impl Value for NodeTarget {
     type Planned = PlannedTarget;
+    syntax_of!(Target);
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<NodeTarget> {
         let target = Target::read(decoder, node)?;
@@ -304,18 +298,6 @@ impl Value for NodeTarget {
             ));
         }
         Some(NodeTarget(target))
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.write()
-    }
-
-    fn form() -> String {
-        Target::form()
-    }
-
-    fn schema(vocabulary: &Vocabulary) -> Json {
-        Target::schema(vocabulary)
     }
 
     fn plan(&self, rng: &PlanRng) -> PlannedTarget {

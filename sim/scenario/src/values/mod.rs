@@ -2,6 +2,7 @@
 
 mod bytes;
 mod clock;
+mod list;
 mod number;
 pub(crate) mod patterns;
 mod profile;
@@ -13,11 +14,12 @@ pub use crate::compat::values::*;
 pub use bytes::ByteRange;
 pub(crate) use bytes::{ByteRate, Bytes};
 pub(crate) use clock::{Range, RateError, Shift};
-pub use number::Number;
-pub use number::Seed;
+pub use list::List;
+pub(crate) use list::{Set, UniqueList};
+pub use number::{Number, Seed};
 pub(crate) use number::{integer_range_schema, parse_integer_range};
 pub use ratio::PerSecond;
 pub use squall_effect::{Probability, Span, format_duration, parse_duration};
 pub use text::{AnyKey, Prefix};
-pub(crate) use text::{PathPrefix, Set, is_valid_name};
+pub(crate) use text::{PathPrefix, is_valid_name};
 pub use time::{SampledSpan, Seconds};

@@ -3,7 +3,7 @@
 use super::patterns::{self, NUMBER};
 use crate::{
     Decoder, Vocabulary,
-    language::{Part, PlanRng, Value, Visit, as_written},
+    language::{Part, PlanRng, Value, Visit, as_written, syntax_of},
     yaml::{Kind, Node, invalid},
 };
 use serde_json::Value as Json;
@@ -94,21 +94,10 @@ pub struct SampledSpan(pub Span);
 
 impl Value for SampledSpan {
     as_written!();
+    syntax_of!(Span);
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         Span::read(decoder, node).map(SampledSpan)
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.write()
-    }
-
-    fn form() -> String {
-        Span::form()
-    }
-
-    fn schema(vocabulary: &Vocabulary) -> Json {
-        Span::schema(vocabulary)
     }
 
     fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {

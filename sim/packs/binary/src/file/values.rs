@@ -17,6 +17,8 @@ use std::{
     time::{Duration, SystemTime},
 };
 
+pub(crate) use squall_scenario::values::List;
+
 /// A value that is written as one YAML scalar.
 trait Scalar: Sized {
     /// A description of the accepted values.
@@ -268,36 +270,6 @@ impl Scalar for RolePattern {
     fn located(mut self, place: SourceLocation) -> Self {
         self.place = Some(place);
         self
-    }
-}
-
-/// A list, which is empty if its key is omitted.
-#[derive(Clone, Debug, PartialEq)]
-pub(crate) struct List<V>(pub(crate) Vec<V>);
-
-impl<V: Value<Planned = V>> Value for List<V> {
-    as_written!();
-
-    fn absent() -> Option<Self> {
-        Some(List(Vec::new()))
-    }
-
-    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let items = decoder.items(node)?.iter();
-        let all: Vec<Option<V>> = items.map(|item| V::read(decoder, item)).collect();
-        all.into_iter().collect::<Option<_>>().map(List)
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.iter().map(Value::write).collect()
-    }
-
-    fn form() -> String {
-        format!("a list, each {}", V::form())
-    }
-
-    fn schema(vocabulary: &Vocabulary) -> Json {
-        schema::list(&V::schema(vocabulary))
     }
 }
 

@@ -19,8 +19,8 @@ use squall_linear::{
     txn::{self, Level},
 };
 use squall_scenario::{
-    Decoder, Vocabulary,
-    language::{Value, arguments, as_written, serde_yaml::Value as Yaml, word_value},
+    Decoder,
+    language::{Value, arguments, as_written, syntax_of, word_value},
     values::{Number, Seed},
     workloads::{Clients, Keys, Mix, OpTiming, Pacing},
     yaml::Node,
@@ -92,21 +92,10 @@ struct MaxSteps(Number<1, 16>);
 
 impl Value for MaxSteps {
     as_written!();
+    syntax_of!(Number<1, 16>);
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         Number::read(decoder, node).map(MaxSteps)
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.write()
-    }
-
-    fn form() -> String {
-        Number::<1, 16>::form()
-    }
-
-    fn schema(vocabulary: &Vocabulary) -> serde_json::Value {
-        Number::<1, 16>::schema(vocabulary)
     }
 }
 

@@ -2,11 +2,11 @@
 
 use crate::ops::TxnStep;
 use serde_json::{Value as Json, json};
-use serde_yaml::{Mapping, Value as Yaml};
+use serde_yaml::Value as Yaml;
 use squall_collections::LookupSet;
 use squall_scenario::{
     Decoder, Vocabulary,
-    language::{Value, arguments, as_written, schema},
+    language::{Value, arguments, as_text, as_written, read_all, schema, single_entry},
     values::{AnyKey as Key, Number},
     yaml::Node,
 };
@@ -19,24 +19,12 @@ pub(super) type Revision = Number<1, { u64::MAX >> 1 }>;
 pub(crate) struct Text(pub(super) String);
 
 impl Value for Text {
-    as_written!();
+    as_text!("text", json!({ "type": ["string", "number", "boolean"] }));
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         decoder
             .text(node, "text")
             .map(|text| Text(text.to_string()))
-    }
-
-    fn write(&self) -> Yaml {
-        self.0.as_str().into()
-    }
-
-    fn form() -> String {
-        "text".to_string()
-    }
-
-    fn schema(_vocabulary: &Vocabulary) -> Json {
-        json!({ "type": ["string", "number", "boolean"] })
     }
 }
 
@@ -48,12 +36,8 @@ impl<V: Value<Planned = V>> Value for List<V> {
     as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let all: Vec<Option<V>> = decoder
-            .items(node)?
-            .iter()
-            .map(|item| V::read(decoder, item))
-            .collect();
-        all.into_iter().collect::<Option<Vec<V>>>().map(List)
+        let items = decoder.items(node)?;
+        read_all(decoder, items).map(List)
     }
 
     fn write(&self) -> Yaml {
@@ -227,10 +211,7 @@ impl Value for Step {
             ),
             TxnStep::Delete { key } => ("delete", Key(key.clone()).write()),
         };
-        [(Yaml::from(name), value)]
-            .into_iter()
-            .collect::<Mapping>()
-            .into()
+        single_entry(name, value)
     }
 
     fn form() -> String {
