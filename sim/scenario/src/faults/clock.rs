@@ -12,7 +12,7 @@
 //! | `leap`   | follows the monotonic clock | jumps ahead, as after a suspend  |
 //! | `reset`  | set to the true time        | runs at the correct rate         |
 
-use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
+use super::{Aim, Family, Kind, PlannedEffects, common_target, effects_for_each};
 use crate::{
     Service,
     effect::{ClockChange, ClusterView, Effect},
@@ -111,17 +111,6 @@ const DRIFT_MAX_PPM: i64 = 100_000;
 /// The range of durations of randomly generated (swarm) clock faults.
 const SWARM_DURATION: Span = Span::millis(500, 5_000);
 
-fn target(rng: &mut SeededStream) -> Target {
-    rng.pick(&[
-        Target::One,
-        Target::LEADER,
-        Target::LEADER,
-        Target::Minority,
-        Target::All,
-    ])
-    .clone()
-}
-
 /// Returns a range of clock offsets from -N to +N seconds, where N is chosen at random from 1, 10
 /// and 3600.
 fn shift(rng: &mut SeededStream) -> Shift {
@@ -141,7 +130,7 @@ impl Kind for Skew {
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Skew {
-            target: target(rng),
+            target: common_target(rng),
             by: shift(rng),
             duration: SWARM_DURATION,
         }
@@ -157,7 +146,7 @@ impl Kind for Jump {
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Jump {
-            target: target(rng),
+            target: common_target(rng),
             by: shift(rng),
         }
     }
@@ -173,7 +162,7 @@ impl Kind for Strobe {
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Strobe {
-            target: target(rng),
+            target: common_target(rng),
             by: shift(rng),
             period: Duration::from_millis(50),
             duration: SWARM_DURATION,
@@ -194,7 +183,7 @@ impl Kind for Drift {
             max: DRIFT_MAX_PPM,
         });
         Drift {
-            target: target(rng),
+            target: common_target(rng),
             rate,
             duration: SWARM_DURATION,
         }
@@ -210,7 +199,7 @@ impl Kind for Leap {
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Leap {
-            target: target(rng),
+            target: common_target(rng),
             by: Span::millis(0, *rng.pick(&[300, 2_000, 8_000])),
         }
     }
@@ -225,7 +214,7 @@ impl Kind for Reset {
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Reset {
-            target: target(rng),
+            target: common_target(rng),
         }
     }
 }
@@ -237,18 +226,8 @@ fn change_effects(
     changes: &[(Duration, ClockChange)],
 ) -> Vec<(Duration, Effect)> {
     effects_for_each(target.resolve(view), |party| {
-        changes
-            .iter()
-            .map(|(at, change)| {
-                (
-                    *at,
-                    Effect::Clock {
-                        party,
-                        change: *change,
-                    },
-                )
-            })
-            .collect()
+        let effect = |&(at, change)| (at, Effect::Clock { party, change });
+        changes.iter().map(effect).collect()
     })
 }
 
@@ -259,10 +238,6 @@ impl PlannedEffects for PlannedSkew {
             (self.duration, ClockChange::Wall(-self.by)),
         ];
         change_effects(&self.target, view, &changes)
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
     }
 }
 
@@ -296,8 +271,8 @@ impl PlannedEffects for PlannedStrobe {
         )
     }
 
-    fn max_duration(&self) -> Duration {
-        self.duration + 2 * self.period
+    fn custom_duration(&self) -> Option<Duration> {
+        Some(self.duration + 2 * self.period)
     }
 }
 
@@ -311,10 +286,6 @@ impl PlannedEffects for PlannedDrift {
                 (self.duration, ClockChange::Rate(0)),
             ],
         )
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
     }
 }
 

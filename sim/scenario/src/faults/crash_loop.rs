@@ -75,7 +75,7 @@ impl PlannedEffects for PlannedCrashLoop {
         effects
     }
 
-    fn max_duration(&self) -> Duration {
-        self.duration + self.down
+    fn custom_duration(&self) -> Option<Duration> {
+        Some(self.duration + self.down)
     }
 }

@@ -238,10 +238,6 @@ impl PlannedEffects for PlannedLoseUnsynced {
         };
         apply_then_restart(&self.target, view, self.restart_after, lost)
     }
-
-    fn max_duration(&self) -> Duration {
-        self.restart_after.unwrap_or_default()
-    }
 }
 
 impl PlannedEffects for PlannedTornWrite {
@@ -253,10 +249,6 @@ impl PlannedEffects for PlannedTornWrite {
             }]
         };
         apply_then_restart(&self.target, view, self.restart_after, torn)
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.restart_after.unwrap_or_default()
     }
 }
 
@@ -275,10 +267,6 @@ impl PlannedEffects for PlannedBitFlip {
         };
         apply_then_restart(&self.target, view, self.restart_after, flip)
     }
-
-    fn max_duration(&self) -> Duration {
-        self.restart_after.unwrap_or_default()
-    }
 }
 
 impl PlannedEffects for PlannedTruncate {
@@ -296,10 +284,6 @@ impl PlannedEffects for PlannedTruncate {
         };
         apply_then_restart(&self.target, view, self.restart_after, cut)
     }
-
-    fn max_duration(&self) -> Duration {
-        self.restart_after.unwrap_or_default()
-    }
 }
 
 impl PlannedEffects for PlannedWipe {
@@ -307,9 +291,5 @@ impl PlannedEffects for PlannedWipe {
         apply_then_restart(&self.target, view, self.restart_after, |node| {
             vec![Effect::Wipe { node }]
         })
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.restart_after.unwrap_or_default()
     }
 }

@@ -6,6 +6,7 @@
 use super::{
     Aim, Family, Kind, PlannedEffects, Requirement,
     links::{self, Direction, LinkSelector, Links},
+    temporary,
 };
 use crate::{
     Service,
@@ -266,16 +267,11 @@ fn degrade(
     if links.is_empty() {
         return vec![];
     }
-    vec![
-        (
-            Duration::ZERO,
-            Effect::DegradeLink {
-                links: links.clone(),
-                change,
-            },
-        ),
-        (duration, Effect::RestoreLink { links, change }),
-    ]
+    let start = Effect::DegradeLink {
+        links: links.clone(),
+        change,
+    };
+    temporary(duration, start, Effect::RestoreLink { links, change })
 }
 
 macro_rules! acts {
@@ -285,10 +281,6 @@ macro_rules! acts {
                 fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
                     let $it = self;
                     degrade(&self.reach, &self.target, view, $change, self.duration)
-                }
-
-                fn max_duration(&self) -> Duration {
-                    self.duration
                 }
             }
         )*
@@ -316,9 +308,5 @@ impl PlannedEffects for PlannedDuplicate {
             LinkChange::Duplicate(self.rate),
             self.duration,
         )
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
     }
 }

@@ -1,8 +1,9 @@
 //! The `disk` faults that degrade a disk temporarily.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects, effects_for_each,
+    Aim, Family, Kind, PlannedEffects, common_target, effects_for_each,
     kill::{Kill, kill_effect},
+    temporary,
 };
 use crate::{
     Service,
@@ -97,14 +98,6 @@ fn target(rng: &mut SeededStream, targets: &[Target]) -> NodeTarget {
     NodeTarget(rng.pick(targets).clone())
 }
 
-const COMMON_TARGETS: [Target; 5] = [
-    Target::One,
-    Target::LEADER,
-    Target::LEADER,
-    Target::Minority,
-    Target::All,
-];
-
 impl Kind for Slow {
     const NAME: &'static str = "disk-slow";
     const FAMILY: Family = Family::Disk;
@@ -119,7 +112,7 @@ impl Kind for Slow {
             Span::millis(200, 1_500),
         ]);
         Slow {
-            target: target(rng, &COMMON_TARGETS),
+            target: NodeTarget(common_target(rng)),
             latency: SampledSpan(latency),
             duration: SWARM_DURATION,
         }
@@ -208,23 +201,9 @@ fn degrade(
     after: impl Fn(NodeId) -> Vec<(Duration, Effect)>,
 ) -> Vec<(Duration, Effect)> {
     effects_for_each(target.nodes(view), |node| {
-        let (applied, undone) = (change.clone(), change.clone());
-        let mut effects = vec![
-            (
-                Duration::ZERO,
-                Effect::DegradeDisk {
-                    node,
-                    change: applied,
-                },
-            ),
-            (
-                duration,
-                Effect::RestoreDisk {
-                    node,
-                    change: undone,
-                },
-            ),
-        ];
+        let start = |change| Effect::DegradeDisk { node, change };
+        let end = |change| Effect::RestoreDisk { node, change };
+        let mut effects = temporary(duration, start(change.clone()), end(change.clone()));
         effects.extend(
             after(node)
                 .into_iter()
@@ -244,10 +223,6 @@ impl PlannedEffects for PlannedSlow {
             |_| vec![],
         )
     }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
-    }
 }
 
 impl PlannedEffects for PlannedFull {
@@ -261,10 +236,6 @@ impl PlannedEffects for PlannedFull {
             self.duration,
             |_| vec![],
         )
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
     }
 }
 
@@ -283,10 +254,6 @@ impl PlannedEffects for PlannedIoError {
                 .collect()
         };
         degrade(&self.target, view, &change, self.duration, boot)
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.duration + self.restart_after.unwrap_or_default()
     }
 }
 
@@ -307,9 +274,5 @@ impl PlannedEffects for PlannedMisdirect {
             self.duration,
             reboot,
         )
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.duration + self.restart_after.unwrap_or_default()
     }
 }

@@ -1,7 +1,8 @@
 //! The `failpoint` fault: injects a failure when a node reaches a named location in its code.
 
 use super::{
-    Aim, ChainContext, Family, Kind, PlannedEffects, Strike, effects_for_each, kill, pause,
+    Aim, ChainContext, Family, Kind, PlannedEffects, Strike, common_target, effects_for_each, kill,
+    pause, temporary,
 };
 use crate::{
     Decoder, Failpoint, Service, Vocabulary,
@@ -187,15 +188,7 @@ impl Kind for FailpointFault {
                 restart_after: None,
             };
         }
-        let target = rng
-            .pick(&[
-                Target::One,
-                Target::LEADER,
-                Target::LEADER,
-                Target::Minority,
-                Target::All,
-            ])
-            .clone();
+        let target = common_target(rng);
         FailpointFault {
             point,
             target: NodeTarget(target),
@@ -295,21 +288,13 @@ impl PlannedEffects for PlannedFailpointFault {
             restart_after: self.restart_after,
         };
         effects_for_each(self.target.nodes(view), |node| {
-            let (arm, disarm) = (armed.clone(), armed.clone());
-            vec![
-                (Duration::ZERO, Effect::Arm { node, armed: arm }),
-                (
-                    self.duration,
-                    Effect::Disarm {
-                        node,
-                        armed: disarm,
-                    },
-                ),
-            ]
+            let start = |armed| Effect::Arm { node, armed };
+            let end = |armed| Effect::Disarm { node, armed };
+            temporary(self.duration, start(armed.clone()), end(armed.clone()))
         })
     }
 
-    fn max_duration(&self) -> Duration {
-        self.duration
+    fn custom_duration(&self) -> Option<Duration> {
+        Some(self.duration)
     }
 }

@@ -83,8 +83,4 @@ impl PlannedEffects for PlannedFlap {
         }
         effects
     }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
-    }
 }

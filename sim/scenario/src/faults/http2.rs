@@ -1,7 +1,7 @@
 //! Faults that disrupt HTTP/2 connections and calls while the network stays healthy:
 //! `drain-connections`, `limit-streams`, `cancel` and `slow-reader`.
 
-use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
+use super::{Aim, Family, Kind, PlannedEffects, common_target, effects_for_each, temporary};
 use crate::{
     Service,
     effect::{ClusterView, Effect, Party},
@@ -70,19 +70,6 @@ fn callers(rng: &mut SeededStream) -> Target {
     .clone()
 }
 
-fn servers(rng: &mut SeededStream) -> NodeTarget {
-    NodeTarget(
-        rng.pick(&[
-            Target::One,
-            Target::LEADER,
-            Target::LEADER,
-            Target::Minority,
-            Target::All,
-        ])
-        .clone(),
-    )
-}
-
 fn once(party: Party, change: Http2Change) -> Vec<(Duration, Effect)> {
     vec![(Duration::ZERO, Effect::Http2 { party, change })]
 }
@@ -90,24 +77,10 @@ fn once(party: Party, change: Http2Change) -> Vec<(Duration, Effect)> {
 fn temporary_change(
     party: Party,
     duration: Duration,
-    [begins, ends]: [Http2Change; 2],
+    changes: [Http2Change; 2],
 ) -> Vec<(Duration, Effect)> {
-    vec![
-        (
-            Duration::ZERO,
-            Effect::Http2 {
-                party,
-                change: begins,
-            },
-        ),
-        (
-            duration,
-            Effect::Http2 {
-                party,
-                change: ends,
-            },
-        ),
-    ]
+    let [start, end] = changes.map(|change| Effect::Http2 { party, change });
+    temporary(duration, start, end)
 }
 
 impl Kind for DrainConnections {
@@ -119,7 +92,7 @@ impl Kind for DrainConnections {
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let age = *rng.pick(&[Span::millis(0, 0), Span::millis(100, 3_000)]);
         DrainConnections {
-            target: servers(rng),
+            target: NodeTarget(common_target(rng)),
             age,
         }
     }
@@ -142,7 +115,7 @@ impl Kind for LimitStreams {
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let streams = Number(*rng.pick(&[1, 2, 3, 10]));
         LimitStreams {
-            target: servers(rng),
+            target: NodeTarget(common_target(rng)),
             streams,
             duration: Span::millis(300, 4_000),
         }
@@ -159,10 +132,6 @@ impl PlannedEffects for PlannedLimitStreams {
         effects_for_each(self.target.nodes(view), |node| {
             temporary_change(Party::Node(node), self.duration, limit)
         })
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
     }
 }
 
@@ -209,9 +178,5 @@ impl PlannedEffects for PlannedSlowReader {
         effects_for_each(self.target.resolve(view), |party| {
             temporary_change(party, self.duration, reading)
         })
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
     }
 }

@@ -92,8 +92,4 @@ impl PlannedEffects for PlannedKill {
                 .collect()
         })
     }
-
-    fn max_duration(&self) -> Duration {
-        self.restart_after.unwrap_or_default()
-    }
 }

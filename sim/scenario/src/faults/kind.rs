@@ -8,7 +8,7 @@ use super::{
 use crate::{
     Service,
     effect::{ClusterView, Effect, Party},
-    language::{Alias, Arguments, PlanRng, Value, Visit, canonical, is_consistent},
+    language::{Alias, Arguments, Part, PlanRng, Value, Visit, canonical, is_consistent},
     target::{NODE_COUNT, PlannedTarget, Target},
 };
 use serde_yaml::{Mapping, Value as Yaml};
@@ -85,9 +85,10 @@ pub(crate) trait PlannedEffects {
     /// if the fault's target matches no node or client in `view`.
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)>;
 
-    /// Returns the longest time that the fault can last.
-    fn max_duration(&self) -> Duration {
-        Duration::ZERO
+    /// Returns the longest time that the fault can last, unless that is the sum of its arguments
+    /// `for`, `restart_after` and `return_after`.
+    fn custom_duration(&self) -> Option<Duration> {
+        None
     }
 
     /// Returns the number of nodes that the fault adds to the cluster.
@@ -112,6 +113,18 @@ pub(crate) fn effects_for_each<T>(
     effects: impl Fn(T) -> Vec<(Duration, Effect)>,
 ) -> Vec<(Duration, Effect)> {
     all.into_iter().flat_map(effects).collect()
+}
+
+/// Returns the effect `start` without delay, and `end` after `duration`.
+pub(super) fn temporary(duration: Duration, start: Effect, end: Effect) -> Vec<(Duration, Effect)> {
+    vec![(Duration::ZERO, start), (duration, end)]
+}
+
+/// Draws the usual target of a random fault, which favours the leader.
+pub(super) fn common_target(rng: &mut SeededStream) -> Target {
+    use Target::{All, Minority, One};
+    let targets = [One, Target::LEADER, Target::LEADER, Minority, All];
+    rng.pick(&targets).clone()
 }
 
 impl<K: Kind> Fault for K {
@@ -229,7 +242,15 @@ impl<K: Kind> PlannedAction for Planned<K> {
     }
 
     fn max_duration(&self) -> Duration {
-        self.0.max_duration()
+        self.0.custom_duration().unwrap_or_else(|| {
+            let mut sum = Duration::ZERO;
+            K::unfix(&self.0).each(&mut |key, part| {
+                if let ("for" | "restart_after" | "return_after", Part::Span(span)) = (key, part) {
+                    sum += span.max;
+                }
+            });
+            sum
+        })
     }
 
     fn newcomers(&self) -> u32 {

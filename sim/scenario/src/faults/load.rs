@@ -84,18 +84,10 @@ impl PlannedEffects for PlannedSpike {
     fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
         change_effects(self.times.to_u32(), self.duration)
     }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
-    }
 }
 
 impl PlannedEffects for PlannedIdle {
     fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
         change_effects(0, self.duration)
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
     }
 }

@@ -179,8 +179,8 @@ impl PlannedEffects for PlannedGrow {
             .collect()
     }
 
-    fn max_duration(&self) -> Duration {
-        JOIN_INTERVAL * self.nodes.to_u32()
+    fn custom_duration(&self) -> Option<Duration> {
+        Some(JOIN_INTERVAL * self.nodes.to_u32())
     }
 
     fn newcomers(&self) -> u32 {
@@ -200,10 +200,6 @@ impl PlannedEffects for PlannedShrink {
             effects
         })
     }
-
-    fn max_duration(&self) -> Duration {
-        self.return_after.unwrap_or_default()
-    }
 }
 
 impl PlannedEffects for PlannedReplace {
@@ -222,10 +218,6 @@ impl PlannedEffects for PlannedReplace {
             effects
         };
         effects_for_each(self.target.nodes(view), each)
-    }
-
-    fn max_duration(&self) -> Duration {
-        self.return_after.unwrap_or_default()
     }
 
     fn newcomers(&self) -> u32 {

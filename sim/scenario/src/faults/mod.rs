@@ -33,7 +33,7 @@ pub(crate) use aim::{ChainContext, Strike, pick_weighted};
 pub(crate) use failpoint::{Point, draw_armed};
 pub use family::{Family, Requirement};
 pub use fault::{Fault, PlannedAction, named, targets};
-use kind::{Kind, PlannedEffects, effects_for_each};
+use kind::{Kind, PlannedEffects, common_target, effects_for_each, temporary};
 pub(crate) use load::idle;
 pub(crate) use partition::SHAPE_KEYS;
 pub(crate) use registry::keys;

@@ -269,10 +269,6 @@ impl PlannedEffects for PlannedPartition {
         ]
     }
 
-    fn max_duration(&self) -> Duration {
-        self.duration
-    }
-
     fn bound_parties(&self, view: &ClusterView) -> Option<Vec<Party>> {
         if matches!(self.shape, PlannedShape::Isolate(_) | PlannedShape::Cut(_)) {
             return None;

@@ -57,8 +57,4 @@ impl PlannedEffects for PlannedPause {
             ]
         })
     }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
-    }
 }

@@ -48,8 +48,4 @@ impl PlannedEffects for PlannedRefuse {
             ]
         })
     }
-
-    fn max_duration(&self) -> Duration {
-        self.duration
-    }
 }

@@ -186,11 +186,11 @@ impl PlannedEffects for PlannedRollingRestart {
         effects
     }
 
-    fn max_duration(&self) -> Duration {
+    fn custom_duration(&self) -> Option<Duration> {
         let count = match &self.order {
             PlannedOrder::Ascending(nodes) | PlannedOrder::LeaderLast(nodes) => *nodes,
             PlannedOrder::These(ids) => ids.len() as u32,
         };
-        (self.grace.unwrap_or_default() + self.down + self.gap) * count
+        Some((self.grace.unwrap_or_default() + self.down + self.gap) * count)
     }
 }

@@ -1,14 +1,14 @@
 //! The `stop` fault: a graceful shutdown, as in an upgrade or when an orchestrator moves a process.
 
 use super::{
-    Aim, Family, Kind, PlannedEffects, effects_for_each,
+    Aim, Family, Kind, PlannedEffects, common_target, effects_for_each,
     kill::{Kill, kill_effect},
 };
 use crate::{
     Service,
     effect::{ClusterView, Effect, Signal},
     language::{arguments, word_value},
-    target::{NodeTarget, Target},
+    target::NodeTarget,
     values::Span,
 };
 use squall_history::SeededStream;
@@ -39,15 +39,7 @@ impl Kind for Stop {
     const AIM: Aim = Aim::CRASH.weights([3, 2, 1]);
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
-        let target = rng
-            .pick(&[
-                Target::One,
-                Target::LEADER,
-                Target::LEADER,
-                Target::Minority,
-                Target::All,
-            ])
-            .clone();
+        let target = common_target(rng);
         // With the short grace period, some nodes are killed during their shutdown.
         let grace = *rng.pick(&[Span::millis(0, 100), Span::millis(100, 2_000)]);
         Stop {
@@ -83,7 +75,7 @@ impl PlannedEffects for PlannedStop {
         })
     }
 
-    fn max_duration(&self) -> Duration {
-        self.grace + self.restart_after.unwrap_or_default()
+    fn custom_duration(&self) -> Option<Duration> {
+        Some(self.grace + self.restart_after.unwrap_or_default())
     }
 }
