@@ -47,6 +47,7 @@ pub struct Round {
 /// # Errors
 /// If [`compare`] fails.
 pub fn round(draw: RandomBelow<'_>) -> Result<Round, String> {
+    use {queue::QueueOp, stack::StackOp};
     match draw(10) {
         0 => {
             let input = |draw: RandomBelow<'_>| match draw(3) {
@@ -111,20 +112,7 @@ pub fn round(draw: RandomBelow<'_>) -> Result<Round, String> {
             };
             compare(&Set, &history(&Set, draw, &input, &output))
         }
-        3 => {
-            use queue::QueueOp;
-            let input = |draw: RandomBelow<'_>| {
-                if draw(2) == 0 {
-                    QueueOp::Dequeue
-                } else {
-                    QueueOp::Enqueue(Value::Int(draw(4) as i64))
-                }
-            };
-            compare(
-                &Queue,
-                &history(&Queue, draw, &input, &|draw, _| removed_value(draw)),
-            )
-        }
+        3 => collection_round(&Queue, draw, QueueOp::Enqueue, QueueOp::Dequeue),
         4 => {
             use mutex::MutexOp;
             let input = |draw: RandomBelow<'_>| {
@@ -137,36 +125,8 @@ pub fn round(draw: RandomBelow<'_>) -> Result<Round, String> {
             };
             compare(&Mutex, &history(&Mutex, draw, &input, &|_, _| ()))
         }
-        5 => {
-            use stack::StackOp;
-            let input = |draw: RandomBelow<'_>| {
-                if draw(2) == 0 {
-                    StackOp::Pop
-                } else {
-                    StackOp::Push(Value::Int(draw(4) as i64))
-                }
-            };
-            compare(
-                &Stack,
-                &history(&Stack, draw, &input, &|draw, _| removed_value(draw)),
-            )
-        }
-        6 => {
-            use queue::QueueOp;
-            let input = |draw: RandomBelow<'_>| {
-                if draw(2) == 0 {
-                    QueueOp::Dequeue
-                } else {
-                    QueueOp::Enqueue(Value::Int(draw(4) as i64))
-                }
-            };
-            compare(
-                &UnorderedQueue,
-                &history(&UnorderedQueue, draw, &input, &|draw, _| {
-                    removed_value(draw)
-                }),
-            )
-        }
+        5 => collection_round(&Stack, draw, StackOp::Push, StackOp::Pop),
+        6 => collection_round(&UnorderedQueue, draw, QueueOp::Enqueue, QueueOp::Dequeue),
         7 => {
             use counter::CounterOp;
             let input = |draw: RandomBelow<'_>| {
@@ -228,12 +188,22 @@ pub fn round(draw: RandomBelow<'_>) -> Result<Round, String> {
     }
 }
 
-/// Returns a random result for a dequeue or a pop.
-fn removed_value(draw: RandomBelow<'_>) -> Value {
-    match draw(5) {
+/// Runs a [`round`] on a queue or a stack, whose operations are `insert` and `remove`.
+fn collection_round<M: Model<State: 'static, Input: 'static, Output = Value>>(
+    model: &M,
+    draw: RandomBelow<'_>,
+    insert: fn(Value) -> M::Input,
+    remove: M::Input,
+) -> Result<Round, String> {
+    let input = |draw: RandomBelow<'_>| match draw(2) {
+        0 => remove.clone(),
+        _ => insert(Value::Int(draw(4) as i64)),
+    };
+    let output = |draw: RandomBelow<'_>, _: &M::Input| match draw(5) {
         0 => Value::Nil,
         n => Value::Int(n as i64 - 1),
-    }
+    };
+    compare(model, &history(model, draw, &input, &output))
 }
 
 /// Generates a history by running a few processes against the model. Some responses are lost, and

@@ -4,6 +4,7 @@
 use crate::{
     call::{Call, CallId, SimplifiedHistory},
     decision::Watchdog,
+    old_hints::forward_old_hints,
     raw::Value,
 };
 use std::{collections::BTreeSet, hash::Hash};
@@ -465,42 +466,17 @@ impl<M: Model> Model for &M {
         (**self).groups(calls)
     }
 
-    fn nature(&self, input: &M::Input, output: Option<&M::Output>) -> OpKind {
-        (**self).nature(input, output)
-    }
-    fn alike(&self, one: Option<&M::Output>, other: Option<&M::Output>) -> bool {
-        (**self).alike(one, other)
-    }
-    fn hopeless(&self, state: &M::State, input: &M::Input, output: &M::Output) -> bool {
-        (**self).hopeless(state, input, output)
-    }
-    fn may_lose_hope(&self) -> bool {
-        (**self).may_lose_hope()
-    }
-    fn outright(&self, calls: &[CallOf<Self>]) -> Option<Refutation> {
-        (**self).outright(calls)
-    }
-    fn without_order(
-        &self,
-        calls: &[CallOf<Self>],
-        last: CallId,
-        watchdog: Watchdog<'_>,
-    ) -> Option<Refutation> {
-        (**self).without_order(calls, last, watchdog)
-    }
-    fn built(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>> {
-        (**self).built(calls)
-    }
-    fn settled(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>> {
-        (**self).settled(calls)
-    }
-    fn goes_with(
-        &self,
-        dependency: (&M::Input, Option<&M::Output>),
-        call: (&M::Input, Option<&M::Output>),
-    ) -> bool {
-        (**self).goes_with(dependency, call)
-    }
+    forward_old_hints!(
+        nature,
+        alike,
+        hopeless,
+        may_lose_hope,
+        outright,
+        without_order,
+        built,
+        settled,
+        goes_with
+    );
 }
 
 /// A call with the input and output types of the model `M`.

@@ -35,7 +35,8 @@ pub use unordered_queue::UnorderedQueue;
 use crate::{
     check::{CheckResult, Options, check_history},
     conversion::UnsupportedCall,
-    raw::RawHistory,
+    model::Model,
+    raw::{RawHistory, Value},
     txn::{self, Workload},
 };
 
@@ -142,43 +143,19 @@ pub static MODELS: &[NamedModel] = &[
         about: "A FIFO queue with enqueue, dequeue and drain. Starts empty. Keys are checked \
                 separately",
         initial: false,
-        judge: |history, options| {
-            queue::expand_drains(history, |history| {
-                check_history(|_, _| vec![Queue], queue::parse, true, history, options)
-            })
-        },
+        judge: |history, options| check_queue(|| Queue, history, options),
     },
     NamedModel {
         name: "unordered-queue",
         about: "A queue in which a dequeue may return any element, not only the oldest",
         initial: false,
-        judge: |history, options| {
-            queue::expand_drains(history, |history| {
-                check_history(
-                    |_, _| vec![UnorderedQueue],
-                    queue::parse,
-                    true,
-                    history,
-                    options,
-                )
-            })
-        },
+        judge: |history, options| check_queue(|| UnorderedQueue, history, options),
     },
     NamedModel {
         name: "priority-queue",
         about: "A queue in which a dequeue returns the smallest element",
         initial: false,
-        judge: |history, options| {
-            queue::expand_drains(history, |history| {
-                check_history(
-                    |_, _| vec![PriorityQueue],
-                    queue::parse,
-                    true,
-                    history,
-                    options,
-                )
-            })
-        },
+        judge: |history, options| check_queue(|| PriorityQueue, history, options),
     },
     NamedModel {
         name: "stack",
@@ -295,3 +272,20 @@ pub static MODELS: &[NamedModel] = &[
         },
     },
 ];
+
+/// Checks a history against one of the queue models.
+fn check_queue<M: Model<State: 'static, Input = queue::QueueOp, Output = Value>>(
+    model: fn() -> M,
+    history: &RawHistory,
+    options: &mut Options<'_>,
+) -> Result<CheckResult, UnsupportedCall> {
+    queue::expand_drains(history, |history| {
+        check_history(
+            move |_, _| vec![model()],
+            queue::parse,
+            true,
+            history,
+            options,
+        )
+    })
+}

@@ -119,17 +119,9 @@ impl Model for Queue {
         output: Option<&Value>,
         kept: &BTreeSet<Value>,
     ) -> Option<(QueueOp, Option<Value>)> {
-        match (input, output) {
-            (QueueOp::Enqueue(value) | QueueOp::EnqueueBehind(value, _), _) => kept
-                .contains(value)
-                .then(|| (input.clone(), output.cloned())),
-            (QueueOp::Dequeue, Some(Value::Nil) | None) | (QueueOp::Lose(_), _) => {
-                Some((input.clone(), output.cloned()))
-            }
-            (QueueOp::Dequeue, Some(value)) => kept
-                .contains(value)
-                .then(|| (QueueOp::Dequeue, output.cloned())),
-        }
+        let values = self.parts(input, output)?;
+        let is_kept = values.iter().all(|value| kept.contains(value));
+        is_kept.then(|| (input.clone(), output.cloned()))
     }
 
     fn construct_order(&self, calls: &[CallOf<Self>]) -> Option<Vec<CallId>> {

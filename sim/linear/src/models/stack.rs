@@ -95,17 +95,9 @@ impl Model for Stack {
         output: Option<&Value>,
         kept: &BTreeSet<Value>,
     ) -> Option<(StackOp, Option<Value>)> {
-        match (input, output) {
-            (StackOp::Push(value) | StackOp::PushOver(value, _), _) => kept
-                .contains(value)
-                .then(|| (input.clone(), output.cloned())),
-            (StackOp::Pop, Some(Value::Nil) | None) | (StackOp::Lose(_), _) => {
-                Some((input.clone(), output.cloned()))
-            }
-            (StackOp::Pop, Some(value)) => kept
-                .contains(value)
-                .then(|| (StackOp::Pop, output.cloned())),
-        }
+        let values = self.parts(input, output)?;
+        let is_kept = values.iter().all(|value| kept.contains(value));
+        is_kept.then(|| (input.clone(), output.cloned()))
     }
 
     fn simplify(&self, calls: &[CallOf<Self>]) -> Option<SimplifiedOf<Self>> {
