@@ -22,6 +22,26 @@ pub struct Witness {
     pub surviving: Vec<PartialLinearization>,
 }
 
+impl Witness {
+    /// Creates a witness without details.
+    pub fn new(kind: &'static str, at: SimTime, ops: Vec<OpId>, summary: String) -> Witness {
+        Witness {
+            kind,
+            summary,
+            details: vec![],
+            at,
+            ops,
+            surviving: vec![],
+        }
+    }
+}
+
+impl From<Witness> for Verdict {
+    fn from(witness: Witness) -> Verdict {
+        Verdict::Invalid(Box::new(witness))
+    }
+}
+
 /// The result of one checker.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
@@ -36,14 +56,7 @@ pub enum Verdict {
 impl Verdict {
     /// Creates an `Invalid` verdict whose witness has no operations or details.
     pub fn invalid(kind: &'static str, at: SimTime, summary: String) -> Verdict {
-        Verdict::Invalid(Box::new(Witness {
-            kind,
-            summary,
-            details: vec![],
-            at,
-            ops: vec![],
-            surviving: vec![],
-        }))
+        Witness::new(kind, at, vec![], summary).into()
     }
 
     /// Returns the verdict without its reason or witness.

@@ -192,12 +192,7 @@ pub(crate) fn worst(verdicts: impl IntoIterator<Item = Verdict>) -> Verdict {
 
 /// Returns a violation that `calls` demonstrate. It becomes certain when the last of them ends.
 pub(crate) fn violation(kind: &'static str, summary: String, calls: &[Call<'_>]) -> Verdict {
-    Verdict::Invalid(Box::new(Witness {
-        kind,
-        summary,
-        details: vec![],
-        at: calls.iter().map(Call::ended).max().unwrap_or(SimTime(0)),
-        ops: calls.iter().map(|call| call.op.id).collect(),
-        surviving: vec![],
-    }))
+    let at = calls.iter().map(Call::ended).max().unwrap_or(SimTime(0));
+    let ids = calls.iter().map(|call| call.op.id).collect();
+    Witness::new(kind, at, ids, summary).into()
 }

@@ -94,14 +94,7 @@ fn check_key(key: &str, writes: &[Write<'_>], read: Option<&str>, at: SimTime) -
     });
     if read.is_some() && latest_end.is_none() {
         let summary = format!("{result}, but no operation wrote that value");
-        return Some(Witness {
-            kind: "invented-value",
-            summary,
-            details: vec![],
-            at,
-            ops: vec![],
-            surviving: vec![],
-        });
+        return Some(Witness::new("invented-value", at, vec![], summary));
     }
     let after = |w: &&Write<'_>| {
         w.acknowledged && w.value != read && latest_end.is_none_or(|end| w.op.invoked_at > end)

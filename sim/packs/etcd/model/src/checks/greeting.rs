@@ -31,14 +31,7 @@ fn check(view: &View<'_>) -> Verdict {
                 "{}'s {} returned `{output}`, but `Hello {name}` was expected",
                 op.client, op.id
             );
-            return Verdict::Invalid(Box::new(Witness {
-                kind: "wrong-greeting",
-                summary,
-                details: vec![],
-                at: *at,
-                ops: vec![op.id],
-                surviving: vec![],
-            }));
+            return Witness::new("wrong-greeting", *at, vec![op.id], summary).into();
         }
     }
     Verdict::Valid

@@ -306,14 +306,7 @@ fn check_listed_keys(ops: &[CompletedOp]) -> Option<Witness> {
             ),
             (None, None) => continue,
         };
-        return Some(Witness {
-            kind: "wrong-keys",
-            summary: text,
-            details: vec![],
-            at: *at,
-            ops,
-            surviving: vec![],
-        });
+        return Some(Witness::new("wrong-keys", *at, ops, text));
     }
     None
 }
@@ -441,14 +434,7 @@ impl Clocks {
 /// Checks the remaining time that each query of `lease` reported.
 fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -> Option<Witness> {
     let witness = |kind, evidence: &Evidence, ops: &[OpId], text| {
-        Some(Witness {
-            kind,
-            summary: text,
-            details: vec![],
-            at: evidence.returned,
-            ops: ops.to_vec(),
-            surviving: vec![],
-        })
+        Some(Witness::new(kind, evidence.returned, ops.to_vec(), text))
     };
     let ttl = record.ttl;
     for (at, (evidence, left)) in record.remaining.iter().enumerate() {
@@ -571,16 +557,8 @@ fn check_lifetime(
     settled: Option<(SimTime, SimTime)>,
     Clocks { leaps, slack, .. }: &Clocks,
 ) -> Option<Witness> {
-    let witness = |kind, at, ops: &[OpId], text: String| {
-        Some(Witness {
-            kind,
-            summary: text,
-            details: vec![],
-            at,
-            ops: ops.to_vec(),
-            surviving: vec![],
-        })
-    };
+    let witness =
+        |kind, at, ops: &[OpId], text: String| Some(Witness::new(kind, at, ops.to_vec(), text));
     for gone in &record.gone {
         if let Some(later) = record
             .renewed

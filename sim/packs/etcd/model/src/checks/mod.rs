@@ -48,14 +48,9 @@ fn witness(kind: &'static str, ops: &[&CompletedOp], summary: String) -> Witness
         OpEnd::Ok(at, _) | OpEnd::Fail(at) => at,
         OpEnd::Open => op.invoked,
     };
-    Witness {
-        kind,
-        summary,
-        details: vec![],
-        at: ops.iter().map(end).max().unwrap_or_default(),
-        ops: ops.iter().map(|op| op.id).collect(),
-        surviving: vec![],
-    }
+    let at = ops.iter().map(end).max().unwrap_or_default();
+    let ids = ops.iter().map(|op| op.id).collect();
+    Witness::new(kind, at, ids, summary)
 }
 
 /// Returns whether a checker applies to the history, by calling `applies` on the typed view.

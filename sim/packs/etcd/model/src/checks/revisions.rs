@@ -51,14 +51,7 @@ impl std::fmt::Display for KeyState {
 }
 
 fn invalid(kind: &'static str, at: SimTime, ops: Vec<OpId>, summary: String) -> Verdict {
-    Verdict::Invalid(Box::new(Witness {
-        kind,
-        summary,
-        details: vec![],
-        at,
-        ops,
-        surviving: vec![],
-    }))
+    Witness::new(kind, at, ops, summary).into()
 }
 
 fn end_time(op: &CompletedOp) -> SimTime {

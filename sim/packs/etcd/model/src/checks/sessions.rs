@@ -145,14 +145,12 @@ fn check_response(
     ) = (pending, output)
     {
         let summary = format!("`{request}` returned `{first}`, but `{then}` when it was resent");
-        return Err(Box::new(Witness {
-            kind: "retry-response-differs",
-            summary,
-            details: vec![],
+        return Err(Box::new(Witness::new(
+            "retry-response-differs",
             at,
-            ops: vec![op],
-            surviving: vec![],
-        }));
+            vec![op],
+            summary,
+        )));
     }
     if let (Some((_, request)), Some(revision)) = (pending, revision) {
         for change in request.changes(Some(output)) {

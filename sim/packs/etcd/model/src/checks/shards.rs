@@ -127,26 +127,9 @@ fn first_cross_shard_success(view: &View<'_>) -> Option<(SimTime, OpId)> {
 }
 
 fn check(view: &View<'_>) -> Verdict {
-    let invalid = |kind, at, summary| {
-        Verdict::Invalid(Box::new(Witness {
-            kind,
-            summary,
-            details: vec![],
-            at,
-            ops: vec![],
-            surviving: vec![],
-        }))
-    };
     if let Some((at, op)) = first_cross_shard_success(view) {
         let summary = format!("{op} spans several shards, but succeeded instead of being rejected");
-        return Verdict::Invalid(Box::new(Witness {
-            kind: "cross-shard-accepted",
-            summary,
-            details: vec![],
-            at,
-            ops: vec![op],
-            surviving: vec![],
-        }));
+        return Witness::new("cross-shard-accepted", at, vec![op], summary).into();
     }
     // The first report of each arrival and departure, by shard and epoch. Every replica reports it.
     let mut known: BTreeMap<(u64, u64, bool), Move> = BTreeMap::new();
@@ -166,14 +149,14 @@ fn check(view: &View<'_>) -> Verdict {
                     "groups {} and {group} both {action} shard {shard} in epoch {epoch}",
                     first.group
                 );
-                return invalid("two-owners", at, text);
+                return Verdict::invalid("two-owners", at, text);
             }
             if first.hash != hash {
                 let text = format!(
                     "replicas of group {group} {action} shard {shard} in epoch {epoch} with \
                      different contents"
                 );
-                return invalid("disagreement", at, text);
+                return Verdict::invalid("disagreement", at, text);
             }
             continue;
         }
@@ -187,7 +170,7 @@ fn check(view: &View<'_>) -> Verdict {
                  contents than it had when it left group {}",
                 left.group
             );
-            return invalid("changed-in-transit", at, text);
+            return Verdict::invalid("changed-in-transit", at, text);
         }
         known.insert((shard, epoch, arrived), event);
     }
@@ -214,7 +197,7 @@ fn check(view: &View<'_>) -> Verdict {
             "shard {} left group {} in epoch {}, but never arrived at another group",
             lost.shard, lost.group, lost.epoch
         );
-        return invalid("lost-shard", end, text);
+        return Verdict::invalid("lost-shard", end, text);
     }
     Verdict::Valid
 }

@@ -152,14 +152,7 @@ fn check_lists(ops: &[CompletedOp]) -> Verdict {
                      voter",
                     op.client, op.id, seen.member
                 );
-                let witness = Witness {
-                    kind: "demoted",
-                    summary: text,
-                    details: vec![],
-                    at: *at,
-                    ops: vec![*by, op.id],
-                    surviving: vec![],
-                };
+                let witness = Witness::new("demoted", *at, vec![*by, op.id], text);
                 return Verdict::Invalid(Box::new(witness));
             }
         }
@@ -225,14 +218,7 @@ fn check_listing(
         "{}'s {} {finding} member {member}, although {by} {evidence}",
         list.client, list.id
     );
-    Some(Witness {
-        kind,
-        summary,
-        details: vec![],
-        at,
-        ops: vec![by, list.id],
-        surviving: vec![],
-    })
+    Some(Witness::new(kind, at, vec![by, list.id], summary))
 }
 
 #[cfg(test)]

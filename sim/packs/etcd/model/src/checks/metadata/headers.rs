@@ -220,14 +220,12 @@ pub(super) fn check(view: &View<'_>, facts: &Facts) -> Option<Witness> {
             _ => continue,
         };
         if let Some(problem) = problem {
-            return Some(Witness {
-                kind: "wrong-header",
-                summary: format!("the response to {op} `{request}` has {problem}"),
-                details: vec![],
-                at: entry.t,
-                ops: vec![*op],
-                surviving: vec![],
-            });
+            return Some(Witness::new(
+                "wrong-header",
+                entry.t,
+                vec![*op],
+                format!("the response to {op} `{request}` has {problem}"),
+            ));
         }
     }
     None

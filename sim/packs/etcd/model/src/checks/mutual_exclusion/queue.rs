@@ -43,14 +43,7 @@ pub(super) fn violation(
     ops: &[OpId],
     summary: String,
 ) -> Option<Witness> {
-    Some(Witness {
-        kind,
-        summary,
-        details: vec![],
-        at,
-        ops: ops.to_vec(),
-        surviving: vec![],
-    })
+    Some(Witness::new(kind, at, ops.to_vec(), summary))
 }
 
 impl LockQueue {

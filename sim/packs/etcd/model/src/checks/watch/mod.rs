@@ -151,14 +151,7 @@ struct Delivery<'h> {
 type Violation = Box<Witness>;
 
 fn violation(kind: &'static str, at: SimTime, ops: &[OpId], summary: String) -> Violation {
-    Box::new(Witness {
-        kind,
-        summary,
-        details: vec![],
-        at,
-        ops: ops.to_vec(),
-        surviving: vec![],
-    })
+    Box::new(Witness::new(kind, at, ops.to_vec(), summary))
 }
 
 /// Fails with `violation`, unless it is set aside.
