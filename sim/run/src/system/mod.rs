@@ -94,8 +94,37 @@ impl AsSystem for System {
     }
 }
 
+/// Implements each method as a call to a method of one part of the system.
+macro_rules! delegate {
+    ($(fn $name:ident($($arg:ident: $type:ty),*) $(-> $out:ty)? = $part:ident.$method:ident;)*) => {
+        $(fn $name(&self, $($arg: $type),*) $(-> $out)? {
+            self.as_system().$part.$method($($arg),*)
+        })*
+    };
+}
+
 #[diagnostic::do_not_recommend]
 impl<T: AsSystem> Pack for T {
+    delegate! {
+        fn needs_system_file() -> bool = nodes.needs_system_file;
+        fn bugs() -> Vec<NamedItem> = nodes.bugs;
+        fn bug_settings() -> Vec<&'static str> = nodes.bug_settings;
+        fn failpoints() -> &'static [Failpoint] = nodes.failpoints;
+        fn prepare() = nodes.prepare;
+        fn boot(node: NodeContext) -> BoxFuture<'static, Result<(), String>> = nodes.boot;
+        fn workloads() -> &'static [WorkloadKind] = suite.workloads;
+        fn dialect() -> Codec = suite.codec;
+        fn holder() -> Option<&'static HolderTarget> = suite.holder;
+        fn leftovers() -> Box<dyn FinalReads> = suite.final_reads;
+        fn calls() -> fn(&View<'_>) -> Option<RawHistory> = suite.calls;
+        fn owners() -> fn(&View<'_>) -> Vec<Ownership> = suite.owners;
+        fn rule(checker: &str, kind: &str) -> Option<&'static str> = suite.rule;
+        fn model() -> Option<&'static PackModel> = suite.model;
+        fn schema() -> Option<Schema> = transport.schema;
+        fn tracks_io() -> bool = transport.runs_user_code;
+        fn connect(client: RealContext) -> Option<Box<dyn Client>> = transport.connect;
+    }
+
     fn name(&self) -> &'static str {
         self.as_system().name
     }
@@ -116,28 +145,12 @@ impl<T: AsSystem> Pack for T {
         self.as_system().profile.clone()
     }
 
-    fn needs_system_file(&self) -> bool {
-        self.as_system().nodes.needs_system_file()
-    }
-
-    fn workloads(&self) -> &'static [WorkloadKind] {
-        self.as_system().suite.workloads()
-    }
-
     fn checkers(&self) -> &'static [Checker] {
         self.as_system().checkers
     }
 
-    fn dialect(&self) -> Codec {
-        self.as_system().suite.codec()
-    }
-
     fn events(&self) -> &'static [EventInfo] {
         self.as_system().events
-    }
-
-    fn holder(&self) -> Option<&'static HolderTarget> {
-        self.as_system().suite.holder()
     }
 
     fn service_events(&self) -> Box<dyn ServiceEvents> {
@@ -145,52 +158,8 @@ impl<T: AsSystem> Pack for T {
         with_reported_events(nodes.reported_events(), suite.service_events())
     }
 
-    fn bugs(&self) -> Vec<NamedItem> {
-        self.as_system().nodes.bugs()
-    }
-
-    fn bug_settings(&self) -> Vec<&'static str> {
-        self.as_system().nodes.bug_settings()
-    }
-
-    fn failpoints(&self) -> &'static [Failpoint] {
-        self.as_system().nodes.failpoints()
-    }
-
-    fn leftovers(&self) -> Box<dyn FinalReads> {
-        self.as_system().suite.final_reads()
-    }
-
-    fn schema(&self) -> Option<Schema> {
-        self.as_system().transport.schema()
-    }
-
-    fn calls(&self) -> fn(&View<'_>) -> Option<RawHistory> {
-        self.as_system().suite.calls()
-    }
-
-    fn owners(&self) -> fn(&View<'_>) -> Vec<Ownership> {
-        self.as_system().suite.owners()
-    }
-
-    fn rule(&self, checker: &str, kind: &str) -> Option<&'static str> {
-        self.as_system().suite.rule(checker, kind)
-    }
-
-    fn model(&self) -> Option<&'static PackModel> {
-        self.as_system().suite.model()
-    }
-
-    fn prepare(&self) {
-        self.as_system().nodes.prepare();
-    }
-
     fn may_share_process(&self) -> bool {
         self.as_system().nodes.may_share_process() && !self.as_system().transport.runs_user_code()
-    }
-
-    fn tracks_io(&self) -> bool {
-        self.as_system().transport.runs_user_code()
     }
 
     fn runs_binaries(&self) -> bool {
@@ -207,17 +176,9 @@ impl<T: AsSystem> Pack for T {
         system.environment.get_or_init(compute).clone()
     }
 
-    fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {
-        self.as_system().nodes.boot(node)
-    }
-
     fn client(&self, mut client: ClientContext) -> Box<dyn Client> {
         self.as_system().nodes.use_client_ports(&mut client.members);
         self.as_system().transport.client(client)
-    }
-
-    fn connect(&self, client: RealContext) -> Option<Box<dyn Client>> {
-        self.as_system().transport.connect(client)
     }
 
     fn is_new<'a>(&'a self, endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {
