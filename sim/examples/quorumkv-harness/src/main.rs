@@ -3,10 +3,13 @@
 //! It registers the same service and client as two systems: `quorumkv` runs directly on the
 //! simulated machine, and `quorumkv-on-tokio` runs on a tokio runtime in each node.
 
+#[path = "../../registers.rs"]
+mod registers;
+
 use quorumkv::pb::{GetRequest, PutRequest, kv_client::KvClient};
-use serde::{Deserialize, Serialize};
+use registers::{Op, mixed, register};
 use squall::{
-    CallError, Client, Harness, Operation, Rng, SimDisk, SimEnv, SimNet,
+    CallError, Client, Harness, SimDisk, SimEnv, SimNet,
     host::ports::{HostDisk, HostEnv, HostNet},
 };
 use squall_env::Env;
@@ -16,30 +19,6 @@ use squall_rpc::{
 };
 use std::process::ExitCode;
 use tonic::{Code, Status};
-
-/// An operation that a client can invoke.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum Op {
-    Get { key: String },
-    Put { key: String, value: u64 },
-}
-
-impl Operation for Op {
-    fn is_read(&self) -> bool {
-        matches!(self, Op::Get { .. })
-    }
-
-    fn object(&self) -> Option<String> {
-        let (Op::Get { key } | Op::Put { key, .. }) = self;
-        Some(key.clone())
-    }
-
-    fn final_read(&self) -> Option<Op> {
-        let (Op::Get { key } | Op::Put { key, .. }) = self;
-        Some(Op::Get { key: key.clone() })
-    }
-}
 
 /// A gRPC client of one node.
 struct NodeClient<E: Env>(KvClient<Channel<E>>);
@@ -75,30 +54,6 @@ impl<E: Env> Client for NodeClient<E> {
                 .await
                 .map(|_| None)
                 .map_err(to_call_error),
-        }
-    }
-}
-
-/// Models one key as a register. Returns the key's value after `op`, or `None` if `response` is
-/// impossible in `state`. `response` is `None` if the operation's outcome is unknown.
-fn register(state: &Option<u64>, op: &Op, response: Option<&Option<u64>>) -> Option<Option<u64>> {
-    match op {
-        Op::Put { value, .. } => Some(Some(*value)),
-        Op::Get { .. } => response
-            .is_none_or(|response| response == state)
-            .then_some(*state),
-    }
-}
-
-/// Generates a client's next operation.
-fn mixed(rng: &mut Rng) -> Op {
-    let key = format!("k{}", rng.in_range(1..=4));
-    if rng.below(2) == 0 {
-        Op::Get { key }
-    } else {
-        Op::Put {
-            key,
-            value: rng.below(1_000_000_000),
         }
     }
 }

@@ -3,41 +3,20 @@
 //! Run `cargo test -p raftkv-harness` for a few seeds, or `cargo run --release -p raftkv-harness --
 //! sweep scenarios/raftkv` for a full sweep.
 
+#[path = "../../registers.rs"]
+mod registers;
+
 use raftkv::{
     BoxError,
     pb::{GetRequest, PutRequest, kv_client::KvClient},
 };
-use serde::{Deserialize, Serialize};
-use squall::{CallError, Client, Harness, Node, Operation, Rng, host::rpc};
+use registers::{Op, mixed, register};
+use squall::{CallError, Client, Harness, Node, host::rpc};
 use std::{net::SocketAddr, path::Path, process::ExitCode};
 use tonic::{
     Code, Status,
     transport::{Channel, Endpoint},
 };
-
-/// An operation that a client can invoke.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum Op {
-    Get { key: String },
-    Put { key: String, value: u64 },
-}
-
-impl Operation for Op {
-    fn is_read(&self) -> bool {
-        matches!(self, Op::Get { .. })
-    }
-
-    fn object(&self) -> Option<String> {
-        let (Op::Get { key } | Op::Put { key, .. }) = self;
-        Some(key.clone())
-    }
-
-    fn final_read(&self) -> Option<Op> {
-        let (Op::Get { key } | Op::Put { key, .. }) = self;
-        Some(Op::Get { key: key.clone() })
-    }
-}
 
 /// A gRPC client of one node.
 struct NodeClient(KvClient<Channel>);
@@ -112,30 +91,6 @@ async fn run_node(node: Node) -> Result<(), BoxError> {
         }
     });
     server.serve().await
-}
-
-/// Models one key as a register. Returns the key's value after `op`, or `None` if `response` is
-/// impossible in `state`. `response` is `None` if the operation's outcome is unknown.
-fn register(state: &Option<u64>, op: &Op, response: Option<&Option<u64>>) -> Option<Option<u64>> {
-    match op {
-        Op::Put { value, .. } => Some(Some(*value)),
-        Op::Get { .. } => response
-            .is_none_or(|response| response == state)
-            .then_some(*state),
-    }
-}
-
-/// Generates a client's next operation.
-fn mixed(rng: &mut Rng) -> Op {
-    let key = format!("k{}", rng.in_range(1..=4));
-    if rng.below(2) == 0 {
-        Op::Get { key }
-    } else {
-        Op::Put {
-            key,
-            value: rng.below(1_000_000_000),
-        }
-    }
 }
 
 fn harness() -> Harness<Op, Option<u64>> {

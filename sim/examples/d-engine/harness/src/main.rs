@@ -3,6 +3,9 @@
 //! It runs the server with its file storage, and checks that writes and `LinearizableRead` reads
 //! are linearizable.
 
+#[path = "../../../registers.rs"]
+mod registers;
+
 use d_engine_proto::client::{
     ClientReadRequest, ClientResponse, ClientWriteRequest, ReadConsistencyPolicy, WriteCommand,
     client_response::SuccessResult,
@@ -11,9 +14,9 @@ use d_engine_proto::client::{
 };
 use d_engine_proto::error::ErrorCode;
 use d_engine_server::{FileStateMachine, FileStorageEngine, NodeBuilder, StateMachine};
-use serde::{Deserialize, Serialize};
+use registers::{KEYS, Op, mixed, register};
 use squall::{
-    CallError, Client, Harness, Node, Operation, Rng,
+    CallError, Client, Harness, Node,
     host::{fs, rpc_0_13 as rpc},
 };
 use std::{collections::BTreeMap, net::SocketAddr, path::PathBuf, process::ExitCode, sync::Arc};
@@ -21,32 +24,6 @@ use tonic::{
     Code, Status,
     transport::{Channel, Endpoint},
 };
-
-const KEYS: u64 = 4;
-
-/// An operation that a client can invoke.
-#[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-enum Op {
-    Get { key: String },
-    Put { key: String, value: u64 },
-}
-
-impl Operation for Op {
-    fn is_read(&self) -> bool {
-        matches!(self, Op::Get { .. })
-    }
-
-    fn object(&self) -> Option<String> {
-        let (Op::Get { key } | Op::Put { key, .. }) = self;
-        Some(key.clone())
-    }
-
-    fn final_read(&self) -> Option<Op> {
-        let (Op::Get { key } | Op::Put { key, .. }) = self;
-        Some(Op::Get { key: key.clone() })
-    }
-}
 
 /// A gRPC client of one node.
 struct NodeClient(RaftClientServiceClient<Channel>);
@@ -220,30 +197,6 @@ async fn run_node(node: Node) -> Result<(), BoxError> {
     });
     server.run().await?;
     Ok(())
-}
-
-/// Models one key as a register. Returns the key's value after `op`, or `None` if `response` is
-/// impossible in `state`. `response` is `None` if the operation's outcome is unknown.
-fn register(state: &Option<u64>, op: &Op, response: Option<&Option<u64>>) -> Option<Option<u64>> {
-    match op {
-        Op::Put { value, .. } => Some(Some(*value)),
-        Op::Get { .. } => response
-            .is_none_or(|response| response == state)
-            .then_some(*state),
-    }
-}
-
-/// Generates a client's next operation.
-fn mixed(rng: &mut Rng) -> Op {
-    let key = format!("k{}", rng.in_range(1..=KEYS));
-    if rng.below(2) == 0 {
-        Op::Get { key }
-    } else {
-        Op::Put {
-            key,
-            value: rng.below(1_000_000_000),
-        }
-    }
 }
 
 fn main() -> ExitCode {
