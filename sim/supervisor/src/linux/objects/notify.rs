@@ -1,6 +1,7 @@
 //! `inotify` instances, which report changes to files and directories.
 
 use super::events::Edges;
+use crate::linux::abi::pack;
 use nix::errno::Errno;
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -34,9 +35,13 @@ impl State {
             _ => (-1, libc::IN_Q_OVERFLOW, 0, ""),
         };
         let len = (name.len() + usize::from(!name.is_empty())).next_multiple_of(HEADER_LEN);
-        let mut event = [id as u32, mask, cookie, len as u32]
-            .map(u32::to_le_bytes)
-            .concat();
+        let header = pack!(libc::inotify_event {
+            wd: id,
+            mask: mask,
+            cookie: cookie,
+            len: len as u32
+        });
+        let mut event = header.0;
         event.extend(name.as_bytes());
         event.resize(HEADER_LEN + len, 0);
         // As on Linux, an event is merged with an identical one that precedes it.

@@ -2,8 +2,8 @@
 
 use super::trace::SignalInfo;
 use libc::{
-    cmsghdr, epoll_event, flock, iovec, msghdr, pollfd, rlimit, sigevent, stat, timespec, timeval,
-    utimbuf,
+    cmsghdr, epoll_event, flock, iovec, msghdr, nlmsghdr, pollfd, rlimit, sigevent, stat, timespec,
+    timeval, utimbuf,
 };
 use linux_raw_sys::general::{kernel_sigaction, robust_list_head};
 use std::mem::MaybeUninit;
@@ -34,7 +34,7 @@ macro_rules! plain {
 
 plain! {
     u8 i32 u32 u64 cmsghdr epoll_event flock iovec kernel_sigaction msghdr pollfd rlimit
-    robust_list_head sigevent stat timespec timeval utimbuf SignalInfo libc::sched_attr
+    nlmsghdr robust_list_head sigevent stat timespec timeval utimbuf SignalInfo libc::sched_attr
 }
 
 // SAFETY: an array holds nothing but its elements.

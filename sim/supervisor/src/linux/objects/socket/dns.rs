@@ -14,9 +14,13 @@ const A: u16 = 1;
 const PTR: u16 = 12;
 const AAAA: u16 = 28;
 
+/// The flags of an authoritative response from a server that offers recursion.
+const RESPONSE_FLAGS: u16 = 0x8480;
+const RECURSION_DESIRED: u16 = 0x0100;
+
 /// The response codes.
-const FORMAT_ERROR: u8 = 1;
-const NAME_ERROR: u8 = 3;
+const FORMAT_ERROR: u16 = 1;
+const NAME_ERROR: u16 = 3;
 
 /// The time for which a response may be cached, in seconds.
 const TTL: u32 = 600;
@@ -55,6 +59,10 @@ fn parse_question(query: &[u8]) -> Option<(String, u16, &[u8])> {
     Some((labels.join("."), kind, question))
 }
 
+fn encode(fields: &[u16]) -> Vec<u8> {
+    fields.iter().copied().flat_map(u16::to_be_bytes).collect()
+}
+
 impl NameServer {
     /// Creates a server for `localhost` and for `hosts`, whose names have one label.
     pub(super) fn new(hosts: Vec<(String, IpAddr)>) -> NameServer {
@@ -82,23 +90,10 @@ impl NameServer {
         let [id_high, id_low, flags @ 0..0x80, ..] = *query.first_chunk::<HEADER_LEN>()? else {
             return None;
         };
-        // The flags mark an authoritative response from a server that offers recursion.
-        let header = |code: u8, questions: u8, answers: u8| {
-            let flags = 0x84 | flags & 1;
-            vec![
-                id_high,
-                id_low,
-                flags,
-                0x80 | code,
-                0,
-                questions,
-                0,
-                answers,
-                0,
-                0,
-                0,
-                0,
-            ]
+        let header = |code: u16, questions: u16, answers: u16| {
+            let id = u16::from_be_bytes([id_high, id_low]);
+            let flags = RESPONSE_FLAGS | u16::from(flags) << 8 & RECURSION_DESIRED | code;
+            encode(&[id, flags, questions, answers, 0, 0])
         };
         let Some((name, kind, question)) = parse_question(query) else {
             return Some(header(FORMAT_ERROR, 0, 0));
@@ -108,21 +103,13 @@ impl NameServer {
             .iter()
             .filter(|record| record.0 == name)
             .peekable();
-        let code = if records.peek().is_some() {
-            0
-        } else {
-            NAME_ERROR
-        };
+        let code = records.peek().map_or(NAME_ERROR, |_| 0);
         let answer = records.find(|record| record.1 == kind);
         let mut response = header(code, 1, answer.is_some().into());
         response.extend(question);
         if let Some((.., data)) = answer {
             // The answer's name points to the question's. Its class is 1, for the Internet.
-            response.extend(
-                [0xc000 | HEADER_LEN as u16, kind, 1]
-                    .map(u16::to_be_bytes)
-                    .as_flattened(),
-            );
+            response.extend(encode(&[0xc000 | HEADER_LEN as u16, kind, 1]));
             response.extend(TTL.to_be_bytes());
             response.extend((data.len() as u16).to_be_bytes());
             response.extend(data);
@@ -148,7 +135,7 @@ mod tests {
         for len in 0..query.len() {
             let code = server
                 .respond(&query[..len])
-                .map(|response| response[3] & 0xf);
+                .map(|response| u16::from(response[3] & 0xf));
             assert_eq!(code, (len >= HEADER_LEN).then_some(FORMAT_ERROR));
         }
     }

@@ -7,14 +7,19 @@ use super::{
     options::Options,
     transport::{Incoming, Outgoing, Transport},
 };
-use crate::linux::objects::events::{
-    Edges,
-    flags::{IN, OUT, when},
+use crate::linux::{
+    abi::pack,
+    objects::events::{
+        Edges,
+        flags::{IN, OUT, when},
+    },
+    sys::plain::Plain,
 };
+use libc::{ifaddrmsg, ifinfomsg, nlmsghdr, rtattr};
 use nix::errno::Errno;
 use std::collections::VecDeque;
 
-const HEADER_LEN: usize = 16;
+const HEADER_LEN: usize = size_of::<nlmsghdr>();
 
 /// The number of unread datagrams at which further requests fail.
 const INBOX_MAX: usize = 256;
@@ -28,14 +33,14 @@ pub(super) struct NetlinkSocket {
 }
 
 /// Returns the body of a message: a structure, and then attributes.
-fn body(structure: &[&[u8]], attributes: &[(u16, &[u8])]) -> Vec<u8> {
-    let mut bytes = structure.concat();
+fn body(mut bytes: Vec<u8>, attributes: &[(u16, &[u8])]) -> Vec<u8> {
     for (kind, value) in attributes.iter().filter(|(_, value)| !value.is_empty()) {
-        bytes.extend(
-            [4 + value.len() as u16, *kind]
-                .map(u16::to_le_bytes)
-                .as_flattened(),
-        );
+        let len = (size_of::<rtattr>() + value.len()) as u16;
+        let header = pack!(rtattr {
+            rta_len: len,
+            rta_type: *kind
+        });
+        bytes.extend(header.0);
         bytes.extend(*value);
         bytes.resize(bytes.len().next_multiple_of(4), 0);
     }
@@ -43,14 +48,13 @@ fn body(structure: &[&[u8]], attributes: &[(u16, &[u8])]) -> Vec<u8> {
 }
 
 fn link(interface: &Interface) -> Vec<u8> {
+    let header = pack!(ifinfomsg {
+        ifi_type: interface.hardware_type,
+        ifi_index: interface.index as i32,
+        ifi_flags: interface.flags as u32
+    });
     body(
-        &[
-            &[0; 2],
-            &interface.hardware_type.to_le_bytes(),
-            &interface.index.to_le_bytes(),
-            &interface.flags.to_le_bytes(),
-            &[0; 4],
-        ],
+        header.0,
         &[
             (
                 libc::IFLA_IFNAME,
@@ -88,11 +92,15 @@ fn address(interface: &Interface, family: i32) -> Vec<u8> {
         (libc::IFA_BROADCAST, &broadcast),
         (libc::IFA_LABEL, label.as_bytes()),
     ];
+    let header = pack!(ifaddrmsg {
+        ifa_family: family as u8,
+        ifa_prefixlen: prefix,
+        ifa_flags: libc::IFA_F_PERMANENT as u8,
+        ifa_scope: scope,
+        ifa_index: interface.index
+    });
     body(
-        &[
-            &[family as u8, prefix, libc::IFA_F_PERMANENT as u8, scope],
-            &interface.index.to_le_bytes(),
-        ],
+        header.0,
         &attributes[..if family == libc::AF_INET { 4 } else { 1 }],
     )
 }
@@ -100,20 +108,15 @@ fn address(interface: &Interface, family: i32) -> Vec<u8> {
 /// Returns the default route, which has no gateway.
 fn route(interface: &Interface, family: i32) -> Vec<u8> {
     let (table, origin) = (libc::RT_TABLE_MAIN, libc::RTPROT_BOOT);
+    let (scope, kind) = (libc::RT_SCOPE_LINK, libc::RTN_UNICAST);
+    // libc has no `rtmsg`. Its prefix lengths, type of service and flags are zero.
+    let header = [
+        [family as u8, 0, 0, 0],
+        [table, origin, scope, kind],
+        [0; 4],
+    ];
     body(
-        &[
-            &[
-                family as u8,
-                0,
-                0,
-                0,
-                table,
-                origin,
-                libc::RT_SCOPE_LINK,
-                libc::RTN_UNICAST,
-            ],
-            &[0; 4],
-        ],
+        header.concat(),
         &[
             (libc::RTA_PREFSRC, &ip_of(interface, family).0),
             (libc::RTA_OIF, &interface.index.to_le_bytes()),
@@ -157,16 +160,20 @@ impl NetlinkSocket {
 
     /// Queues the response to one request.
     fn respond(&mut self, header: &[u8; HEADER_LEN], family: i32) {
-        let [kind, flags] = [4, 6].map(|at| u16::from_le_bytes([header[at], header[at + 1]]));
+        let request = nlmsghdr::from_prefix(header);
         let message = |kind: u16, flags: i32, body: &[u8]| {
-            let len = ((HEADER_LEN + body.len()) as u32).to_le_bytes();
-            let [kind, flags] = [kind, flags as u16].map(u16::to_le_bytes);
-            let (sequence, port_id) = (&header[8..12], self.port_id.to_le_bytes());
-            [&len[..], &kind, &flags, sequence, &port_id, body].concat()
+            let header = pack!(nlmsghdr {
+                nlmsg_len: (HEADER_LEN + body.len()) as u32,
+                nlmsg_type: kind,
+                nlmsg_flags: flags as u16,
+                nlmsg_seq: request.nlmsg_seq,
+                nlmsg_pid: self.port_id
+            });
+            [&header.0, body].concat()
         };
-        let response = match i32::from(flags) & libc::NLM_F_DUMP {
+        let response = match i32::from(request.nlmsg_flags) & libc::NLM_F_DUMP {
             0 => Err(Errno::EOPNOTSUPP),
-            _ => self.dump(kind, family),
+            _ => self.dump(request.nlmsg_type, family),
         };
         let datagrams = match response {
             Ok((kind, bodies)) => {
@@ -247,7 +254,7 @@ impl Transport for NetlinkSocket {
     fn send(&mut self, Outgoing { bytes, .. }: Outgoing<'_>) -> Result<usize, Errno> {
         let mut rest = bytes;
         while let Some((header, body)) = rest.split_first_chunk::<HEADER_LEN>() {
-            let len = u32::from_le_bytes(header.as_chunks().0[0]) as usize;
+            let len = nlmsghdr::from_prefix(header).nlmsg_len as usize;
             if !(HEADER_LEN..=rest.len()).contains(&len) {
                 break;
             }
