@@ -96,6 +96,19 @@ CASE(clock_details) {
     SHOW(step.tv_sec * 1000000000 + step.tv_nsec <= nanos(CLOCK_MONOTONIC_COARSE));
 }
 
+CASE(hop_limit_of_one_datagram) {
+    int fd = MUST(socket(AF_INET, SOCK_DGRAM, 0));
+    struct sockaddr *own = address("127.0.0.1", 0);
+    MUST(bind(fd, own, 16) ?: getsockname(fd, own, &(socklen_t){16}));
+    MUST(setsockopt(fd, IPPROTO_IP, IP_RECVTTL, &(int){1}, 4));
+    int control[6] = {CMSG_LEN(4), 0, IPPROTO_IP, IP_TTL, 7};
+    struct msghdr message = {own, 16, &(struct iovec){buffer, 1}, 1, control, sizeof control};
+    MUST(sendmsg(fd, &message, 0));
+    control[4] = 0;
+    MUST(recvmsg(fd, &message, 0));
+    SHOW(control[4]);
+}
+
 CASE(boot) {
     printf("%ld\n%ld\n", nanos(CLOCK_MONOTONIC) / 1000000000, time(NULL));
     show_line("/proc/sys/kernel/random/boot_id", "");

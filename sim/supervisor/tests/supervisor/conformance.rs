@@ -117,6 +117,7 @@ cases! { "threads":
 cases! { "host":
     scheduling,
     process_files,
+    hop_limit_of_one_datagram,
     clock_details,
 }
 

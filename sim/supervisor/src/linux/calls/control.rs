@@ -1,16 +1,16 @@
 //! The control messages that accompany data on a socket: descriptors, credentials and packet details.
 
-use super::sockets::socket_of;
+use super::{sockets::socket_of, transfer::Request};
 use crate::linux::{
     abi::{Ptr, pack},
     kernel::{Kernel, Reply, unsupported},
-    objects::{Header, Incoming, PassedFile},
+    objects::{Header, Incoming},
     sys::plain::Plain,
     tracee::USER_ID,
 };
 use libc::{IPPROTO_IP, IPPROTO_IPV6, SOL_SOCKET};
 use nix::errno::Errno;
-use std::{net::IpAddr, sync::Arc};
+use std::net::IpAddr;
 
 const HEADER_LEN: usize = size_of::<libc::cmsghdr>();
 
@@ -28,19 +28,29 @@ pub(super) fn credentials(pid: u32) -> Vec<u8> {
     .0
 }
 
-/// Reads the control messages for the socket `fd`, and returns the files that they pass.
+/// Decodes a field of an IP header. IPv6 uses -1 for the socket's own value.
+fn header_field(level: i32, data: &[u8]) -> Result<Option<u8>, Errno> {
+    match (level, data) {
+        (IPPROTO_IP, [value]) | (_, [value, 0, 0, 0]) => Ok(Some(*value)),
+        (IPPROTO_IPV6, [255, 255, 255, 255]) => Ok(None),
+        _ => Err(Errno::EINVAL),
+    }
+}
+
+/// Reads the control messages for the socket `fd` into `request`.
 pub(super) fn read_control(
     k: &mut Kernel,
     fd: i32,
     address: Ptr,
     len: u64,
-) -> Reply<Vec<Arc<PassedFile>>> {
+    request: &mut Request,
+) -> Reply<()> {
     if len > CONTROL_MAX {
         return Err(Errno::ENOBUFS.into());
     }
     let is_unix = socket_of(k, fd)?.socket_type.domain == libc::AF_UNIX;
     let bytes = k.memory().read(address, len as usize)?;
-    let (mut rest, mut files) = (&bytes[..], Vec::new());
+    let (mut rest, files) = (&bytes[..], &mut request.files);
     while let Some(header) = rest.first_chunk::<HEADER_LEN>() {
         let header = libc::cmsghdr::from_prefix(header);
         let (len, level, kind) = (header.cmsg_len, header.cmsg_level, header.cmsg_type);
@@ -58,9 +68,14 @@ pub(super) fn read_control(
                 return Err(Errno::EPERM.into());
             }
             (SOL_SOCKET, libc::SCM_RIGHTS | libc::SCM_CREDENTIALS) => {}
-            // A node has one address of each family to send from, and only options set headers.
-            (IPPROTO_IP, libc::IP_PKTINFO | libc::IP_TOS | libc::IP_TTL)
-            | (IPPROTO_IPV6, libc::IPV6_PKTINFO | libc::IPV6_TCLASS | libc::IPV6_HOPLIMIT) => {}
+            // A node has one address of each family to send from.
+            (IPPROTO_IP, libc::IP_PKTINFO) | (IPPROTO_IPV6, libc::IPV6_PKTINFO) => {}
+            (IPPROTO_IP, libc::IP_TTL) | (IPPROTO_IPV6, libc::IPV6_HOPLIMIT) => {
+                request.hops = header_field(level, data)?
+            }
+            (IPPROTO_IP, libc::IP_TOS) | (IPPROTO_IPV6, libc::IPV6_TCLASS) => {
+                request.class = header_field(level, data)?
+            }
             _ => {
                 return Err(unsupported(format!(
                     "control messages of level {level} and type {kind}"
@@ -70,7 +85,7 @@ pub(super) fn read_control(
         rest = rest.get(len.next_multiple_of(8)..).unwrap_or_default();
     }
     match files.len() {
-        0..=FILES_MAX => Ok(files),
+        0..=FILES_MAX => Ok(()),
         _ => Err(Errno::EINVAL.into()),
     }
 }

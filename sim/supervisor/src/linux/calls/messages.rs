@@ -130,7 +130,7 @@ pub(super) fn sendmsg(k: &mut Kernel, fd: i32, at: Ptr<msghdr>, flags: MsgFlags)
     // Files accompany the first byte.
     if k.call().transferred == 0 {
         let (control, len) = (Ptr::of(header.msg_control), header.msg_controllen as u64);
-        request.files = read_control(k, fd, control, len)?;
+        read_control(k, fd, control, len, &mut request)?;
     }
     send(k, request)
 }

@@ -34,6 +34,9 @@ pub(super) struct Request {
     /// The address that a socket call sends to, and the files that it passes.
     pub(super) to: Option<Address>,
     pub(super) files: Vec<Arc<PassedFile>>,
+    /// The hop limit and the traffic class of a datagram, if they are not the socket's.
+    pub(super) hops: Option<u8>,
+    pub(super) class: Option<u8>,
 }
 
 impl Request {
@@ -45,6 +48,8 @@ impl Request {
             flags,
             to: None,
             files: Vec::new(),
+            hops: None,
+            class: None,
         }
     }
 
@@ -282,6 +287,8 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
         bytes,
         to: request.to.as_ref(),
         files: &request.files,
+        hops: request.hops,
+        class: request.class,
         sender: k.pid(),
         has_more: request.has_flag(libc::MSG_MORE),
     };

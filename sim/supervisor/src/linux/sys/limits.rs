@@ -19,7 +19,7 @@ pub(crate) fn soft_limit(resource: i64) -> Option<u64> {
 }
 
 /// Makes a file that outgrows `ulimit -f` set [`has_exceeded_file_size`], and not kill the process.
-pub(crate) fn watch_file_size() -> Result<(), Errno> {
+pub(crate) fn detect_file_size_limit() -> Result<(), Errno> {
     extern "C" fn note(_: i32) {
         EXCEEDED_FILE_SIZE.set(true);
     }

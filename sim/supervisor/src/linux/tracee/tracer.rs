@@ -5,7 +5,7 @@ use crate::linux::{
     sys::{
         cores,
         faulting::Faulting,
-        limits::{allow_most_files, watch_file_size},
+        limits::{allow_most_files, detect_file_size_limit},
         trace,
     },
 };
@@ -100,7 +100,7 @@ pub(crate) fn prepare_thread() -> Result<(), End> {
                     ))
                 };
                 allow_most_files();
-                watch_file_size().map_err(failed)?;
+                detect_file_size_limit().map_err(failed)?;
                 *tracer = Some(Tracer {
                     _core: pin_to_core(),
                     _ticks: start_ticks().map_err(failed)?,

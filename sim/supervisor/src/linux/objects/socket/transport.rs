@@ -32,6 +32,9 @@ pub(crate) struct Outgoing<'m> {
     pub(crate) sender: u32,
     /// True if the call has `MSG_MORE`.
     pub(crate) has_more: bool,
+    /// The hop limit and the traffic class of a datagram, if they are not the socket's.
+    pub(crate) hops: Option<u8>,
+    pub(crate) class: Option<u8>,
 }
 
 /// The fields of a UDP datagram's IP header that a program can read.

@@ -215,7 +215,8 @@ impl Transport for UdpSocket {
         }
     }
 
-    fn send(&mut self, Outgoing { bytes, to, .. }: Outgoing<'_>) -> Result<usize, Errno> {
+    fn send(&mut self, message: Outgoing<'_>) -> Result<usize, Errno> {
+        let Outgoing { bytes, to, .. } = message;
         self.ensure_bound()?;
         let to = match to {
             Some(address) => self.remote(address)?,
@@ -234,6 +235,7 @@ impl Transport for UdpSocket {
                 false => self.ip_option(to, libc::IP_TTL, libc::IPV6_UNICAST_HOPS),
             };
             let class = self.ip_option(to, libc::IP_TOS, libc::IPV6_TCLASS);
+            let (hops, class) = (message.hops.or(hops), message.class.or(class));
             let sent = socket.send_with_header(bytes, to, hops, class.unwrap_or(0));
             sent.map_err(errno_of)?;
         } else if let Some(response) = self.name_server.respond(bytes) {
