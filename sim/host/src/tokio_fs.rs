@@ -113,7 +113,8 @@ impl AsyncWrite for File {
         _cx: &mut Context<'_>,
         from: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Poll::Ready(self.inner.write(from))
+        // tokio's writes are not cut short by a full disk: they fail.
+        Poll::Ready(self.inner.write_all(from).map(|()| from.len()))
     }
 
     fn poll_flush(self: Pin<&mut Self>, _cx: &mut Context<'_>) -> Poll<io::Result<()>> {

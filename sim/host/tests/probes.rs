@@ -485,10 +485,11 @@ fn files_are_read_written_renamed_and_listed() {
         assert_eq!(fs::read("./data/wal/log").unwrap(), b"one two");
         fs::rename("data/wal/log", "data/wal/old").unwrap();
         fs::write("data/wal/new", "x").unwrap();
-        let names: Vec<_> = fs::read_dir("data/wal")
+        let mut names: Vec<_> = fs::read_dir("data/wal")
             .unwrap()
             .map(|entry| entry.unwrap().file_name().into_string().unwrap())
             .collect();
+        names.sort();
         assert_eq!(names, ["new", "old"]);
         assert!(
             fs::metadata("data").unwrap().is_dir()

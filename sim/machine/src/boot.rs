@@ -20,6 +20,8 @@ pub enum HostEvent {
     AfterDiskDamage,
     /// A fault has changed the host's clocks.
     AfterClockChange,
+    /// The process is about to be paused.
+    BeforePause,
 }
 
 /// A function that receives the [`HostEvent`]s of a process.

@@ -158,7 +158,8 @@ impl Machine {
 impl Machine {
     /// Adds a fault to a host's disk. The effects of several faults are combined.
     pub fn add_disk_fault(&self, host: HostId, change: DiskChange) {
-        self.lock().1.hosts[host.0].disk.add_fault(change);
+        let (now, mut state) = self.lock();
+        state.hosts[host.0].disk.add_fault(now, change);
     }
 
     /// Removes one disk fault, along with its effect on the syncs in flight.
@@ -178,7 +179,10 @@ impl Machine {
     /// Returns the host's files that a power loss could change, each with its number of unsynced
     /// bytes.
     pub fn unsynced_files(&self, host: HostId) -> BTreeMap<String, usize> {
-        self.lock().1.hosts[host.0].disk.unsynced_files()
+        let (now, mut state) = self.lock();
+        let disk = &mut state.hosts[host.0].disk;
+        disk.write_back(now);
+        disk.unsynced_files()
     }
 
     /// Corrupts a file on a host's disk and returns a description of the damage, or `None` if there
@@ -187,7 +191,7 @@ impl Machine {
         // Reverting writes later would also revert the damage.
         self.finish_blocking_syncs(host);
         self.notify(host, HostEvent::BeforeDiskDamage);
-        let description = self.lock().1.hosts[host.0].disk.damage(damage);
+        let description = self.lock().1.hosts[host.0].disk.damage(self.now(), damage);
         self.notify(host, HostEvent::AfterDiskDamage);
         description
     }

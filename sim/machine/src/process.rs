@@ -341,7 +341,7 @@ impl Machine {
             );
             entry.incarnations += 1;
             entry.saw_injected_error = false;
-            entry.disk.ran_out_of_space = false;
+            entry.disk.note_boot();
             let data = if entry.disk.is_empty() {
                 BootData::Empty
             } else {
@@ -437,7 +437,7 @@ impl Machine {
                 entry.must_reboot = self.node_of(host).is_some();
                 state.net.nics[host.0].powered = false;
                 entry.memory.clear_memory();
-                let files = entry.disk.power_loss(loss_mode);
+                let files = entry.disk.power_loss(now, loss_mode);
                 if !files.is_empty() {
                     state.observe(now, host.0, Observation::Lost { files });
                 }
@@ -469,6 +469,7 @@ impl Machine {
     /// are counted, so each needs its own [`Machine::resume`]. Returns false if there is no
     /// process.
     pub fn pause(&self, host: HostId) -> bool {
+        self.notify(host, HostEvent::BeforePause);
         let (_, mut state) = self.lock();
         let entry = &mut state.hosts[host.0];
         let Some(boot) = &entry.boot else {

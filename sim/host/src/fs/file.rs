@@ -293,16 +293,16 @@ impl File {
     /// # Errors
     /// If the file is not open for writing, or a fault makes the call fail.
     pub fn write_at(&self, from: &[u8], at: u64) -> io::Result<usize> {
-        self.write_from(from, at).map(|_| from.len())
+        self.write_from(from, at).map(|(_, len)| len)
     }
 
-    /// Writes all of `data`, and returns the offset at which it was written.
-    fn write_from(&self, data: &[u8], at: u64) -> io::Result<u64> {
+    /// Writes as much of `data` as fits on the disk. Returns its offset and its length.
+    fn write_from(&self, data: &[u8], mut at: u64) -> io::Result<(u64, usize)> {
         let file = self.file_if(self.0.writes)?;
         if self.0.appends && !data.is_empty() {
-            return poll_now(file.append(data.to_vec()));
+            at = poll_now(file.len())?;
         }
-        poll_now(file.write_at(at, data.to_vec())).map(|()| at)
+        Ok((at, poll_now(async { file.write_some(at, data) })?))
     }
 }
 
@@ -330,8 +330,9 @@ macro_rules! io_traits {
 
         impl Write for $file {
             fn write(&mut self, from: &[u8]) -> io::Result<usize> {
-                self.set_position(self.write_from(from, self.position())? + from.len() as u64);
-                Ok(from.len())
+                let (at, len) = self.write_from(from, self.position())?;
+                self.set_position(at + len as u64);
+                Ok(len)
             }
 
             fn flush(&mut self) -> io::Result<()> {

@@ -178,14 +178,14 @@ pub fn remove_file(path: impl AsRef<Path>) -> io::Result<()> {
     poll_now(disk()?.remove(&normalize(path)?))
 }
 
-/// Returns the entries of a directory, sorted by name.
+/// Returns the entries of a directory. As on Linux, their order is arbitrary: it depends on the seed.
 ///
 /// # Errors
 /// Returns `NotFound` if the directory does not exist.
 pub fn read_dir(path: impl AsRef<Path>) -> io::Result<impl Iterator<Item = io::Result<DirEntry>>> {
     let dir = path.as_ref().to_path_buf();
-    let all = disk()?.read_dir(&normalize(&dir)?)?;
-    Ok(all.into_iter().map(move |(name, _)| {
+    let all = disk()?.read_dir_unsorted(&normalize(&dir)?)?;
+    Ok(all.into_iter().map(move |name| {
         Ok(DirEntry {
             path: dir.join(&name),
             name,

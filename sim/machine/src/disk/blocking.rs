@@ -4,39 +4,60 @@
 //! sync runs before the sync completes. Its changes are applied at once, so that it reads what it
 //! wrote, and are reverted if the process dies during the sync.
 
-use super::{Blocking, DiskState, SyncTarget, inode::Undo};
+use super::{
+    Blocking, DiskState, SyncTarget,
+    inode::{Inode, Undo},
+};
 use crate::queue::Queue;
+use std::ops::Range;
 
 impl DiskState {
     pub(super) fn write(&mut self, inode: u64, offset: usize, data: &[u8]) {
-        self.record(inode, offset, offset + data.len());
-        self.inode(inode).write(offset, data);
+        if data.is_empty() {
+            return;
+        }
+        let now = self.now;
+        self.record(inode, |file| file.undo_of(now, offset..offset + data.len()));
+        self.dirty.insert(inode);
+        self.inode(inode).write(now, offset, data);
     }
 
     pub(super) fn truncate(&mut self, inode: u64, len: usize) {
-        let before = self.inode(inode).data().len();
-        self.record(inode, len.min(before), len.max(before));
-        self.inode(inode).truncate(len);
+        let now = self.now;
+        self.record(inode, |file| match len < file.len() {
+            true => Undo::Truncation,
+            false => file.undo_of(now, file.data().len()..len),
+        });
+        self.resize(inode, |file| file.truncate(now, len));
+    }
+
+    /// Changes the length of a file with `change`, and releases the space that this frees.
+    pub(super) fn resize(&mut self, inode: u64, change: impl FnOnce(&mut Inode)) {
+        self.dirty.insert(inode);
+        let (may_revert, file) = (self.has_blocking_syncs(), self.inode(inode));
+        let before = file.allocated();
+        change(file);
+        if !may_revert {
+            file.limit_truncations();
+        }
+        let freed = before.saturating_sub(file.allocated());
+        self.release(freed);
     }
 
     /// Starts a sync of the file `inode`, and returns the [`SyncTarget`] that identifies the data
-    /// to make durable: all changes to the file so far. Later changes are tracked separately, and
+    /// to make durable: all changes to `bytes` so far. Later changes are tracked separately, and
     /// this sync does not cover them.
-    pub(super) fn file_target(&mut self, inode: u64) -> SyncTarget {
-        if let Some(blocking) = self.blocking.back_mut() {
-            blocking.undo.push((inode, Undo::SyncBegan));
-        }
+    pub(super) fn file_target(&mut self, inode: u64, bytes: Range<usize>) -> SyncTarget {
+        self.record(inode, |_| Undo::SyncBegan);
         SyncTarget::File {
             inode,
-            layer: self.inode(inode).begin_sync(),
+            coverage: self.inode(inode).begin_sync(bytes),
         }
     }
 
-    fn record(&mut self, inode: u64, from: usize, to: usize) {
+    fn record(&mut self, inode: u64, undo: impl FnOnce(&Inode) -> Undo) {
         if let Some(blocking) = self.blocking.back_mut() {
-            blocking
-                .undo
-                .push((inode, self.inodes[&inode].undo_of(from, to)));
+            blocking.undo.push((inode, undo(&self.inodes[&inode])));
         }
     }
 

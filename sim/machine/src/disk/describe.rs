@@ -1,6 +1,6 @@
 //! Describes a disk's state for traces and reports.
 
-use super::{DiskState, SyncTarget, names::Node};
+use super::{DiskState, SyncTarget, tree::Node};
 use std::collections::BTreeMap;
 
 impl DiskState {
@@ -10,18 +10,11 @@ impl DiskState {
             SyncTarget::Dir { dir, .. } => Node::Dir(dir),
             SyncTarget::File { inode, .. } => Node::File(inode),
         };
-        let mut paths = self.names.current.paths();
-        paths.extend(
-            self.names
-                .current
-                .get("")
-                .map(|root| ("/".to_string(), root)),
-        );
-        let path = paths
-            .into_iter()
-            .find(|(_, named)| *named == node)
-            .map(|(path, _)| path);
-        path.unwrap_or_else(|| "a file without a name".to_string())
+        match (self.names.current.path_of(node), node) {
+            (Some(path), Node::Dir(_)) => path + "/",
+            (Some(path), Node::File(_)) => path,
+            (None, _) => "a file without a name".to_string(),
+        }
     }
 
     /// Returns the files that a power loss could change, each with its number of unsynced bytes.

@@ -7,6 +7,7 @@ use super::{
 };
 use crate::process::Process;
 use squall_env::LocalInstant;
+use squall_history::stream;
 use std::{io, sync::Arc};
 
 /// An open directory. It stays valid when the directory is renamed.
@@ -38,7 +39,7 @@ impl SimDir {
         if self.volume == Volume::Memory {
             return Ok(());
         }
-        let syncing = sync(&self.process, |disk| self.target(disk))?;
+        let syncing = sync(&self.process, None, |disk| self.target(disk))?;
         syncing.await
     }
 
@@ -48,11 +49,28 @@ impl SimDir {
     /// # Errors
     /// If the process is dead.
     pub fn start_sync(&self) -> io::Result<BlockingSync> {
-        BlockingSync::start(&self.process, self.volume, |disk| self.target(disk))
+        BlockingSync::start(&self.process, self.volume, None, |disk| self.target(disk))
     }
 }
 
 impl SimDisk {
+    /// Returns the names in a directory in the order of a seeded hash, as ext4 does. Two names keep
+    /// their order throughout a run, but it differs between hosts.
+    ///
+    /// # Errors
+    /// `NotFound` if the directory does not exist.
+    pub fn read_dir_unsorted(&self, dir: &str) -> io::Result<Vec<String>> {
+        let (seed, host) = (
+            self.process.machine().config().world_seed,
+            self.process.host,
+        );
+        let mut names = Vec::from_iter(self.read_dir(dir)?.into_iter().map(|(name, _)| name));
+        names.sort_by_cached_key(|name| {
+            stream(seed, &format!("directory order {host} {name}")).bits()
+        });
+        Ok(names)
+    }
+
     /// Opens the directory at `path`.
     ///
     /// # Errors

@@ -1,15 +1,18 @@
 //! A process's handles to its disk and its open files. The handles of a dead process have no
 //! effect.
 
-use super::{DiskState, SyncTarget, names::Node, volume::Volume};
+use super::{
+    DiskState, SyncTarget, WHOLE_FILE, sync_errors::ErrorCursor, tree::Node, volume::Volume,
+};
 use crate::{host::Host, machine::State, process::Process, tap::DeviceEvent};
-use squall_effect::DiskAccess;
+use squall_effect::{DiskAccess, Errno};
 use squall_env::{Disk, File, LocalInstant, OpenMode};
 use squall_history::SimTime;
 use std::{
     borrow::Cow,
     future::Future,
     io,
+    ops::Range,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
@@ -30,6 +33,7 @@ pub struct SimFile {
     pub(super) process: Arc<Process>,
     pub(super) volume: Volume,
     pub(super) inode: u64,
+    errors: ErrorCursor,
 }
 
 impl SimDisk {
@@ -116,15 +120,77 @@ impl SimDisk {
 }
 
 impl SimFile {
+    pub(super) fn open(
+        process: &Arc<Process>,
+        volume: Volume,
+        disk: &mut DiskState,
+        inode: u64,
+    ) -> SimFile {
+        let file = disk.inode(inode);
+        file.handles += 1;
+        SimFile {
+            process: process.clone(),
+            volume,
+            inode,
+            errors: ErrorCursor::new(file.sync_error),
+        }
+    }
+
+    /// Calls `change` with the file's disk, unless a fault makes the write fail.
+    pub(super) fn modify<T>(
+        &self,
+        change: impl FnOnce(&mut DiskState) -> io::Result<T>,
+    ) -> io::Result<T> {
+        on_disk(&self.process, |_, state, host| {
+            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
+            change(state.hosts[host].volume(self.volume))
+        })
+    }
+
+    /// Writes `data` at `offset` like `pwrite`, and returns the number of bytes written. If the disk
+    /// fills up, the write ends with the last block that fits.
+    ///
+    /// # Errors
+    /// If a fault makes the write fail, or nothing fits.
+    pub fn write_some(&self, offset: u64, data: &[u8]) -> io::Result<usize> {
+        if data.is_empty() {
+            return Ok(0);
+        }
+        self.modify(|disk| {
+            let offset = offset as usize;
+            let len = disk.allocate_some(self.inode, offset..offset + data.len())?;
+            disk.write(self.inode, offset, &data[..len]);
+            Ok(len)
+        })
+    }
+
+    /// Like [`File::sync_data`], but writes only the pages that hold `bytes`.
+    ///
+    /// # Errors
+    /// If a fault makes this sync fail, or has failed another that this handle has not reported.
+    pub async fn sync_range(&self, bytes: Range<u64>) -> io::Result<()> {
+        if self.volume == Volume::Memory {
+            return Ok(());
+        }
+        let bytes = bytes.start as usize..bytes.end.max(bytes.start) as usize;
+        sync(&self.process, Some(&self.errors), |disk| {
+            disk.file_target(self.inode, bytes)
+        })?
+        .await
+    }
+
     /// Starts a blocking sync of the file, for callers that cannot use `.await`. Call
     /// [`BlockingSync::finish`] to get the result.
     ///
     /// # Errors
     /// If the process is dead.
     pub fn start_sync(&self) -> io::Result<BlockingSync> {
-        BlockingSync::start(&self.process, self.volume, |disk| {
-            disk.file_target(self.inode)
-        })
+        BlockingSync::start(
+            &self.process,
+            self.volume,
+            Some(self.errors.clone()),
+            |disk| disk.file_target(self.inode, WHOLE_FILE),
+        )
     }
 
     /// Starts a sync and calls [`BlockingSync::finish`] at once. Returns the time at which the sync
@@ -163,12 +229,14 @@ pub struct BlockingSync {
     process: Arc<Process>,
     ticket: u64,
     completes_at: LocalInstant,
+    errors: Option<ErrorCursor>,
 }
 
 impl BlockingSync {
     pub(super) fn start(
         process: &Arc<Process>,
         volume: Volume,
+        errors: Option<ErrorCursor>,
         target: impl FnOnce(&mut DiskState) -> SyncTarget,
     ) -> io::Result<BlockingSync> {
         if volume == Volume::Memory {
@@ -183,6 +251,7 @@ impl BlockingSync {
                 process: process.clone(),
                 ticket,
                 completes_at: state.hosts[host].clock.local(at),
+                errors,
             })
         })
     }
@@ -208,16 +277,14 @@ impl BlockingSync {
                 .syncs
                 .get(&self.ticket)
                 .ok_or_else(|| io::Error::other("the disk was replaced"))?;
-            let errno = sync.failure.as_ref().map(|(_, errno)| errno.number());
-            if sync.done {
+            let is_done = sync.done;
+            let errno = disk.sync_error(self.ticket, self.errors.as_ref());
+            if is_done {
                 disk.syncs.remove(&self.ticket);
             } else if disk.block_on(self.ticket) {
                 state.traffic().hold_output(host, self.ticket);
             }
-            state.hosts[host].saw_injected_error |= errno.is_some();
-            errno.map_or(Ok(self.completes_at), |errno| {
-                Err(io::Error::from_raw_os_error(errno))
-            })
+            report(&mut state.hosts[host], errno).map(|()| self.completes_at)
         })
     }
 }
@@ -245,17 +312,19 @@ pub(super) fn on_disk<T>(
     }
     let (now, mut state) = process.machine().lock();
     state.assert_running(process.host, process.incarnation);
+    state.hosts[process.host].disk.advance(now);
     act(now, &mut state, process.host)
 }
 
 /// A future that waits for a sync to complete. It stays pending forever if the process dies or the
 /// host loses power.
-pub(super) struct SyncFuture {
+pub(super) struct SyncFuture<'f> {
+    errors: Option<&'f ErrorCursor>,
     process: Arc<Process>,
     ticket: u64,
 }
 
-impl Future for SyncFuture {
+impl Future for SyncFuture<'_> {
     type Output = io::Result<()>;
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
@@ -263,12 +332,9 @@ impl Future for SyncFuture {
         let host = &mut state.hosts[self.process.host];
         match host.disk.syncs.get_mut(&self.ticket) {
             Some(sync) if sync.done => {
-                let failed = sync.failure.take();
+                let errno = host.disk.sync_error(self.ticket, self.errors);
                 host.disk.syncs.remove(&self.ticket);
-                host.saw_injected_error |= failed.is_some();
-                Poll::Ready(failed.map_or(Ok(()), |(_, errno)| {
-                    Err(io::Error::from_raw_os_error(errno.number()))
-                }))
+                Poll::Ready(report(host, errno))
             }
             Some(sync) => {
                 sync.waker = Some(cx.waker().clone());
@@ -287,18 +353,24 @@ fn note_read(state: &State, now: SimTime, host: usize, volume: Volume) {
 }
 
 /// Returns an error if a fault makes this access fail.
-pub(super) fn check_fault(host: &mut Host, volume: Volume, access: DiskAccess) -> io::Result<()> {
-    let Some((_, errno)) = host.volume(volume).injected_error(access) else {
-        return Ok(());
-    };
-    host.saw_injected_error = true;
-    Err(io::Error::from_raw_os_error(errno.number()))
+fn check_fault(host: &mut Host, volume: Volume, access: DiskAccess) -> io::Result<()> {
+    let injected = host.volume(volume).injected_error(access);
+    report(host, injected.map(|(_, errno)| errno))
 }
 
-pub(super) fn sync(
+/// Passes an injected error, if any, to the host's process.
+fn report(host: &mut Host, errno: Option<Errno>) -> io::Result<()> {
+    host.saw_injected_error |= errno.is_some();
+    errno.map_or(Ok(()), |errno| {
+        Err(io::Error::from_raw_os_error(errno.number()))
+    })
+}
+
+pub(super) fn sync<'f>(
     process: &Arc<Process>,
+    errors: Option<&'f ErrorCursor>,
     target: impl FnOnce(&mut DiskState) -> SyncTarget,
-) -> io::Result<SyncFuture> {
+) -> io::Result<SyncFuture<'f>> {
     let ticket = on_disk(process, |now, state, host| {
         let (ticket, at) = start_sync(state, now, host, target);
         let State { hosts, queue, .. } = state;
@@ -306,6 +378,7 @@ pub(super) fn sync(
         Ok(ticket)
     })?;
     Ok(SyncFuture {
+        errors,
         process: process.clone(),
         ticket,
     })
@@ -324,7 +397,7 @@ impl Disk for SimDisk {
 
     async fn open(&self, path: &str, mode: OpenMode) -> io::Result<SimFile> {
         let path = &*self.path(path);
-        let inode = on_disk(&self.process, |_, state, host| {
+        on_disk(&self.process, |_, state, host| {
             let disk = state.hosts[host].volume(self.volume);
             let inode = match (disk.names.current.get(path), mode) {
                 (Ok(_), OpenMode::New) => Err(io::Error::new(
@@ -339,13 +412,7 @@ impl Disk for SimDisk {
                 (Err(error), OpenMode::Existing) => Err(error),
                 (Err(_), OpenMode::OrCreate | OpenMode::New) => disk.create(path),
             }?;
-            disk.inode(inode).handles += 1;
-            Ok(inode)
-        })?;
-        Ok(SimFile {
-            process: self.process.clone(),
-            volume: self.volume,
-            inode,
+            Ok(SimFile::open(&self.process, self.volume, disk, inode))
         })
     }
 
@@ -399,7 +466,7 @@ impl Disk for SimDisk {
         if self.volume == Volume::Memory {
             return Ok(());
         }
-        sync(&self.process, |disk| SyncTarget::Dir {
+        sync(&self.process, None, |disk| SyncTarget::Dir {
             dir,
             upto: disk.names.changes,
         })?
@@ -412,7 +479,7 @@ fn free_space_of(disk: &mut DiskState, node: Node) {
     if let Some(inode) = node.inode()
         && disk.names.current.links(node) == 0
     {
-        let bytes = disk.inode(inode).len();
+        let bytes = disk.inode(inode).allocated();
         disk.release(bytes);
     }
 }
@@ -432,58 +499,44 @@ impl File for SimFile {
         if data.is_empty() {
             return Ok(());
         }
-        on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
-            let disk = state.hosts[host].volume(self.volume);
-            let end = disk.inode(self.inode).len();
-            disk.allocate((offset as usize + data.len()).saturating_sub(end))?;
-            disk.write(self.inode, offset as usize, &data);
+        self.modify(|disk| {
+            let offset = offset as usize;
+            disk.allocate(self.inode, offset..offset + data.len())?;
+            disk.write(self.inode, offset, &data);
             Ok(())
         })
     }
 
     async fn append(&self, data: Vec<u8>) -> io::Result<u64> {
-        on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
-            let disk = state.hosts[host].volume(self.volume);
-            disk.allocate(data.len())?;
+        self.modify(|disk| {
             let end = disk.inode(self.inode).len();
+            disk.allocate(self.inode, end..end + data.len())?;
             disk.write(self.inode, end, &data);
             Ok(end as u64)
         })
     }
 
     async fn truncate(&self, len: u64) -> io::Result<()> {
-        on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
-            let disk = state.hosts[host].volume(self.volume);
-            let before = disk.inode(self.inode).len();
-            // Extending a file creates a hole, which takes no space.
-            disk.release(before.saturating_sub(len as usize));
+        self.modify(|disk| {
             disk.truncate(self.inode, len as usize);
             Ok(())
         })
     }
 
     async fn allocate(&self, len: u64) -> io::Result<()> {
-        on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
-            let disk = state.hosts[host].volume(self.volume);
-            let before = disk.inode(self.inode).len();
-            if before < len as usize {
-                disk.allocate(len as usize - before)?;
-                disk.truncate(self.inode, len as usize);
+        self.modify(|disk| {
+            let len = len as usize;
+            disk.allocate(self.inode, 0..len)?;
+            if disk.inode(self.inode).len() < len {
+                disk.truncate(self.inode, len);
             }
+            disk.inode(self.inode).fill_holes(0..len);
             Ok(())
         })
     }
 
     async fn sync_data(&self) -> io::Result<()> {
-        if self.volume == Volume::Memory {
-            return Ok(());
-        }
-        let inode = self.inode;
-        sync(&self.process, |disk| disk.file_target(inode))?.await
+        self.sync_range(0..u64::MAX).await
     }
 
     async fn len(&self) -> io::Result<u64> {

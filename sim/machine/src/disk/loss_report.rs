@@ -1,13 +1,18 @@
 //! Reports which files a power loss changed, to help users find a missing sync.
 
-use super::{DiskState, names::Node};
+use super::{DiskState, tree::Node};
 use squall_effect::PowerLoss;
-use squall_history::FileLoss;
+use squall_history::{FileLoss, SimTime};
 use std::collections::BTreeMap;
 
 impl DiskState {
     /// Cuts the power, and returns what happened to each file and directory that changed.
-    pub(crate) fn power_loss(&mut self, mode: PowerLoss) -> BTreeMap<String, FileLoss> {
+    pub(crate) fn power_loss(
+        &mut self,
+        now: SimTime,
+        mode: PowerLoss,
+    ) -> BTreeMap<String, FileLoss> {
+        self.write_back(now);
         let at_risk = |inode: u64| {
             self.inodes[&inode]
                 .is_at_risk()

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! write ─► current contents ── sync_data ─► durable contents
-//!            │ unsynced sectors keep their old contents, in one layer per sync in flight
+//!            │ unsynced sectors keep their old contents, in layers between syncs and truncations
 //!            └─ power loss: each such sector is independently kept, lost or torn
 //! create / rename / remove ─► current names ── sync_dir ─► durable names
 //!                               └─ power loss: a prefix of the unsynced changes is kept
@@ -10,7 +10,7 @@
 //!
 //! Killing a process loses no data, because the kernel keeps its page cache. Syncs are served in
 //! order, each with a random latency from the disk's profile. Cache misses are not modelled, so
-//! reads take no time.
+//! reads take no time. Old changes become durable without a sync (see [`writeback`]).
 //!
 //! **Architecture Invariant:** a power loss never changes data that a completed `sync_data`
 //! covered, except after a fault: a failed sync, a misdirected write (see [`inode`]) or corruption.
@@ -23,7 +23,10 @@ mod inode;
 mod loss_report;
 mod names;
 mod posix;
+mod sync_errors;
+mod tree;
 mod volume;
+mod writeback;
 
 pub use dir::SimDir;
 pub use handle::{BlockingSync, SimDisk, SimFile};
@@ -31,21 +34,33 @@ pub use posix::FileStatus;
 pub use volume::Volume;
 
 use crate::queue::{Key, Queue, TimerEvent};
-use inode::{Inode, Undo};
-use names::{Names, Node, matches_pattern};
+use inode::{Coverage, Inode, Loss, Undo};
+use names::{Names, matches_pattern};
 use squall_effect::{Damage, DiskAccess, DiskChange, Errno, PowerLoss, Probability};
 use squall_env::WallTime;
 use squall_history::{SeededStream, SimTime, stream};
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     io,
+    ops::Range,
     task::Waker,
     time::Duration,
 };
+use sync_errors::{ErrorCursor, SyncError};
+use tree::Node;
 
 /// The size of a disk sector in bytes. A power loss keeps, loses or tears each unsynced sector
 /// independently.
 pub const SECTOR: usize = 512;
+
+/// The size in bytes of a page of the cache, and of a block of the file system.
+const BLOCK: usize = 4096;
+
+/// The bytes that a sync of a whole file covers.
+const WHOLE_FILE: Range<usize> = 0..usize::MAX;
+
+/// The time between two writebacks, like Linux's `dirty_writeback_centisecs`.
+const WRITEBACK_INTERVAL: Duration = Duration::from_secs(5);
 
 /// Guarantees that a disk gives beyond those of POSIX. The default is none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -54,7 +69,7 @@ pub struct DiskGuarantees {
     /// still be torn between them.
     pub atomic_sectors: bool,
     /// If true, every sync also makes all earlier creations, renames and removals durable, as a
-    /// journal commit of ext4 does.
+    /// journal commit of ext4 does, and a power loss keeps a prefix of the data appended to a file.
     pub journaled_names: bool,
 }
 
@@ -79,7 +94,7 @@ pub struct DiskProfile {
 enum SyncTarget {
     File {
         inode: u64,
-        layer: u64,
+        coverage: Coverage,
     },
     /// A sync of the directory `dir`. `upto` is the sequence number of the last change to the
     /// directory tree that the sync covers.
@@ -146,10 +161,16 @@ pub(crate) struct DiskState {
     /// True if the disk has been replaced with an empty one.
     pub(crate) wiped: bool,
     inodes: BTreeMap<u64, Inode>,
+    /// The inodes that may have changes which are not durable.
+    dirty: BTreeSet<u64>,
+    /// The time of the current operation.
+    now: SimTime,
+    next_writeback: SimTime,
     names: Names,
     guarantees: DiskGuarantees,
     /// The permissions and times that a process has set.
     attributes: BTreeMap<Node, FileAttributes>,
+    change_times: BTreeMap<Node, WallTime>,
     /// The targets of the files that are symbolic links.
     link_targets: BTreeMap<Node, String>,
     blocking: VecDeque<Blocking>,
@@ -183,9 +204,13 @@ impl DiskState {
             ran_out_of_space: false,
             wiped: false,
             inodes: BTreeMap::new(),
+            dirty: BTreeSet::new(),
+            now: SimTime(0),
+            next_writeback: SimTime(0),
             names: Names::default(),
             guarantees: DiskGuarantees::default(),
             attributes: BTreeMap::new(),
+            change_times: BTreeMap::new(),
             link_targets: BTreeMap::new(),
             blocking: VecDeque::new(),
             next_inode: 1,
@@ -194,6 +219,21 @@ impl DiskState {
             next_ticket: 1,
             last_completed: 0,
         }
+    }
+
+    /// Prepares the disk for a new process. A fault that has ended must not make that process fail.
+    pub(crate) fn note_boot(&mut self) {
+        self.ran_out_of_space = false;
+        if !self.fails_syncs() {
+            self.inodes
+                .values_mut()
+                .for_each(Inode::cancel_unreported_failure);
+        }
+    }
+
+    /// Returns whether a fault keeps making syncs fail.
+    fn fails_syncs(&self) -> bool {
+        self.faults.iter().any(|fault| matches!(fault, DiskChange::Errors { on, .. } if on.contains(&DiskAccess::Sync)))
     }
 
     /// Returns whether the disk has no files.
@@ -317,14 +357,48 @@ impl DiskState {
         &self.faults
     }
 
-    /// Allocates `bytes` of space, or fails with `StorageFull`.
-    fn allocate(&mut self, bytes: usize) -> io::Result<()> {
+    /// Takes the space for a write to `bytes` of a file, or fails with `StorageFull`.
+    fn allocate(&mut self, inode: u64, bytes: Range<usize>) -> io::Result<()> {
         if self.is_full() {
-            let left = self.free.checked_sub(bytes as u64);
+            let left = self
+                .free
+                .checked_sub(self.inodes[&inode].space_for(bytes) as u64);
             self.ran_out_of_space |= left.is_none();
             self.free = left.ok_or_else(|| io::Error::from_raw_os_error(Errno::Enospc.number()))?;
         }
         Ok(())
+    }
+
+    /// Like [`DiskState::allocate`], but if only some blocks fit, takes the space for those. Returns
+    /// the number of bytes that can be written.
+    fn allocate_some(&mut self, inode: u64, bytes: Range<usize>) -> io::Result<usize> {
+        let Err(full) = self.allocate(inode, bytes.clone()) else {
+            return Ok(bytes.len());
+        };
+        let ends = ((bytes.start + 1).next_multiple_of(BLOCK)..bytes.end).step_by(BLOCK);
+        let fits =
+            |end: &usize| self.inodes[&inode].space_for(bytes.start..*end) as u64 <= self.free;
+        let end = ends.take_while(fits).last().ok_or(full)?;
+        self.allocate(inode, bytes.start..end)?;
+        Ok(end - bytes.start)
+    }
+
+    /// Returns the error that the sync `ticket` reports: its own, or that of an earlier sync of the
+    /// same file which `cursor` has not passed.
+    fn sync_error(&mut self, ticket: u64, cursor: Option<&ErrorCursor>) -> Option<Errno> {
+        let sync = &self.syncs[&ticket];
+        let own = sync.failure.as_ref().map(|(_, errno)| *errno);
+        let (SyncTarget::File { inode, .. }, Some(cursor)) = (&sync.target, cursor) else {
+            return own;
+        };
+        let Some(inode) = self.inodes.get_mut(inode) else {
+            return own;
+        };
+        // A blocking sync reports its result before it completes.
+        if let Some(errno) = own {
+            SyncError::record(&mut inode.sync_error, ticket, errno);
+        }
+        own.or(cursor.report(&mut inode.sync_error))
     }
 
     /// Makes `bytes` of space available again.
@@ -354,16 +428,24 @@ impl DiskState {
         }
         let sync = &self.syncs[&ticket];
         match &sync.target {
-            SyncTarget::File { inode, layer } => {
-                let (inode, layer, failed) = (*inode, *layer, sync.failure.is_some());
-                let distance = if failed { None } else { self.misdirection() };
+            SyncTarget::File { inode, coverage } => {
+                let (inode, coverage) = (*inode, coverage.clone());
+                let errno = sync.failure.as_ref().map(|(_, errno)| *errno);
+                let distance = if errno.is_some() {
+                    None
+                } else {
+                    self.misdirection()
+                };
                 let Some(inode) = self.inodes.get_mut(&inode) else {
                     return false;
                 };
-                match (failed, distance) {
-                    (true, _) => inode.fail_sync(layer),
-                    (false, None) => inode.complete_sync(layer),
-                    (false, Some(distance)) => return inode.misdirect_sync(layer, distance),
+                match (errno, distance) {
+                    (Some(errno), _) => {
+                        SyncError::record(&mut inode.sync_error, ticket, errno);
+                        inode.fail_sync(coverage);
+                    }
+                    (None, None) => inode.complete_sync(coverage),
+                    (None, Some(distance)) => return inode.misdirect_sync(coverage, distance),
                 }
             }
             // Name changes are journalled, so they remain pending after a failed sync.
@@ -399,12 +481,18 @@ impl DiskState {
     /// Deletes the files that have no open handle and no directory entry, whether durable or
     /// pending.
     fn drop_unreachable_inodes(&mut self) {
-        let named = self.names.inodes();
-        self.inodes
-            .retain(|id, inode| inode.handles > 0 || named.contains(id));
-        let exists = |node: &Node| node.inode().is_none_or(|id| self.inodes.contains_key(&id));
-        self.attributes.retain(|node, _| exists(node));
-        self.link_targets.retain(|node, _| exists(node));
+        let is_open = |id| self.inodes.get(&id).is_some_and(|inode| inode.handles > 0);
+        for id in self.names.take_unreachable(is_open) {
+            self.drop_inode(id);
+        }
+    }
+
+    fn drop_inode(&mut self, id: u64) {
+        self.inodes.remove(&id);
+        self.dirty.remove(&id);
+        self.attributes.remove(&Node::File(id));
+        self.change_times.remove(&Node::File(id));
+        self.link_targets.remove(&Node::File(id));
     }
 
     /// Applies a power loss. Syncs in flight never complete, and `mode` decides what happens to
@@ -424,11 +512,17 @@ impl DiskState {
             kept
         };
         self.names.power_loss(kept);
-        let live = self.names.inodes();
-        self.inodes.retain(|id, _| live.contains(id));
+        let is_lost = |id: &u64| self.names.current.links(Node::File(*id)) == 0;
+        for id in Vec::from_iter(self.inodes.keys().copied().filter(is_lost)) {
+            self.drop_inode(id);
+        }
+        let mut loss = Loss {
+            mode,
+            guarantees: self.guarantees,
+            rng: &mut self.rng,
+        };
         for inode in self.inodes.values_mut() {
-            inode.atomic_sectors = self.guarantees.atomic_sectors;
-            inode.power_loss(mode, &mut self.rng);
+            inode.power_loss(&mut loss);
         }
     }
 }
@@ -436,7 +530,8 @@ impl DiskState {
 impl DiskState {
     /// Corrupts one file and returns a description of the damage, or `None` if there was nothing to
     /// corrupt.
-    pub(crate) fn damage(&mut self, damage: &Damage) -> Option<String> {
+    pub(crate) fn damage(&mut self, now: SimTime, damage: &Damage) -> Option<String> {
+        self.write_back(now);
         let (Damage::Flip { files, .. } | Damage::Cut { files, .. }) = damage;
         let mut candidates = self.names.current.files();
         candidates.retain(|(name, inode)| {
@@ -473,6 +568,8 @@ impl DiskState {
         self.syncs.clear();
         self.inodes.clear();
         self.attributes.clear();
+        self.change_times.clear();
+        self.dirty.clear();
         self.link_targets.clear();
         self.wiped = true;
     }
@@ -503,7 +600,8 @@ impl DiskState {
     }
 
     /// Adds a fault. The effects of several faults are combined.
-    pub(crate) fn add_fault(&mut self, change: DiskChange) {
+    pub(crate) fn add_fault(&mut self, now: SimTime, change: DiskChange) {
+        self.write_back(now);
         if let DiskChange::Full { leaves } = change {
             self.free = if self.is_full() {
                 self.free.min(leaves)

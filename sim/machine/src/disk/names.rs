@@ -1,32 +1,18 @@
 //! The directory tree. A change is visible at once, and durable after a sync of the directory that
 //! holds the entry.
 
+use super::tree::{Entry, Node, Tree, components, error};
+use squall_history::SimTime;
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::BTreeSet,
     io::{self, ErrorKind},
 };
-
-/// The id of the root directory.
-const ROOT: u64 = 0;
-
-/// The target of a directory entry: a file's inode, or a directory's id.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Node {
-    File(u64),
-    Dir(u64),
-}
-
-/// A directory's id and a name in it.
-type Entry = (u64, String);
-
-/// The entries of all directories.
-#[derive(Clone, Default)]
-pub(super) struct Tree(BTreeMap<Entry, Node>);
 
 /// A change to the directory tree that is not durable yet: a creation (`from` is `None`), a removal
 /// (`to` is `None`) or a rename.
 struct Change {
     ordinal: u64,
+    at: SimTime,
     node: Node,
     from: Option<Entry>,
     to: Option<Entry>,
@@ -35,6 +21,17 @@ struct Change {
     /// The directories that must be durable before this change becomes durable. Otherwise a power
     /// loss could lose a file or directory that was moved into one of them.
     needs_dirs: Vec<u64>,
+}
+
+impl Change {
+    fn apply(&self, tree: &mut Tree) {
+        if let Some(from) = &self.from {
+            tree.remove(from);
+        }
+        if let Some(to) = &self.to {
+            tree.insert(to, self.node);
+        }
+    }
 }
 
 /// The directory tree as processes see it, the durable tree on the device, and the pending changes
@@ -48,123 +45,10 @@ pub(super) struct Names {
     /// latest change.
     pub(super) changes: u64,
     last_dir: u64,
-}
-
-fn components(path: &str) -> impl Iterator<Item = &str> {
-    path.split('/')
-        .filter(|name| !name.is_empty() && *name != ".")
-}
-
-fn error(kind: ErrorKind, path: &str) -> io::Error {
-    io::Error::new(kind, format!("{path}: {kind}"))
-}
-
-impl Tree {
-    /// Returns the node at `path` and its ancestor directories, starting at the root.
-    fn walk(&self, path: &str) -> io::Result<(Node, Vec<u64>)> {
-        let (mut node, mut dirs) = (Node::Dir(ROOT), Vec::new());
-        for name in components(path) {
-            let Node::Dir(dir) = node else {
-                return Err(error(ErrorKind::NotADirectory, path));
-            };
-            dirs.push(dir);
-            node = *self
-                .0
-                .get(&(dir, name.to_string()))
-                .ok_or_else(|| error(ErrorKind::NotFound, path))?;
-        }
-        Ok((node, dirs))
-    }
-
-    /// Returns the entry for `path`, which need not exist, and its ancestor directories.
-    fn entry(&self, path: &str) -> io::Result<(Entry, Vec<u64>)> {
-        let mut names: Vec<&str> = components(path).collect();
-        let name = names
-            .pop()
-            .ok_or_else(|| error(ErrorKind::ResourceBusy, "/"))?;
-        match self.walk(&names.join("/"))? {
-            (Node::Dir(dir), mut dirs) => {
-                dirs.push(dir);
-                Ok(((dir, name.to_string()), dirs))
-            }
-            (Node::File(_), _) => Err(error(ErrorKind::NotADirectory, path)),
-        }
-    }
-
-    pub(super) fn get(&self, path: &str) -> io::Result<Node> {
-        self.walk(path).map(|(node, _)| node)
-    }
-
-    /// Returns the id of the directory at `path`.
-    pub(super) fn dir(&self, path: &str) -> io::Result<u64> {
-        match self.get(path)? {
-            Node::Dir(dir) => Ok(dir),
-            Node::File(_) => Err(error(ErrorKind::NotADirectory, path)),
-        }
-    }
-
-    /// Returns the entries of a directory, sorted by name.
-    pub(super) fn children(&self, dir: u64) -> impl Iterator<Item = (&str, Node)> {
-        self.0
-            .range((dir, String::new())..(dir + 1, String::new()))
-            .map(|((_, name), node)| (name.as_str(), *node))
-    }
-
-    /// Returns the number of entries that refer to `node`.
-    pub(super) fn links(&self, node: Node) -> usize {
-        self.0.values().filter(|other| **other == node).count()
-    }
-
-    /// Returns every node below the root, by path. The path of a directory ends in a slash.
-    pub(super) fn paths(&self) -> BTreeMap<String, Node> {
-        let (mut paths, mut unvisited) = (BTreeMap::new(), vec![(ROOT, String::new())]);
-        while let Some((dir, prefix)) = unvisited.pop() {
-            for (name, node) in self.children(dir) {
-                let mut path = format!("{prefix}{name}");
-                if let Node::Dir(child) = node {
-                    path.push('/');
-                    unvisited.push((child, path.clone()));
-                }
-                paths.insert(path, node);
-            }
-        }
-        paths
-    }
-
-    /// Returns the path and inode of every file, sorted by path.
-    pub(super) fn files(&self) -> Vec<(String, u64)> {
-        self.paths()
-            .into_iter()
-            .filter_map(|(path, node)| Some((path, node.inode()?)))
-            .collect()
-    }
-
-    fn apply(&mut self, change: &Change) {
-        if let Some(from) = &change.from {
-            self.0.remove(from);
-        }
-        if let Some(to) = &change.to {
-            self.0.insert(to.clone(), change.node);
-        }
-    }
-}
-
-impl Node {
-    pub(super) fn inode(self) -> Option<u64> {
-        if let Node::File(inode) = self {
-            Some(inode)
-        } else {
-            None
-        }
-    }
-
-    fn dir(self) -> Option<u64> {
-        if let Node::Dir(dir) = self {
-            Some(dir)
-        } else {
-            None
-        }
-    }
+    /// The time of the next change.
+    pub(super) now: SimTime,
+    /// The inodes that have lost a name, and so may have become unreachable.
+    unlinked: BTreeSet<u64>,
 }
 
 impl Names {
@@ -180,16 +64,18 @@ impl Names {
         self.changes += 1;
         let removed = to
             .as_ref()
-            .map_or(Some(node), |to| self.current.0.get(to).copied());
+            .map_or(Some(node), |to| self.current.node_at(to));
+        self.unlinked.extend(removed.and_then(Node::inode));
         let change = Change {
             ordinal: self.changes,
+            at: self.now,
             node,
             from,
             to,
             removes_dir: removed.and_then(Node::dir),
             needs_dirs,
         };
-        self.current.apply(&change);
+        change.apply(&mut self.current);
         self.pending.push(change);
     }
 
@@ -267,15 +153,15 @@ impl Names {
                 format!("cannot move {from} into itself, to {to}"),
             ));
         }
-        let replaced = self.current.0.get(&target).copied();
+        let replaced = self.current.node_at(&target);
         if let Some(replaced) = replaced {
             if replaced.dir().is_some_and(|dir| source_dirs.contains(&dir)) {
                 return Err(error(ErrorKind::DirectoryNotEmpty, to));
             }
             self.check_removable(replaced, node.dir().is_some(), to)?;
         }
-        let moves_durable_node = source.0 != target.0
-            && (node.dir().is_some() || self.durable.0.values().any(|other| *other == node));
+        let moves_durable_node =
+            source.0 != target.0 && (node.dir().is_some() || self.durable.links(node) > 0);
         self.record(
             node,
             Some(source),
@@ -309,7 +195,21 @@ impl Names {
 
     /// Makes all changes durable up to change number `upto`, as a journal commit does.
     pub(super) fn commit_journal(&mut self, upto: u64) {
-        self.commit(|change| change.ordinal <= upto);
+        self.commit_first(
+            self.pending
+                .partition_point(|change| change.ordinal <= upto),
+        );
+    }
+
+    /// Makes the changes before `time` durable.
+    pub(super) fn write_back(&mut self, time: SimTime) {
+        self.commit_first(self.pending.partition_point(|change| change.at < time));
+    }
+
+    fn commit_first(&mut self, count: usize) {
+        for change in self.pending.drain(..count) {
+            change.apply(&mut self.durable);
+        }
     }
 
     /// Makes the selected changes durable, together with the earlier changes that they depend on. A
@@ -341,7 +241,7 @@ impl Names {
             .zip(is_committed)
         {
             if is_committed {
-                self.durable.apply(&change)
+                change.apply(&mut self.durable)
             } else {
                 self.pending.push(change)
             }
@@ -350,11 +250,13 @@ impl Names {
 
     /// Reverts the pending changes whose sequence number is greater than `upto`.
     pub(super) fn revert_to(&mut self, upto: u64) {
-        self.pending.retain(|change| change.ordinal <= upto);
+        let reverted = self.pending.extract_if(.., |change| change.ordinal > upto);
+        self.unlinked
+            .extend(reverted.filter_map(|change| change.node.inode()));
         self.current = self.durable.clone();
         self.pending
             .iter()
-            .for_each(|change| self.current.apply(change));
+            .for_each(|change| change.apply(&mut self.current));
     }
 
     /// Returns the directories whose syncs together make all changes durable.
@@ -374,32 +276,26 @@ impl Names {
     /// Applies a power loss, which keeps the first `kept` pending changes and discards the others.
     /// If a directory is lost, so are its contents.
     pub(super) fn power_loss(&mut self, kept: usize) {
-        for change in self.pending.drain(..).take(kept) {
-            self.durable.apply(&change);
-        }
-        let reachable: BTreeSet<u64> = self
-            .durable
-            .paths()
-            .into_values()
-            .filter_map(Node::dir)
-            .chain([ROOT])
-            .collect();
-        self.durable.0.retain(|(dir, _), _| reachable.contains(dir));
+        self.commit_first(kept);
+        self.pending.clear();
+        self.durable.remove_unreachable();
         self.current = self.durable.clone();
     }
 
-    /// Returns the inodes that have a name now or could have one after a power loss.
-    pub(super) fn inodes(&self) -> BTreeSet<u64> {
-        let named = self
-            .current
-            .0
-            .values()
-            .chain(self.durable.0.values())
-            .copied();
-        named
-            .chain(self.pending.iter().map(|change| change.node))
-            .filter_map(Node::inode)
-            .collect()
+    /// Returns, once each, the inodes that are not open, have no name, and cannot have one after a
+    /// power loss.
+    pub(super) fn take_unreachable(&mut self, is_open: impl Fn(u64) -> bool) -> Vec<u64> {
+        self.unlinked
+            .retain(|id| self.current.links(Node::File(*id)) == 0);
+        if self.unlinked.is_empty() {
+            return Vec::new();
+        }
+        let pending: BTreeSet<Node> = self.pending.iter().map(|change| change.node).collect();
+        let is_unreachable = |id: &u64| {
+            let node = Node::File(*id);
+            !is_open(*id) && self.durable.links(node) == 0 && !pending.contains(&node)
+        };
+        self.unlinked.extract_if(.., is_unreachable).collect()
     }
 }
 
@@ -415,6 +311,24 @@ pub(super) fn matches_pattern(name: &str, files: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_unlinked_files_are_examined_for_removal() {
+        let mut names = Names::default();
+        for inode in 0..100 {
+            names.link(&inode.to_string(), Node::File(inode)).unwrap();
+        }
+        names.rename("1", "2").unwrap();
+        let is_open = |id| {
+            assert_eq!(id, 2);
+            false
+        };
+        assert!(names.take_unreachable(is_open).is_empty());
+        names.commit_journal(names.changes);
+        assert!(names.take_unreachable(|_| true).is_empty());
+        assert_eq!(names.take_unreachable(is_open), [2]);
+        assert!(names.unlinked.is_empty());
+    }
 
     /// Applies random renames and syncs, and checks that a power loss neither loses nor duplicates
     /// a file or directory that was already durable.

@@ -2,14 +2,14 @@
 //! mappings and syncs of a whole disk.
 
 use super::{
-    DiskGuarantees, DiskState, FileAttributes, SyncTarget,
+    DiskGuarantees, DiskState, FileAttributes, SyncTarget, WHOLE_FILE,
     dir::SimDir,
-    handle::{SimDisk, SimFile, check_fault, on_disk, sync},
-    names::Node,
+    handle::{SimDisk, SimFile, on_disk, sync},
+    tree::Node,
     volume::Volume,
 };
-use squall_effect::DiskAccess;
-use std::io;
+use squall_env::WallTime;
+use std::{io, ops::Range};
 
 /// The metadata of a file or directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,6 +27,10 @@ pub struct FileStatus {
     pub links: u64,
     /// The value of the last [`SimDisk::set_attributes`], if any.
     pub attributes: Option<FileAttributes>,
+    /// The value of the last [`SimDisk::set_change_time`], if any.
+    pub changed: Option<WallTime>,
+    /// The number of bytes that take disk space, which excludes holes.
+    pub allocated: u64,
 }
 
 fn id_of(node: Node) -> u64 {
@@ -47,14 +51,12 @@ fn node_of(id: u64) -> Node {
 impl DiskState {
     fn status(&self, volume: Volume, node: Node) -> FileStatus {
         let tree = &self.names.current;
-        let (len, links) = match node {
-            Node::File(inode) => (self.inodes[&inode].len(), tree.links(node)),
-            Node::Dir(dir) => {
-                let subdirs = tree
-                    .children(dir)
-                    .filter(|(_, node)| node.inode().is_none());
-                (0, 2 + subdirs.count())
+        let (len, allocated, links) = match node {
+            Node::File(inode) => {
+                let file = &self.inodes[&inode];
+                (file.len(), file.allocated(), tree.links(node))
             }
+            Node::Dir(dir) => (0, 0, 2 + tree.subdirs(dir)),
         };
         FileStatus {
             id: id_of(node),
@@ -63,6 +65,8 @@ impl DiskState {
             len: len as u64,
             links: links as u64,
             attributes: self.attributes.get(&node).copied(),
+            changed: self.change_times.get(&node).copied(),
+            allocated: allocated as u64,
         }
     }
 }
@@ -106,6 +110,24 @@ impl SimDisk {
         })
     }
 
+    /// Sets the time of the last change to the contents or metadata of the file or directory whose
+    /// [`FileStatus::id`] is `id`, if it still exists.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    pub fn set_change_time(&self, id: u64, time: WallTime) -> io::Result<()> {
+        self.with_state(|disk| {
+            let node = node_of(id);
+            if node
+                .inode()
+                .is_none_or(|inode| disk.inodes.contains_key(&inode))
+            {
+                disk.change_times.insert(node, time);
+            }
+            Ok(())
+        })
+    }
+
     /// Creates a directory and its parents as if they had been on the disk from the start: this is
     /// durable at once, and no fault affects it.
     ///
@@ -126,10 +148,10 @@ impl SimDisk {
         }
         self.with_state(|disk| {
             let id = disk.create(&self.path(path))?;
-            let inode = disk.inode(id);
-            inode.write(0, contents);
-            let layer = inode.begin_sync();
-            inode.complete_sync(layer);
+            let (now, inode) = (disk.now, disk.inode(id));
+            inode.write(now, 0, contents);
+            let coverage = inode.begin_sync(WHOLE_FILE);
+            inode.complete_sync(coverage);
             disk.names.commit_journal(disk.names.changes);
             Ok(())
         })
@@ -176,19 +198,18 @@ impl SimDisk {
     /// If a fault makes one of the syncs fail. The others still take place.
     pub async fn sync_all(&self) -> io::Result<()> {
         let (files, dirs) = on_disk(&self.process, |_, state, host| {
-            let disk = &state.hosts[host].disk;
-            let files = disk.inodes.iter().filter(|(_, inode)| inode.is_at_risk());
-            Ok((
-                Vec::from_iter(files.map(|(id, _)| *id)),
-                disk.names.changed_dirs(),
-            ))
+            let disk = &mut state.hosts[host].disk;
+            disk.dirty.retain(|id| disk.inodes[id].is_at_risk());
+            Ok((disk.dirty.clone(), disk.names.changed_dirs()))
         })?;
         let mut syncs = Vec::new();
         for inode in files {
-            syncs.push(sync(&self.process, |disk| disk.file_target(inode))?);
+            syncs.push(sync(&self.process, None, |disk| {
+                disk.file_target(inode, WHOLE_FILE)
+            })?);
         }
         for dir in dirs {
-            syncs.push(sync(&self.process, |disk| SyncTarget::Dir {
+            syncs.push(sync(&self.process, None, |disk| SyncTarget::Dir {
                 dir,
                 upto: disk.names.changes,
             })?);
@@ -215,16 +236,10 @@ impl SimDir {
     /// `NotFound` if the directory has been removed.
     pub fn current_path(&self) -> io::Result<String> {
         on_disk(&self.process, |_, state, host| {
-            let (tree, this) = (
-                &state.hosts[host].volume(self.volume).names.current,
-                Node::Dir(self.id),
-            );
-            if tree.get("")? == this {
-                return Ok(String::new());
-            }
-            let found = tree.paths().into_iter().find(|(_, node)| *node == this);
-            let (path, _) = found.ok_or(io::ErrorKind::NotFound)?;
-            Ok(path.trim_end_matches('/').to_string())
+            let tree = &state.hosts[host].volume(self.volume).names.current;
+            Ok(tree
+                .path_of(Node::Dir(self.id))
+                .ok_or(io::ErrorKind::NotFound)?)
         })
     }
 
@@ -263,16 +278,42 @@ impl SimFile {
     /// # Errors
     /// If a fault makes the write fail, or the disk is full.
     pub fn resize_sparse(&self, len: u64, allocate: bool) -> io::Result<()> {
-        on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
-            let disk = state.hosts[host].volume(self.volume);
-            let (before, len) = (disk.inode(self.inode).len(), len as usize);
-            if allocate {
-                disk.allocate(len.saturating_sub(before))?;
-            }
-            disk.release(before.saturating_sub(len));
-            disk.inode(self.inode).resize_sparse(len);
+        let before = self.status()?.len;
+        if allocate && before < len {
+            return self.allocate_range(before..len);
+        }
+        self.modify(|disk| {
+            let now = disk.now;
+            disk.resize(self.inode, |file| file.resize_sparse(now, len as usize));
             Ok(())
+        })
+    }
+
+    /// Reserves the space for `bytes`, like `fallocate`. A shorter file is extended as by
+    /// [`SimFile::resize_sparse`].
+    ///
+    /// # Errors
+    /// If a fault makes the write fail, or the disk is full.
+    pub fn allocate_range(&self, bytes: Range<u64>) -> io::Result<()> {
+        self.modify(|disk| {
+            let (now, bytes) = (disk.now, bytes.start as usize..bytes.end as usize);
+            disk.allocate(self.inode, bytes.clone())?;
+            disk.resize(self.inode, |file| {
+                file.resize_sparse(now, bytes.end.max(file.len()));
+                file.fill_holes(bytes);
+            });
+            Ok(())
+        })
+    }
+
+    /// Opens the file again. The new handle reports failed syncs independently of this one.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    pub fn reopen(&self) -> io::Result<SimFile> {
+        on_disk(&self.process, |_, state, host| {
+            let disk = state.hosts[host].volume(self.volume);
+            Ok(SimFile::open(&self.process, self.volume, disk, self.inode))
         })
     }
 

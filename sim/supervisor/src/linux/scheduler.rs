@@ -99,7 +99,9 @@ impl Scheduler {
                 calls::end_process(&mut self.kernel, pid, Exit::Signal(signal))?;
             }
             let next_timer_fd = self.kernel.timer_fds.expire(self.kernel.clock.readings());
-            let deadlines = [self.end_waits(), next_timer, next_timer_fd];
+            let next_scan = self.kernel.mappings().scan_if_due(self.kernel.clock.now());
+            let next_scan = next_scan.map_err(End::of_mapping)?;
+            let deadlines = [self.end_waits(), next_timer, next_timer_fd, next_scan];
             let next_deadline = deadlines.into_iter().flatten().min();
             if self.kernel.clock.is_too_far_ahead() {
                 self.sleep_until(Some(self.kernel.clock.now()), cx);

@@ -72,6 +72,82 @@ CASE(overwrite_sector) {
     wait_for_fault();
 }
 
+CASE(rewrite_file) {
+    create_durably("file", "older");
+    create("file", "new");
+    wait_for_fault();
+}
+
+// Changes the first and the third page of a file, and syncs the page with the given index.
+CASE(sync_one_page) {
+    int fd = create_durably("file", "old"), offset = atoi(args[1]) * PAGE;
+    MUST(ftruncate(fd, 3 * PAGE) | fsync(fd));
+    char *bytes = map(fd, 3 * PAGE, PROT_READ | PROT_WRITE, MAP_SHARED);
+    MUST(pwrite(fd, "ne", 2, 0));
+    bytes[2] = bytes[2 * PAGE] = 'w';
+    if (strcmp(args[0], "msync") == 0) MUST(msync(bytes + offset, 1, MS_SYNC));
+    else MUST(pwrite(open("file", O_WRONLY | O_DSYNC), "x", 1, offset + PAGE - 1));
+    wait_for_fault();
+}
+
+CASE(never_sync) {
+    char *bytes = map(create_durably("mapped", "old"), PAGE, PROT_WRITE, MAP_SHARED);
+    int fd = create("written", "early");
+    memcpy(bytes, "new", 3);
+    puts("ready");
+    sleep(20);
+    MUST(write(fd, "+late", 5));
+    pause();
+}
+
+// Expects a disk with space for two and a half pages.
+CASE(fill_disk) {
+    int log = create("log", ""), sparse = create("sparse", "");
+    MUST(ftruncate(sparse, 100 * PAGE) | fallocate(sparse, 0, PAGE, PAGE));
+    puts("ready");
+    sleep(1);
+    show("append", write(log, buffer, 5 * PAGE));
+    show("offset", lseek(log, 0, SEEK_CUR));
+    show("rest", write(log, buffer, 3 * PAGE));
+    MUST(ftruncate(sparse, 50 * PAGE));
+    show("hole", pwrite(sparse, "x", 1, 0));
+    show("reserve", fallocate(sparse, 0, 0, PAGE));
+    show("reserved", pwrite(sparse, buffer, 2 * PAGE, PAGE));
+    MUST(ftruncate(log, 0));
+    show("freed", pwrite(sparse, "x", 1, 200 * PAGE));
+}
+
+// Expects one sync to fail, and prints the results of several.
+CASE(sync_through_each_file) {
+    int first = create("file", "text"), copy = dup(first), second = open("file", O_RDONLY);
+    puts("ready");
+    sleep(1);
+    if (args[0]) sync();
+    else printf("first %d, ", fsync(first));
+    printf("later %d, ", fsync(open("file", O_RDONLY)));
+    printf("copy %d, ", fsync(copy));
+    printf("second %d, ", fsync(second));
+    printf("again %d\n", fsync(second));
+}
+
+CASE(list_twice) {
+    for (char name[] = "a"; *name < 'i'; ++*name) create(name, "");
+    for (int round = 0; round < 2; round++, putchar('\n')) {
+        DIR *dir = opendir(".");
+        for (struct dirent *entry; (entry = readdir(dir));) fputs(entry->d_name, stdout);
+    }
+}
+
+// Not every file system has these restrictions, so this is not a conformance case.
+CASE(direct_transfers) {
+    int fd = MUST(open("file", O_RDWR | O_CREAT | O_DIRECT, 0644));
+    char *aligned = aligned_alloc(PAGE, PAGE);
+    memset(aligned, 0, PAGE);
+    printf("%ld ", write(fd, aligned, 512));
+    printf("%ld %ld %ld ", write(fd, aligned, 3), write(fd, aligned + 1, 512), pwrite(fd, aligned, 512, 1));
+    printf("%ld %ld\n", pread(fd, aligned, 3, 0), pread(fd, aligned, PAGE, 0));
+}
+
 CASE(use_disk) {
     int fd = create_durably("file", "text");
     puts("ready");

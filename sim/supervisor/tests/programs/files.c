@@ -139,6 +139,22 @@ CASE(metadata) {
     SHOW(file_system.f_flag & ST_RDONLY);
 }
 
+CASE(holes_times_and_identities) {
+    struct stat status, other;
+    int fd = create("a", "");
+    MUST(ftruncate(fd, 1 << 26) | futimens(fd, (struct timespec[]){{5, 0}, {5, 0}}));
+    MUST(fstat(fd, &status));
+    SHOW(status.st_blocks < 8 && status.st_mtime == 5 && status.st_ctime > 5);
+    MUST(symlink("a/", "link") | mkfifo("fifo", 0600));
+    SHOW(stat("link", &status));
+    int fifo = MUST(open("fifo", O_RDWR | O_NONBLOCK));
+    MUST(stat("fifo", &status) | fstat(fifo, &other));
+    SHOW(status.st_ino == other.st_ino && status.st_dev == other.st_dev);
+    SHOW(fcntl(fifo, F_SETPIPE_SZ, 5000));
+    SHOW(write(fifo, buffer, 3 * PAGE));
+    SHOW(fcntl(fifo, F_SETPIPE_SZ, PAGE));
+}
+
 CASE(directories) {
     SHOW(mkdir("d", 0777));
     SHOW(mkdir("d", 0777));

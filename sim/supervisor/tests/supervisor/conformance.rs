@@ -60,6 +60,7 @@ cases! { "files":
     opening,
     resizing,
     metadata,
+    holes_times_and_identities,
     directories,
     links_and_renames,
     locks,

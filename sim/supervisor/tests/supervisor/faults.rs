@@ -55,7 +55,7 @@ fn only_a_power_loss_resets_the_monotonic_clock_and_the_boot_id() {
 }
 
 /// Applies `fault` once the case is ready, and returns its later output.
-fn output_after(case: &str, fault: impl AsyncFnOnce(&Node) + Send + 'static) -> Output {
+pub fn output_after(case: &str, fault: impl AsyncFnOnce(&Node) + Send + 'static) -> Output {
     let program = program("faults", case);
     simulate(1, async |node| {
         let running = node.start_until_ready(program).await;

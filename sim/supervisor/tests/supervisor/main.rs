@@ -5,6 +5,7 @@
 mod cluster;
 mod conformance;
 mod determinism;
+mod disk;
 mod faults;
 mod file_systems;
 mod input;

@@ -46,8 +46,8 @@ arguments! {
     pub(crate) struct Disk, "`disk`" {
         /// whether a power loss keeps or loses each sector as a whole
         atomic_sectors: bool = true,
-        /// whether every sync also makes earlier creations, renames and removals durable, as on
-        /// ext4
+        /// whether every sync also makes earlier creations, renames and removals durable, and
+        /// appends survive in order, as on ext4
         journaled_names: bool = true,
     }
 }

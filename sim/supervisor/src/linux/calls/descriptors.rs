@@ -140,11 +140,14 @@ pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: Command, argument: u64) ->
             false => k.files.set_owner(id, value),
         },
         libc::F_SETFL => open.flags = open.flags & !SETTABLE | value & SETTABLE,
-        libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ if matches!(open.object, Object::Pipe(_)) => {
-            return match command.0 == libc::F_SETPIPE_SZ && value as usize > Pipe::CAPACITY {
-                true => Err(Errno::EPERM.into()),
-                false => Ok(Pipe::CAPACITY as i64),
+        libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => {
+            let Object::Pipe(pipe) = &open.object else {
+                return Err(Errno::EBADF.into());
             };
+            if command.0 == libc::F_SETPIPE_SZ {
+                pipe.set_capacity(value as u32)?;
+            }
+            return Ok(pipe.capacity() as i64);
         }
         libc::F_GETLK
         | libc::F_SETLK

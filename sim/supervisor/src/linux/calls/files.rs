@@ -8,7 +8,7 @@ use crate::linux::{
     abi::{Flags, Text, Whence},
     end::End,
     kernel::{Kernel, OnSignal, Reply, Stop, Wait, unavailable, unsupported},
-    objects::{DataFile, Directory, Object, Status},
+    objects::{DataFile, Directory, Object},
     tracee::Buffers,
 };
 use futures_util::FutureExt;
@@ -17,6 +17,7 @@ use squall_env::{Disk, File, OpenMode};
 use squall_machine::{SimDisk, Volume};
 use std::{
     io,
+    ops::Range,
     sync::Arc,
     task::{Context, Poll},
 };
@@ -42,10 +43,7 @@ pub(super) fn open_data(disk: &SimDisk, path: &str, mode: OpenMode) -> io::Resul
 }
 
 fn mark_modified(k: &Kernel, file: &DataFile) -> Result<(), Errno> {
-    k.fs.store(Status {
-        modified: k.clock.wall() as i64,
-        ..file.status()?
-    })
+    k.fs.store(file.status()?.modified_at(k.clock.wall()))
 }
 
 pub(super) fn read_data(k: &Kernel, file: &DataFile, offset: u64, len: usize) -> Reply<Vec<u8>> {
@@ -56,23 +54,34 @@ pub(super) fn read_data(k: &Kernel, file: &DataFile, offset: u64, len: usize) ->
     Ok(bytes)
 }
 
-pub(super) fn write_data(k: &Kernel, file: &DataFile, offset: u64, buffers: &Buffers) -> Reply<()> {
+/// Writes as much of `buffers` as fits on the disk, and returns the number of bytes.
+pub(super) fn write_data(
+    k: &Kernel,
+    file: &DataFile,
+    offset: u64,
+    buffers: &Buffers,
+) -> Reply<usize> {
     if offset.saturating_add(buffers.len() as u64) > DataFile::DATA_MAX {
         return Err(unsupported("files with more than 1 GiB of data"));
     }
     let bytes = k.memory().gather(buffers, buffers.len())?;
-    at_once(file.file.write_at(offset, bytes.clone()))?;
+    let len = file.file.write_some(offset, &bytes)?;
     k.mappings()
-        .after_write(file.inode, offset, &bytes)
+        .after_write(file.inode, offset, &bytes[..len])
         .map_err(End::failed("write a mapped file"))?;
-    Ok(mark_modified(k, file)?)
+    mark_modified(k, file)?;
+    Ok(len)
 }
 
-pub(super) fn resize(k: &Kernel, file: &DataFile, len: u64, allocate: bool) -> Reply {
+pub(super) fn resize(k: &Kernel, file: &DataFile, len: u64) -> Reply {
     if len > LEN_MAX {
         return Err(Errno::EFBIG.into());
     }
-    file.file.resize_sparse(len, allocate)?;
+    file.file.resize_sparse(len, false)?;
+    after_resize(k, file, len)
+}
+
+fn after_resize(k: &Kernel, file: &DataFile, len: u64) -> Reply {
     k.mappings()
         .after_resize(file.inode, len)
         .map_err(End::failed("resize a mapped file"))?;
@@ -80,16 +89,16 @@ pub(super) fn resize(k: &Kernel, file: &DataFile, len: u64, allocate: bool) -> R
     Ok(0)
 }
 
-/// Makes the current call sync `files`, including stores to their mappings.
-pub(super) fn start_sync(k: &mut Kernel, files: Vec<DataFile>) -> Result<(), End> {
-    for file in &files {
+/// Makes the current call sync `ranges` of files, including stores to their mappings.
+pub(super) fn start_sync(k: &mut Kernel, ranges: Vec<(DataFile, Range<u64>)>) -> Result<(), End> {
+    for (file, bytes) in &ranges {
         k.mappings()
-            .write_back(file.inode)
+            .write_back(file.inode, bytes.clone())
             .map_err(End::of_mapping)?;
     }
     let sync = async move {
-        for file in files {
-            file.file.sync_data().await?;
+        for (file, bytes) in ranges {
+            file.file.sync_range(bytes).await?;
         }
         Ok(())
     };
@@ -112,8 +121,8 @@ pub(super) fn fsync(k: &mut Kernel, fd: i32) -> Reply {
     if !k.call().has_waited {
         match &k.file(fd)?.object {
             Object::DataFile(file) => {
-                let files = vec![file.clone()];
-                start_sync(k, files)?;
+                let ranges = vec![(file.clone(), DataFile::ALL)];
+                start_sync(k, ranges)?;
             }
             Object::Directory(Directory::Writable(dir), _) => {
                 let dir = dir.clone();
@@ -195,7 +204,7 @@ pub(super) fn ftruncate(k: &mut Kernel, fd: i32, len: i64) -> Reply {
     };
     k.wait_on(fd);
     wait_for(k, file.volume)?;
-    resize(k, &file, len, false)?;
+    resize(k, &file, len)?;
     report_descriptor(k, fd, libc::IN_MODIFY);
     Ok(0)
 }
@@ -211,7 +220,7 @@ pub(super) fn truncate(k: &mut Kernel, path: Text, len: i64) -> Reply {
         return Err(Errno::EINVAL.into());
     }
     wait_for(k, file.volume)?;
-    resize(k, &file, len, false)?;
+    resize(k, &file, len)?;
     report_change(k, &location, libc::IN_MODIFY);
     Ok(0)
 }
@@ -232,8 +241,9 @@ pub(super) fn fallocate(k: &mut Kernel, fd: i32, mode: Flags, offset: i64, len: 
     }
     k.wait_on(fd);
     wait_for(k, file.volume)?;
-    match end > file.status()?.len {
-        true => resize(k, &file, end, true),
-        false => Ok(0),
+    if end > LEN_MAX {
+        return Err(Errno::EFBIG.into());
     }
+    file.file.allocate_range(offset as u64..end)?;
+    after_resize(k, &file, file.status()?.len)
 }

@@ -5,7 +5,7 @@ use crate::linux::{
     abi::{Flags, MapFlags, Protection, Ptr, Symbolic},
     end::End,
     kernel::{Kernel, Reply, unavailable, unsupported},
-    objects::{DataFile, Device, Object},
+    objects::{Device, Object},
     sys::pages::PAGE,
 };
 use nix::errno::Errno;
@@ -41,7 +41,7 @@ pub(super) fn mmap(
     }
     let (tracee, id) = (k.tracee().clone(), k.file_id(fd)?);
     let (open, thread) = (k.files.get(id), &mut k.threads[k.current].traced);
-    let address = match &open.object {
+    let (address, inode) = match &open.object {
         _ if !open.is_readable() => return Err(Errno::EACCES.into()),
         Object::ReadOnlyFile(file) => {
             return Ok(tracee.map_file(thread, &file.file, false, args(0))?);
@@ -49,14 +49,18 @@ pub(super) fn mmap(
         Object::DataFile(file) => {
             let mut mappings = k.mappings.lock().expect("this mutex is never poisoned");
             let mirror = mappings.mirror(file).map_err(End::failed("map a file"))?;
-            tracee.map_file(thread, mirror, open.is_writable(), args(0))?
+            let address = tracee.map_file(thread, mirror, open.is_writable(), args(0))?;
+            (address, file.inode)
         }
         Object::Device(Device::Zero) => {
             return k.execute(libc::SYS_mmap, args(libc::MAP_ANONYMOUS));
         }
         _ => return Err(Errno::ENODEV.into()),
     };
-    update_mappings(k)?;
+    let can_store = address >= 0 && access.has(libc::PROT_WRITE) && flags.has(libc::MAP_SHARED);
+    if k.mappings().note_mapping(inode, can_store) {
+        update_mappings(k)?;
+    }
     Ok(address)
 }
 
@@ -87,27 +91,32 @@ pub(super) fn madvise(k: &mut Kernel, start: Ptr, len: u64, advice: i32) -> Repl
     }
 }
 
-/// Syncs the whole of the file that the range maps.
+/// Syncs the pages of files that the range maps.
 pub(super) fn msync(k: &mut Kernel, start: Ptr, len: u64, flags: Flags) -> Reply {
     if !k.call().has_waited {
         // The kernel checks the arguments. Syncing a mirror does nothing.
         let result = k.forward()?;
-        if result != 0 || !flags.has(libc::MS_SYNC) {
+        if result != 0 || len == 0 || !flags.has(libc::MS_SYNC) {
             return Ok(result);
         }
         let (mut regions, mappings) = (
             k.memory().regions().map_err(End::failed("list mappings"))?,
             k.mappings(),
         );
-        regions.retain(|region| region.start < start.0.saturating_add(len) && start.0 < region.end);
+        let end = start.0.saturating_add(len);
+        regions.retain(|region| region.start < end && start.0 < region.end);
         regions.retain(|region| region.permissions.ends_with('s'));
-        let mut files: Vec<DataFile> = regions
-            .iter()
-            .filter_map(|region| mappings.file_of(region).cloned())
-            .collect();
+        let ranges = Vec::from_iter(regions.iter().filter_map(|region| {
+            let offset = |address: u64| {
+                address.clamp(region.start, region.end) - region.start + region.offset
+            };
+            Some((
+                mappings.file_of(region)?.clone(),
+                offset(start.0)..offset(end),
+            ))
+        }));
         drop(mappings);
-        files.dedup_by_key(|file| file.inode);
-        start_sync(k, files)?;
+        start_sync(k, ranges)?;
     }
     await_sync(k)
 }

@@ -48,13 +48,13 @@ fn write_status(k: &Kernel, out: Ptr<stat>, status: Status) -> Reply {
         st_gid: owner,
         st_size: status.len as i64,
         st_blksize: BLOCK_SIZE as i64,
-        st_blocks: (status.len.div_ceil(BLOCK_SIZE) * (BLOCK_SIZE / 512)) as i64,
+        st_blocks: (status.allocated.div_ceil(BLOCK_SIZE) * (BLOCK_SIZE / 512)) as i64,
         st_atime: seconds,
         st_atime_nsec: nanos,
         st_mtime: seconds,
         st_mtime_nsec: nanos,
-        st_ctime: seconds,
-        st_ctime_nsec: nanos
+        st_ctime: status.changed.div_euclid(NANOS_PER_SECOND as i64),
+        st_ctime_nsec: status.changed.rem_euclid(NANOS_PER_SECOND as i64)
     });
     k.memory().set(out, packed)?;
     Ok(0)
@@ -125,6 +125,7 @@ pub(super) fn faccessat(k: &mut Kernel, dir: Dir, path: Text, wanted: u32, flags
 fn update(k: &mut Kernel, location: &Location, change: impl FnOnce(&mut Status)) -> Reply {
     let mut status = status_of(k, location)?;
     change(&mut status);
+    status.changed = k.clock.wall() as i64;
     k.fs.store(status)?;
     report_change(k, location, libc::IN_ATTRIB);
     Ok(0)

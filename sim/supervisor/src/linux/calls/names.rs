@@ -16,7 +16,7 @@ use crate::linux::{
 };
 use libc::dirent64;
 use nix::errno::Errno;
-use squall_env::{Disk, OpenMode};
+use squall_env::{Disk, OpenMode, WallTime};
 use std::mem::offset_of;
 
 /// Sets the type, the permissions and the time of a new file or directory.
@@ -25,8 +25,7 @@ pub(super) fn initialize(k: &mut Kernel, status: Status, mode: u32) -> Result<()
     let is_link = mode & libc::S_IFMT == libc::S_IFLNK;
     k.fs.store(Status {
         mode: if is_link { mode } else { mode & !umask },
-        modified: k.clock.wall() as i64,
-        ..status
+        ..status.modified_at(k.clock.wall())
     })
 }
 
@@ -35,10 +34,8 @@ pub(super) fn initialize(k: &mut Kernel, status: Status, mode: u32) -> Result<()
 fn entry_changed(k: &mut Kernel, location: &Location, status: Status, event: u32) -> Reply<()> {
     let (disk, path) = writable(k, location)?;
     let dir = disk.status(path.rsplit_once('/').map_or("", |(dir, _)| dir))?;
-    k.fs.store(Status {
-        modified: k.clock.wall() as i64,
-        ..dir.into()
-    })?;
+    k.fs.store(Status::from(dir).modified_at(k.clock.wall()))?;
+    disk.set_change_time(status.inode, WallTime(k.clock.wall() as i64))?;
     report_entry(k, location, status, event);
     Ok(())
 }

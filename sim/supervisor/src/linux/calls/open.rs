@@ -31,11 +31,11 @@ fn may_open(status: Status, flags: i32) -> bool {
 }
 
 /// Opens an end of a named pipe. Unless `flags` has `O_NONBLOCK`, this waits for the other end.
-fn open_named_pipe(k: &mut Kernel, status: Status, flags: i32) -> Reply<Object> {
+fn open_named_pipe(k: &mut Kernel, file: DataFile, flags: i32) -> Reply<Object> {
     let (mode, edges) = (flags & libc::O_ACCMODE, k.new_edges());
     let pipe = k.call().pipe.take().unwrap_or_else(|| {
         k.wakeups.note_change();
-        k.fs.named_pipes.open(status.id(), mode, &edges)
+        k.fs.named_pipes.open(file, mode, &edges)
     });
     match (pipe.has_had_partner(), flags & libc::O_NONBLOCK != 0) {
         (false, true) if mode == libc::O_WRONLY => Err(Errno::ENXIO.into()),
@@ -50,7 +50,7 @@ fn open_named_pipe(k: &mut Kernel, status: Status, flags: i32) -> Reply<Object> 
 /// Opens the object of a descriptor again.
 fn reopen(k: &mut Kernel, fd: i32, flags: i32) -> Reply<Object> {
     Ok(match &k.file(fd)?.object {
-        Object::DataFile(file) => Object::DataFile(file.clone()),
+        Object::DataFile(file) => Object::DataFile(file.reopen()?),
         Object::ReadOnlyFile(open) => Object::ReadOnlyFile(open.duplicate().map_err(host_error)?),
         Object::Device(device) => Object::Device(*device),
         Object::Output(stream) => Object::Output(*stream),
@@ -93,9 +93,11 @@ pub(super) fn open_existing(
         (libc::S_IFLNK, _) if !has(libc::O_PATH) => Errno::ELOOP,
         (libc::S_IFSOCK, _) if !has(libc::O_PATH) => Errno::ENXIO,
         _ if !may_open(status, flags) && !has(libc::O_PATH) => Errno::EACCES,
-        (libc::S_IFIFO, _) if !has(libc::O_PATH) => return open_named_pipe(k, status, flags),
         (_, Location::Writable(volume, path)) => {
             let file = open_data(k.fs.volume(*volume), path, OpenMode::Existing)?;
+            if status.kind() == libc::S_IFIFO && !has(libc::O_PATH) {
+                return open_named_pipe(k, file, flags);
+            }
             return Ok(Object::DataFile(file));
         }
     };
@@ -115,7 +117,7 @@ fn open_object(k: &mut Kernel, location: &Location, flags: i32, mode: u32) -> Re
         && flags & libc::O_TRUNC != 0
     {
         wait_for(k, file.volume)?;
-        resize(k, file, 0, false)?;
+        resize(k, file, 0)?;
         report_change(k, location, libc::IN_MODIFY);
     }
     Ok(object)

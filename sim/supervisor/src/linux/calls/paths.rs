@@ -96,6 +96,7 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
     };
     let at = |k: &Kernel, done: &str| k.fs.locate(if done.is_empty() { "/" } else { done });
     let (mut names, mut links, mut location) = (reversed(path), 0, at(k, &done));
+    let mut needs_dir = path.ends_with('/');
     while let Some(name) = names.pop() {
         if name.len() > NAME_MAX {
             return Err(Errno::ENAMETOOLONG);
@@ -121,6 +122,7 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
             Step::Follow(_) if links == LINKS_MAX => return Err(Errno::ELOOP),
             Step::Follow(target) => {
                 links += 1;
+                needs_dir |= names.is_empty() && target.ends_with('/');
                 names.extend(reversed(&target));
                 if target.starts_with('/') {
                     done.clear();
@@ -129,7 +131,7 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
             }
         }
     }
-    if path.ends_with('/') && status_of(k, &location).is_ok_and(|status| !status.is_dir()) {
+    if needs_dir && status_of(k, &location).is_ok_and(|status| !status.is_dir()) {
         return Err(Errno::ENOTDIR);
     }
     Ok(location)
@@ -246,8 +248,11 @@ pub(super) fn list(k: &mut Kernel, fd: i32) -> Result<Vec<DirEntry>, Errno> {
     let mut names = vec![".".to_string(), "..".to_string()];
     match resolve(k, fd, ".", Last::Followed)? {
         Location::Writable(volume, path) => {
-            let entries = k.fs.volume(volume).read_dir(&path).map_err(errno_of)?;
-            names.extend(entries.into_iter().map(|(name, _)| name));
+            names.extend(
+                k.fs.volume(volume)
+                    .read_dir_unsorted(&path)
+                    .map_err(errno_of)?,
+            );
         }
         other => match (other.path(), proc_files::find(k, &other.path())) {
             (_, Some(ProcEntry::Directory(entries))) => names.extend(entries),

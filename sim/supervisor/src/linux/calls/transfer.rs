@@ -15,6 +15,7 @@ use crate::linux::{
 };
 use libc::iovec;
 use nix::errno::Errno;
+use squall_machine::{SECTOR, Volume};
 use std::sync::Arc;
 
 /// The most bytes that are copied at once to a stream, or from a device.
@@ -76,6 +77,19 @@ impl Request {
         self.flags & flag != 0
     }
 
+    /// Fails if the file is on the disk and has `O_DIRECT`, unless the transfer is of whole sectors.
+    fn check_alignment(&self, k: &mut Kernel, offset: u64) -> Result<(), Errno> {
+        let open = k.file(self.fd)?;
+        let is_direct = open.has_flag(libc::O_DIRECT)
+            && matches!(&open.object, Object::DataFile(file) if file.volume == Volume::Disk);
+        match is_direct
+            && !(offset.is_multiple_of(SECTOR as u64) && self.buffers.is_aligned(SECTOR))
+        {
+            true => Err(Errno::EINVAL),
+            false => Ok(()),
+        }
+    }
+
     /// Returns the outcome of a transfer that cannot continue yet. `timeout` is the socket option
     /// that limits the wait.
     fn wait(&self, k: &mut Kernel, timeout: i32) -> Reply {
@@ -108,6 +122,9 @@ fn read_at(k: &mut Kernel, fd: i32, offset: u64, len: usize) -> Reply<Vec<u8>> {
 fn read_file(k: &mut Kernel, request: &Request) -> Reply {
     let offset = request.offset.unwrap_or(k.file(request.fd)?.offset);
     let bytes = read_at(k, request.fd, offset, request.buffers.len())?;
+    if !bytes.is_empty() {
+        request.check_alignment(k, offset)?;
+    }
     k.memory().scatter(&request.buffers, &bytes)?;
     if request.offset.is_none() {
         k.file(request.fd)?.offset += bytes.len() as u64;
@@ -192,8 +209,7 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
 
 /// Writes to a file, after the time that this takes.
 fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
-    let len = request.buffers.len();
-    if len > 0 && k.call().sync.is_none() {
+    if request.buffers.len() > 0 && k.call().sync.is_none() {
         k.wait_on(request.fd);
         wait_for(k, file.volume)?;
         let open = k.file(request.fd)?;
@@ -201,18 +217,20 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
             true => file.status()?.len,
             false => request.offset.unwrap_or(open.offset),
         };
-        write_data(k, &file, offset, &request.buffers)?;
+        request.check_alignment(k, offset)?;
+        let len = write_data(k, &file, offset, &request.buffers)?;
+        k.call().written = len;
         report_descriptor(k, request.fd, libc::IN_MODIFY);
         let open = k.file(request.fd)?;
         if request.offset.is_none() {
             open.offset = offset + len as u64;
         }
         if open.has_flag(libc::O_DSYNC) {
-            start_sync(k, vec![file])?;
+            start_sync(k, vec![(file, offset..offset + len as u64)])?;
         }
     }
     await_sync(k)?;
-    Ok(len as i64)
+    Ok(k.call().written as i64)
 }
 
 pub(super) fn send(k: &mut Kernel, request: Request) -> Reply {

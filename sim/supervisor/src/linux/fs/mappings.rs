@@ -2,35 +2,46 @@
 //!
 //! The kernel cannot map a simulated file, so the program maps a *mirror*: a memfd with the same
 //! contents. Writes and truncations are applied to both. Stores through a shared mapping reach only
-//! the mirror, and are found by comparing the two before a sync, a crash or a corruption. They then
-//! count as unsynced writes like any others.
+//! the mirror, and are found by comparing the two before a sync, a crash or a corruption, and every
+//! few seconds. They then count as unsynced writes like any others.
 
-use crate::linux::{objects::DataFile, tracee::Region};
+use crate::linux::{objects::DataFile, sys::pages::PAGE, tracee::Region};
 use nix::{
     errno::Errno,
     sys::memfd::{MFdFlags, memfd_create},
     unistd::{Whence, lseek},
 };
-use squall_machine::SECTOR;
+use squall_machine::{SECTOR, Volume};
 use std::{
     collections::{BTreeMap, btree_map::Entry},
     fs::File,
     io,
+    ops::Range,
     os::unix::fs::{FileExt, MetadataExt},
 };
+
+/// The time between two searches for stores, in nanoseconds. The disk's writeback counts their age
+/// from when they are found.
+const SCAN_INTERVAL: u64 = 5_000_000_000;
+
+/// The most bytes of a mirror that are compared at once.
+const CHUNK: u64 = 1 << 20;
 
 struct Mirror {
     source: DataFile,
     memfd: File,
+    memfd_inode: u64,
     /// True if the program has, or has had, a shared and writable mapping.
     is_writable: bool,
 }
 
 impl Mirror {
     fn new(source: &DataFile) -> io::Result<Mirror> {
+        let memfd = File::from(memfd_create("squall-mirror", MFdFlags::MFD_CLOEXEC)?);
         let mirror = Mirror {
             source: source.clone(),
-            memfd: memfd_create("squall-mirror", MFdFlags::MFD_CLOEXEC)?.into(),
+            memfd_inode: memfd.metadata()?.ino(),
+            memfd,
             is_writable: false,
         };
         mirror.load()?;
@@ -47,34 +58,63 @@ impl Mirror {
 
     /// Copies the sectors that the program has stored to from the mirror to the file.
     fn write_back(&self) -> io::Result<()> {
+        self.write_back_range(DataFile::ALL)
+    }
+
+    /// Like [`Mirror::write_back`], for the pages that hold `bytes`.
+    fn write_back_range(&self, bytes: Range<u64>) -> io::Result<()> {
         if !self.is_writable {
             return Ok(());
         }
-        let mut end = 0;
-        loop {
-            let start = match lseek(&self.memfd, end, Whence::SeekData) {
+        let (start, end) = (
+            bytes.start / PAGE * PAGE,
+            bytes.end.div_ceil(PAGE).saturating_mul(PAGE),
+        );
+        // A store beyond the limit must be rejected before the rest takes any memory.
+        self.copy_stores(start.max(DataFile::DATA_MAX)..end)?;
+        self.copy_stores(start..end.min(DataFile::DATA_MAX))
+    }
+
+    fn copy_stores(&self, mut bytes: Range<u64>) -> io::Result<()> {
+        while !bytes.is_empty() {
+            let start = match lseek(&self.memfd, bytes.start as i64, Whence::SeekData) {
                 Err(Errno::ENXIO) => break,
                 start => start?,
             };
-            end = lseek(&self.memfd, start, Whence::SeekHole)?;
-            let mut mapped = vec![0; (end - start) as usize];
-            self.memfd.read_exact_at(&mut mapped, start as u64)?;
-            let changed: Vec<(usize, &[u8])> = self.source.file.with_cache(|cached, _| {
-                let sectors = (start as usize..)
-                    .step_by(SECTOR)
-                    .zip(mapped.chunks(SECTOR));
-                sectors
-                    .filter(|(offset, sector)| differs(cached, *offset, sector))
-                    .collect()
-            })?;
-            for (offset, sector) in changed {
-                if offset as u64 >= DataFile::DATA_MAX {
-                    return Err(io::ErrorKind::FileTooLarge.into());
-                }
-                self.source.file.write_to_cache(offset as u64, sector)?;
+            let end = bytes
+                .end
+                .min(lseek(&self.memfd, start, Whence::SeekHole)? as u64);
+            for offset in (start as u64..end).step_by(CHUNK as usize) {
+                self.copy_chunk(offset, CHUNK.min(end - offset))?;
             }
+            bytes.start = end;
         }
         Ok(())
+    }
+
+    fn copy_chunk(&self, start: u64, len: u64) -> io::Result<()> {
+        let mut mapped = vec![0; len as usize];
+        self.memfd.read_exact_at(&mut mapped, start)?;
+        let changed: Vec<(usize, &[u8])> = self.source.file.with_cache(|cached, _| {
+            let sectors = (start as usize..)
+                .step_by(SECTOR)
+                .zip(mapped.chunks(SECTOR));
+            sectors
+                .filter(|(offset, sector)| differs(cached, *offset, sector))
+                .collect()
+        })?;
+        for (offset, sector) in changed {
+            if offset as u64 >= DataFile::DATA_MAX {
+                return Err(io::ErrorKind::FileTooLarge.into());
+            }
+            self.source.file.write_to_cache(offset as u64, sector)?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether stores to the mirror must reach a disk.
+    fn needs_scans(&self) -> bool {
+        self.is_writable && self.source.volume == Volume::Disk
     }
 }
 
@@ -82,88 +122,121 @@ impl Mirror {
 fn differs(cached: &[u8], offset: usize, sector: &[u8]) -> bool {
     let cached = cached.get(offset..).unwrap_or_default();
     let (stored, rest) = sector.split_at(sector.len().min(cached.len()));
-    !cached.starts_with(stored) || rest.iter().any(|byte| *byte != 0)
+    !cached.starts_with(stored) || ![0; SECTOR].starts_with(rest)
 }
 
 /// The mirrors of a program's mapped files, by inode number. Operations on a file that is not
 /// mapped do nothing.
 #[derive(Default)]
-pub(crate) struct Mappings(BTreeMap<u64, Mirror>);
+pub(crate) struct Mappings {
+    mirrors: BTreeMap<u64, Mirror>,
+    /// The number of mappings that have been created since the last [`Mappings::update`].
+    new_mappings: usize,
+    /// True if a mirror may need periodic scans. The next is due at the monotonic time `next_scan`.
+    needs_scans: bool,
+    next_scan: Option<u64>,
+}
 
 impl Mappings {
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.mirrors.is_empty()
     }
 
     /// Returns the mirror of `file`, creating it if necessary.
     pub(crate) fn mirror(&mut self, file: &DataFile) -> io::Result<&File> {
-        Ok(match self.0.entry(file.inode) {
+        Ok(match self.mirrors.entry(file.inode) {
             Entry::Occupied(entry) => &entry.into_mut().memfd,
             Entry::Vacant(entry) => &entry.insert(Mirror::new(file)?).memfd,
         })
     }
 
+    /// Notes a new mapping of a mirror, and returns whether an [`update`](Mappings::update) is due.
+    /// Its cost grows with the number of mirrors, so it becomes rarer.
+    pub(crate) fn note_mapping(&mut self, inode: u64, can_store: bool) -> bool {
+        if let Some(mirror) = self.mirrors.get_mut(&inode) {
+            mirror.is_writable |= can_store;
+            self.needs_scans |= mirror.needs_scans();
+        }
+        self.new_mappings += 1;
+        self.new_mappings > self.mirrors.len() / 8
+    }
+
     /// Notes which mirrors are writable among the program's `regions`, and drops the mirrors that
     /// are no longer mapped.
     pub(crate) fn update(&mut self, regions: &[Region]) -> io::Result<()> {
-        for (inode, mut mirror) in std::mem::take(&mut self.0) {
-            let memfd = mirror.memfd.metadata()?.ino();
-            let is_mirror =
-                |region: &&Region| region.inode == memfd && region.name.starts_with("/memfd:");
-            let own: Vec<&Region> = regions.iter().filter(is_mirror).collect();
-            mirror.is_writable |= own
-                .iter()
-                .any(|region| region.is_writable() && region.permissions.ends_with('s'));
-            if own.is_empty() {
-                mirror.write_back()?;
+        let mut can_store = BTreeMap::<u64, bool>::new();
+        for region in regions
+            .iter()
+            .filter(|region| region.name.starts_with("/memfd:"))
+        {
+            *can_store.entry(region.inode).or_default() |=
+                region.is_writable() && region.permissions.ends_with('s');
+        }
+        for (inode, mut mirror) in std::mem::take(&mut self.mirrors) {
+            if let Some(can_store) = can_store.get(&mirror.memfd_inode) {
+                mirror.is_writable |= can_store;
+                self.mirrors.insert(inode, mirror);
             } else {
-                self.0.insert(inode, mirror);
+                mirror.write_back()?;
             }
         }
+        self.new_mappings = 0;
+        self.needs_scans = self.mirrors.values().any(Mirror::needs_scans);
         Ok(())
+    }
+
+    /// Passes stores to the disk if that is due at the monotonic time `now`. Returns when it is next due.
+    pub(crate) fn scan_if_due(&mut self, now: u64) -> io::Result<Option<u64>> {
+        if self.next_scan.take_if(|due| *due <= now).is_some() {
+            self.mirrors
+                .values()
+                .filter(|mirror| mirror.needs_scans())
+                .try_for_each(Mirror::write_back)?;
+        }
+        if self.needs_scans {
+            self.next_scan.get_or_insert(now + SCAN_INTERVAL);
+        }
+        Ok(self.next_scan)
     }
 
     /// Replaces `bytes`, which were read from the file at `offset`, with what its mappings show.
     pub(crate) fn after_read(&self, inode: u64, offset: u64, bytes: &mut [u8]) -> io::Result<()> {
-        let mirror = self.0.get(&inode).filter(|mirror| mirror.is_writable);
+        let mirror = self.mirrors.get(&inode).filter(|mirror| mirror.is_writable);
         mirror.map_or(Ok(()), |mirror| mirror.memfd.read_exact_at(bytes, offset))
     }
 
     pub(crate) fn after_write(&self, inode: u64, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        let mirror = self.0.get(&inode);
+        let mirror = self.mirrors.get(&inode);
         mirror.map_or(Ok(()), |mirror| mirror.memfd.write_all_at(bytes, offset))
     }
 
     pub(crate) fn after_resize(&self, inode: u64, len: u64) -> io::Result<()> {
-        self.0
+        self.mirrors
             .get(&inode)
             .map_or(Ok(()), |mirror| mirror.memfd.set_len(len))
     }
 
-    /// Passes the stores to one file's mappings to the disk.
-    pub(crate) fn write_back(&self, inode: u64) -> io::Result<()> {
-        self.0.get(&inode).map_or(Ok(()), Mirror::write_back)
+    /// Passes the stores to the pages that hold `bytes` of one file to the disk.
+    pub(crate) fn write_back(&self, inode: u64, bytes: Range<u64>) -> io::Result<()> {
+        self.mirrors
+            .get(&inode)
+            .map_or(Ok(()), |mirror| mirror.write_back_range(bytes))
     }
 
     pub(crate) fn write_back_all(&self) -> io::Result<()> {
-        self.0.values().try_for_each(Mirror::write_back)
+        self.mirrors.values().try_for_each(Mirror::write_back)
     }
 
     /// Makes the mappings show changes to files that the program did not make.
     pub(crate) fn reload_all(&self) -> io::Result<()> {
-        self.0.values().try_for_each(Mirror::load)
+        self.mirrors.values().try_for_each(Mirror::load)
     }
 
     /// Returns the file that `region` maps, if it is on the node's disk.
     pub(crate) fn file_of(&self, region: &Region) -> Option<&DataFile> {
-        let is_mapped = |mirror: &&Mirror| {
-            mirror
-                .memfd
-                .metadata()
-                .is_ok_and(|own| own.ino() == region.inode)
-        };
+        let is_mapped = |mirror: &&Mirror| mirror.memfd_inode == region.inode;
         let mirror = self
-            .0
+            .mirrors
             .values()
             .find(is_mapped)
             .filter(|_| region.name.starts_with("/memfd:"));

@@ -99,14 +99,16 @@ impl FileSystem {
         path == DATA_DIR || MEMORY_DIRS.contains(&path.as_str())
     }
 
-    /// Stores the type, the permissions and the modification time in `status`.
+    /// Stores the type, the permissions and the times in `status`.
     pub(crate) fn store(&self, status: Status) -> Result<(), Errno> {
         let attributes = FileAttributes {
             mode: status.mode,
             modified: WallTime(status.modified),
         };
-        self.volume(status.volume.ok_or(Errno::EROFS)?)
-            .set_attributes(status.inode, attributes)
+        let disk = self.volume(status.volume.ok_or(Errno::EROFS)?);
+        disk.set_attributes(status.inode, attributes)
+            .map_err(errno_of)?;
+        disk.set_change_time(status.inode, WallTime(status.changed))
             .map_err(errno_of)
     }
 }

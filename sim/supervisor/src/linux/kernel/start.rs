@@ -186,7 +186,7 @@ impl Kernel {
                 return;
             };
             let result = match event {
-                HostEvent::BeforeEnd | HostEvent::BeforeDiskDamage => {
+                HostEvent::BeforeEnd | HostEvent::BeforePause | HostEvent::BeforeDiskDamage => {
                     lock(&mappings).write_back_all()
                 }
                 HostEvent::AfterDiskDamage => lock(&mappings).reload_all(),

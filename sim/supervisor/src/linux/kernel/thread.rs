@@ -84,6 +84,8 @@ pub(crate) struct Call {
     pub(crate) descriptor: Option<(i32, FileId)>,
     pub(crate) futex: Option<FutexWait>,
     pub(crate) sync: Option<BoxFuture<'static, io::Result<()>>>,
+    /// The number of bytes written to a file, which the call reports once its sync has succeeded.
+    pub(crate) written: usize,
     /// The end of a named pipe that waits for the other end to be opened.
     pub(crate) pipe: Option<Pipe>,
     /// The signal mask that applies while the call waits, if it is not the thread's own.

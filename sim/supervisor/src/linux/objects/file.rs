@@ -7,7 +7,7 @@ use nix::{
     sys::memfd::{MFdFlags, memfd_create},
 };
 use squall_machine::{FileStatus, SimDir, SimFile, Volume};
-use std::{fs::File, os::unix::fs::FileExt, sync::Arc};
+use std::{fs::File, ops::Range, os::unix::fs::FileExt, sync::Arc};
 
 /// The metadata that `stat` reports.
 #[derive(Clone, Copy, Debug)]
@@ -19,8 +19,12 @@ pub(crate) struct Status {
     pub(crate) mode: u32,
     pub(crate) links: u64,
     pub(crate) len: u64,
+    /// The number of bytes that are not in holes.
+    pub(crate) allocated: u64,
     /// The modification time in nanoseconds since the Unix epoch.
     pub(crate) modified: i64,
+    /// The time of the last change to the contents or the metadata, in the same unit.
+    pub(crate) changed: i64,
 }
 
 impl Status {
@@ -33,13 +37,25 @@ impl Status {
     /// Returns the metadata of something that is not on a writable file system.
     pub(crate) fn fixed(inode: u64, mode: u32, len: u64) -> Status {
         let is_dir = mode & libc::S_IFMT == libc::S_IFDIR;
+        let len = if is_dir { Status::DIR_LEN } else { len };
         Status {
             volume: None,
             inode,
             mode,
             links: if is_dir { 2 } else { 1 },
-            len: if is_dir { Status::DIR_LEN } else { len },
+            len,
+            allocated: len,
+            changed: Status::INSTALLED_AT,
             modified: Status::INSTALLED_AT,
+        }
+    }
+
+    /// Returns the metadata after a change to the contents at the wall time `nanos`.
+    pub(crate) fn modified_at(self, nanos: u64) -> Status {
+        Status {
+            modified: nanos as i64,
+            changed: nanos as i64,
+            ..self
         }
     }
 
@@ -73,6 +89,8 @@ impl From<FileStatus> for Status {
             mode: kind | mode,
             links: status.links,
             len,
+            allocated: if status.is_dir { len } else { status.allocated },
+            changed: status.changed.map_or(Status::INSTALLED_AT, |time| time.0),
             modified: status
                 .attributes
                 .map_or(Status::INSTALLED_AT, |set| set.modified.0),
@@ -97,6 +115,15 @@ pub(crate) struct DataFile {
 impl DataFile {
     /// The offset in bytes up to which a file can hold data. Files are kept in memory.
     pub(crate) const DATA_MAX: u64 = 1 << 30;
+
+    /// All bytes of a file.
+    pub(crate) const ALL: Range<u64> = 0..u64::MAX;
+
+    /// Opens the same file again.
+    pub(crate) fn reopen(&self) -> Result<DataFile, Errno> {
+        let file = Arc::new(self.file.reopen().map_err(errno_of)?);
+        Ok(DataFile { file, ..*self })
+    }
 
     pub(crate) fn status(&self) -> Result<Status, Errno> {
         self.file.status().map(Status::from).map_err(errno_of)

@@ -113,6 +113,7 @@ impl OpenFile {
             Device(device) => Ok(device.status()),
             // Tools such as `ss` store a socket's inode number in an `int`.
             Socket(_) => Ok(Status::fixed((1 << 30) + id, libc::S_IFSOCK | 0o777, 0)),
+            Pipe(pipe) if let Some(file) = pipe.file() => file.status(),
             Pipe(_) | Output(_) => anonymous(libc::S_IFIFO | 0o600),
             SignalFd(_) | EventFd(_) | Epoll(_) | Inotify(_) | TimerFd(_) => anonymous(0o600),
         }

@@ -1,8 +1,11 @@
 //! Pipes, with and without a name.
 
-use super::events::{
-    Edges,
-    flags::{ERR, HUP, IN, OUT, when},
+use super::{
+    events::{
+        Edges,
+        flags::{ERR, HUP, IN, OUT, when},
+    },
+    file::DataFile,
 };
 use nix::errno::Errno;
 use std::{
@@ -20,12 +23,15 @@ struct Side {
 
 struct Channel {
     bytes: VecDeque<u8>,
+    capacity: usize,
+    /// The file of a named pipe.
+    file: Option<DataFile>,
     readers: Side,
     writers: Side,
 }
 
 impl Channel {
-    fn new(edges: &Edges) -> Arc<Mutex<Channel>> {
+    fn new(edges: &Edges, file: Option<DataFile>) -> Arc<Mutex<Channel>> {
         let [readers, writers] = [(); 2].map(|()| Side {
             open: 0,
             opened: 0,
@@ -33,13 +39,15 @@ impl Channel {
         });
         Arc::new(Mutex::new(Channel {
             bytes: VecDeque::new(),
+            capacity: Pipe::CAPACITY,
+            file,
             readers,
             writers,
         }))
     }
 
     fn space(&self) -> usize {
-        Pipe::CAPACITY - self.bytes.len()
+        self.capacity - self.bytes.len()
     }
 
     /// Returns the sides that an end with this access mode belongs to.
@@ -72,8 +80,11 @@ pub(crate) struct Pipe {
 }
 
 impl Pipe {
-    /// The capacity of every pipe in bytes.
-    pub(crate) const CAPACITY: usize = 64 << 10;
+    /// The capacity of a new pipe in bytes.
+    const CAPACITY: usize = 64 << 10;
+
+    /// The greatest capacity that a user without privileges can set.
+    const CAPACITY_MAX: usize = 1 << 20;
 
     fn attach(shared: Arc<Mutex<Channel>>, mode: i32) -> Pipe {
         let mut channel = lock(&shared);
@@ -93,13 +104,35 @@ impl Pipe {
     /// Returns the reading and the writing end of a new pipe, whose events go to the same task as
     /// those of `edges`.
     pub(crate) fn pair(edges: &Edges) -> [Pipe; 2] {
-        let channel = Channel::new(edges);
+        let channel = Channel::new(edges, None);
         [libc::O_RDONLY, libc::O_WRONLY].map(|mode| Pipe::attach(channel.clone(), mode))
     }
 
     /// Opens another end of the same pipe.
     pub(crate) fn reopen(&self, mode: i32) -> Pipe {
         Pipe::attach(self.channel.clone(), mode)
+    }
+
+    /// Returns the file of a named pipe.
+    pub(super) fn file(&self) -> Option<DataFile> {
+        lock(&self.channel).file.clone()
+    }
+
+    pub(crate) fn capacity(&self) -> usize {
+        lock(&self.channel).capacity
+    }
+
+    /// Sets the capacity to at least `bytes`, like `F_SETPIPE_SZ`.
+    pub(crate) fn set_capacity(&self, bytes: u32) -> Result<(), Errno> {
+        let mut channel = lock(&self.channel);
+        channel.capacity = match (bytes as usize).max(libc::PIPE_BUF).next_power_of_two() {
+            capacity if capacity > 1 << 31 => return Err(Errno::EINVAL),
+            capacity if capacity > Pipe::CAPACITY_MAX => return Err(Errno::EPERM),
+            capacity if capacity < channel.bytes.len() => return Err(Errno::EBUSY),
+            capacity => capacity,
+        };
+        channel.writers.edges.add();
+        Ok(())
     }
 
     /// Returns whether an opposite end has been open at any time since this one was opened.
@@ -183,10 +216,11 @@ pub(crate) struct NamedPipes(BTreeMap<u64, Weak<Mutex<Channel>>>);
 
 impl NamedPipes {
     /// Opens an end with the access mode `mode`, without waiting for an opposite end.
-    pub(crate) fn open(&mut self, inode: u64, mode: i32, edges: &Edges) -> Pipe {
+    pub(crate) fn open(&mut self, file: DataFile, mode: i32, edges: &Edges) -> Pipe {
+        let inode = file.inode;
         self.0.retain(|_, channel| channel.strong_count() > 0);
         let channel = self.0.get(&inode).and_then(Weak::upgrade);
-        let channel = channel.unwrap_or_else(|| Channel::new(edges));
+        let channel = channel.unwrap_or_else(|| Channel::new(edges, Some(file)));
         self.0.insert(inode, Arc::downgrade(&channel));
         Pipe::attach(channel, mode)
     }

@@ -40,6 +40,12 @@ impl Buffers {
         total.min(TRANSFER_MAX)
     }
 
+    /// Returns whether the address and the size of every buffer are multiples of `unit`.
+    pub(crate) fn is_aligned(&self, unit: usize) -> bool {
+        let mut used = self.0.iter().filter(|buffer| buffer.len > 0);
+        used.all(|buffer| buffer.base.is_multiple_of(unit) && buffer.len.is_multiple_of(unit))
+    }
+
     /// Removes the first `bytes` bytes.
     pub(crate) fn advance(&mut self, mut bytes: usize) {
         for buffer in &mut self.0 {

@@ -1,0 +1,189 @@
+//! Moves a file's changes to the device, through a sync or through writeback.
+
+use super::{
+    Inode,
+    layer::{OldSectors, clip, merge},
+};
+use crate::disk::{BLOCK, SECTOR, WHOLE_FILE, WRITEBACK_INTERVAL};
+use squall_history::SimTime;
+use std::{mem::take, ops::Range};
+
+/// The most truncations of one file that a power loss can undo. Each holds the data that it removed.
+const TRUNCATIONS_MAX: usize = 4;
+
+/// The changes that a sync covers.
+#[derive(Clone)]
+pub(crate) struct Coverage {
+    /// The number of the sync among those of its file, counted from 1.
+    sync: u64,
+    bytes: Range<usize>,
+}
+
+impl Inode {
+    /// Starts a sync. It covers all changes so far to the file's length, and to the pages that hold
+    /// `bytes`.
+    pub(crate) fn begin_sync(&mut self, bytes: Range<usize>) -> Coverage {
+        self.syncs += 1;
+        Coverage {
+            sync: self.syncs,
+            bytes,
+        }
+    }
+
+    /// Makes the changes that a sync covers durable.
+    pub(crate) fn complete_sync(&mut self, coverage: Coverage) {
+        let covered = self.take_covered(coverage);
+        self.repair(covered);
+    }
+
+    /// Fails a sync. As on Linux, the pages that it covers are marked clean, so no later sync writes
+    /// them.
+    pub(crate) fn fail_sync(&mut self, coverage: Coverage) {
+        let covered = self.take_covered(coverage);
+        merge(&mut self.failed, covered);
+    }
+
+    /// Makes the data of failed syncs durable after all, unless the latest failure was reported.
+    pub(crate) fn cancel_unreported_failure(&mut self) {
+        if self
+            .sync_error
+            .take_if(|error| !error.is_reported)
+            .is_some()
+        {
+            self.failed.clear();
+        }
+    }
+
+    /// Completes a sync, but writes its data `distance` sectors past the correct position, wrapping
+    /// around within the file. Returns false if no data was misdirected.
+    pub(crate) fn misdirect_sync(&mut self, coverage: Coverage, distance: usize) -> bool {
+        let sectors = self.data.len().div_ceil(SECTOR);
+        let covered = self.take_covered(coverage);
+        let is_misdirected =
+            sectors > distance && covered.values().any(|before| !before.by_extension);
+        for (sector, before) in covered {
+            self.failed.remove(&sector);
+            self.stray.remove(&sector);
+            if is_misdirected && !before.by_extension && sector < sectors {
+                let mut whole = self.sector(sector).to_vec();
+                whole.resize(SECTOR, 0);
+                self.stray.insert((sector + distance) % sectors, whole);
+                self.misplaced.entry(sector).or_insert(before);
+            }
+        }
+        is_misdirected
+    }
+
+    /// Makes the layers that began before `time` durable.
+    pub(crate) fn write_back(&mut self, time: SimTime) {
+        let count = self.layers.partition_point(|layer| layer.since < time);
+        let written = self.flush(count, WHOLE_FILE);
+        self.repair(written);
+    }
+
+    /// Makes all truncations durable but the latest [`TRUNCATIONS_MAX`].
+    pub(crate) fn limit_truncations(&mut self) {
+        let mut pending = (0..self.layers.len()).filter(|at| self.layers[*at].truncation.is_some());
+        if let Some(at) = pending.nth_back(TRUNCATIONS_MAX) {
+            self.flush(at + 1, 0..0);
+        }
+    }
+
+    /// Clears the damage that earlier syncs left in sectors that have now been `written`.
+    fn repair(&mut self, written: OldSectors) {
+        if self.is_clean() {
+            return;
+        }
+        for sector in written.into_keys() {
+            self.failed.remove(&sector);
+            self.misplaced.remove(&sector);
+            self.stray.remove(&sector);
+        }
+    }
+
+    fn take_covered(&mut self, Coverage { sync, bytes }: Coverage) -> OldSectors {
+        assert!(
+            sync <= self.syncs,
+            "cannot complete sync {sync} of a file whose latest sync is number {}",
+            self.syncs
+        );
+        let count = self
+            .layers
+            .partition_point(|layer| layer.syncs_before < sync);
+        self.flush(count, bytes)
+    }
+
+    /// Stops tracking what the first `count` layers did to the length and to the pages that hold
+    /// `bytes`. Returns those sectors, each with its contents before the first change.
+    fn flush(&mut self, count: usize, bytes: Range<usize>) -> OldSectors {
+        self.commit_truncations(count);
+        if bytes != WHOLE_FILE {
+            let per_page = BLOCK / SECTOR;
+            return self.flush_sectors(
+                count,
+                bytes.start / BLOCK * per_page..bytes.end.div_ceil(BLOCK) * per_page,
+            );
+        }
+        let mut flushed = OldSectors::new();
+        for layer in self.layers.drain(..count) {
+            merge(&mut flushed, layer.before);
+        }
+        flushed
+    }
+
+    fn flush_sectors(&mut self, count: usize, sectors: Range<usize>) -> OldSectors {
+        let (later, mut flushed) = (self.layers.split_off(count), OldSectors::new());
+        for layer in &mut self.layers {
+            merge(
+                &mut flushed,
+                layer
+                    .before
+                    .extract_if(sectors.clone(), |_, _| true)
+                    .collect(),
+            );
+        }
+        let stored = later
+            .first()
+            .map_or(self.data.len(), |next| next.stored_before);
+        let end = flushed
+            .last_key_value()
+            .map_or(0, |(n, _)| stored.min((n + 1) * SECTOR));
+        self.layers.retain_mut(|layer| {
+            layer.stored_before = layer.stored_before.max(end);
+            layer.padded_len_before = None;
+            !layer.is_empty()
+        });
+        // Otherwise every sync of a range could leave one more layer behind.
+        self.layers.dedup_by(|newer, older| {
+            let is_close = newer.since < older.since + WRITEBACK_INTERVAL;
+            if is_close {
+                merge(&mut older.before, take(&mut newer.before));
+            }
+            is_close
+        });
+        self.layers.extend(later);
+        flushed
+    }
+
+    /// Makes the truncations among the first `count` layers durable.
+    pub(super) fn commit_truncations(&mut self, count: usize) {
+        for at in 0..count {
+            if let Some(truncation) = self.layers[at].truncation.take() {
+                self.forget_beyond(truncation.len, at + 1);
+            }
+        }
+    }
+
+    /// Keeps a power loss from restoring anything beyond `len` that the file had before or within
+    /// its first `count` layers.
+    pub(super) fn forget_beyond(&mut self, len: usize, count: usize) {
+        for layer in &mut self.layers[..count] {
+            clip(&mut layer.before, len);
+            layer.stored_before = layer.stored_before.min(len);
+            layer.padded_len_before = None;
+        }
+        clip(&mut self.failed, len);
+        clip(&mut self.misplaced, len);
+        self.stray.split_off(&len.div_ceil(SECTOR));
+    }
+}

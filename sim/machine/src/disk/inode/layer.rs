@@ -1,0 +1,66 @@
+//! A batch of changes to a file that are not durable yet.
+
+use super::holes::Holes;
+use crate::disk::SECTOR;
+use squall_history::SimTime;
+use std::collections::BTreeMap;
+
+/// The contents that a sector had before its first change in a [`Layer`].
+pub(super) struct OldSector {
+    pub(super) bytes: Vec<u8>,
+    /// True if the sector was only extended with zeros. That is atomic, so such sectors are kept or
+    /// lost together.
+    pub(super) by_extension: bool,
+}
+
+/// Old contents, by the index of the sector.
+pub(super) type OldSectors = BTreeMap<usize, OldSector>;
+
+/// Removes the bytes of `sectors` that lie beyond the first `len` bytes of the file.
+pub(super) fn clip(sectors: &mut OldSectors, len: usize) {
+    sectors.split_off(&len.div_ceil(SECTOR));
+    if let Some(last) = sectors.get_mut(&(len / SECTOR)) {
+        last.bytes.truncate(len % SECTOR);
+    }
+}
+
+/// Adds the sectors of `newer` that `older` does not have.
+pub(super) fn merge(older: &mut OldSectors, newer: OldSectors) {
+    if older.is_empty() {
+        *older = newer;
+        return;
+    }
+    for (n, old) in newer {
+        older.entry(n).or_insert(old);
+    }
+}
+
+/// A truncation that shortened a file, and what it removed.
+pub(super) struct Truncation {
+    /// The file's new length.
+    pub(super) len: usize,
+    pub(super) tail: Vec<u8>,
+    pub(super) holes: Holes,
+}
+
+/// Either one truncation, or writes and extensions that were made at about the same time, with no
+/// sync between them.
+#[derive(Default)]
+pub(super) struct Layer {
+    /// The number of the file's syncs that began earlier, and so do not cover this layer.
+    pub(super) syncs_before: u64,
+    /// The time of the first change.
+    pub(super) since: SimTime,
+    /// The number of bytes that the file stores without this layer and later ones.
+    pub(super) stored_before: usize,
+    /// The file's previous padded length, if it changed.
+    pub(super) padded_len_before: Option<usize>,
+    pub(super) before: OldSectors,
+    pub(super) truncation: Option<Box<Truncation>>,
+}
+
+impl Layer {
+    pub(super) fn is_empty(&self) -> bool {
+        self.before.is_empty() && self.padded_len_before.is_none()
+    }
+}
