@@ -1,0 +1,21 @@
+# yaml-language-server: $schema=../schema.json
+format: 1
+name: redis-aof
+about: One Redis server that syncs every write, and often rewrites its append-only file.
+binary: redis-server
+install: { packages: [redis-server, python3] }
+args: [redis.conf]
+ports: { client: 6379 }
+ready: Ready to accept connections
+files:
+  redis.conf: |
+    protected-mode no
+    appendonly yes
+    appendfsync always
+    auto-aof-rewrite-min-size 1kb
+events:
+  log-rewritten: Background AOF rewrite finished successfully
+protocol: json-lines
+client:
+  binary: ./redis_client.py
+  workloads: [set]

@@ -1,0 +1,14 @@
+# yaml-language-server: $schema=../schema.json
+format: 1
+name: sqlite-wal
+about: SQLite with a write-ahead log, behind a small HTTP server.
+binary: ./sqlite_server.py
+install: { packages: [python3] }
+args: [wal, full]
+ports: { client: 8080 }
+protocol: http
+http:
+  headers: { Connection: close }
+  set:
+    read: GET /{key}
+    add: PUT /{key}/{value}
