@@ -171,6 +171,7 @@ pub(crate) struct DiskState {
     /// The permissions and times that a process has set.
     attributes: BTreeMap<Node, FileAttributes>,
     change_times: BTreeMap<Node, WallTime>,
+    access_times: BTreeMap<Node, WallTime>,
     /// The targets of the files that are symbolic links.
     link_targets: BTreeMap<Node, String>,
     blocking: VecDeque<Blocking>,
@@ -211,6 +212,7 @@ impl DiskState {
             guarantees: DiskGuarantees::default(),
             attributes: BTreeMap::new(),
             change_times: BTreeMap::new(),
+            access_times: BTreeMap::new(),
             link_targets: BTreeMap::new(),
             blocking: VecDeque::new(),
             next_inode: 1,
@@ -492,6 +494,7 @@ impl DiskState {
         self.dirty.remove(&id);
         self.attributes.remove(&Node::File(id));
         self.change_times.remove(&Node::File(id));
+        self.access_times.remove(&Node::File(id));
         self.link_targets.remove(&Node::File(id));
     }
 
@@ -569,6 +572,7 @@ impl DiskState {
         self.inodes.clear();
         self.attributes.clear();
         self.change_times.clear();
+        self.access_times.clear();
         self.dirty.clear();
         self.link_targets.clear();
         self.wiped = true;

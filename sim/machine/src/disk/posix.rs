@@ -29,6 +29,8 @@ pub struct FileStatus {
     pub attributes: Option<FileAttributes>,
     /// The value of the last [`SimDisk::set_change_time`], if any.
     pub changed: Option<WallTime>,
+    /// The time that [`SimDisk::set_access_time`] has set.
+    pub accessed: Option<WallTime>,
     /// The number of bytes that take disk space, which excludes holes.
     pub allocated: u64,
 }
@@ -65,6 +67,7 @@ impl DiskState {
             len: len as u64,
             links: links as u64,
             attributes: self.attributes.get(&node).copied(),
+            accessed: self.access_times.get(&node).copied(),
             changed: self.change_times.get(&node).copied(),
             allocated: allocated as u64,
         }
@@ -123,6 +126,20 @@ impl SimDisk {
                 .is_none_or(|inode| disk.inodes.contains_key(&inode))
             {
                 disk.change_times.insert(node, time);
+            }
+            Ok(())
+        })
+    }
+
+    /// Like [`SimDisk::set_change_time`], for the time of the last access. Reading does not change it.
+    pub fn set_access_time(&self, id: u64, time: WallTime) -> io::Result<()> {
+        self.with_state(|disk| {
+            let node = node_of(id);
+            if node
+                .inode()
+                .is_none_or(|inode| disk.inodes.contains_key(&inode))
+            {
+                disk.access_times.insert(node, time);
             }
             Ok(())
         })

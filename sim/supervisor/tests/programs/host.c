@@ -109,6 +109,16 @@ CASE(hop_limit_of_one_datagram) {
     SHOW(control[4]);
 }
 
+CASE(access_times) {
+    struct stat status;
+    int fd = create("file", "");
+    MUST(futimens(fd, (struct timespec[]){{1, 2}, {3, 4}}));
+    MUST(futimens(fd, (struct timespec[]){{0, UTIME_OMIT}, {5, 6}}));
+    MUST(write(fd, "x", 1));
+    SHOW(fstat(fd, &status) ?: status.st_atime);
+    SHOW(futimens(fd, (struct timespec[]){{0, -1}, {5, 6}}));
+}
+
 CASE(boot) {
     printf("%ld\n%ld\n", nanos(CLOCK_MONOTONIC) / 1000000000, time(NULL));
     show_line("/proc/sys/kernel/random/boot_id", "");
@@ -126,4 +136,17 @@ CASE(reserve) {
         map(fd, len, PROT_READ, MAP_SHARED);
         MUST(ftruncate(fd, len));
     }
+}
+
+// Permissions would not apply to a native run as root.
+CASE(read_only_directory) {
+    MUST(mkdir("dir", 0700));
+    create("dir/old", "");
+    MUST(chmod("dir", 0500));
+    MUST(link("dir/old", "outside"));
+    SHOW(creat("dir/new", 0600));
+    SHOW(mkdir("dir/new", 0700));
+    SHOW(rename("outside", "dir/new"));
+    SHOW(link("outside", "dir/new"));
+    SHOW(unlink("dir/old"));
 }

@@ -120,6 +120,14 @@ cases! { "host":
     process_files,
     hop_limit_of_one_datagram,
     clock_details,
+    access_times,
+}
+
+#[test]
+fn entries_of_a_read_only_directory_cannot_change() {
+    let lines = run(1, &program("host", "read_only_directory")).0.lines;
+    let denied = lines.iter().filter(|it| it.ends_with("Permission denied"));
+    assert_eq!(denied.count(), 5, "{lines:?}");
 }
 
 cases! { "processes":

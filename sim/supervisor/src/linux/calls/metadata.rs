@@ -49,8 +49,8 @@ fn write_status(k: &Kernel, out: Ptr<stat>, status: Status) -> Reply {
         st_size: status.len as i64,
         st_blksize: BLOCK_SIZE as i64,
         st_blocks: (status.allocated.div_ceil(BLOCK_SIZE) * (BLOCK_SIZE / 512)) as i64,
-        st_atime: seconds,
-        st_atime_nsec: nanos,
+        st_atime: status.accessed.div_euclid(NANOS_PER_SECOND as i64),
+        st_atime_nsec: status.accessed.rem_euclid(NANOS_PER_SECOND as i64),
         st_mtime: seconds,
         st_mtime_nsec: nanos,
         st_ctime: status.changed.div_euclid(NANOS_PER_SECOND as i64),
@@ -167,17 +167,21 @@ pub(super) fn fchownat(
     change_owner(status_at(k, dir.0, path, flags.0)?, [user, group])
 }
 
-/// Sets the modification time. A file has no separate access time.
+/// The access time and the modification time, each in seconds and nanoseconds.
+type Times = [[i64; 2]; 2];
+
 pub(super) fn utime(k: &mut Kernel, path: Text, times: Ptr<libc::utimbuf>) -> Reply {
     let times = k.memory().get_optional(times)?;
-    let time = times.map(|times| [times.modtime, 0]);
-    set_modified(k, libc::AT_FDCWD, path, 0, time)
+    let times = times.map(|times| [[times.actime, 0], [times.modtime, 0]]);
+    set_times(k, libc::AT_FDCWD, path, 0, times)
 }
 
 pub(super) fn futimesat(k: &mut Kernel, dir: Dir, path: Text, times: Ptr<libc::timeval>) -> Reply {
-    match second_time(k, times)? {
-        Some([_, ..0 | 1_000_000_000..]) => Err(Errno::EINVAL.into()),
-        time => set_modified(k, dir.0, path, 0, time),
+    match read_times(k, times)? {
+        times @ (None | Some([[_, 0..1_000_000_000], [_, 0..1_000_000_000]])) => {
+            set_times(k, dir.0, path, 0, times)
+        }
+        Some(_) => Err(Errno::EINVAL.into()),
     }
 }
 
@@ -188,34 +192,35 @@ pub(super) fn utimensat(
     times: Ptr<timespec>,
     flags: AtFlags,
 ) -> Reply {
-    set_modified(k, dir.0, path, flags.0, second_time(k, times)?)
+    set_times(k, dir.0, path, flags.0, read_times(k, times)?)
 }
 
-/// Reads the modification time, which follows the access time, unless `times` is null.
-fn second_time<T: Time>(k: &Kernel, times: Ptr<T>) -> Result<Option<[i64; 2]>, Errno> {
+fn read_times<T: Time>(k: &Kernel, times: Ptr<T>) -> Result<Option<Times>, Errno> {
     let both: Option<[T; 2]> = k.memory().get_optional(times.cast())?;
-    Ok(both.map(|[_, modified]| modified.parts()))
+    Ok(both.map(|both| both.map(T::parts)))
 }
 
-/// Sets the modification time of `path`, or of `dir` if that is null. The default is the present.
-fn set_modified(k: &mut Kernel, dir: i32, path: Text, flags: i32, time: Option<[i64; 2]>) -> Reply {
-    let [seconds, nanos] = time.unwrap_or([0, libc::UTIME_NOW]);
+/// Sets the times of `path`, or of `dir` if that is null. The default is the present.
+fn set_times(k: &mut Kernel, dir: i32, path: Text, flags: i32, times: Option<Times>) -> Reply {
     let location = match path.is_null() {
         true => Location::Descriptor(dir),
         false => locate_with_flags(k, dir, path, flags)?,
     };
-    let modified = match nanos {
-        libc::UTIME_NOW => Some(k.clock.wall() as i64),
-        libc::UTIME_OMIT => None,
-        0..1_000_000_000 => Some(
+    let convert = |[seconds, nanos]: [i64; 2]| match nanos {
+        libc::UTIME_NOW => Ok(Some(k.clock.wall() as i64)),
+        libc::UTIME_OMIT => Ok(None),
+        0..1_000_000_000 => Ok(Some(
             seconds
                 .saturating_mul(NANOS_PER_SECOND as i64)
                 .saturating_add(nanos),
-        ),
-        _ => return Err(Errno::EINVAL.into()),
+        )),
+        _ => Err(Errno::EINVAL),
     };
+    let [accessed, modified] = times.unwrap_or([[0, libc::UTIME_NOW]; 2]);
+    let (accessed, modified) = (convert(accessed)?, convert(modified)?);
     update(k, &location, |status| {
-        status.modified = modified.unwrap_or(status.modified)
+        status.accessed = accessed.unwrap_or(status.accessed);
+        status.modified = modified.unwrap_or(status.modified);
     })
 }
 

@@ -4,8 +4,8 @@ use super::{
     files::{at_once, open_data},
     notify::{report_entry, report_unlinked},
     paths::{
-        Last, directory, host_error, list, locate, open_dir, prepare_change, read_path, resolve,
-        status_of, writable,
+        Last, changeable, directory, host_error, list, locate, open_dir, prepare_change, read_path,
+        resolve, status_of, writable,
     },
 };
 use crate::linux::{
@@ -25,6 +25,7 @@ pub(super) fn initialize(k: &mut Kernel, status: Status, mode: u32) -> Result<()
     let is_link = mode & libc::S_IFMT == libc::S_IFLNK;
     k.fs.store(Status {
         mode: if is_link { mode } else { mode & !umask },
+        accessed: k.clock.wall() as i64,
         ..status.modified_at(k.clock.wall())
     })
 }
@@ -181,7 +182,7 @@ pub(super) fn renameat2(
     if texts[1].ends_with('/') && !source.is_dir() {
         return Err(Errno::ENOTDIR.into());
     }
-    let ((disk, old), (_, new)) = (prepare_change(k, &from)?, writable(k, &to)?);
+    let ((disk, old), (_, new)) = (prepare_change(k, &from)?, changeable(k, &to)?);
     let replaced = status_of(k, &to).ok();
     match (flags, replaced) {
         (libc::RENAME_NOREPLACE, Some(_)) => return Err(Errno::EEXIST.into()),
@@ -212,7 +213,7 @@ pub(super) fn linkat(
     if paths.texts[1].ends_with('/') {
         return Err(Errno::ENOENT.into());
     }
-    let ((disk, old), (_, new)) = (prepare_change(k, &paths.from)?, writable(k, &paths.to)?);
+    let ((disk, old), (_, new)) = (writable(k, &paths.from)?, prepare_change(k, &paths.to)?);
     disk.hard_link(old, new)?;
     k.fs.notifier.report(paths.source.id(), libc::IN_ATTRIB, "");
     entry_changed(k, &paths.to, paths.source, libc::IN_CREATE)?;

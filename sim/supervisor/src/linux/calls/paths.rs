@@ -180,7 +180,7 @@ pub(super) fn wait_for(k: &mut Kernel, volume: Volume) -> Reply<()> {
     }
 }
 
-/// Like [`writable`], but first waits for the time that a change there takes.
+/// Like [`changeable`], but first waits for the time that a change there takes.
 pub(super) fn prepare_change<'l>(
     k: &mut Kernel,
     location: &'l Location,
@@ -188,7 +188,20 @@ pub(super) fn prepare_change<'l>(
     if let Location::Writable(volume, _) = location {
         wait_for(k, *volume)?;
     }
-    Ok(writable(k, location)?)
+    Ok(changeable(k, location)?)
+}
+
+/// Like [`writable`], but the permissions of the directory must also allow a change of its entries.
+pub(super) fn changeable<'l>(
+    k: &Kernel,
+    location: &'l Location,
+) -> Result<(SimDisk, &'l str), Errno> {
+    let (disk, path) = writable(k, location)?;
+    let dir = disk.status(path.rsplit_once('/').map_or("", |(dir, _)| dir));
+    match dir.map(Status::from) {
+        Ok(dir) if dir.is_dir() && dir.mode & 0o300 != 0o300 => Err(Errno::EACCES),
+        _ => Ok((disk, path)),
+    }
 }
 
 /// Converts an error of the host's file system. A lack of resources there ends the run, because it

@@ -108,6 +108,8 @@ impl FileSystem {
         let disk = self.volume(status.volume.ok_or(Errno::EROFS)?);
         disk.set_attributes(status.inode, attributes)
             .map_err(errno_of)?;
+        disk.set_access_time(status.inode, WallTime(status.accessed))
+            .map_err(errno_of)?;
         disk.set_change_time(status.inode, WallTime(status.changed))
             .map_err(errno_of)
     }

@@ -25,6 +25,8 @@ pub(crate) struct Status {
     pub(crate) modified: i64,
     /// The time of the last change to the contents or the metadata, in the same unit.
     pub(crate) changed: i64,
+    /// The access time, in the same unit. As with `noatime`, reading does not change it.
+    pub(crate) accessed: i64,
 }
 
 impl Status {
@@ -46,6 +48,7 @@ impl Status {
             len,
             allocated: len,
             changed: Status::INSTALLED_AT,
+            accessed: Status::INSTALLED_AT,
             modified: Status::INSTALLED_AT,
         }
     }
@@ -90,6 +93,7 @@ impl From<FileStatus> for Status {
             links: status.links,
             len,
             allocated: if status.is_dir { len } else { status.allocated },
+            accessed: status.accessed.map_or(Status::INSTALLED_AT, |time| time.0),
             changed: status.changed.map_or(Status::INSTALLED_AT, |time| time.0),
             modified: status
                 .attributes
