@@ -41,6 +41,7 @@ CASE(scheduling) {
     SHOW(sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){0}));
     SHOW(sched_setscheduler(0, SCHED_OTHER, &(struct sched_param){1}));
     SHOW(sched_setscheduler(0, SCHED_FIFO, &(struct sched_param){0}));
+    SHOW(sched_getscheduler(getppid()) >= 0);
     SHOW(sched_getscheduler(-1));
     SHOW(sched_getscheduler(INT_MAX));
     SHOW(getpriority(9, 0));

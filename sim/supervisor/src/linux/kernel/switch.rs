@@ -1,7 +1,7 @@
 //! The current process, its children and its threads.
 
 use super::{
-    family::{Change, Member},
+    family::{Change, INIT, Member},
     process::UserProcess,
     settings::Settings,
     state::Kernel,
@@ -50,6 +50,7 @@ impl Kernel {
     pub(crate) fn settings_of(&self, id: u32) -> Option<Settings> {
         match self.thread_index(id) {
             Some(index) => Some(self.threads[index].settings),
+            None if id == INIT => Some(Settings::first("init", self.cpus)),
             None => Some(self.family.get(&id)?.settings),
         }
     }
