@@ -11,6 +11,7 @@ mod cli;
 mod compat;
 mod determinism;
 mod docs;
+mod empty_runs;
 mod fail_fast;
 mod faults;
 mod formats;

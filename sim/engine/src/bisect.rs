@@ -23,9 +23,15 @@ use std::{
 use worktree::{Worktree, git};
 
 /// A script that builds the program and replays the plans in `$PLANS`. It exits with the code of
-/// the first replay that fails, or with 125 if the build fails.
+/// the first replay that fails, or with 125 if the build fails. A plan may expose a bug during
+/// startup, so early faults do not make its replay fail.
 const REPLAY: &str = r#"(eval "$BUILD") || exit 125
-for plan in "$PLANS"/*; do "$BINARY" replay "$plan" || exit; done"#;
+for plan in "$PLANS"/*; do
+  "$BINARY" replay "$plan" && continue
+  code=$?
+  [ $code = 4 ] || exit $code
+  "$BINARY" replay "$plan" --json | grep -q '"fingerprint":"unknown/early-faults"' || exit 4
+done"#;
 
 /// The exit codes of `replay` that count as a failure: a violation, nondeterminism and a crash of
 /// the harness.

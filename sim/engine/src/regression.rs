@@ -48,12 +48,17 @@ pub(crate) fn is_weak(settings: &Regression) -> bool {
 pub(crate) const DIR: &str = "scenarios/regressions";
 
 /// Returns the reason why passing `attempts` prove nothing, if the plan's faults no longer take
-/// effect. The records must come from [`attempt_record`].
+/// effect or every attempt is an empty run. The records must come from [`attempt_record`].
 pub fn ineffective_faults(
     plan: &Plan,
     regression: &Regression,
     attempts: &[Record],
 ) -> Option<String> {
+    if let Some(first) = attempts.first()
+        && attempts.iter().all(Record::is_empty_run)
+    {
+        return Some(first.main_reason().to_string());
+    }
     let is_idle = |id: &&str| !attempts.iter().any(|run| run.named.contains_key(*id));
     let all: Vec<&str> = plan.planned_faults().iter().map(|f| &*f.id).collect();
     let idle = match &regression.faults {
@@ -73,7 +78,7 @@ pub fn ineffective_faults(
 }
 
 /// Returns the record that stands for a regression's `attempts`, of which there is at least one: the
-/// last that did not pass, or else the first. It has their total cost.
+/// last that did not pass, or else the first that tested something. It has their total cost.
 pub(crate) fn combine(plan: &Plan, regression: &Regression, mut attempts: Vec<Record>) -> Record {
     let cpu_s = round_cpu_s(attempts.iter().map(|record| record.cpu_s).sum());
     let reason = ineffective_faults(plan, regression, &attempts);
@@ -83,9 +88,10 @@ pub(crate) fn combine(plan: &Plan, regression: &Regression, mut attempts: Vec<Re
             ..attempts.swap_remove(index)
         };
     }
+    let tested = attempts.iter().position(|run| !run.is_empty_run());
     let mut record = Record {
         cpu_s,
-        ..attempts.swap_remove(0)
+        ..attempts.swap_remove(tested.unwrap_or(0))
     };
     // With a list of required faults, the others are allowed to have no effect.
     record.missed.retain(|fault| {

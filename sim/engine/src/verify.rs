@@ -203,7 +203,7 @@ pub fn verify(
 
     let (excused, failed): (Vec<_>, Vec<_>) = (0..)
         .zip(&records)
-        .filter(|(_, record)| record.verdict != RunStatus::Valid)
+        .filter(|(_, record)| record.verdict != RunStatus::Valid && !record.is_empty_run())
         .partition(|(_, record)| !has_bug(record) && known.covers(record));
     let mut failures = BTreeMap::new();
     for (_, record) in &failed {
@@ -222,13 +222,14 @@ pub fn verify(
             .iter()
             .any(|target| record.is_examined(&target.violation.checker))
     };
-    let timings = (records.len() - excused.iter().filter(|(_, r)| may_hide(r)).count()) as u64;
+    let tested = records.iter().filter(|run| !run.is_empty_run()).count();
+    let timings = (tested - excused.iter().filter(|(_, r)| may_hide(r)).count()) as u64;
     let conclusion = match example {
         Some((_, record)) if has_bug(record) => Conclusion::NotFixed,
         Some((_, record)) if record.verdict == RunStatus::Invalid => Conclusion::FailsDifferently,
         Some((_, record)) => Conclusion::Unknown(single_line(record.main_reason())),
         None if records.is_empty() => Conclusion::Unknown("no run finished".to_string()),
-        None if timings == 0 => {
+        None if timings == 0 && tested > 0 => {
             Conclusion::Unknown("a known failure may hide the bug in every timing".to_string())
         }
         None => ineffective_faults(&plan, &before, &records)

@@ -26,6 +26,8 @@ const SECOND: Duration = Duration::from_secs(1);
 /// A store that serves one connection at a time, and saves all its data for each write.
 async fn serve(addr: SocketAddr, is_primary: bool) -> io::Result<()> {
     if !is_primary {
+        // An open port shows that the node is ready.
+        let _unused = TcpListener::bind(SocketAddr::new(addr.ip(), 9)).await?;
         return std::future::pending().await;
     }
     let listener = TcpListener::bind(addr).await?;

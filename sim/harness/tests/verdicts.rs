@@ -427,3 +427,47 @@ fn a_harness_states_its_profile() {
     let error = parse("faults: [{ at: 1s, pause: { target: n1, for: 1s } }]").err();
     assert!(error.unwrap().contains("`unsupported_fault`"));
 }
+
+#[test]
+fn a_node_that_neither_listens_nor_sends_is_not_ready() {
+    for (working_boots, expect) in [
+        (0, "n2 never became ready"),
+        (1, "not-rejoined"),
+        (2, "Valid"),
+    ] {
+        let boots = Arc::new(Mutex::new(0..));
+        let harness = register(2).service(move |node: Node| {
+            let hangs = node.id() == 2 && boots.lock().unwrap().next() >= Some(working_boots);
+            async move {
+                match hangs {
+                    true => std::future::pending().await,
+                    false => serve(node, Some).await,
+                }
+            }
+        });
+        let body = "cluster: { nodes: 2 }\nworkloads: [mixed: { clients: 2, think: 100ms }]\n\
+                    faults: [{ at: 500ms, restart: { target: n2 } }]";
+        let verdict = format!("{:?}", check(harness, "liveness", body).0);
+        assert!(verdict.contains(expect), "{verdict}");
+    }
+}
+
+#[test]
+fn a_checker_with_nothing_to_compare_does_not_make_a_run_valid() {
+    for (responds, expect) in [
+        (true, "only n1 reported"),
+        (false, "no operation succeeded"),
+    ] {
+        let harness = register(2).service(move |node: Node| {
+            if node.id() == 1 {
+                node.state_probe(|| (0, 0));
+            }
+            serve(node, move |value| responds.then_some(value))
+        });
+        let body = "workloads: [mixed: { clients: 1, think: 300ms }]";
+        let history = simulate(&harness.pack(), body).unwrap();
+        let results = squall_judge::check_history(&history, &["replicas-equal".into()], &[]);
+        let verdicts = format!("{:?}", results.verdicts);
+        assert!(verdicts.contains(expect), "{verdicts}");
+    }
+}

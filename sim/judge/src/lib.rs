@@ -41,6 +41,9 @@ mod available;
 mod collect;
 mod compat;
 mod disk_errors;
+mod early_faults;
+mod empty_run;
+mod failing_writes;
 mod leaderless;
 mod leadership;
 mod liveness;
@@ -51,6 +54,7 @@ mod never;
 mod no_panic;
 mod prompt;
 mod quorum_writes;
+mod readiness;
 mod renamed;
 mod replicas_equal;
 mod results;
@@ -59,12 +63,16 @@ mod verdict;
 
 pub use collect::{collect_violations, set_aside};
 pub use compat::*;
+pub use early_faults::EARLY_FAULTS_ALLOWED;
+pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, check_empty_run};
+pub use failing_writes::{failing_writes, frequent_errors};
 pub use leadership::{Elections, LEADERSHIP_DUE};
 pub use liveness::FINAL_STATE_MISSING;
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use named_model::check_with_model;
 pub use quorum_writes::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
+pub use readiness::{NEVER_READY, NOT_REJOINED};
 pub use renamed::{
     RENAMED_KINDS, current_fingerprint, current_kind, former_fingerprint, former_kind,
 };

@@ -1,10 +1,10 @@
 //! The `liveness` checker: within a time limit after all faults are healed, every client completes
 //! an operation successfully, a write succeeds, leadership settles, and every running replica
-//! catches up.
+//! is ready and catches up.
 
 use crate::{
     Checker, Verdict, disk_errors::DiskErrors, leaderless::no_leader_hint,
-    leadership::check_leadership,
+    leadership::check_leadership, readiness::check_readiness,
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::{
@@ -91,11 +91,10 @@ fn check(view: &View<'_>) -> Verdict {
         return violation;
     }
     let replicas = check_replicas(view, nodes, within, deadline);
-    if replicas == Verdict::Valid {
-        writes
-    } else {
-        replicas
-    }
+    // Of equally bad verdicts, this selects the last.
+    let all = [writes, check_readiness(view), replicas].into_iter();
+    all.max_by_key(Verdict::kind)
+        .expect("the list is not empty")
 }
 
 /// Checks that `nodes`, which were running after the faults were healed, are still running and have

@@ -1,6 +1,9 @@
 //! Runs all checkers on a history and collects their verdicts.
 
-use crate::{Checker, PRECONDITION, Verdict, VerdictKind, all_checkers, check_all, worst_verdict};
+use crate::{
+    Checker, PRECONDITION, Verdict, VerdictKind, all_checkers, check_all, check_empty_run,
+    worst_verdict,
+};
 use squall_history::{Entry, RunStats, View};
 
 /// The verdicts and statistics of one run.
@@ -19,6 +22,7 @@ pub struct CheckResults {
 ///
 /// `own` lists the service-specific checkers, which run before the service-independent ones. If
 /// none of the named checkers applies, their verdicts are `unknown`, because nothing was verified.
+/// A run that [tested nothing](check_empty_run) gets an additional `unknown` verdict.
 ///
 /// See the [crate documentation](crate) for an example.
 pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]) -> CheckResults {
@@ -45,6 +49,7 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
         true => not_applicable.retain(|name| verdicts.iter().all(|(checked, _)| checked != name)),
         false => verdicts.retain(|(name, _)| !not_applicable.contains(name)),
     }
+    verdicts.extend(check_empty_run(history, &verdicts));
     CheckResults {
         verdicts,
         not_applicable,

@@ -101,6 +101,12 @@ impl Machine {
         self.lock().1.net.refuse(host.0, enable);
     }
 
+    /// Returns whether the process of `host` listens on any TCP port.
+    pub fn is_listening(&self, host: HostId) -> bool {
+        self.incarnation(host)
+            .is_some_and(|incarnation| self.lock().1.net.is_listening(host.0, incarnation))
+    }
+
     /// Resets every connection between two hosts at both ends, and returns the number of
     /// connections.
     pub fn reset_connections(&self, a: HostId, b: HostId) -> usize {

@@ -24,6 +24,8 @@ pub struct SweepContext {
     pub swarms: BTreeMap<String, Vec<String>>,
     /// Whether coverage gaps fail the sweep (`--strict`).
     pub strict: bool,
+    /// Whether this is one shard of a larger sweep.
+    pub is_shard: bool,
     /// The reason why some runs are missing: an interrupt, an internal error, or missing results
     /// from one shard of the sweep. Runs that were skipped because a budget ran out do not set this
     /// field.

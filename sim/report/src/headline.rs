@@ -44,8 +44,11 @@ impl Sweep {
     /// the failure rate.
     pub fn summary(&self) -> String {
         let (runs, failed) = (self.runs(), self.failures().len());
-        let known = self.known_runs();
-        let mut text = format!("{} passed, {failed} failed", runs - failed - known);
+        let (known, empty) = (self.known_runs(), self.empty_runs());
+        let mut text = format!("{} passed, {failed} failed", runs - failed - known - empty);
+        if empty > 0 {
+            text.push_str(&format!(", {empty} tested nothing"));
+        }
         if known > 0 {
             text.push_str(&format!(", {}", count(known as u64, "known failure")));
         }
@@ -53,6 +56,7 @@ impl Sweep {
         for (kind, one, many) in [
             ("mute-canary", "canary not caught", "canaries not caught"),
             ("undecided-canary", "canary undecided", "canaries undecided"),
+            ("untested", "scenario untested", "scenarios untested"),
             ("not-run", "scenario not run", "scenarios not run"),
             ("coverage-gap", "coverage gap", "coverage gaps"),
         ] {
@@ -78,6 +82,7 @@ impl Sweep {
         text.push('.');
         // Canaries are meant to fail, so their runs are excluded from the failure rate.
         let trials: u64 = self.tallies().map(|tally| tally.non_canary_runs).sum();
+        let trials = trials - empty as u64;
         if failed + known == 0 && trials >= RUNS_FOR_BOUND {
             // The rule of three (Hanley and Lippman-Hand 1983).
             text.push_str(&format!(
@@ -119,6 +124,7 @@ impl Sweep {
             .into_iter()
             .filter_map(warning)
             .chain(known_misses)
+            .chain(self.empty_run_warnings())
             .collect()
     }
 

@@ -63,6 +63,7 @@ mod tally;
 mod testing;
 mod trace;
 mod traffic;
+mod untested;
 mod writers;
 
 pub use binaries::BinaryDetails;

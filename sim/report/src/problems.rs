@@ -13,6 +13,7 @@ pub struct Problem {
     /// * `mute-canary`: no seed of a canary scenario found its planted bug.
     /// * `undecided-canary`: a canary has not found its planted bug, but not all its seeds ran.
     /// * `not-run`: a scenario has no runs.
+    /// * `untested`: every run of a scenario tested nothing.
     /// * `coverage-gap`: a scenario did not test something that it was meant to test.
     /// * `incomplete`: some or all of the sweep's runs are missing.
     pub kind: &'static str,
@@ -37,7 +38,7 @@ impl Sweep {
             message,
             command: None,
         };
-        let mut all = Vec::new();
+        let mut all = self.untested_scenarios();
         let missed = self.missed_canaries().into_iter();
         for canary in missed.filter(|canary| self.known_miss(canary).is_none()) {
             let checker = canary.canary.as_deref().unwrap_or_default();
@@ -90,7 +91,7 @@ impl Sweep {
     /// Returns each coverage gap that makes [`Sweep::has_full_coverage`] false, as (scenario,
     /// message).
     pub(crate) fn gap_messages(&self) -> Vec<(&str, String)> {
-        let mut gaps = Vec::new();
+        let mut gaps = self.barely_tested();
         let events = self.missing_events().into_iter();
         for (scenario, event) in events.filter(|(name, _)| !self.may_miss_event(name)) {
             gaps.push((

@@ -3,13 +3,16 @@
 use crate::{RunReport, cause, renamed};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
-use squall_history::{Latency, OpCounts, Recovery};
-use squall_judge::{Verdict, VerdictKind, Witness};
+use squall_history::{Entry, Latency, OpCounts, Recovery};
+use squall_judge::{EARLY_FAULTS, EMPTY_RUN, Verdict, VerdictKind, Witness};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The version of the record format. Version 1 differs in that it sets the `met` (passed) field to
 /// false for every canary run that found no violation.
 pub const FORMAT: u32 = 2;
+
+/// The key in [`Record::reasons`] of the note that nearly all writes failed.
+const FAILING_WRITES: &str = "failing-writes";
 
 /// The final status of a run: its verdict, or the reason why it has none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -59,7 +62,8 @@ impl RunStatus {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TestResult {
     /// The run passed. A run of a canary scenario has this result if it did not expose the planted
-    /// bug, because another seed may still expose the bug.
+    /// bug, because another seed may still expose the bug. So does an
+    /// [empty run](Record::is_empty_run), because another seed may test more.
     Met,
     /// The run belongs to a canary scenario, and the expected checker found the planted bug.
     Caught,
@@ -105,7 +109,8 @@ pub struct Record {
     /// The final status.
     pub verdict: RunStatus,
     /// Whether the run counts as passed. A canary run passes even if it finds no violation, because
-    /// only one seed needs to find the planted bug.
+    /// only one seed needs to find the planted bug. An [empty run](Record::is_empty_run) does not fail
+    /// by itself either.
     pub met: bool,
     /// For a canary scenario, the checker that should find the planted bug and whether it did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -113,7 +118,8 @@ pub struct Record {
     /// Each checker's verdict: `valid`, `invalid` or `unknown`.
     pub checkers: BTreeMap<String, String>,
     /// The reason for each verdict other than `valid`, by checker. A sweep adds the violations that
-    /// follow a checker's first one, by `CHECKER/KIND/CAUSE`.
+    /// follow a checker's first one, by `CHECKER/KIND/CAUSE`. A valid run may have a note under
+    /// `failing-writes`.
     #[serde(default, with = "renamed")]
     pub reasons: BTreeMap<String, String>,
     /// The key that groups failures with the same probable cause: `CHECKER/KIND`, followed by
@@ -276,12 +282,12 @@ impl Record {
             checker: checker.to_string(),
             caught: r.violated().contains(&checker),
         });
-        Record {
+        let mut record = Record {
             format: FORMAT,
             scenario: r.scenario.clone(),
             seed: r.seed.clone(),
             verdict,
-            met: TestResult::of(verdict, canary.as_ref().map(|c| c.caught)) != TestResult::Failed,
+            met: false,
             canary,
             checkers: r
                 .verdicts
@@ -346,7 +352,43 @@ impl Record {
             recovery: r.facts.recovery.clone(),
             made: None,
             kept: None,
+        };
+        record.met = record.test_result() != TestResult::Failed;
+        record
+    }
+
+    /// Returns whether the run is `unknown` only because it
+    /// [tested nothing](squall_judge::check_empty_run).
+    pub fn is_empty_run(&self) -> bool {
+        self.is_unknown_by(EMPTY_RUN) || self.is_unknown_by(EARLY_FAULTS)
+    }
+
+    fn is_unknown_by(&self, name: &str) -> bool {
+        self.verdict == RunStatus::Unknown && self.group().strip_prefix("unknown/") == Some(name)
+    }
+
+    /// Makes the run valid if its only flaw is that its faults preceded the service's first work.
+    /// This is for a plan that is known to have exposed a bug.
+    pub fn allow_early_faults(&mut self) {
+        if self.is_unknown_by(EARLY_FAULTS) {
+            (self.verdict, self.fingerprint) = (RunStatus::Valid, None);
+            self.checkers.remove(EARLY_FAULTS);
+            self.reasons.remove(EARLY_FAULTS);
         }
+    }
+
+    /// Adds a note to a valid run if nearly all writes in its `history` failed.
+    pub fn note_failing_writes(&mut self, history: &[Entry]) {
+        if self.verdict == RunStatus::Valid
+            && self.ops.fail + self.ops.info > 0
+            && let Some(note) = squall_judge::failing_writes(history)
+        {
+            self.reasons.insert(FAILING_WRITES.to_string(), note);
+        }
+    }
+
+    pub(crate) fn failing_writes(&self) -> Option<&str> {
+        self.reasons.get(FAILING_WRITES).map(String::as_str)
     }
 
     /// Returns whether the fault called `name` took effect. `name` is either a fault kind or the id
@@ -494,6 +536,9 @@ impl Record {
 
     /// Returns whether the run passed, failed or found a canary's planted bug.
     pub fn test_result(&self) -> TestResult {
+        if self.is_empty_run() {
+            return TestResult::Met;
+        }
         TestResult::of(self.verdict, self.canary.as_ref().map(|c| c.caught))
     }
 

@@ -328,13 +328,13 @@ impl Sweep {
     }
 
     /// Returns the events that a scenario lists under `sometimes` but that never occurred, as
-    /// (scenario, event). Only scenarios with at least 20 `valid` or `invalid` runs are included.
+    /// (scenario, event). Only scenarios with at least 20 valid, invalid or empty runs are included.
     pub fn missing_events(&self) -> Vec<(&str, &str)> {
         self.never_happened(|runs| runs >= SEEDS_FOR_SOMETIMES)
     }
 
     /// Returns the events that a scenario lists under `sometimes` but that have not occurred yet,
-    /// as (scenario, event). Only scenarios with 1 to 19 `valid` or `invalid` runs are included,
+    /// as (scenario, event). Only scenarios with 1 to 19 valid, invalid or empty runs are included,
     /// which is too few for [`Sweep::missing_events`] to report them.
     pub fn pending_events(&self) -> Vec<(&str, &str)> {
         self.never_happened(|runs| runs > 0 && runs < SEEDS_FOR_SOMETIMES)
@@ -344,7 +344,8 @@ impl Sweep {
         let mut never = Vec::new();
         for s in &self.selected {
             let tally = self.tally(&s.scenario);
-            if counts(tally.count(RunStatus::Valid) + tally.count(RunStatus::Invalid)) {
+            let decided = tally.count(RunStatus::Valid) + tally.count(RunStatus::Invalid);
+            if counts(decided + tally.empty_runs()) {
                 never.extend(
                     s.sometimes
                         .iter()
@@ -456,19 +457,11 @@ impl Sweep {
     }
 
     /// Returns whether the sweep has no coverage gap. A gap is a `sometimes` event that never
-    /// occurred, a fault that never fired, a kind of operation that never succeeded, or a checker
-    /// that never reached a verdict. Gaps in a swarm do not count while chance can explain them.
+    /// occurred, a fault that never fired, a kind of operation that never succeeded, a checker
+    /// that never reached a verdict, or a scenario that tested almost nothing. Gaps in a swarm do
+    /// not count while chance can explain them.
     pub fn has_full_coverage(&self) -> bool {
-        let mut idle = self.checkers_without_verdict().into_iter();
-        self.missing_events()
-            .iter()
-            .all(|(scenario, _)| self.may_miss_event(scenario))
-            && self
-                .unfired_faults()
-                .iter()
-                .all(|(scenario, fault)| self.may_miss_fault(scenario, fault))
-            && self.verbs_without_success().is_empty()
-            && idle.all(|(_, _, runs)| runs < SEEDS_FOR_SOMETIMES)
+        self.gap_messages().is_empty()
     }
 
     /// Returns whether chance can explain that an event never occurred in `scenario`.

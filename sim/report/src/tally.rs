@@ -6,6 +6,9 @@ use squall_history::OpCounts;
 use squall_judge::VerdictKind;
 use std::collections::{BTreeMap, BTreeSet};
 
+/// The kind of fault that a phase without load is planned as.
+const IDLE_PHASE: &str = "load-idle";
+
 /// A seed in sortable form: its numeric value if it is a number, and otherwise its text.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Seed(Option<u64>, Box<str>);
@@ -33,6 +36,8 @@ pub(crate) struct RunSummary {
     pub(crate) test_result: TestResult,
     /// True if the run failed, but only in known ways.
     pub(crate) is_known: bool,
+    /// True if the run tested nothing, and is not the run of a canary.
+    pub(crate) is_empty: bool,
     pub(crate) cpu_ms: u32,
     digest: Box<str>,
     pub(crate) saved_dir: Option<Box<str>>,
@@ -103,6 +108,13 @@ pub(crate) struct Tally {
     pub(crate) known: BTreeMap<(usize, String), KnownRuns>,
     /// The number of runs that are not canary runs.
     pub(crate) non_canary_runs: u64,
+    /// The empty run with the lowest seed.
+    pub(crate) empty_example: Option<Record>,
+    /// The number of runs that are not empty, and in which a fault took effect.
+    pub(crate) runs_with_tested_faults: usize,
+    pub(crate) runs_with_failing_writes: usize,
+    /// The run with the lowest seed among those in which nearly all writes failed.
+    pub(crate) writes_example: Option<Record>,
     pub(crate) ok: u64,
     /// The total virtual time of all runs, in milliseconds. This and the following sums are
     /// integers, so that they do not depend on the order of runs.
@@ -149,6 +161,16 @@ fn count(into: &mut BTreeMap<String, Frequency>, from: &BTreeMap<String, u64>, i
     }
 }
 
+/// Makes `record` the example, unless that has a lower seed.
+fn offer_example(example: &mut Option<Record>, record: &Record) {
+    if example
+        .as_ref()
+        .is_none_or(|it| Seed::of(&record.seed) < Seed::of(&it.seed))
+    {
+        *example = Some(record.clone());
+    }
+}
+
 impl Tally {
     /// Adds a run. `matches` is empty unless the run failed only in known ways.
     pub(crate) fn add(&mut self, record: Record, matches: Vec<Match>) -> AddResult {
@@ -191,7 +213,7 @@ impl Tally {
         };
         if let Some(summary) = self.runs.get_mut(&seed) {
             (summary.verdict, summary.test_result) = (record.verdict, record.test_result());
-            summary.is_known = false;
+            (summary.is_known, summary.is_empty) = (false, false);
         }
         self.remove_known(&seed);
         self.full_records.insert(seed, record);
@@ -224,6 +246,30 @@ impl Tally {
     /// Returns the number of runs that failed only in known ways.
     pub(crate) fn known_runs(&self) -> usize {
         self.runs.values().filter(|run| run.is_known).count()
+    }
+
+    pub(crate) fn empty_runs(&self) -> usize {
+        self.runs.values().filter(|run| run.is_empty).count()
+    }
+
+    /// Counts what the run tested, and returns whether it is empty.
+    fn count_evidence(&mut self, record: &Record) -> bool {
+        let is_empty = record.is_empty_run() && record.canary.is_none();
+        if is_empty {
+            offer_example(&mut self.empty_example, record);
+        } else if record.faults.keys().any(|kind| kind != IDLE_PHASE) {
+            self.runs_with_tested_faults += 1;
+        }
+        if record.failing_writes().is_some() {
+            self.runs_with_failing_writes += 1;
+            offer_example(&mut self.writes_example, record);
+        }
+        is_empty
+    }
+
+    /// Returns whether a fault other than an idle phase took effect in any run.
+    pub(crate) fn has_faults(&self) -> bool {
+        self.faults.keys().any(|kind| kind != IDLE_PHASE)
     }
 
     fn insert(&mut self, seed: Seed, record: Record, matches: Vec<Match>) {
@@ -268,6 +314,7 @@ impl Tally {
         let summary = RunSummary {
             verdict,
             test_result,
+            is_empty: self.count_evidence(&record),
             is_known: !matches.is_empty(),
             cpu_ms: thousandths(record.cpu_s) as u32,
             digest: record.digest.as_str().into(),

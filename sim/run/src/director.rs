@@ -469,6 +469,10 @@ impl Director {
         for never in &self.context.plan.never {
             self.context.record(EntryKind::Never(never.limit()));
         }
+        if self.context.plan.allow_early_faults {
+            let event = squall_judge::EARLY_FAULTS_ALLOWED;
+            self.context.record(EntryKind::Event { event, node: None });
+        }
         self.apply_zones();
         let membership = &self.interpreter.membership;
         membership

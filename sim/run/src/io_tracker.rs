@@ -43,6 +43,8 @@ struct IoState {
     targets: BTreeMap<ClientId, NodeId>,
     /// The number of times each client has written to a connection.
     sends: BTreeMap<ClientId, u64>,
+    /// The nodes that have sent data. The value is true if the current process has.
+    senders: BTreeMap<NodeId, bool>,
     restarted: BTreeSet<NodeId>,
     read_after_restart: BTreeSet<NodeId>,
     peer_messages: bool,
@@ -82,7 +84,13 @@ impl IoTracker {
                     Observation::Booted {
                         incarnation: 2.., ..
                     },
-            } => _ = self.seen().restarted.insert(*node),
+            } => {
+                let mut seen = self.seen();
+                seen.restarted.insert(*node);
+                seen.senders
+                    .entry(*node)
+                    .and_modify(|current| *current = false);
+            }
             _ => {}
         }
     }
@@ -99,6 +107,9 @@ impl IoTracker {
     }
 
     fn sent(&self, from: HostId, to: HostId) {
+        if let Ok(node) = from.node(self.nodes) {
+            self.seen().senders.insert(node, true);
+        }
         let Err(client) = from.node(self.nodes) else {
             return;
         };
@@ -118,6 +129,16 @@ impl IoTracker {
     /// Returns how many times the client has written to a connection.
     pub(crate) fn sends(&self, client: ClientId) -> u64 {
         self.seen().sends.get(&client).copied().unwrap_or(0)
+    }
+
+    /// Returns whether any process of the node has written to a connection.
+    pub(crate) fn has_sent(&self, node: NodeId) -> bool {
+        self.seen().senders.contains_key(&node)
+    }
+
+    /// Returns whether the node's latest process has written to a connection.
+    pub(crate) fn has_sent_since_boot(&self, node: NodeId) -> bool {
+        self.seen().senders.get(&node) == Some(&true)
     }
 
     /// Returns the events to record at the end of the run.

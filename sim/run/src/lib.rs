@@ -129,6 +129,7 @@ mod target_tracker;
 mod time_limits;
 mod timeouts;
 mod trace;
+mod unready;
 mod write_recovery;
 
 pub use binary_recorder::BinaryRecorder;

@@ -30,6 +30,8 @@ pub(crate) struct NodeState {
     /// True if faults may start the node even after its removal from the cluster.
     pub(crate) may_return: bool,
     pub(crate) boots: u32,
+    /// True from a call to [`Lifecycle::restart_soon`] until the next boot.
+    pub(crate) awaits_restart: bool,
     requested_restarts: u32,
     /// True while a fault makes the disk return errors or, for a binary, makes it full.
     is_failing: bool,
@@ -52,6 +54,7 @@ impl NodeState {
     pub(crate) fn begin_boot(&mut self) {
         self.starting = None;
         self.boots += 1;
+        self.awaits_restart = false;
         self.has_failed = self.is_failing;
     }
 
@@ -82,7 +85,7 @@ impl Lifecycle {
     ///
     /// A rolling restart waits for a node to be ready before it stops the next one. If an initial
     /// node never becomes ready although no fault explains that, the run is aborted with the text
-    /// that `diagnosis` returns.
+    /// that `diagnosis` returns. A run that ends while a node is not ready is not valid.
     pub fn set_starting(&self, diagnosis: impl Fn() -> String + Send + 'static) {
         self.state.lock().starting = Some(Box::new(diagnosis));
     }
@@ -172,6 +175,7 @@ impl Lifecycle {
     /// Requests that the node be restarted one second after the exit that is about to happen, even
     /// while faults are active.
     pub fn restart_soon(&self) {
+        self.state.lock().awaits_restart = true;
         let boot = self.state.lock().boots;
         self.restarts.push(self.context.now(), self.node, boot);
     }

@@ -1,6 +1,6 @@
 //! The last phase of a run, in which replicas converge and report their final state.
 
-use crate::{context::RunContext, membership::Membership};
+use crate::{context::RunContext, membership::Membership, unready::unready_nodes};
 use squall_history::{EntryKind, SimTime};
 use squall_judge::FINAL_STATE_MISSING;
 use std::time::Duration;
@@ -8,8 +8,8 @@ use std::time::Duration;
 /// The interval at which the replicas' states are compared.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Waits until all running replicas have the same state or the deadline passes, then records the
-/// state of each.
+/// Waits until all running replicas are ready and have the same state, or the deadline passes. Then
+/// records the state of each.
 pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadline: SimTime) {
     loop {
         membership.query_final_states(deadline).await;
@@ -17,7 +17,11 @@ pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadli
         let settled = finals
             .iter()
             .all(|(_, saw)| saw.is_some() && *saw == finals[0].1);
-        if settled || context.now() >= deadline {
+        let reporting = finals.iter().filter(|(_, saw)| saw.is_some());
+        let reporting = Vec::from_iter(reporting.map(|(node, _)| *node));
+        let unready = unready_nodes(context, membership, &reporting);
+        if (settled && unready.is_empty()) || context.now() >= deadline {
+            unready.into_iter().for_each(|event| context.record(event));
             if membership.has_queries() && finals.iter().all(|(_, saw)| saw.is_none()) {
                 context.record(EntryKind::Event {
                     event: FINAL_STATE_MISSING,

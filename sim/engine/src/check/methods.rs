@@ -87,7 +87,7 @@ pub(super) fn native(
     let view = View::new(&history);
     input.is_truncated = !view.is_complete();
     let mut outcome = match (session.options.model.as_deref(), pack.model()) {
-        (None, _) => all_checkers(session, &view, pack),
+        (None, _) => all_checkers(session, &history, &view, pack),
         (Some(name), Some(model)) if model.name == name => {
             system_model(session, &view, pack, model, input)
         }
@@ -107,7 +107,12 @@ pub(super) fn native(
     Ok(outcome)
 }
 
-fn all_checkers(session: &Session<'_>, view: &View<'_>, pack: &dyn Pack) -> CheckOutcome {
+fn all_checkers(
+    session: &Session<'_>,
+    history: &History,
+    view: &View<'_>,
+    pack: &dyn Pack,
+) -> CheckOutcome {
     let mut verdicts = Vec::new();
     *session.state() = State::Checkers(Vec::new());
     for (name, check) in check_each(view, &[], pack.checkers()) {
@@ -117,6 +122,7 @@ fn all_checkers(session: &Session<'_>, view: &View<'_>, pack: &dyn Pack) -> Chec
         verdicts.push((name, check()));
         *session.state() = State::Checkers(verdicts.clone());
     }
+    verdicts.extend(squall_judge::check_empty_run(history, &verdicts));
     session.checkers_outcome(verdicts, None)
 }
 

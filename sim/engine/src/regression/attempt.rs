@@ -136,6 +136,7 @@ impl Job for AttemptJob {
             result => {
                 let checked = result?;
                 let mut record = attempt_record(&checked.report);
+                record.allow_early_faults();
                 if self.finds_later_violations {
                     add_later_violations(&mut record, &checked, THOROUGH);
                 }

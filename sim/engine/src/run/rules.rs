@@ -36,6 +36,9 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         }
         ("liveness", "unstable-leader") => "After the faults end, leadership must settle.",
         ("liveness", "lagging-replica") => "After the faults end, every replica must catch up.",
+        ("liveness", "not-rejoined") => {
+            "After the faults end, every restarted node must become ready again."
+        }
         ("liveness", "dead-replica") => "After the faults end, every healthy node must be running.",
         ("available", _) => {
             "The service must not be unavailable for longer than `available.max_gap`."

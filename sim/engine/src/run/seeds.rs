@@ -285,6 +285,7 @@ pub fn run_seeds(
     let exit = match (&finding, &loaded.scenario.expect) {
         (Some(finding), _) => finding.exit,
         (None, _) if is_cancelled => Exit::Interrupted,
+        (None, Expect::Valid) if !sweep.untested_scenarios().is_empty() => Exit::Inconclusive,
         (None, Expect::Valid) => Exit::Ok,
         (None, Expect::Violation { .. }) => Exit::Violation,
     };

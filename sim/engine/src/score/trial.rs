@@ -130,12 +130,13 @@ impl Trial {
         let mut cpu_s = record.cpu_s;
         match record.verdict {
             RunStatus::Valid => {}
+            RunStatus::Unknown if record.is_empty_run() => {}
             RunStatus::Invalid => {
                 let Some(control) = run(entry, seed, &[])? else {
                     return Ok(());
                 };
                 cpu_s += control.cpu_s;
-                if control.verdict == RunStatus::Valid {
+                if control.verdict == RunStatus::Valid || control.is_empty_run() {
                     self.detection = Some(FailedRun::new(&record, seed));
                 } else {
                     self.failed_controls.push(FailedRun::new(&control, seed));

@@ -142,6 +142,10 @@ fn execute(
         Some(_) => attempt_record(&checked.report),
         None => Record::of(&checked.report, plan.expect.checker()),
     };
+    match request.attempt {
+        Some(_) => record.allow_early_faults(),
+        None => record.note_failing_writes(&checked.run.history),
+    }
     if (dir.is_some() || request.has_known_failures) && record.test_result() == TestResult::Failed {
         let limit = if request.has_known_failures {
             later::THOROUGH

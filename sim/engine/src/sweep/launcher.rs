@@ -166,7 +166,7 @@ impl Launcher<'_> {
         let record = match second.digest.as_str() {
             digest if digest == first.digest && calls.is_none() => first,
             // The second run did not finish. That is reported unless the first run also failed.
-            "" if first.verdict == RunStatus::Valid => second,
+            "" if first.verdict == RunStatus::Valid || first.is_empty_run() => second,
             "" => first,
             _ => self.nondeterministic_record(run, first, &second, histories, calls.as_ref()),
         };

@@ -179,6 +179,7 @@ impl Manifest {
         context.bugs.clone_from(&self.bugs);
         context.environment.clone_from(&self.environment);
         context.system_options.clone_from(&self.system_options);
+        context.is_shard = self.shard.is_some();
         context.first_seed = self.seeds.0;
         context.timeout = limits.map(|limits| limits.timeout);
         context.memory_limit = limits.map(|limits| limits.memory);

@@ -94,6 +94,12 @@ impl ScenarioBuilder {
         self
     }
 
+    /// Lets a run pass although all its faults fire before the service works, to test its startup.
+    pub fn allow_early_faults(mut self) -> Self {
+        self.0["allow_early_faults"] = true.into();
+        self
+    }
+
     /// Enables the planted bug called `name`.
     pub fn bug(self, name: &str) -> Self {
         self.push("bugs", name.into())

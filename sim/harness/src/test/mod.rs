@@ -53,7 +53,7 @@ enum TestFailure {
     #[error("the scenario expects a violation of `{checker}`, but none of {runs} runs had one")]
     NoViolation { checker: String, runs: usize },
     #[error("{0}")]
-    IneffectiveFaults(String),
+    Untested(String),
     #[error(
         "`sometimes` lists `{event}`, which occurred in none of {runs} runs. Add a fault or \
          workload that causes this event, or remove the event from `sometimes`"
@@ -129,7 +129,10 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
         let dir = reports_dir(call)
             .join(&loaded.scenario.name)
             .join(seed.to_string());
-        let result = run(Some(dir.into()))?;
+        let mut result = run(Some(dir.into()))?;
+        if settings.is_some() {
+            result.record.allow_early_faults();
+        }
         let meaning = result.record.test_result();
         if (records.is_empty() || meaning != TestResult::Met) && run(None)?.digest != result.digest
         {
@@ -163,16 +166,21 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
     if let Some(settings) = &settings
         && let Some(reason) = regression::ineffective_faults(&loaded.plan(0), settings, &records)
     {
-        return Err(TestFailure::IneffectiveFaults(reason));
+        return Err(TestFailure::Untested(reason));
     }
     let expected = scenario::expectations(&loaded.scenario, &path, runs as u64);
-    if let Some((_, event)) = Sweep::of(vec![expected], records).missing_events().first() {
+    let sweep = Sweep::of(vec![expected], records);
+    if let Some(problem) = sweep.untested_scenarios().pop() {
+        return Err(TestFailure::Untested(problem.message));
+    }
+    if let Some((_, event)) = sweep.missing_events().first() {
         return Err(TestFailure::MissingEvent {
             event: event.to_string(),
             runs,
         });
     }
-    println!("{}: {runs} of {runs} runs passed", loaded.scenario.name);
+    let passed = runs - sweep.empty_runs();
+    println!("{}: {passed} of {runs} runs passed", loaded.scenario.name);
     Ok(())
 }
 

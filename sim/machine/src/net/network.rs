@@ -170,6 +170,10 @@ pub(crate) struct Network {
 }
 
 impl Network {
+    pub(crate) fn is_listening(&self, host: usize, incarnation: u32) -> bool {
+        !self.listening.of_process(host, incarnation).is_empty()
+    }
+
     pub(crate) fn new(
         world_seed: u64,
         nics: Vec<Nic>,

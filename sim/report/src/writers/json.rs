@@ -136,6 +136,10 @@ fn sweep(sweep: &Sweep) -> String {
         .unfired_faults()
         .into_iter()
         .map(|(scenario, fault)| json!({ "scenario": scenario, "fault": fault }));
+    let gaps = sweep
+        .gap_messages()
+        .into_iter()
+        .map(|(scenario, message)| json!({ "scenario": scenario, "message": message }));
     let known = sweep.known_groups().into_iter().map(|group| {
         json!({
             "fingerprints": group.fingerprints,
@@ -174,6 +178,8 @@ fn sweep(sweep: &Sweep) -> String {
         "unfired_faults": Value::from_iter(unfired_faults),
         "coverage": sweep.coverage().into_iter().collect::<BTreeMap<_, _>>(),
         "failures": Vec::from_iter(sweep.failures().into_iter().map(Record::with_standard_names)),
+        "empty_runs": sweep.empty_runs(),
+        "coverage_gaps": Value::from_iter(gaps),
         "known_runs": sweep.known_runs(),
         "known_failures": Value::from_iter(known),
     });

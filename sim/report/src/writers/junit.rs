@@ -115,6 +115,22 @@ fn known_cases(sweep: &Sweep, scenario: &str) -> Vec<TestCase> {
     cases.collect()
 }
 
+/// Returns one skipped case for the runs of a scenario that tested nothing.
+fn empty_case(sweep: &Sweep, scenario: &str) -> Option<TestCase> {
+    let (tally, mut status) = (sweep.tally(scenario), TestCaseStatus::skipped());
+    let example = tally.empty_example.as_ref()?;
+    status.set_message(format!(
+        "{} tested nothing",
+        count(tally.empty_runs() as u64, "run")
+    ));
+    status.set_description(cut(&reason("example", example.main_reason())));
+    let mut case = case(scenario, "empty runs", status);
+    if let Some(command) = sweep.rerun_command(example) {
+        case.set_system_out(command.to_string());
+    }
+    Some(case)
+}
+
 fn problem_case(suite: &str, problem: &Problem) -> TestCase {
     use NonSuccessKind::{Error, Failure};
     let (name, kind) = match problem.kind {
@@ -161,9 +177,13 @@ fn sweep(sweep: &Sweep) -> String {
                 .map(|p| problem_case(name, p)),
         );
         suite.add_test_cases(known_cases(sweep, name));
+        suite.add_test_cases(empty_case(sweep, name));
         let tally = sweep.tally(name);
         let (mut passed, mut passed_time, mut unlisted) = (0, Duration::ZERO, 0);
-        for (seed, run) in tally.runs().filter(|(_, run)| !run.is_known) {
+        for (seed, run) in tally
+            .runs()
+            .filter(|(_, run)| !run.is_known && !run.is_empty)
+        {
             let time = Duration::from_millis(run.cpu_ms.into());
             let mut listed = match tally
                 .record(&seed)

@@ -103,6 +103,9 @@ arguments! {
         /// minority by default. If false, such faults are left out. A plan lists those removed during
         /// planning under `dropped`, and the report lists those skipped during the run
         allow_data_loss: bool = false,
+        /// whether a run can be valid if all its faults fire before the service works. Set it to test
+        /// faults during startup
+        allow_early_faults: bool = false,
         /// the requirement that the system recovers after the faults end
         liveness: LivenessSection = LivenessSection::default(),
         /// a limit on the length of outages
@@ -390,6 +393,7 @@ impl Scenario {
             }),
             dropped: PlanOnly((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
             allow_data_loss: self.allow_data_loss,
+            allow_early_faults: self.allow_early_faults,
             liveness: self.liveness_section(),
             available: self.available.clone(),
             quorum_writes: self.quorum_writes.clone(),

@@ -274,6 +274,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
             .unwrap_or_default(),
         swarm: document.swarm.map(|placed| placed.value.faults),
         allow_data_loss: document.allow_data_loss,
+        allow_early_faults: document.allow_early_faults,
         dropped: document.dropped.0.map_or(vec![], |lines| lines.0),
         liveness,
         derives_deadline: document.liveness.within.is_none() && document.world_seed.0.is_none(),

@@ -50,6 +50,8 @@ pub struct Scenario {
     pub(crate) swarm_shape: SwarmShape,
     /// Whether faults may destroy data on more nodes than the system tolerates.
     pub allow_data_loss: bool,
+    /// Whether a run can be valid if all its faults fire before the service works.
+    pub allow_early_faults: bool,
     /// One note for each fault that planning removed because it could destroy too much data while
     /// `allow_data_loss` is false.
     pub dropped: Vec<String>,

@@ -11,7 +11,7 @@ use squall_engine::{
     scenario::{self, LoadedScenario},
 };
 use squall_history::SimTime;
-use squall_judge::VerdictKind;
+use squall_judge::{EARLY_FAULTS, VerdictKind};
 use squall_report::{CommandLine, Format, ReportKind, RunsWriter};
 use squall_scenario::{Plan, Regression};
 use std::{ops::Range, path::PathBuf, sync::atomic::AtomicBool};
@@ -153,7 +153,12 @@ fn run_regression(
     })?;
     drop(progress);
     let shown = regression::attempt_plan(plan, outcome.decisive.unwrap_or(0));
-    let exit = run_and_print(&shown, mode, output, systems, |_, _| Ok(None))?;
+    let exit = run_and_print(&shown, mode, output, systems, |checked, _| {
+        // The bug may be in the service's startup.
+        let verdicts = &mut checked.report.verdicts;
+        verdicts.retain(|(name, _)| *name != EARLY_FAULTS);
+        Ok(None)
+    })?;
     let attempts = settings.attempts;
     output.print_note(&match outcome.decisive {
         Some(number) => format!("regression  this is attempt {} of {attempts}", number + 1),
@@ -313,6 +318,10 @@ fn run_seeds(
     outcome.sweep.columns = columns();
     if let RunsWriter::Together(write) = writer {
         print!("{}", write(&outcome.sweep));
+    }
+    for problem in outcome.sweep.untested_scenarios() {
+        args.output
+            .print_note(&format!("UNKNOWN  {}", problem.message));
     }
     let (done, total) = (outcome.done, outcome.total);
     let events = loaded.scenario.sometimes.iter().map(|event| event.name());

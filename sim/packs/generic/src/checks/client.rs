@@ -10,7 +10,7 @@ use crate::{
     spec::{Action, Returns, WorkloadSpec},
 };
 use squall_history::{ClientId, EntryKind, Observation, OpId, OpRequest, View};
-use squall_judge::{Checker, PRECONDITION, Verdict};
+use squall_judge::{Checker, PRECONDITION, Verdict, frequent_errors};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of unsuccessful attempts that show that an essential operation cannot succeed.
@@ -21,9 +21,6 @@ const UNSEEN_MIN: usize = 5;
 
 /// The number of attempts that show that an optional operation never has its effect.
 pub(crate) const MANY: usize = 20;
-
-/// The maximum number of different errors in a message.
-const ERRORS_SHOWN: usize = 3;
 
 pub(crate) const ADVICE: &str = "Check the client in the system file or harness";
 
@@ -60,25 +57,15 @@ fn problem(view: &View<'_>) -> Option<String> {
 /// Describes the most frequent errors of `calls`.
 fn errors(view: &View<'_>, calls: &[Call<'_>]) -> String {
     let ids: BTreeSet<OpId> = calls.iter().map(|call| call.op.id).collect();
-    // Errors that differ only in their digits, such as node and key numbers, count as the same.
-    let mut groups: BTreeMap<String, (usize, &str)> = BTreeMap::new();
-    for (_, entry) in view.entries() {
-        if let EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } = &entry.what
-            && ids.contains(op)
-        {
-            let shape = why.replace(|c: char| c.is_ascii_digit(), "");
-            groups.entry(shape).or_insert((0, why)).0 += 1;
+    let shown = frequent_errors(view.entries().filter_map(|(_, entry)| match &entry.what {
+        EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } => {
+            ids.contains(op).then_some(why.as_str())
         }
-    }
-    let mut groups: Vec<(usize, &str)> = groups.into_values().collect();
-    groups.sort_by_key(|(count, _)| std::cmp::Reverse(*count));
-    let shown = groups.iter().take(ERRORS_SHOWN);
-    let shown: Vec<String> = shown
-        .map(|(count, why)| format!("{why} ({count}x)"))
-        .collect();
+        _ => None,
+    }));
     match shown.is_empty() {
         true => "No operation completed".to_string(),
-        false => format!("The errors were: {}", shown.join("; ")),
+        false => format!("The errors were: {shown}"),
     }
 }
 

@@ -2,11 +2,11 @@
 
 use super::calls::{Call, Object, any_request, calls, objects, violation, worst};
 use crate::response::{Response, show};
-use squall_judge::{Checker, Verdict};
+use squall_judge::{CONVERGENCE, Checker, Verdict};
 use std::collections::BTreeSet;
 
 pub(super) const CHECKER: Checker = Checker {
-    name: "convergence",
+    name: CONVERGENCE,
     about: "with `consistency: eventual`, all nodes that serve reads return the same data in the end",
     client_side: true,
     prefix: false,

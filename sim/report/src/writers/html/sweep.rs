@@ -29,7 +29,7 @@ const BAR_WIDTH: usize = 300;
 /// relying on colour.
 fn mark_style(run: &RunSummary) -> (&'static str, usize) {
     match (run.test_result, run.verdict) {
-        _ if run.is_known => ("no-verdict", 5),
+        _ if run.is_known || run.is_empty => ("no-verdict", 5),
         (TestResult::Caught, _) => ("caught", 5),
         (TestResult::Met, _) => ("met", 3),
         (TestResult::Failed, RunStatus::Invalid) => ("failed", 7),

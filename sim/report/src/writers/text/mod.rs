@@ -16,7 +16,7 @@ use crate::{
     sweep::SEEDS_FOR_SOMETIMES,
 };
 use squall_history::Entry;
-use squall_judge::Verdict;
+use squall_judge::{NEVER_READY, Verdict, VerdictKind, failing_writes};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use tabled::{Table, builder::Builder, settings::Style};
@@ -95,7 +95,13 @@ pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDet
     let stall = sorted_violations(r)
         .into_iter()
         .find(|(name, _)| *name == "liveness");
-    if let Some(output) = stall.and_then(|(_, witness)| details.last_output(witness.at)) {
+    let never_ready = history
+        .last()
+        .filter(|_| r.facts.events.contains_key(&NEVER_READY));
+    let stall = stall
+        .map(|(_, witness)| witness.at)
+        .or(never_ready.map(|end| end.t));
+    if let Some(output) = stall.and_then(|at| details.last_output(at)) {
         writeln!(out, "{output}").expect(infallible);
     }
     if !r.not_applicable.is_empty() {
@@ -129,6 +135,11 @@ pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDet
              tested"
         )
         .expect(infallible);
+    }
+    if r.verdict() == VerdictKind::Valid
+        && let Some(note) = failing_writes(history)
+    {
+        writeln!(out, "            only {}", flat(&note)).expect(infallible);
     }
     let missed: Vec<&str> = r
         .facts

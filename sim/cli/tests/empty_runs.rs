@@ -1,0 +1,265 @@
+//! Tests that a run which tested nothing is not valid, and fails a sweep only if it is typical.
+
+use crate::support::{expect_exit, quick, squall};
+use squall_report::{Format, Record, RunStatus, SelectedScenario, Sweep};
+use std::{fs, process::Command};
+use tempfile::TempDir;
+
+const RUN: &str = "run s.yaml --system system.yaml";
+const SWEEP: &str = "sweep s.yaml --system system.yaml --count 2 --jobs 1 --recheck 0%";
+const LOAD: &str = "workloads: [register: { clients: 1, keys: 1, think: 200ms }]\n";
+const RESTART: &str = "faults: [{ at: 1s, kill: { target: { role: b }, restart_after: 10ms } }]\n";
+
+/// A directory with the program `register.c`.
+struct Project(TempDir);
+
+impl Project {
+    fn new() -> Project {
+        let project = Project(tempfile::tempdir().unwrap());
+        project.write("register.c", include_str!("empty_runs/register.c"));
+        let mut cc = Command::new("cc");
+        cc.args(["-o", "register", "register.c"])
+            .current_dir(&project.0);
+        assert!(cc.status().unwrap().success());
+        project
+    }
+
+    fn write(&self, file: &str, text: &str) {
+        fs::write(self.0.path().join(file), text).unwrap();
+    }
+
+    fn system(&self, keys: &str) {
+        let start = "format: 1\nname: r\nbinary: ./register\nports: { client: 80 }\nprotocol: http\n\
+            http: { register: { read: 'GET /{key}', write: { method: PUT, path: '/{key}={value}', \
+            body: '' } } }";
+        self.write("system.yaml", &format!("{start}\n{keys}\n"));
+    }
+
+    /// Describes a working node, and two nodes of the role `b` with these keys.
+    fn replicas(&self, keys: &str) {
+        self.system(&format!(
+            "nodes: {{ a: {{ count: 1 }}, b: {{ count: 2, {keys} }} }}"
+        ));
+    }
+
+    fn scenario(&self, seconds: u32, keys: &[&str]) {
+        let keys = keys.concat();
+        self.write(
+            "s.yaml",
+            &format!("format: 1\nname: s\nduration: {seconds}s\n{keys}\n"),
+        );
+    }
+
+    #[track_caller]
+    fn expect(&self, line: &str, code: i32, parts: &[&str]) -> String {
+        let out = expect_exit(
+            &squall(self.0.path(), &Vec::from_iter(line.split(' '))),
+            code,
+        );
+        for part in parts {
+            assert!(out.contains(part), "`{line}` lacks `{part}`:\n{out}");
+        }
+        out
+    }
+}
+
+#[test]
+fn every_node_must_become_ready() {
+    let project = Project::new();
+    project.replicas("args: [hangs]");
+    for checkers in ["", "checkers: [linearizable]"] {
+        project.scenario(2, &[LOAD, RESTART, checkers]);
+        project.expect(
+            RUN,
+            4,
+            &["n2 and n3 never became ready", "waiting for a peer"],
+        );
+        project.expect(SWEEP, 4, &["n2 and n3 never became ready"]);
+    }
+    project.replicas("args: [hangs], clients: false");
+    project.expect(RUN, 0, &[]);
+}
+
+#[test]
+fn a_restarted_node_must_rejoin() {
+    let project = Project::new();
+    project.scenario(2, &[LOAD, RESTART]);
+    let replica =
+        |mode| project.replicas(&format!("clients: false, ports: {{ client: 80 }}, {mode}"));
+    for mode in [
+        "args: [hangs-again]",
+        "args: [exits-again], restart: on-exit",
+    ] {
+        replica(mode);
+        project.expect(RUN, 1, &["not-rejoined", "n2 and n3 restarted"]);
+    }
+    replica("args: [slow]");
+    project.expect(RUN, 0, &[]);
+}
+
+#[test]
+fn faults_must_reach_a_working_service() {
+    let (project, early) = (
+        Project::new(),
+        ["every fault fired before the service worked"],
+    );
+    project.system("nodes: { b: { count: 1, args: [slow] } }");
+    for seconds in [2, 6] {
+        project.scenario(seconds, &[LOAD, RESTART]);
+        project.expect(&format!("{RUN} --history h.jsonl"), 4, &early);
+    }
+    project.expect("check h.jsonl", 4, &early);
+    project.expect(&format!("{RUN} --seeds 0..2 --jobs 1"), 4, &early);
+    project.expect(SWEEP, 4, &["2 of 2 runs tested nothing", "0 passed"]);
+    for shard in 1..=2 {
+        project.expect(
+            &format!("{SWEEP} --shard {shard}/2 --reports parts/{shard}"),
+            0,
+            &[],
+        );
+    }
+    project.expect("merge parts", 4, &early);
+
+    // A regression may be about a bug in startup.
+    let plan = project.expect("plan s.yaml --system system.yaml", 0, &[]);
+    project.write("s.yaml", &(plan + "regression: { attempts: 2 }\n"));
+    project.expect(RUN, 0, &[]);
+    project.expect(SWEEP, 0, &["1 passed"]);
+
+    project.scenario(2, &[LOAD, RESTART, "allow_early_faults: true"]);
+    project.expect(&format!("{RUN} --history h.jsonl"), 0, &[]);
+    project.expect("check h.jsonl", 0, &[]);
+    for (fault, code) in [
+        ("at: 1s, load: { idle: { for: 1s } }", 0),
+        ("at: 1s, delay: { links: all, by: 10ms, for: 1s }", 4),
+        ("at: 1s, delay: { links: all, by: 10ms, for: 9s }", 0),
+        ("when: write-acknowledged, kill: { target: all }", 1),
+    ] {
+        project.scenario(10, &[LOAD, &format!("faults: [{{ {fault} }}]")]);
+        project.expect(RUN, code, &[]);
+    }
+}
+
+#[test]
+fn convergence_needs_two_nodes_that_serve_reads() {
+    let (project, load) = (
+        Project::new(),
+        LOAD.replace("keys", "consistency: eventual, keys"),
+    );
+    project.replicas("args: [rejects]");
+    project.scenario(2, &[&load]);
+    project.expect(RUN, 4, &["only n1 served the final reads"]);
+    project.scenario(2, &[&load, "checkers: [durable, liveness]"]);
+    project.expect(RUN, 0, &[]);
+}
+
+#[test]
+fn writes_that_nearly_all_fail_are_a_coverage_gap() {
+    let project = Project::new();
+    project.system("nodes: { b: { count: 1, args: [one-write] } }");
+    project.scenario(
+        10,
+        &[LOAD, "checkers: [linearizable]\nliveness: { within: 1s }"],
+    );
+    for (flag, code) in [("", 0), (" --strict", 4)] {
+        let parts = ["nearly all writes failed in 2 of 2 runs", "500"];
+        project.expect(&format!("{SWEEP}{flag}"), code, &parts);
+    }
+    project.expect("merge reports/latest --strict", 4, &["500"]);
+}
+
+#[test]
+fn a_scenario_whose_only_fault_has_no_effect_is_a_coverage_gap() {
+    let project = Project(tempfile::tempdir().unwrap());
+    let fault = "faults: [{ at: 0s, reset: { links: all } }]";
+    project.write("s.yaml", &quick("s", fault));
+    let line = "sweep s.yaml --count 20 --jobs 1 --recheck 0% --strict";
+    project.expect(line, 4, &["no fault had an effect in 20 runs"]);
+}
+
+/// Returns a sweep of a swarm with these numbers of empty and valid runs.
+fn swarm(empty: u64, valid: u64, strict: bool) -> Sweep {
+    let record = |seed: u64| {
+        let mut record =
+            Record::without_verdict("s", &seed.to_string(), RunStatus::Valid, "".into());
+        if seed < empty {
+            record.verdict = RunStatus::Unknown;
+            record.fingerprint = Some("unknown/early-faults".into());
+        }
+        record.faults.insert("kill".into(), 1);
+        record
+    };
+    let selected = SelectedScenario {
+        scenario: "s".into(),
+        file: Default::default(),
+        canary: None,
+        sometimes: vec![],
+        checkers: vec![],
+        faults: vec![],
+        seeds: empty + valid,
+    };
+    let mut sweep = Sweep::of(vec![selected], (0..empty + valid).map(record));
+    sweep.context.swarms.insert("s".into(), vec![]);
+    sweep.context.strict = strict;
+    sweep
+}
+
+#[test]
+fn empty_runs_fail_a_sweep_only_if_they_are_typical() {
+    for (empty, valid, passes) in [
+        (30, 19_970, [true, true]),
+        (12, 8, [true, true]),
+        (19, 1, [true, false]),
+        (20, 0, [false, false]),
+        (1, 0, [false, false]),
+    ] {
+        for (strict, passes) in [false, true].into_iter().zip(passes) {
+            let sweep = swarm(empty, valid, strict);
+            assert_eq!(sweep.passed(), passes, "{empty} empty, {valid} valid");
+            let counts = format!("{valid} passed, 0 failed, {empty} tested nothing");
+            assert!(sweep.summary().starts_with(&counts));
+            let junit = Format::JUNIT.sweep(&sweep).unwrap();
+            assert!(
+                junit.contains("<skipped") && junit.contains("<error") != passes,
+                "{junit}"
+            );
+        }
+    }
+}
+
+/// Only n1 works, and the other nodes reject every request.
+#[test]
+fn quorum_properties_follow_tolerates() {
+    let project = Project::new();
+    let run = |tolerates: &str, target: &str, keys: &str, code, parts: &[&str]| {
+        let nodes = "nodes: { a: { count: 1 }, b: { count: 2, args: [rejects] } }";
+        project.system(&format!("tolerates: {tolerates}\n{nodes}"));
+        let kill = format!("faults: [{{ at: 1s, kill: {{ target: {target} }} }}]\n");
+        project.scenario(8, &[LOAD, &kill, keys]);
+        project.expect(RUN, code, parts)
+    };
+    for (tolerates, restarts) in [("minority", 2), ("all-but-one", 1), ("2", 0)] {
+        let out = run(
+            tolerates,
+            "{ role: b }",
+            "liveness: { heal: quorum }",
+            0,
+            &[],
+        );
+        let count = out
+            .split_once("node-restarted ")
+            .map_or("0", |it| &it.1[..1]);
+        assert_eq!(count, restarts.to_string(), "{out}");
+    }
+    let writes = "quorum_writes: { within: 4s }\ncheckers: [quorum-writes, no-panic]";
+    run(
+        "minority",
+        "n1",
+        writes,
+        0,
+        &["not applicable to this run: quorum-writes"],
+    );
+    run("1", "n1", writes, 1, &["quorum-writes: at"]);
+    let out = run("2", "{ role: b }", writes, 0, &["quorum-writes"]);
+    assert!(!out.contains("not applicable"), "{out}");
+}

@@ -1,0 +1,33 @@
+// An HTTP server for one register, which it keeps in memory. Its argument selects a behavior.
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define IS(mode) (argc > 1 && !strcmp(argv[1], mode))
+
+int main(int argc, char **argv) {
+    int restarted = open("booted", O_CREAT | O_EXCL, 0644) < 0, writes = 0, on = 1;
+    if (IS("hangs") || (IS("hangs-again") && restarted)) puts("waiting for a peer"), fflush(stdout), sleep(9999);
+    if (IS("exits-again") && restarted) return 1;
+    if (IS("slow")) sleep(3);
+    signal(SIGPIPE, SIG_IGN);
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (bind(listener, (void *)&address, sizeof address) || listen(listener, 16)) return 1;
+    for (char value[32] = "";;) {
+        char request[128] = "", line[128];
+        FILE *in = fdopen(accept(listener, NULL, NULL), "r");
+        if (!in) continue;
+        if (fgets(request, sizeof request, in))
+            while (fgets(line, sizeof line, in) && line[0] != '\r') {}
+        int is_write = request[0] == 'P', status = is_write || value[0] ? 200 : 404;
+        if (IS("rejects") || (IS("one-write") && is_write && writes++)) status = 500;
+        else sscanf(request, "PUT /%*[^=]=%31s", value);
+        dprintf(fileno(in), "HTTP/1.0 %d X\r\nConnection: close\r\n\r\n%s", status, value);
+        fclose(in);
+    }
+}

@@ -1,0 +1,52 @@
+//! Checks that every node that should be running at the end of a run is also ready.
+
+use crate::Verdict;
+use squall_history::{EntryKind, Event, EventKind, EventSubject, SimTime, View};
+
+/// The event recorded at the end of a run for an initial node that has never been ready.
+pub const NEVER_READY: Event = Event::custom(&EventKind {
+    name: "node-never-ready",
+    subject: Some(EventSubject::Node),
+    about: "a node never became ready",
+});
+
+/// The event recorded at the end of a run for a node that was ready only before its last restart.
+pub const NOT_REJOINED: Event = Event::custom(&EventKind {
+    name: "node-not-rejoined",
+    subject: Some(EventSubject::Node),
+    about: "a restarted node did not become ready again",
+});
+
+/// Returns a violation for nodes that did not rejoin. Nodes that were never ready may only be
+/// misconfigured, so they make the verdict `unknown`.
+pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
+    if let Some((at, nodes)) = nodes_with(view, NOT_REJOINED) {
+        let summary = format!(
+            "{nodes} restarted, but did not become ready again after the faults ended. If recovery \
+             is only slow, raise `liveness.within`"
+        );
+        return Verdict::invalid("not-rejoined", at, summary);
+    }
+    nodes_with(view, NEVER_READY).map_or(Verdict::Valid, |(_, nodes)| {
+        Verdict::Unknown(format!(
+            "{nodes} never became ready, so only part of the cluster was tested. Check the node \
+             logs and, in a system file, `ready` and `ports`; a role that serves no requests needs \
+             `clients: false`. Leave unused nodes out of the cluster. If startup is only slow, \
+             raise `liveness.within`"
+        ))
+    })
+}
+
+/// Returns the time of the event `wanted` and a list of its nodes, if it occurred.
+fn nodes_with(view: &View<'_>, wanted: Event) -> Option<(SimTime, String)> {
+    let found = view.entries().filter_map(|(_, entry)| match entry.what {
+        EntryKind::Event { event, node } if event == wanted => Some((entry.t, node?.to_string())),
+        _ => None,
+    });
+    let (times, nodes): (Vec<SimTime>, Vec<String>) = found.unzip();
+    let list = match nodes.split_last()? {
+        (last, []) => last.clone(),
+        (last, others) => format!("{} and {last}", others.join(", ")),
+    };
+    Some((times[0], list))
+}

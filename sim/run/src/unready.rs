@@ -1,0 +1,58 @@
+//! Finds the members that should be ready at the end of a run, but are not.
+
+use crate::{context::RunContext, membership::Membership};
+use squall_history::{EntryKind, NodeId};
+use squall_judge::{NEVER_READY, NOT_REJOINED};
+
+/// Returns an event for each such member. `reporting` lists those that have a final state, which
+/// shows that they work. A node that is being removed or has a damaged disk need not be ready.
+pub(crate) fn unready_nodes(
+    context: &RunContext,
+    membership: &Membership,
+    reporting: &[NodeId],
+) -> Vec<EntryKind> {
+    let members = membership.members();
+    let is_exempt = |id: NodeId| {
+        reporting.contains(&id)
+            || context.recorder.is_damaged(id)
+            || membership.state(id).is_leaving
+    };
+    let event = |&id: &NodeId| {
+        let is_running = context.machine.is_running(context.machine.node(id));
+        let (is_starting, was_ready, awaits_restart) = {
+            let state = membership.state(id);
+            (
+                state.starting.is_some(),
+                state.was_ever_ready,
+                state.awaits_restart,
+            )
+        };
+        let was_ready = match (is_starting, was_ready) {
+            _ if !is_running && !awaits_restart => return None,
+            (true, _) => was_ready,
+            (false, true) => return None,
+            (false, false) => silent_node_was_active(context, &members, id)?,
+        };
+        let event = if was_ready { NOT_REJOINED } else { NEVER_READY };
+        // The cluster may have rejected a node that tried to join.
+        (was_ready || membership.founders().contains(&id)).then_some(EntryKind::Event {
+            event,
+            node: Some(id),
+        })
+    };
+    members
+        .iter()
+        .filter(|id| !is_exempt(**id))
+        .filter_map(event)
+        .collect()
+}
+
+/// Infers the readiness of a node that does not report it. The node is *silent* if its process has
+/// no listener and has sent nothing, unlike that of another member. Returns whether an earlier process
+/// sent anything, or `None` if the node is not silent.
+fn silent_node_was_active(context: &RunContext, members: &[NodeId], node: NodeId) -> Option<bool> {
+    let (io, machine) = (context.recorder.io.as_ref()?, &context.machine);
+    let is_active =
+        |id: &NodeId| io.has_sent_since_boot(*id) || machine.is_listening(machine.node(*id));
+    (!is_active(&node) && members.iter().any(is_active)).then(|| io.has_sent(node))
+}
