@@ -131,9 +131,18 @@ fn faults_must_reach_a_working_service() {
     project.expect("check h.jsonl", 0, &[]);
     for (fault, code) in [
         ("at: 1s, load: { idle: { for: 1s } }", 0),
-        ("at: 1s, delay: { links: all, by: 10ms, for: 1s }", 4),
-        ("at: 1s, delay: { links: all, by: 10ms, for: 9s }", 0),
-        ("when: write-acknowledged, kill: { target: all }", 1),
+        (
+            "at: 1s, delay: { target: all, links: all, by: 10ms, for: 1s }",
+            4,
+        ),
+        (
+            "at: 1s, delay: { target: all, links: all, by: 10ms, for: 9s }",
+            0,
+        ),
+        (
+            "when: { event: write-acknowledged }, kill: { target: all }",
+            1,
+        ),
     ] {
         project.scenario(10, &[LOAD, &format!("faults: [{{ {fault} }}]")]);
         project.expect(RUN, code, &[]);
@@ -171,7 +180,7 @@ fn writes_that_nearly_all_fail_are_a_coverage_gap() {
 #[test]
 fn a_scenario_whose_only_fault_has_no_effect_is_a_coverage_gap() {
     let project = Project(tempfile::tempdir().unwrap());
-    let fault = "faults: [{ at: 0s, reset: { links: all } }]";
+    let fault = "faults: [{ at: 0s, reset-connections: { target: all, links: all } }]";
     project.write("s.yaml", &quick("s", fault));
     let line = "sweep s.yaml --count 20 --jobs 1 --recheck 0% --strict";
     project.expect(line, 4, &["no fault had an effect in 20 runs"]);
@@ -232,8 +241,10 @@ fn empty_runs_fail_a_sweep_only_if_they_are_typical() {
 fn quorum_properties_follow_tolerates() {
     let project = Project::new();
     let run = |tolerates: &str, target: &str, keys: &str, code, parts: &[&str]| {
-        let nodes = "nodes: { a: { count: 1 }, b: { count: 2, args: [rejects] } }";
-        project.system(&format!("tolerates: {tolerates}\n{nodes}"));
+        project.system(&format!(
+            "nodes:\n  a: {{ count: 1, tolerates: {tolerates} }}\n  \
+             b: {{ count: 2, tolerates: {tolerates}, args: [rejects] }}"
+        ));
         let kill = format!("faults: [{{ at: 1s, kill: {{ target: {target} }} }}]\n");
         project.scenario(8, &[LOAD, &kill, keys]);
         project.expect(RUN, code, parts)

@@ -53,7 +53,8 @@ fn a_run_that_wrote_does_not_end_before_a_write_succeeds_after_the_heal() {
         // The write is invoked while the only node is down, and is the script's last operation.
         "script: { ops: [ { at: 500ms, put: { key: a, value: v } } ] }",
     ] {
-        let fault = "faults: [ { at: 450ms, kill: { target: n1 } } ]\nclients: { timeout: 200ms }";
+        let fault = "faults: [ { at: 450ms, kill: { target: n1 } } ]\nclients: { timeout: 200ms }\n\
+                     allow_early_faults: true";
         let (history, checked) = simulate(
             &format!("cluster: {{ nodes: 1 }}\nworkloads: [ {workloads} ]\nduration: 1s\n{fault}"),
             1,

@@ -92,7 +92,7 @@ fn describe(last_fault: SimTime, first_work: Option<SimTime>, has_writes: bool) 
     };
     format!(
         "every fault fired before the service worked: the last at {last_fault}, and {work}. Start \
-         the faults later, for example with `when: write-acknowledged` and a longer `duration`. To \
-         test faults during startup, set `allow_early_faults: true`"
+         the faults later, for example with `when: {{ event: write-acknowledged }}` and a longer \
+         `duration`. To test faults during startup, set `allow_early_faults: true`"
     )
 }

@@ -50,7 +50,6 @@ const DRASTIC: &[&str] = &[
     "power-loss",
     "power_loss",
     "allow_data_loss",
-    "allow_early_faults",
 ];
 
 /// Returns the help text for the unrecognized word `text`. It suggests the closest of `words`, or

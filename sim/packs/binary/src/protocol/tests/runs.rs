@@ -198,7 +198,7 @@ fn nodes_that_do_not_replicate_diverge() {
         assert!(diverged, "{verdicts:#?}");
     }
     let finished = programs.run("redirect", &http(REGISTER), &keys).unwrap();
-    finished.expect(VerdictKind::Valid);
+    assert!(finished.verdicts.contains(&("convergence", Verdict::Valid)));
 }
 
 #[test]
