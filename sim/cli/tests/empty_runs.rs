@@ -246,7 +246,8 @@ fn quorum_properties_follow_tolerates() {
              b: {{ count: 2, tolerates: {tolerates}, args: [rejects] }}"
         ));
         let kill = format!("faults: [{{ at: 1s, kill: {{ target: {target} }} }}]\n");
-        project.scenario(8, &[LOAD, &kill, keys]);
+        let load = LOAD.replace("clients: 1", "clients: 2, mix: { write: 1 }");
+        project.scenario(10, &[&load, &kill, keys]);
         project.expect(RUN, code, parts)
     };
     for (tolerates, restarts) in [("minority", 2), ("all-but-one", 1), ("2", 0)] {
@@ -270,7 +271,8 @@ fn quorum_properties_follow_tolerates() {
         0,
         &["not applicable to this run: quorum-writes"],
     );
-    run("1", "n1", writes, 1, &["quorum-writes: at"]);
+    run("1", "n1", writes, 1, &["the quorum n2, n3 had"]);
+    run("1", "[n1, n2]", writes, 1, &["the quorum n3 had"]);
     let out = run("2", "{ role: b }", writes, 0, &["quorum-writes"]);
     assert!(!out.contains("not applicable"), "{out}");
 }

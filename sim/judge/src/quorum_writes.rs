@@ -7,7 +7,8 @@
 //!
 //! A partial partition may leave two overlapping quorums, of which only one has a leader, and a
 //! client may not have found it yet. So a violation needs more than a gap between writes: after the
-//! bound, a write must have failed at every member of a majority.
+//! bound, a write must have failed at every member of a majority, or of the whole quorum if the
+//! system tolerates a smaller one.
 
 use crate::{Checker, Verdict, Witness};
 use squall_history::{
@@ -95,7 +96,7 @@ impl Period {
         if began >= since + bound && self.nodes.contains(&node) {
             self.failed.entry(node).or_insert(op);
         }
-        if self.failed.len() < self.majority {
+        if self.failed.len() < self.majority.min(self.nodes.len()) {
             return None;
         }
         let nodes = self
