@@ -263,7 +263,7 @@ fn quorum_properties_follow_tolerates() {
             .map_or("0", |it| &it.1[..1]);
         assert_eq!(count, restarts.to_string(), "{out}");
     }
-    let writes = "quorum_writes: { within: 4s }\ncheckers: [quorum-writes, no-panic]";
+    let writes = "clients: { retries: 0 }\nquorum_writes: { within: 4s }\ncheckers: [quorum-writes, no-panic]";
     run(
         "minority",
         "n1",

@@ -198,7 +198,8 @@ fn nodes_that_do_not_replicate_diverge() {
         assert!(diverged, "{verdicts:#?}");
     }
     let finished = programs.run("redirect", &http(REGISTER), &keys).unwrap();
-    assert!(finished.verdicts.contains(&("convergence", Verdict::Valid)));
+    let verdicts = format!("{:?}", finished.expect(VerdictKind::Unknown).verdicts);
+    assert!(verdicts.contains("only n1 served"), "{verdicts}");
 }
 
 #[test]
