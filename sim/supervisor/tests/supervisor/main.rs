@@ -6,6 +6,7 @@ mod cluster;
 mod conformance;
 mod determinism;
 mod disk;
+mod differential;
 mod faults;
 mod file_systems;
 mod input;
