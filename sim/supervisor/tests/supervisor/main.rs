@@ -5,8 +5,8 @@
 mod cluster;
 mod conformance;
 mod determinism;
-mod disk;
 mod differential;
+mod disk;
 mod faults;
 mod file_systems;
 mod input;

@@ -45,7 +45,11 @@ pub(super) fn read_destination(k: &mut Kernel, address: Ptr<sockaddr>, len: i32)
     if let (Some(location), Address::Unix(name)) =
         (socket_file(k, &address, Last::Followed)?, &mut address)
     {
-        name.file = Some(status_of(k, &location)?.id());
+        let status = status_of(k, &location)?;
+        if status.mode & libc::S_IWUSR == 0 {
+            return Err(Errno::EACCES.into());
+        }
+        name.file = Some(status.id());
     }
     Ok(address)
 }

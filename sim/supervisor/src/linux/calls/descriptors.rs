@@ -124,6 +124,7 @@ pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: Command, argument: u64) ->
         libc::F_GETFD => return Ok((*k.fds().closes_on_exec(fd)?).into()),
         libc::F_SETFD => *k.fds().closes_on_exec(fd)? = value & libc::FD_CLOEXEC != 0,
         libc::F_GETFL => return Ok(open.flags.into()),
+        _ if open.has_flag(libc::O_PATH) => return Err(Errno::EBADF.into()),
         // The C library implements `F_GETOWN` with this command.
         F_GETOWN_EX => {
             let owner = k.files.owner(id);
@@ -149,6 +150,7 @@ pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: Command, argument: u64) ->
             }
             return Ok(pipe.capacity() as i64);
         }
+        libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => return Err(Errno::EBADF.into()),
         libc::F_GETLK
         | libc::F_SETLK
         | libc::F_SETLKW
@@ -162,7 +164,7 @@ pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: Command, argument: u64) ->
 
 pub(super) fn ioctl(k: &mut Kernel, fd: i32, request: Flags, argument: Ptr<u32>) -> Reply {
     let (id, tracee) = (k.file_id(fd)?, k.tracee().clone());
-    let (open, memory) = (k.file(fd)?, &tracee.memory);
+    let (open, memory) = (k.usable_file(fd)?, &tracee.memory);
     match request.0 as u32 as _ {
         libc::FIONBIO if memory.get(argument)? == 0 => open.flags &= !libc::O_NONBLOCK,
         libc::FIONBIO => open.flags |= libc::O_NONBLOCK,
@@ -179,7 +181,7 @@ pub(super) fn ioctl(k: &mut Kernel, fd: i32, request: Flags, argument: Ptr<u32>)
                 Object::Pipe(pipe) => pipe.available() as u64,
                 Object::Inotify(instance) => instance.available() as u64,
                 Object::DataFile(_) | Object::ReadOnlyFile(_) => {
-                    open.status(id)?.len.saturating_sub(open.offset)
+                    open.status(id)?.len.wrapping_sub(open.offset)
                 }
                 _ => return Err(Errno::ENOTTY.into()),
             };

@@ -37,7 +37,8 @@ pub(super) fn epoll_ctl(
     event: Ptr<epoll_event>,
 ) -> Reply {
     let (instance, target) = (k.file_id(epoll)?, k.file_id(fd)?);
-    if k.file(fd)?.is_seekable() {
+    k.usable_file(epoll)?;
+    if k.usable_file(fd)?.is_seekable() {
         return Err(Errno::EPERM.into());
     }
     if instance == target {
@@ -72,6 +73,7 @@ fn wait(
         .ok()
         .filter(|limit| *limit > 0)
         .ok_or(Errno::EINVAL)?;
+    k.usable_file(epoll)?;
     let instance = k.file_id(epoll)?;
     k.files.epoll(instance).ok_or(Errno::EINVAL)?;
     k.wait_on(epoll);

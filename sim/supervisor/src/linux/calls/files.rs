@@ -119,7 +119,7 @@ pub(super) fn await_sync(k: &mut Kernel) -> Reply {
 
 pub(super) fn fsync(k: &mut Kernel, fd: i32) -> Reply {
     if !k.call().has_waited {
-        match &k.file(fd)?.object {
+        match &k.usable_file(fd)?.object {
             Object::DataFile(file) => {
                 let ranges = vec![(file.clone(), DataFile::ALL)];
                 start_sync(k, ranges)?;
@@ -168,11 +168,14 @@ pub(super) fn advise(k: &mut Kernel, fd: i32, _offset: i64, _len: i64) -> Reply 
 
 pub(super) fn lseek(k: &mut Kernel, fd: i32, distance: i64, whence: Whence) -> Reply {
     let id = k.file_id(fd)?;
-    let open = k.file(fd)?;
+    let open = k.usable_file(fd)?;
     match open.object {
-        Object::Device(_) => return Ok(0),
-        _ if !open.is_seekable() => return Err(Errno::ESPIPE.into()),
-        _ => {}
+        _ if !(libc::SEEK_SET..=libc::SEEK_HOLE).contains(&whence.0) => {
+            return Err(Errno::EINVAL.into());
+        }
+        Object::Socket(_) | Object::Pipe(_) | Object::Output(_) => return Err(Errno::ESPIPE.into()),
+        Object::DataFile(_) | Object::ReadOnlyFile(_) | Object::Directory(..) => {}
+        _ => return Ok(0),
     }
     let len = open.status(id)?.len as i64;
     let offset = match whence.0 {
@@ -197,7 +200,7 @@ fn length_argument(len: i64) -> Result<u64, Errno> {
 }
 
 pub(super) fn ftruncate(k: &mut Kernel, fd: i32, len: i64) -> Reply {
-    let (len, open) = (length_argument(len)?, k.file(fd)?);
+    let (len, open) = (length_argument(len)?, k.usable_file(fd)?);
     let file = match &open.object {
         Object::DataFile(file) if open.is_writable() => file.clone(),
         _ => return Err(Errno::EINVAL.into()),
@@ -219,6 +222,9 @@ pub(super) fn truncate(k: &mut Kernel, path: Text, len: i64) -> Reply {
     if file.status()?.kind() != libc::S_IFREG {
         return Err(Errno::EINVAL.into());
     }
+    if file.status()?.mode & libc::S_IWUSR == 0 {
+        return Err(Errno::EACCES.into());
+    }
     wait_for(k, file.volume)?;
     resize(k, &file, len)?;
     report_change(k, &location, libc::IN_MODIFY);
@@ -226,7 +232,7 @@ pub(super) fn truncate(k: &mut Kernel, path: Text, len: i64) -> Reply {
 }
 
 pub(super) fn fallocate(k: &mut Kernel, fd: i32, mode: Flags, offset: i64, len: i64) -> Reply {
-    let open = k.file(fd)?;
+    let open = k.usable_file(fd)?;
     let end = length_argument(offset)? + length_argument(len)?;
     let file = match &open.object {
         _ if len == 0 => return Err(Errno::EINVAL.into()),

@@ -47,7 +47,7 @@ fn release(k: &mut Kernel, lock: &Lock) -> Reply {
 
 pub(super) fn flock(k: &mut Kernel, fd: i32, flags: Flags) -> Reply {
     let (id, operation) = (k.file_id(fd)?, flags.0 & !libc::LOCK_NB);
-    let status = k.file(fd)?.status(id)?;
+    let status = k.usable_file(fd)?.status(id)?;
     let lock = Lock {
         file: (status.volume.is_some(), status.inode),
         owner: LockOwner::Flock(id),

@@ -39,6 +39,10 @@ pub(super) fn mmap(
     if flags.has(libc::MAP_ANONYMOUS) {
         return k.execute(libc::SYS_mmap, args(0));
     }
+    if !offset.is_multiple_of(PAGE) {
+        return Err(Errno::EINVAL.into());
+    }
+    k.usable_file(fd)?;
     let (tracee, id) = (k.tracee().clone(), k.file_id(fd)?);
     let (open, thread) = (k.files.get(id), &mut k.threads[k.current].traced);
     let (address, inode) = match &open.object {

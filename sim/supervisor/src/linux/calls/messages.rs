@@ -1,7 +1,7 @@
 //! The socket calls that send and receive: their flags, addresses and message headers.
 
 use super::{
-    addresses::{read_destination, write_sized},
+    addresses::{read_address, read_destination, write_sized},
     control::{control_for, read_control},
     sockets::{socket_of, would_block},
     transfer::{Request, receive_message, send},
@@ -44,13 +44,16 @@ fn request(k: &mut Kernel, fd: i32, buffers: Buffers, flags: i32) -> Reply<Reque
 
 fn optional_destination(
     k: &mut Kernel,
+    fd: i32,
     address: Ptr<sockaddr>,
     len: i32,
 ) -> Reply<Option<Address>> {
-    let is_given = !address.is_null() && len != 0;
-    is_given
-        .then(|| read_destination(k, address, len))
-        .transpose()
+    let socket = socket_of(k, fd)?.socket_type;
+    Ok(match (socket.domain, socket.kind) {
+        _ if address.is_null() || len == 0 => None,
+        (libc::AF_UNIX, libc::SOCK_DGRAM) => Some(read_destination(k, address, len)?),
+        _ => Some(read_address(k, address, len)?),
+    })
 }
 
 fn write_sender(
@@ -92,7 +95,7 @@ pub(super) fn sendto(
     to_len: i32,
 ) -> Reply {
     let mut request = request(k, fd, Buffers::single(data, len), flags.0)?;
-    request.to = optional_destination(k, to, to_len)?;
+    request.to = optional_destination(k, fd, to, to_len)?;
     send(k, request)
 }
 
@@ -126,7 +129,7 @@ pub(super) fn recvmsg(k: &mut Kernel, fd: i32, at: Ptr<msghdr>, flags: MsgFlags)
 pub(super) fn sendmsg(k: &mut Kernel, fd: i32, at: Ptr<msghdr>, flags: MsgFlags) -> Reply {
     let (header, buffers) = read_header(k, at)?;
     let mut request = request(k, fd, buffers, flags.0)?;
-    request.to = optional_destination(k, Ptr::of(header.msg_name), header.msg_namelen as i32)?;
+    request.to = optional_destination(k, fd, Ptr::of(header.msg_name), header.msg_namelen as i32)?;
     // Files accompany the first byte.
     if k.call().transferred == 0 {
         let (control, len) = (Ptr::of(header.msg_control), header.msg_controllen as u64);

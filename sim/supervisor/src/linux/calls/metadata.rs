@@ -66,6 +66,13 @@ pub(super) fn fstat(k: &mut Kernel, fd: i32, out: Ptr<stat>) -> Reply {
 }
 
 pub(super) fn fstatat(k: &mut Kernel, dir: Dir, path: Text, out: Ptr<stat>, how: AtFlags) -> Reply {
+    const KNOWN: i32 = libc::AT_SYMLINK_NOFOLLOW
+        | libc::AT_EMPTY_PATH
+        | libc::AT_NO_AUTOMOUNT
+        | libc::AT_STATX_SYNC_TYPE;
+    if how.0 & !KNOWN != 0 {
+        return Err(Errno::EINVAL.into());
+    }
     let status = status_at(k, dir.0, path, how.0)?;
     write_status(k, out, status)
 }

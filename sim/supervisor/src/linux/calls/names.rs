@@ -5,7 +5,7 @@ use super::{
     notify::{report_entry, report_unlinked},
     paths::{
         Last, changeable, directory, host_error, list, locate, open_dir, prepare_change, read_path,
-        resolve, status_of, writable,
+        resolve_entry, status_of, writable,
     },
 };
 use crate::linux::{
@@ -53,8 +53,20 @@ pub(super) fn create_file(k: &mut Kernel, location: &Location, mode: u32) -> Rep
     Ok(file)
 }
 
+/// Resolves the path for a new entry that is not a directory.
+fn locate_new_file(k: &mut Kernel, dir: Dir, path: Text) -> Reply<Location> {
+    let path = read_path(k, path)?;
+    let location = resolve_entry(k, dir.0, &path)?;
+    if path.ends_with('/') {
+        status_of(k, &location)?;
+        return Err(Errno::EEXIST.into());
+    }
+    Ok(location)
+}
+
 pub(super) fn mkdirat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Reply {
-    let location = locate(k, dir.0, path, Last::Kept)?;
+    let path = read_path(k, path)?;
+    let location = resolve_entry(k, dir.0, &path)?;
     if status_of(k, &location).is_ok() {
         return Err(Errno::EEXIST.into());
     }
@@ -67,7 +79,7 @@ pub(super) fn mkdirat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Reply
 }
 
 pub(super) fn mknodat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Reply {
-    let (location, mode) = (locate(k, dir.0, path, Last::Kept)?, mode.0);
+    let (location, mode) = (locate_new_file(k, dir, path)?, mode.0);
     match mode & libc::S_IFMT {
         0 | libc::S_IFREG | libc::S_IFIFO | libc::S_IFSOCK => create_file(k, &location, mode)?,
         _ => return Err(Errno::EPERM.into()),
@@ -76,10 +88,11 @@ pub(super) fn mknodat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Reply
 }
 
 pub(super) fn symlinkat(k: &mut Kernel, target: Text, dir: Dir, path: Text) -> Reply {
-    let (target, location) = (read_path(k, target)?, locate(k, dir.0, path, Last::Kept)?);
+    let target = read_path(k, target)?;
     if target.is_empty() {
         return Err(Errno::ENOENT.into());
     }
+    let location = locate_new_file(k, dir, path)?;
     let file = create_file(k, &location, libc::S_IFLNK | 0o777)?;
     k.fs.volume(file.volume)
         .set_link_target(file.inode, &target)?;
@@ -87,6 +100,9 @@ pub(super) fn symlinkat(k: &mut Kernel, target: Text, dir: Dir, path: Text) -> R
 }
 
 pub(super) fn readlinkat(k: &mut Kernel, dir: Dir, path: Text, out: Text, space: i32) -> Reply {
+    if space <= 0 {
+        return Err(Errno::EINVAL.into());
+    }
     let location = locate(k, dir.0, path, Last::Kept)?;
     status_of(k, &location)?;
     let target = match location {
@@ -94,7 +110,7 @@ pub(super) fn readlinkat(k: &mut Kernel, dir: Dir, path: Text, out: Text, space:
         Location::Writable(volume, path) => k.fs.volume(volume).link_target(&path),
         _ => None,
     };
-    let target = target.filter(|_| space > 0).ok_or(Errno::EINVAL)?;
+    let target = target.ok_or(Errno::EINVAL)?;
     let len = target.len().min(space as usize);
     k.memory().write(out, &target.as_bytes()[..len])?;
     Ok(len as i64)
@@ -105,11 +121,15 @@ fn last_component(path: &str) -> &str {
 }
 
 pub(super) fn unlinkat(k: &mut Kernel, dir: Dir, path: Text, flags: AtFlags) -> Reply {
+    if flags.has(!libc::AT_REMOVEDIR) {
+        return Err(Errno::EINVAL.into());
+    }
     let name = read_path(k, path)?;
-    let location = resolve(k, dir.0, &name, Last::Kept)?;
+    let location = resolve_entry(k, dir.0, &name)?;
     writable(k, &location)?;
     let status = status_of(k, &location)?;
     match (flags.0, last_component(&name)) {
+        _ if name.ends_with('/') && !status.is_dir() => return Err(Errno::ENOTDIR.into()),
         (libc::AT_REMOVEDIR, ".") => return Err(Errno::EINVAL.into()),
         (libc::AT_REMOVEDIR, "..") => return Err(Errno::ENOTEMPTY.into()),
         (libc::AT_REMOVEDIR, _) if FileSystem::is_mount_point(&location) => {
@@ -120,44 +140,23 @@ pub(super) fn unlinkat(k: &mut Kernel, dir: Dir, path: Text, flags: AtFlags) -> 
     let (disk, path) = prepare_change(k, &location)?;
     match flags.0 {
         0 => at_once(disk.remove(path))?,
-        libc::AT_REMOVEDIR => disk.rmdir(path)?,
-        _ => return Err(Errno::EINVAL.into()),
+        _ => disk.rmdir(path)?,
     }
     report_unlinked(k, status);
     entry_changed(k, &location, status, libc::IN_DELETE)?;
     Ok(0)
 }
 
-/// The two paths of `renameat2` or `linkat`, which are on the same writable file system.
-struct TwoPaths {
-    /// The paths as the program wrote them.
-    texts: [String; 2],
-    from: Location,
-    to: Location,
-    /// The metadata of `from`.
-    source: Status,
-}
-
-fn two_paths(k: &mut Kernel, from: (Dir, Text), to: (Dir, Text), last: Last) -> Reply<TwoPaths> {
-    let ((from_dir, from), (to_dir, to)) = (from, to);
-    let texts = [read_path(k, from)?, read_path(k, to)?];
-    let from = resolve(k, from_dir.0, &texts[0], last)?;
-    let to = resolve(k, to_dir.0, &texts[1], Last::Kept)?;
+/// Checks that two locations are on the same writable file system.
+fn require_same_volume(k: &Kernel, from: &Location, to: &Location) -> Result<(), Errno> {
     let volume = |location: &Location| match location {
         Location::Writable(volume, _) => Some(*volume),
         _ => None,
     };
-    if volume(&from) != volume(&to) {
-        return Err(Errno::EXDEV.into());
+    if volume(from) != volume(to) {
+        return Err(Errno::EXDEV);
     }
-    writable(k, &from)?;
-    let source = status_of(k, &from)?;
-    Ok(TwoPaths {
-        texts,
-        from,
-        to,
-        source,
-    })
+    writable(k, from).map(drop)
 }
 
 pub(super) fn renameat2(
@@ -168,18 +167,20 @@ pub(super) fn renameat2(
     to: Text,
     flags: u32,
 ) -> Reply {
-    let TwoPaths {
-        texts,
-        from,
-        to,
-        source,
-    } = two_paths(k, (from_dir, from), (to_dir, to), Last::Kept)?;
-    if (texts.iter()).any(|path| matches!(last_component(path), "." | ".."))
-        || [&from, &to].into_iter().any(FileSystem::is_mount_point)
-    {
-        return Err(Errno::EBUSY.into());
-    }
-    if texts[1].ends_with('/') && !source.is_dir() {
+    let texts = [read_path(k, from)?, read_path(k, to)?];
+    let from = resolve_entry(k, from_dir.0, &texts[0])?;
+    let to = resolve_entry(k, to_dir.0, &texts[1])?;
+    require_same_volume(k, &from, &to)?;
+    let is_fixed = |text: &str, location| {
+        matches!(last_component(text), "." | "..") || FileSystem::is_mount_point(location)
+    };
+    let is_taken = flags == libc::RENAME_NOREPLACE && status_of(k, &to).is_ok();
+    let source = match (is_fixed(&texts[0], &from), is_fixed(&texts[1], &to)) {
+        (false, false) => status_of(k, &from)?,
+        (false, true) if is_taken => return Err(Errno::EEXIST.into()),
+        _ => return Err(Errno::EBUSY.into()),
+    };
+    if texts.iter().any(|text| text.ends_with('/')) && !source.is_dir() && !is_taken {
         return Err(Errno::ENOTDIR.into());
     }
     let ((disk, old), (_, new)) = (prepare_change(k, &from)?, changeable(k, &to)?);
@@ -208,15 +209,20 @@ pub(super) fn linkat(
     to: Text,
     flags: AtFlags,
 ) -> Reply {
-    let last = Last::kept_if(!flags.has(libc::AT_SYMLINK_FOLLOW));
-    let paths = two_paths(k, (from_dir, from), (to_dir, to), last)?;
-    if paths.texts[1].ends_with('/') {
-        return Err(Errno::ENOENT.into());
+    if flags.has(!(libc::AT_SYMLINK_FOLLOW | libc::AT_EMPTY_PATH)) {
+        return Err(Errno::EINVAL.into());
     }
-    let ((disk, old), (_, new)) = (writable(k, &paths.from)?, prepare_change(k, &paths.to)?);
+    let last = Last::kept_if(!flags.has(libc::AT_SYMLINK_FOLLOW));
+    let from = locate(k, from_dir.0, from, last)?;
+    let (source, to) = (status_of(k, &from)?, locate_new_file(k, to_dir, to)?);
+    require_same_volume(k, &from, &to)?;
+    if source.is_dir() && status_of(k, &to).is_ok() {
+        return Err(Errno::EEXIST.into());
+    }
+    let ((disk, old), (_, new)) = (writable(k, &from)?, prepare_change(k, &to)?);
     disk.hard_link(old, new)?;
-    k.fs.notifier.report(paths.source.id(), libc::IN_ATTRIB, "");
-    entry_changed(k, &paths.to, paths.source, libc::IN_CREATE)?;
+    k.fs.notifier.report(source.id(), libc::IN_ATTRIB, "");
+    entry_changed(k, &to, source, libc::IN_CREATE)?;
     Ok(0)
 }
 
@@ -243,7 +249,7 @@ pub(super) fn getcwd(k: &mut Kernel, out: Ptr<u8>, space: u64) -> Reply {
 /// Reads directory entries. The descriptor's offset is the index of the next one. The entries of
 /// the older `getdents` have their type at the end.
 pub(super) fn getdents(k: &mut Kernel, fd: i32, out: Ptr, space: u32, is_old: bool) -> Reply {
-    let open = k.file(fd)?;
+    let open = k.usable_file(fd)?;
     let is_listed = open.offset > 0
         && matches!(&open.object, Object::Directory(_, entries) if !entries.is_empty());
     let listed = (!is_listed)

@@ -23,7 +23,7 @@ const O_LARGEFILE: i32 = 0o100_000;
 /// Returns whether the owner of a writable file may open it with `flags`.
 fn may_open(status: Status, flags: i32) -> bool {
     let needed = match flags & libc::O_ACCMODE {
-        libc::O_RDONLY => 0o400,
+        libc::O_RDONLY if flags & libc::O_TRUNC == 0 => 0o400,
         libc::O_WRONLY => 0o200,
         _ => 0o600,
     };
@@ -125,13 +125,19 @@ fn open_object(k: &mut Kernel, location: &Location, flags: i32, mode: u32) -> Re
 
 pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mode: Mode) -> Reply {
     const ONLY_FOR_OPENING: i32 = libc::O_CREAT | libc::O_EXCL | libc::O_TRUNC | libc::O_NOCTTY;
-    let (path, flags) = (read_path(k, path)?, flags.0);
+    const FOR_PATHS: i32 = libc::O_PATH | libc::O_DIRECTORY | libc::O_NOFOLLOW | libc::O_CLOEXEC;
+    let path = read_path(k, path)?;
+    let flags = match flags.0 & libc::O_PATH {
+        0 => flags.0 | O_LARGEFILE,
+        _ => flags.0 & FOR_PATHS,
+    };
     let has = |flag: i32| flags & flag == flag;
     k.fds().lowest_free(0)?;
-    if path.ends_with('/') && has(libc::O_CREAT) {
-        return Err(Errno::EISDIR.into());
-    }
-    let last = Last::kept_if(has(libc::O_NOFOLLOW) || has(libc::O_CREAT | libc::O_EXCL));
+    let is_kept = has(libc::O_NOFOLLOW) || has(libc::O_CREAT | libc::O_EXCL);
+    let last = match has(libc::O_CREAT) && (!is_kept || path.ends_with('/')) {
+        true => Last::FollowedToCreate,
+        false => Last::kept_if(is_kept),
+    };
     let location = resolve(k, dir.0, &path, last)?;
     // The name of a pipe may be removed while this call waits for the other end.
     let object = match k.call().pipe.take_if(|pipe| pipe.has_had_partner()) {
@@ -142,7 +148,7 @@ pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mod
         Location::Descriptor(fd) => k.file(fd)?.path.clone(),
         _ => Some(location.path()),
     };
-    let fd = k.open(object, flags & !ONLY_FOR_OPENING | O_LARGEFILE)?;
+    let fd = k.open(object, flags & !ONLY_FOR_OPENING)?;
     k.file(fd)?.path = path;
     Ok(fd.into())
 }

@@ -23,6 +23,8 @@ const LINKS_MAX: usize = 40;
 pub(super) enum Last {
     Followed,
     Kept,
+    /// It is followed to a name that may become a file, and so must not end with a slash.
+    FollowedToCreate,
 }
 
 impl Last {
@@ -78,7 +80,7 @@ fn step(k: &mut Kernel, path: &str, last: Last) -> Step {
     match (target, last) {
         (None, _) => Step::Found(location),
         (Some(target), Last::Kept) => Step::Found(Location::Link(path.to_string(), target)),
-        (Some(target), Last::Followed) => Step::Follow(target),
+        (Some(target), Last::Followed | Last::FollowedToCreate) => Step::Follow(target),
     }
 }
 
@@ -102,9 +104,7 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
             return Err(Errno::ENAMETOOLONG);
         }
         if matches!(name.as_str(), "." | "..") {
-            if !status_of(k, &location)?.is_dir() {
-                return Err(Errno::ENOTDIR);
-            }
+            require_dir(k, &location)?;
             if name == ".." {
                 // The parent is that of a link's target, and the host has followed its own links.
                 if matches!(location, Location::Outside(_)) {
@@ -115,8 +115,11 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
             location = at(k, &done);
             continue;
         }
+        if last == Last::FollowedToCreate && names.is_empty() && needs_dir {
+            return require_dir(k, &location).and(Err(Errno::EISDIR));
+        }
         let next = format!("{done}/{name}");
-        let is_kept = last == Last::Kept && names.is_empty() && !path.ends_with('/');
+        let is_kept = last == Last::Kept && names.is_empty() && !needs_dir;
         match step(k, &next, Last::kept_if(is_kept)) {
             Step::Found(found) => (done, location) = (next, found),
             Step::Follow(_) if links == LINKS_MAX => return Err(Errno::ELOOP),
@@ -133,6 +136,26 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
     }
     if needs_dir && status_of(k, &location).is_ok_and(|status| !status.is_dir()) {
         return Err(Errno::ENOTDIR);
+    }
+    Ok(location)
+}
+
+fn require_dir(k: &mut Kernel, location: &Location) -> Result<(), Errno> {
+    status_of(k, location)?
+        .is_dir()
+        .then_some(())
+        .ok_or(Errno::ENOTDIR)
+}
+
+/// Resolves the path of a directory entry that is to be created, removed or renamed. The entry
+/// is never followed, even if `path` ends with a slash.
+pub(super) fn resolve_entry(k: &mut Kernel, fd: i32, path: &str) -> Result<Location, Errno> {
+    let trimmed = Some(path.trim_end_matches('/')).filter(|rest| !rest.is_empty());
+    let location = resolve(k, fd, trimmed.unwrap_or(path), Last::Kept)?;
+    if let Location::Writable(volume, path) = &location
+        && let Some((dir, _)) = path.rsplit_once('/')
+    {
+        require_dir(k, &Location::Writable(*volume, dir.to_string()))?;
     }
     Ok(location)
 }

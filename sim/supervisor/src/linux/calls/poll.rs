@@ -34,6 +34,7 @@ fn report_ready(k: &Kernel, ready: &[(i32, i16)]) -> Reply {
 }
 
 fn readiness(k: &mut Kernel, fd: i32) -> Result<u32, Errno> {
+    k.usable_file(fd)?;
     let id = k.file_id(fd)?;
     Ok(k.files.readiness(id))
 }

@@ -4,22 +4,28 @@ use super::{
     addresses::{read_address, read_destination, socket_file, write_sized},
     descriptors::CREATION_FLAGS,
     names::create_file,
-    paths::Last,
+    paths::{Last, status_of},
 };
 use crate::linux::{
     abi::{Domain, FdFlags, Ptr, SocketKind, Symbolic},
     kernel::{Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait, unavailable},
-    objects::{Address, Object, Socket, SocketType, UnixName},
+    objects::{Address, Object, Socket, SocketType, UnixName, flags::RDHUP},
 };
 use libc::sockaddr;
 use nix::errno::Errno;
 use squall_machine::BACKLOG;
 
 pub(super) fn socket_of(k: &mut Kernel, fd: i32) -> Result<&mut Socket, Errno> {
-    match &mut k.file(fd)?.object {
+    match &mut k.usable_file(fd)?.object {
         Object::Socket(socket) => Ok(socket),
         _ => Err(Errno::ENOTSOCK),
     }
+}
+
+/// Returns whether the socket `fd` is shut down for reading. A call on such a socket never waits,
+/// although one that must not block can still fail with `EAGAIN`.
+pub(super) fn is_read_closed(k: &mut Kernel, fd: i32) -> Result<bool, Errno> {
+    Ok(socket_of(k, fd)?.transport.readiness() & RDHUP != 0)
 }
 
 /// Returns the outcome of a call on `fd` that cannot proceed yet. The call waits, unless the
@@ -93,10 +99,13 @@ pub(super) fn socketpair(
 pub(super) fn bind(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32) -> Reply {
     let own = socket_of(k, fd)?.transport.local_address();
     let (mut address, pid) = (read_address(k, address, len)?, k.pid());
-    if own == Address::Unix(UnixName::default())
+    if let Address::Unix(own) = own
         && let (Some(location), Address::Unix(name)) =
             (socket_file(k, &address, Last::Kept)?, &mut address)
     {
+        if own != UnixName::default() && status_of(k, &location).is_err() {
+            return Err(Errno::EINVAL.into());
+        }
         name.file = match create_file(k, &location, libc::S_IFSOCK | 0o777) {
             Err(Stop::Failed(Errno::EEXIST)) => return Err(Errno::EADDRINUSE.into()),
             created => Some(created?.status()?.id()),
@@ -127,7 +136,10 @@ pub(super) fn accept4(
     let socket_type = listener.socket_type;
     let (transport, peer) = match listener.transport.accept() {
         Err(Errno::EAGAIN) => {
-            return Err(would_block(k, fd, libc::SO_RCVTIMEO, Errno::EAGAIN));
+            return Err(match would_block(k, fd, libc::SO_RCVTIMEO, Errno::EAGAIN) {
+                Stop::Blocked(_) if is_read_closed(k, fd)? => Errno::EINVAL.into(),
+                stop => stop,
+            });
         }
         accepted => accepted?,
     };
@@ -145,8 +157,10 @@ pub(super) fn accept4(
 }
 
 pub(super) fn connect(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32) -> Reply {
-    socket_of(k, fd)?;
-    let address = read_destination(k, address, len)?;
+    let address = match socket_of(k, fd)?.socket_type.domain {
+        libc::AF_UNIX => read_destination(k, address, len)?,
+        _ => read_address(k, address, len)?,
+    };
     let (pid, has_waited) = (k.pid(), k.call().has_waited);
     let errno = match socket_of(k, fd)?.transport.connect(address, pid) {
         Ok(()) => return Ok(0),

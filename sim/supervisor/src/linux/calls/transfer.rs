@@ -5,12 +5,12 @@ use super::{
     notify::report_descriptor,
     paths::wait_for,
     signal_fd,
-    sockets::{socket_of, would_block},
+    sockets::{is_read_closed, socket_of, would_block},
 };
 use crate::linux::{
     abi::Ptr,
     kernel::{Kernel, Reply, Stop},
-    objects::{Address, DataFile, Device, Incoming, Object, Outgoing, PassedFile, flags::RDHUP},
+    objects::{Address, DataFile, Device, Incoming, Object, Outgoing, PassedFile},
     tracee::Buffers,
 };
 use libc::iovec;
@@ -63,8 +63,10 @@ impl Request {
     }
 
     fn at(self, k: &mut Kernel, offset: u64) -> Result<Request, Errno> {
-        match k.file(self.fd)?.is_seekable() {
-            _ if (offset as i64) < 0 => Err(Errno::EINVAL),
+        if (offset as i64) < 0 {
+            return Err(Errno::EINVAL);
+        }
+        match k.usable_file(self.fd)?.is_seekable() {
             false => Err(Errno::ESPIPE),
             true => Ok(Request {
                 offset: Some(offset),
@@ -174,23 +176,26 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
         let len = request.buffers.len();
         let message = match socket_of(k, request.fd)?.transport.receive(len, peek) {
             Err(Errno::EAGAIN) => {
-                return Ok((request.wait(k, libc::SO_RCVTIMEO)?, Incoming::default()));
+                let len = match request.wait(k, libc::SO_RCVTIMEO) {
+                    Err(Stop::Blocked(_)) if !is_stream && is_read_closed(k, request.fd)? => 0,
+                    result => result?,
+                };
+                return Ok((len, Incoming::default()));
             }
             Err(_) if k.call().transferred > 0 => Incoming::default(),
             received => received?,
         };
         let copied = message.bytes.len().min(len);
-        if peek && copied < len.min(wanted) {
-            let id = k.file_id(request.fd)?;
-            if k.files.readiness(id) & RDHUP == 0
-                && let Err(blocked @ Stop::Blocked(_)) = request.wait(k, libc::SO_RCVTIMEO)
-            {
-                return Err(blocked);
-            }
+        if peek
+            && copied < len.min(wanted)
+            && !is_read_closed(k, request.fd)?
+            && let Err(blocked @ Stop::Blocked(_)) = request.wait(k, libc::SO_RCVTIMEO)
+        {
+            return Err(blocked);
         }
-        // `MSG_TRUNC` discards the bytes of a stream, and reports the full length of a datagram.
+        // `MSG_TRUNC` discards the bytes of TCP, and reports the full length of a datagram.
         let truncates = request.has_flag(libc::MSG_TRUNC);
-        if !(truncates && is_stream) {
+        if !(truncates && socket_of(k, request.fd)?.socket_type.protocol == libc::IPPROTO_TCP) {
             k.memory()
                 .scatter(&request.buffers, &message.bytes[..copied])?;
         }
@@ -347,6 +352,9 @@ pub(super) fn sendfile(k: &mut Kernel, fd: i32, source: i32, start: Ptr<u64>, le
     }
     let len = chunk_len(k, request.fd, len as usize)?;
     let bytes = read_at(k, source, offset, len)?;
+    if bytes.is_empty() {
+        return Ok(0);
+    }
     let sent = match write_stream(k, &request, &bytes) {
         Err(Stop::Failed(Errno::EAGAIN)) => return request.wait(k, libc::SO_SNDTIMEO),
         sent => sent? as u64,
@@ -363,7 +371,10 @@ pub(super) fn read(k: &mut Kernel, fd: i32, data: Ptr<u8>, len: u64) -> Reply {
 }
 
 pub(super) fn readv(k: &mut Kernel, fd: i32, list: Ptr<iovec>, count: u64) -> Reply {
-    receive(k, Request::vectored(k, fd, list, count)?)
+    match Request::vectored(k, fd, list, count)? {
+        request if request.buffers.len() == 0 && k.file(fd)?.is_readable() => Ok(0),
+        request => receive(k, request),
+    }
 }
 
 pub(super) fn pread(k: &mut Kernel, fd: i32, data: Ptr<u8>, len: u64, offset: u64) -> Reply {
@@ -381,7 +392,11 @@ pub(super) fn write(k: &mut Kernel, fd: i32, data: Ptr<u8>, len: u64) -> Reply {
 }
 
 pub(super) fn writev(k: &mut Kernel, fd: i32, list: Ptr<iovec>, count: u64) -> Reply {
-    send(k, Request::vectored(k, fd, list, count)?)
+    match Request::vectored(k, fd, list, count)? {
+        // Unlike `write`, this sends no empty datagram.
+        request if request.buffers.len() == 0 && k.file(fd)?.is_writable() => Ok(0),
+        request => send(k, request),
+    }
 }
 
 pub(super) fn pwrite(k: &mut Kernel, fd: i32, data: Ptr<u8>, len: u64, offset: u64) -> Reply {

@@ -48,22 +48,41 @@ impl Locks {
 
     /// Releases the range of `lock` from the locks of its owner.
     pub(crate) fn release(&mut self, lock: &Lock) {
-        let affected = |held: &mut Lock| held.owner == lock.owner && held.overlaps(lock);
-        let released: Vec<Lock> = self.0.extract_if(.., affected).collect();
-        for held in released {
-            let rest = [
-                held.range.start..lock.range.start,
-                lock.range.end..held.range.end,
-            ];
-            let rest = rest.into_iter().filter(|range| !range.is_empty());
-            self.0.extend(rest.map(|range| Lock { range, ..held }));
-        }
+        self.change(lock, |_| {});
     }
 
-    /// Takes a lock that has no conflict. It replaces its owner's locks on the same range.
+    /// Takes a lock that has no conflict. It replaces its owner's locks on the same range, and merges
+    /// with adjacent ones of the same type.
     pub(crate) fn take(&mut self, lock: Lock) {
-        self.release(&lock);
-        self.0.push(lock);
+        self.change(&lock, |own| own.push(lock.clone()));
+    }
+
+    /// Releases the range of `lock`, and lets `add` extend its owner's locks on the file. As on
+    /// Linux, these stay together and in order, which determines the conflict that is reported.
+    fn change(&mut self, lock: &Lock, add: impl FnOnce(&mut Vec<Lock>)) {
+        let is_own = |held: &Lock| held.owner == lock.owner && held.file == lock.file;
+        let first = self.0.iter().position(is_own).unwrap_or(self.0.len());
+        let mut own = Vec::new();
+        for held in self.0.extract_if(first.., |held| is_own(held)) {
+            let Range { start, end } = held.range;
+            let rest = [
+                start..end.min(lock.range.start),
+                start.max(lock.range.end)..end,
+            ];
+            let rest = rest.into_iter().filter(|range| !range.is_empty());
+            own.extend(rest.map(|range| Lock { range, ..held }));
+        }
+        add(&mut own);
+        own.sort_by_key(|held| held.range.start);
+        own.dedup_by(|next, last| {
+            let merges =
+                last.range.end == next.range.start && last.is_exclusive == next.is_exclusive;
+            if merges {
+                last.range.end = next.range.end;
+            }
+            merges
+        });
+        self.0.splice(first..first, own);
     }
 
     /// Releases the locks of an open file that no descriptor or message refers to any more.

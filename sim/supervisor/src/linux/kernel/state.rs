@@ -109,6 +109,13 @@ impl Kernel {
         Ok(self.files.get(self.file_id(fd)?))
     }
 
+    /// Like [`Kernel::file`], but rejects a descriptor with `O_PATH`, which only names its file.
+    pub(crate) fn usable_file(&mut self, fd: i32) -> Result<&mut OpenFile, Errno> {
+        Some(self.file(fd)?)
+            .filter(|open| !open.has_flag(libc::O_PATH))
+            .ok_or(Errno::EBADF)
+    }
+
     /// Adds an open file and returns its descriptor. `flags` may include `O_CLOEXEC`.
     pub(crate) fn open(&mut self, object: Object, flags: i32) -> Result<i32, Errno> {
         let fd = self.fds().lowest_free(0)?;

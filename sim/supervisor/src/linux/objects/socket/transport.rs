@@ -88,7 +88,7 @@ pub(crate) trait Transport: Send {
         false
     }
 
-    /// Returns the next connection and its peer's address. It inherits this socket's options.
+    /// Returns the next connection and its peer's address.
     fn accept(&mut self) -> Result<(Box<dyn Transport>, Address), Errno> {
         Err(Errno::EOPNOTSUPP)
     }

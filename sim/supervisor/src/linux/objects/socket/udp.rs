@@ -210,7 +210,7 @@ impl Transport for UdpSocket {
                 }),
                 ..Incoming::default()
             }),
-            None if self.is_read_shut_down => Ok(Incoming::default()),
+
             None => Err(Errno::EAGAIN),
         }
     }
@@ -225,7 +225,7 @@ impl Transport for UdpSocket {
         match () {
             _ if bytes.len() > self.payload_max(to) => return Err(Errno::EMSGSIZE),
             _ if to.port() == 0 => return Err(Errno::EINVAL),
-            _ if self.is_write_shut_down => return Err(Errno::EPIPE),
+            _ if self.is_write_shut_down => return Err(self.take_error().unwrap_or(Errno::EPIPE)),
             _ => {}
         }
         let socket = self.bound.as_ref().expect("the socket has just been bound");

@@ -59,7 +59,9 @@ impl UnixSocket {
     /// Adds a connection to the backlog of the socket `listener`.
     fn connect_to_listener(&self, listener: u64, pid: u32) -> Result<(), Errno> {
         let mut table = self.table.lock();
+        let is_shut_down = table.get(listener).is_read_closed;
         let server_process = match &table.get(listener).backlog {
+            _ if is_shut_down => return Err(Errno::ECONNREFUSED),
             None => return Err(Errno::ECONNREFUSED),
             Some(backlog) if backlog.waiting.len() > backlog.limit => return Err(Errno::EAGAIN),
             Some(backlog) => backlog.process,
@@ -120,21 +122,19 @@ impl Transport for UnixSocket {
         if table.find(&name, self.kind).is_ok() {
             return Err(Errno::EADDRINUSE);
         }
-        table.get(self.id).name = name;
+        table.bind(self.id, name);
         Ok(())
     }
 
     fn connect(&mut self, address: Address, pid: u32) -> Result<(), Errno> {
         if address == Address::Unspecified && !self.has_connections() {
-            self.table.lock().get(self.id).peer = None;
-            return Ok(());
+            return self.table.lock().redirect(self.id, None);
         }
         let target = self.table.lock().find(name_in(&address)?, self.kind)?;
         if self.has_connections() {
             return self.connect_to_listener(target, pid);
         }
-        self.table.lock().link(self.id, target, None);
-        Ok(())
+        self.table.lock().redirect(self.id, Some(target))
     }
 
     fn listen(&mut self, limit: usize, process: u32) -> Result<(), Errno> {
@@ -171,15 +171,19 @@ impl Transport for UnixSocket {
             .map(|backlog| backlog.waiting.pop_front())
         {
             Some(Some(id)) => id,
-            Some(None) if !this.is_read_closed => return Err(Errno::EAGAIN),
+            Some(None) => return Err(Errno::EAGAIN),
             _ if self.has_connections() => return Err(Errno::EINVAL),
             _ => return Err(Errno::EOPNOTSUPP),
         };
+        let mut options = self.options.clone();
+        options
+            .values
+            .retain(|(_, name), _| *name == libc::SO_PASSCRED);
         let mut socket = UnixSocket {
             table: self.table.clone(),
             id,
             kind: self.kind,
-            options: self.options.clone(),
+            options,
             edges: table.get(id).edges.clone(),
         };
         drop(table);
@@ -230,6 +234,9 @@ impl Transport for UnixSocket {
         let mut table = self.table.lock();
         let this = table.get(self.id);
         let (was_full, is_stream) = (this.is_full(), self.kind == libc::SOCK_STREAM);
+        if let Some(error) = this.error.take_if(|_| !is_stream) {
+            return Err(error);
+        }
         match this.pop(len, peek) {
             Some(message) => {
                 if was_full && !this.is_full() {
@@ -239,7 +246,7 @@ impl Transport for UnixSocket {
             }
             None if is_stream && this.peer.is_none() => Err(Errno::EINVAL),
             None if self.has_connections() && this.peer.is_none() => Err(Errno::ENOTCONN),
-            None if this.is_read_closed || (is_stream && len == 0) => {
+            None if this.is_read_closed && self.has_connections() => {
                 this.error.take().map_or(Ok(Incoming::default()), Err)
             }
             None => Err(Errno::EAGAIN),
@@ -250,19 +257,29 @@ impl Transport for UnixSocket {
         let mut table = self.table.lock();
         let this = table.get(self.id);
         let (name, peer) = (this.name.clone(), this.peer.as_ref().map(|peer| peer.id));
+        if let Some(error) = this.error.take_if(|_| self.kind != libc::SOCK_STREAM) {
+            return Err(error);
+        }
         let target = match (message.to, self.kind) {
+            (Some(_), libc::SOCK_STREAM) => {
+                return Err(peer.map_or(Errno::EOPNOTSUPP, |_| Errno::EISCONN));
+            }
+            _ if self.has_connections() && peer.is_none() => return Err(Errno::ENOTCONN),
+            (None, libc::SOCK_STREAM) if message.bytes.is_empty() && !this.is_write_closed => {
+                return Ok(0);
+            }
             _ if this.is_write_closed => return Err(Errno::EPIPE),
             (Some(address), libc::SOCK_DGRAM) => table.find(name_in(address)?, self.kind)?,
-            (Some(_), libc::SOCK_STREAM) if peer.is_some() => return Err(Errno::EISCONN),
+
             _ => peer.ok_or(Errno::ENOTCONN)?,
         };
         match table.endpoints.get_mut(&target) {
             // Only a datagram socket can have a closed peer here. It is disconnected, as on Linux.
             None => {
-                table.get(self.id).peer = None;
+                table.redirect(self.id, None)?;
                 Err(Errno::ECONNREFUSED)
             }
-            Some(to) if to.peer.as_ref().is_some_and(|own| own.id != self.id) => Err(Errno::EPERM),
+            Some(to) if !to.accepts(self.id) => Err(Errno::EPERM),
             Some(to) if to.is_read_closed => Err(Errno::EPIPE),
             Some(to) => {
                 let size = self.options.number(libc::SOL_SOCKET, libc::SO_SNDBUF);

@@ -37,6 +37,8 @@ pub(super) struct Endpoint {
     /// `SOCK_STREAM`, `SOCK_DGRAM` or `SOCK_SEQPACKET`.
     pub(super) kind: i32,
     pub(super) name: UnixName,
+    /// False for an accepted socket, although it has its listener's name.
+    is_bound: bool,
     pub(super) peer: Option<Peer>,
     pub(super) backlog: Option<Backlog>,
     pub(super) inbox: VecDeque<Incoming>,
@@ -59,6 +61,11 @@ impl Endpoint {
     /// Returns whether senders count as unable to write.
     pub(super) fn is_full(&self) -> bool {
         self.space() < libc::PIPE_BUF
+    }
+
+    /// Returns whether the socket `sender` may send to this one.
+    pub(super) fn accepts(&self, sender: u64) -> bool {
+        self.peer.as_ref().is_none_or(|peer| peer.id == sender)
     }
 
     /// Adds as much of `message` as fits, and returns the number of bytes.
@@ -113,9 +120,6 @@ impl Endpoint {
             ..Incoming::default()
         };
         for part in &mut self.inbox {
-            if read.bytes.len() == len || !read.files.is_empty() {
-                break;
-            }
             let taken = part.bytes.len().min(len - read.bytes.len());
             read.bytes.extend(&part.bytes[..taken]);
             read.files = part.files.clone();
@@ -123,6 +127,9 @@ impl Endpoint {
                 part.bytes.drain(..taken);
                 part.files.clear();
                 self.used -= taken;
+            }
+            if read.bytes.len() == len || !read.files.is_empty() {
+                break;
             }
         }
         while self
@@ -145,6 +152,7 @@ impl UnixTable {
         let endpoint = Endpoint {
             kind,
             name: UnixName::default(),
+            is_bound: false,
             peer: None,
             backlog: None,
             inbox: VecDeque::new(),
@@ -172,11 +180,9 @@ impl UnixTable {
 
     /// Returns the socket that is bound to `name`. Each type has its own abstract names.
     pub(super) fn find(&self, name: &UnixName, kind: i32) -> Result<u64, Errno> {
-        // An accepted socket has its listener's name, but is not bound to it.
-        let is_bound = |other: &Endpoint| other.kind == libc::SOCK_DGRAM || other.peer.is_none();
         let found = self.endpoints.iter().find(|(_, other)| match name.file {
-            Some(_) => other.name.file == name.file && is_bound(other),
-            None => other.name == *name && other.kind == kind && is_bound(other),
+            Some(_) => other.name.file == name.file && other.is_bound,
+            None => other.name == *name && other.kind == kind && other.is_bound,
         });
         match found {
             _ if name.bytes.is_empty() => Err(Errno::EINVAL),
@@ -194,6 +200,46 @@ impl UnixTable {
             name,
             process,
         });
+    }
+
+    /// Names the socket `id`. Sockets that are already connected to it see the name too.
+    pub(super) fn bind(&mut self, id: u64, name: UnixName) {
+        for other in self.endpoints.values_mut() {
+            if let Some(peer) = other.peer.as_mut().filter(|peer| peer.id == id) {
+                peer.name = name.clone();
+                for message in &mut other.inbox {
+                    message
+                        .from
+                        .get_or_insert_with(|| Address::Unix(name.clone()));
+                }
+            }
+        }
+        let this = self.get(id);
+        (this.name, this.is_bound) = (name, true);
+    }
+
+    /// Connects or disconnects the datagram socket `id`. As on Linux, leaving a peer discards the
+    /// unread datagrams, which is an error for a peer that is connected in return.
+    pub(super) fn redirect(&mut self, id: u64, to: Option<u64>) -> Result<(), Errno> {
+        if to.is_some_and(|to| !self.get(to).accepts(id)) {
+            return Err(Errno::EPERM);
+        }
+        let old = self.get(id).peer.take().map(|peer| peer.id);
+        if let Some(to) = to {
+            self.link(id, to, None);
+        }
+        let this = self.get(id);
+        if let Some(old) = old.filter(|_| old != to && !this.inbox.is_empty()) {
+            (this.inbox, this.used) = (VecDeque::new(), 0);
+            self.wake_senders(id);
+            if let Some(old) = self.endpoints.get_mut(&old)
+                && old.peer.is_some()
+                && old.accepts(id)
+            {
+                old.error = Some(Errno::ECONNRESET);
+            }
+        }
+        Ok(())
     }
 
     /// Reports an event to the sockets that may be waiting to send to the socket `id`.
