@@ -123,6 +123,8 @@ pub(super) struct End {
     pub(super) is_owned: bool,
     /// True if the process has shut down its writing side.
     pub(super) is_shut_down: bool,
+    /// True if the process has shut down its reading side.
+    pub(super) is_read_shut_down: bool,
     /// The number of written bytes that are held back until a blocking sync completes.
     pub(super) held: usize,
     pub(super) options: TcpOptions,
@@ -168,6 +170,7 @@ impl End {
             error_reported: false,
             is_owned: false,
             is_shut_down: false,
+            is_read_shut_down: false,
             held: 0,
             options: TcpOptions::default(),
             window: WINDOW,

@@ -68,6 +68,16 @@ impl SimStream {
         state.net.conns.get_mut(self.id)?.ends[self.end].take_error()
     }
 
+    /// Shuts down the reading side. Once the writing side is shut down too, any data that arrives
+    /// resets the connection, as on Linux.
+    pub fn shut_down_reading(&self) {
+        if let Some((_, mut state)) = self.live()
+            && let Some(conn) = state.net.conns.get_mut(self.id)
+        {
+            conn.ends[self.end].is_read_shut_down = true;
+        }
+    }
+
     /// Sets whether closing the stream discards unsent data and resets the connection, like
     /// `SO_LINGER` with a timeout of zero.
     pub fn set_reset_on_close(&self, reset: bool) {

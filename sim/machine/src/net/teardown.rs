@@ -70,7 +70,16 @@ impl Traffic<'_> {
         if self.net.is_cut(from, to) || !self.net.nics[to].powered {
             return;
         }
-        self.abort(now, id, end, io::ErrorKind::ConnectionReset);
+        // Nothing is left to reset once both FINs have arrived.
+        if !self
+            .conn(id)
+            .expect(ROUTED)
+            .ends
+            .iter()
+            .all(|end| end.fin_received)
+        {
+            self.abort(now, id, end, io::ErrorKind::ConnectionReset);
+        }
     }
 
     /// Resets the connection at both ends, as a middlebox would.

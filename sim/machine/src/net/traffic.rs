@@ -253,6 +253,11 @@ impl Traffic<'_> {
             let Some(segment) = sender.pipe.queue.front().filter(|s| due(s)) else {
                 break;
             };
+            if segment.body.len() > 0 && peer.is_read_shut_down && peer.is_shut_down {
+                peer.error
+                    .get_or_insert(std::io::ErrorKind::ConnectionReset);
+                peer.wake();
+            }
             let wanted = match (&segment.body, peer.state) {
                 (Body::Hello, _) => true,
                 (Body::Data(_), EndState::Open)

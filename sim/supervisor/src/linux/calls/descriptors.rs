@@ -150,7 +150,6 @@ pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: Command, argument: u64) ->
             }
             return Ok(pipe.capacity() as i64);
         }
-        libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => return Err(Errno::EBADF.into()),
         libc::F_GETLK
         | libc::F_SETLK
         | libc::F_SETLKW
@@ -173,6 +172,10 @@ pub(super) fn ioctl(k: &mut Kernel, fd: i32, request: Flags, argument: Ptr<u32>)
         libc::FIOCLEX => *k.fds().closes_on_exec(fd)? = true,
         libc::FIONCLEX => *k.fds().closes_on_exec(fd)? = false,
         libc::FIONREAD => {
+            if let Object::Socket(socket) = &mut open.object {
+                // This completes an attempt to connect, after which data may have arrived.
+                socket.transport.readiness();
+            }
             let available = match &open.object {
                 Object::Socket(socket) if socket.transport.is_listening() => {
                     return Err(Errno::EINVAL.into());

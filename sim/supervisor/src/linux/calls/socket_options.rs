@@ -205,6 +205,9 @@ pub(super) fn setsockopt(
     len: i32,
 ) -> Reply {
     let socket = socket_of(k, fd)?;
+    if level == SOL_SOCKET && len < 4 && name != libc::SO_BINDTODEVICE {
+        return Err(Errno::EINVAL.into());
+    }
     let kind = kind_of(socket.socket_type, level, name)?;
     let mut options = socket.transport.options().clone();
     let value = read_value(k.memory(), level, data, len, &kind)?;

@@ -39,13 +39,12 @@ fn seeds() -> Vec<u64> {
 /// next call, so a difference counts only if it persists when the native run pauses between calls.
 fn confirm(listed: &Differences, sequence: &str, native: &str, supervised: &str) -> Comparison {
     let mut comparison = listed.compare(native, supervised);
-    for pause_micros in [100, 2_000, 50_000] {
-        if !matches!(comparison, Comparison::Different(_)) {
+    let uses_network = sequence.contains("tcp") || sequence.contains("udp");
+    for pause_micros in [100, 2_000, 20_000] {
+        if !uses_network || !matches!(comparison, Comparison::Different(_)) {
             break;
         }
-        if env::var("QUICK").is_ok() {
-            break;
-        } // TEMP
+
         comparison = listed.compare(&natively(&[sequence.into()], pause_micros)[0], supervised);
     }
     comparison

@@ -58,6 +58,13 @@ fn ready<T>(poll: Poll<io::Result<T>>) -> Result<T, Errno> {
     }
 }
 
+/// Returns whether the connection has failed, or both ends have closed it.
+fn has_ended(stream: &SimStream) -> bool {
+    stream
+        .info()
+        .is_none_or(|info| matches!(info.state, TcpState::Closed | TcpState::TimeWait))
+}
+
 impl TcpSocket {
     pub(super) fn new(family: Family, ports: Arc<TcpPorts>, edges: Edges) -> TcpSocket {
         TcpSocket {
@@ -118,7 +125,7 @@ impl TcpSocket {
         let (local, attempt) = self.ports.net.start_connect(bound, remote, self.settings());
         let local = local.unwrap_or(self.family.wildcard());
         self.state = State::Connecting(attempt.boxed(), [local, remote]);
-        self.is_connect_pending = true;
+        (self.is_connect_pending, self.is_read_shut_down) = (true, false);
         self.advance();
         if !matches!(self.state, State::Connecting(..)) {
             self.edges.add();
@@ -138,13 +145,21 @@ impl TcpSocket {
         if available > 0 && peek {
             return Ok(stream.peek(len));
         }
-        if available == 0 && self.is_read_shut_down {
-            return Ok(Vec::new());
-        }
-        let mut bytes = vec![0; len.min(available.max(1))];
+        // Even a read of no bytes reports an error, or waits for data.
+        let mut bytes = vec![
+            0;
+            if available == 0 {
+                1
+            } else {
+                len.min(available)
+            }
+        ];
         let mut buffer = ReadBuf::new(&mut bytes);
         let context = &mut Context::from_waker(self.edges.waker());
-        ready(Pin::new(stream).poll_read(context, &mut buffer))?;
+        match ready(Pin::new(stream).poll_read(context, &mut buffer)) {
+            Err(Errno::EAGAIN) if self.is_read_shut_down => {}
+            result => result?,
+        }
         let len = buffer.filled().len();
         bytes.truncate(len);
         Ok(bytes)
@@ -231,6 +246,11 @@ impl Transport for TcpSocket {
             }
             State::Unconnected => self.start_to_connect(&address),
             State::Connecting(..) => Err(Errno::EALREADY),
+            State::Connected(ref stream) if self.is_connect_pending && has_ended(stream) => {
+                let error = self.take_error();
+                self.state = State::Unconnected;
+                Err(error.unwrap_or(Errno::ECONNABORTED))
+            }
             State::Connected(_) if std::mem::take(&mut self.is_connect_pending) => Ok(()),
             State::Connected(_) | State::Listening(_) => Err(Errno::EISCONN),
             State::Failed(error) => {
@@ -285,7 +305,7 @@ impl Transport for TcpSocket {
     fn peer_address(&mut self) -> Result<Address, Errno> {
         self.advance();
         match &self.state {
-            State::Connected(stream) => {
+            State::Connected(stream) if !has_ended(stream) => {
                 Ok(self.family.present(stream.addrs().map_err(errno_of)?.1))
             }
             _ => Err(Errno::ENOTCONN),
@@ -295,7 +315,12 @@ impl Transport for TcpSocket {
     fn take_error(&mut self) -> Option<Errno> {
         self.advance();
         match &mut self.state {
-            State::Connected(stream) => stream.take_error().map(errno_of),
+            State::Connected(stream) => match errno_of(stream.take_error()?) {
+                Errno::ECONNRESET if stream.status(self.edges.waker()).peer_closed => {
+                    Some(Errno::EPIPE)
+                }
+                errno => Some(errno),
+            },
             State::Failed(error) => error.take(),
             _ => None,
         }
@@ -375,8 +400,14 @@ impl Transport for TcpSocket {
             State::Listening(_) if !reading => {}
             State::Listening(_) | State::Connecting(..) => self.state = State::Unconnected,
             State::Connected(stream) => {
-                stream.addrs().map_err(errno_of)?;
-                self.is_read_shut_down |= reading;
+                self.is_connect_pending = false;
+                if has_ended(stream) {
+                    return Err(Errno::ENOTCONN);
+                }
+                if reading {
+                    self.is_read_shut_down = true;
+                    stream.shut_down_reading();
+                }
                 if writing {
                     let context = &mut Context::from_waker(self.edges.waker());
                     ready(Pin::new(stream).poll_shutdown(context))?;
