@@ -17,6 +17,7 @@ const F_GETOWN_EX: i32 = 16;
 pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
     let id = k.file_id(fd)?;
     let status = k.file(fd)?.status(id);
+    let only_names = k.file(fd)?.has_flag(libc::O_PATH);
     if k.file(fd)?.is_writable() && k.files.is_last_reference(id) {
         report_descriptor(k, fd, libc::IN_CLOSE_WRITE);
     }
@@ -24,11 +25,13 @@ pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
     let was_last = k.files.release(id);
     // This fails if the host has just died. The descriptor must be released even then.
     let status = status?;
-    k.locks.on_close(
-        k.pid(),
-        (status.volume.is_some(), status.inode),
-        was_last.then_some(id),
-    );
+    if !only_names {
+        k.locks.on_close(
+            k.pid(),
+            (status.volume.is_some(), status.inode),
+            was_last.then_some(id),
+        );
+    }
     k.wakeups.note_change();
     Ok(())
 }

@@ -10,7 +10,7 @@ use super::{
 use crate::linux::{
     abi::Ptr,
     kernel::{Kernel, Reply, Stop},
-    objects::{Address, DataFile, Device, Incoming, Object, Outgoing, PassedFile},
+    objects::{Address, DataFile, Device, Incoming, Object, Outgoing, PassedFile, flags::ERR},
     tracee::Buffers,
 };
 use libc::iovec;
@@ -172,17 +172,25 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
             .options()
             .low_water_mark(),
     };
+    let is_tcp = socket_of(k, request.fd)?.socket_type.protocol == libc::IPPROTO_TCP;
+    let mut last = Incoming::default();
     loop {
-        let len = request.buffers.len();
-        let message = match socket_of(k, request.fd)?.transport.receive(len, peek) {
+        let (len, has_data) = (request.buffers.len(), k.call().transferred > 0);
+        let transport = &mut socket_of(k, request.fd)?.transport;
+        // TCP leaves an error that follows data for the next call.
+        if is_tcp && has_data && transport.available() == 0 && transport.readiness() & ERR != 0 {
+            return Ok((k.call().transferred as i64, last));
+        }
+        let message = match transport.receive(len, peek) {
             Err(Errno::EAGAIN) => {
                 let len = match request.wait(k, libc::SO_RCVTIMEO) {
                     Err(Stop::Blocked(_)) if !is_stream && is_read_closed(k, request.fd)? => 0,
                     result => result?,
                 };
-                return Ok((len, Incoming::default()));
+                return Ok((len, last));
             }
-            Err(_) if k.call().transferred > 0 => Incoming::default(),
+            Ok(message) if !message.bytes.is_empty() => message,
+            _ if has_data => return Ok((k.call().transferred as i64, last)),
             received => received?,
         };
         let copied = message.bytes.len().min(len);
@@ -195,7 +203,7 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
         }
         // `MSG_TRUNC` discards the bytes of TCP, and reports the full length of a datagram.
         let truncates = request.has_flag(libc::MSG_TRUNC);
-        if !(truncates && socket_of(k, request.fd)?.socket_type.protocol == libc::IPPROTO_TCP) {
+        if !(truncates && is_tcp) {
             k.memory()
                 .scatter(&request.buffers, &message.bytes[..copied])?;
         }
@@ -209,6 +217,7 @@ pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i6
             return Ok((k.call().transferred as i64, message));
         }
         request.buffers.advance(copied);
+        last = message;
     }
 }
 

@@ -253,13 +253,16 @@ impl UnixTable {
     }
 
     pub(super) fn close(&mut self, id: u64) {
-        self.wake_senders(id);
+        if self.get(id).is_full() {
+            self.wake_senders(id);
+        }
         let closed = self.endpoints.remove(&id).expect("a socket is closed once");
         let peer = closed
             .peer
             .and_then(|peer| self.endpoints.get_mut(&peer.id));
         if let Some(peer) = peer.filter(|peer| peer.kind != libc::SOCK_DGRAM) {
             (peer.is_read_closed, peer.is_write_closed) = (true, true);
+            peer.edges.add();
             peer.error = (!closed.inbox.is_empty()).then_some(Errno::ECONNRESET);
         }
         for waiting in closed
