@@ -356,7 +356,9 @@ pub(super) fn sendfile(k: &mut Kernel, fd: i32, source: i32, start: Ptr<u64>, le
         open if start.is_null() => open.offset,
         _ => k.memory().get(start)?,
     };
-    if (offset as i64) < 0 {
+    let target = k.file(fd)?;
+    let appends = target.has_flag(libc::O_APPEND) && matches!(target.object, Object::Socket(_));
+    if (offset as i64) < 0 || appends {
         return Err(Errno::EINVAL.into());
     }
     let len = chunk_len(k, request.fd, len as usize)?;

@@ -210,7 +210,6 @@ impl Transport for UdpSocket {
                 }),
                 ..Incoming::default()
             }),
-
             None => Err(Errno::EAGAIN),
         }
     }

@@ -270,7 +270,6 @@ impl Transport for UnixSocket {
             }
             _ if this.is_write_closed => return Err(Errno::EPIPE),
             (Some(address), libc::SOCK_DGRAM) => table.find(name_in(address)?, self.kind)?,
-
             _ => peer.ok_or(Errno::ENOTCONN)?,
         };
         match table.endpoints.get_mut(&target) {
