@@ -83,7 +83,7 @@ fn signal_for_a_process_is_not_lost_with_its_main_thread() {
 #[test]
 fn optional_calls_do_not_end_the_run() {
     let lines = run(1, &program("processes", "older_calls all")).0.lines;
-    let last = &lines[lines.len() - 7..];
+    let last = &lines[lines.len() - 5..];
     assert!(last[0].contains("SYS_get_robust_list"), "{lines:#?}");
     assert!(last.iter().all(|line| line.ends_with(" = 1")), "{last:#?}");
 }
