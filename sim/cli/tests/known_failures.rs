@@ -526,6 +526,11 @@ fn a_crash_behind_a_known_one_is_a_new_finding_with_working_commands() {
     .unwrap();
     let report = expect(dir, "sweep s.yaml --system sh.yaml --count 1", 1);
     assert!(report.contains("reason: n2 "), "{report}");
+    std::os::unix::fs::symlink(
+        dir.join("reports/latest/s/0").canonicalize().unwrap(),
+        dir.join("saved"),
+    )
+    .unwrap();
     let table = expect(dir, "night add --issues issues", 1);
     let draft = fs::read_to_string(dir.join(table.lines().last().unwrap())).unwrap();
     let commands = draft
@@ -533,6 +538,16 @@ fn a_crash_behind_a_known_one_is_a_new_finding_with_working_commands() {
         .filter_map(|line| line.strip_prefix("squall "));
     let reports: Vec<String> = commands.map(|line| expect(dir, line, 1)).collect();
     assert_eq!(reports.len(), 2, "{draft}");
+
+    // The known crash is not the kept one, but it may end a run before that one can occur.
+    expect(
+        dir,
+        "keep saved --exact --into . --name new --system sh.yaml",
+        0,
+    );
+    fs::write(dir.join("sh.yaml"), system.replace("old new", "old old")).unwrap();
+    let report = expect(dir, "verify new.yaml --timings 3 --system sh.yaml", 4);
+    assert!(report.contains("may hide the bug"), "{report}");
 }
 
 #[test]

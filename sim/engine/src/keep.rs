@@ -151,6 +151,7 @@ pub fn keep_measured(
     let mut regression = Regression::new(needed.max(header::ATTEMPTS_MIN).min(affordable.max(1)));
     regression.violation = Some(violation.clone());
     regression.except.clone_from(&target.known_witnesses);
+    regression.cause.clone_from(&target.cause);
     regression.rate = Some(kept.rate()).filter(|(_, timings)| *timings > 0);
     regression.faults = common_faults(&kept.plan, &failing);
 
@@ -222,7 +223,9 @@ fn first_failure(
         let target = saved.cloned().or_else(|| {
             let (checker, kind) = main.filter(is_wanted)?.split_once('/')?;
             let (checker, kind) = (checker.into(), kind.into());
-            Some(Violation { checker, kind }.into())
+            let mut target = Target::from(Violation { checker, kind });
+            target.narrow_to_cause(record.reasons.get(&target.violation.checker)?);
+            Some(target)
         });
         if let Some(target) = target.filter(|target| target.is_in(&record)) {
             return Ok(Some((plan, record, target)));

@@ -16,7 +16,7 @@ use crate::{
     plural::plural,
     scenario::LoadedScenario,
 };
-use squall_report::{Record, RunStatus, TestResult};
+use squall_report::{KnownFailures, Record, RunStatus, TestResult};
 use squall_scenario::{Plan, Regression};
 use std::{path::Path, sync::atomic::AtomicBool, time::Duration};
 
@@ -79,10 +79,17 @@ pub fn ineffective_faults(
 
 /// Returns the record that stands for a regression's `attempts`, of which there is at least one: the
 /// last that did not pass, or else the first that tested something. It has their total cost.
-pub(crate) fn combine(plan: &Plan, regression: &Regression, mut attempts: Vec<Record>) -> Record {
+pub(crate) fn combine(
+    plan: &Plan,
+    regression: &Regression,
+    mut attempts: Vec<Record>,
+    known: &KnownFailures,
+) -> Record {
     let cpu_s = round_cpu_s(attempts.iter().map(|record| record.cpu_s).sum());
     let reason = ineffective_faults(plan, regression, &attempts);
-    if let Some(index) = attempts.iter().rposition(is_decisive) {
+    if let Some(index) = attempts.iter().rposition(is_decisive)
+        && (reason.is_none() || attempts[index].canary.is_some() || !known.covers(&attempts[index]))
+    {
         return Record {
             cpu_s,
             ..attempts.swap_remove(index)

@@ -225,8 +225,8 @@ impl<'a> Replay<'a> {
     }
 
     /// If a sweep found a new violation behind a known one in this saved run, puts it in the report
-    /// in place of the known one.
-    pub fn prefer_new_violation(&self, checked: &mut CheckedRun) -> Result<(), Error> {
+    /// in place of the known one. Returns its `CHECKER/KIND` if other checkers also failed.
+    pub fn prefer_new_violation(&self, checked: &mut CheckedRun) -> Result<Option<String>, Error> {
         let of_regression = || Target::of_regression(self.plan.regression.as_ref()?);
         if let Some(target) = saved_target(&plan_path(&self.input.path))?.or_else(of_regression)
             && let Some(witness) = target.find(checked)
@@ -237,8 +237,9 @@ impl<'a> Replay<'a> {
                 .find(|(name, _)| *name == target.violation.checker)
         {
             *verdict = Verdict::Invalid(Box::new(witness));
+            return Ok((checked.report.violated().len() > 1).then(|| target.violation.to_string()));
         }
-        Ok(())
+        Ok(None)
     }
 
     /// Returns true if a sweep saved this plan because two runs of it differed. The plan must be

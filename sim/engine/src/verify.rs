@@ -195,7 +195,7 @@ pub fn verify(
     attempts.job.finds_later_violations = !known.is_empty()
         || target
             .iter()
-            .any(|target| !target.known_witnesses.is_empty());
+            .any(|target| target.cause.is_some() || !target.known_witnesses.is_empty());
     let mut records = Vec::new();
     attempts.extend(&mut records, &plan, numbers, budget, |done| {
         options.timings.is_none() && done.len() >= TIMINGS_IF_FAILING && done.iter().any(has_bug)
@@ -216,11 +216,14 @@ pub fn verify(
     let example = failed
         .into_iter()
         .min_by_key(|(_, r)| (!has_bug(r), r.verdict != RunStatus::Invalid));
-    // A timing is no evidence of a fix if a known failure may hide the bug in it.
+    // A timing is no evidence of a fix if a known failure hid the bug, or stopped the service first.
     let may_hide = |record: &Record| {
-        !target
-            .iter()
-            .any(|target| record.is_examined(&target.violation.checker))
+        let is_violated = |checker| record.checkers.get(checker).is_some_and(|v| v == "invalid");
+        is_violated("no-panic")
+            || is_violated("liveness")
+            || !target
+                .iter()
+                .any(|target| record.is_examined(&target.violation.checker))
     };
     let tested = records.iter().filter(|run| !run.is_empty_run()).count();
     let timings = (tested - excused.iter().filter(|(_, r)| may_hide(r)).count()) as u64;

@@ -40,9 +40,12 @@ impl fmt::Display for Violation {
 pub(crate) struct Target {
     #[serde(flatten)]
     pub(crate) violation: Violation,
-    /// Texts, and causes of crashes, that mark a violation of the same kind as a known failure.
+    /// Texts that mark a violation of the same kind as a different, known failure.
     #[serde(default)]
     pub(crate) known_witnesses: Vec<String>,
+    /// The cause that a crash must have.
+    #[serde(default)]
+    pub(crate) cause: Option<String>,
     /// True if the checker reported another violation first.
     #[serde(default)]
     is_later: bool,
@@ -53,6 +56,7 @@ impl From<Violation> for Target {
         Target {
             violation,
             known_witnesses: vec![],
+            cause: None,
             is_later: false,
         }
     }
@@ -68,19 +72,32 @@ impl Target {
                 kind: kind.into(),
             },
             known_witnesses: regression.except.clone(),
+            cause: regression.cause.clone(),
             is_later: true,
         })
     }
 
     /// Returns true if the first violation of the checker decides a run, by its kind alone.
     pub(crate) fn is_plain(&self) -> bool {
-        self.known_witnesses.is_empty() && !self.is_later
+        self.known_witnesses.is_empty() && self.cause.is_none() && !self.is_later
     }
 
-    fn is_known(&self, summary: &str) -> bool {
+    /// If this is a crash, narrows it to those with the same cause as the one with this `summary`.
+    pub(crate) fn narrow_to_cause(&mut self, summary: &str) {
+        if self.violation.checker == "no-panic" {
+            self.cause.get_or_insert_with(|| crash_cause(summary));
+        }
+    }
+
+    /// Returns true if a violation of the right kind, with this `summary`, is another bug.
+    fn is_other(&self, summary: &str) -> bool {
         self.known_witnesses
             .iter()
-            .any(|text| summary.contains(text) || crash_cause(summary) == *text)
+            .any(|text| summary.contains(text))
+            || self
+                .cause
+                .iter()
+                .any(|cause| *cause != crash_cause(summary))
     }
 
     /// Returns whether the record of a run has this violation.
@@ -88,13 +105,13 @@ impl Target {
         let name = self.violation.to_string();
         record.reasons.iter().any(|(key, summary)| {
             let is_first = *key == self.violation.checker && record.broken.contains_key(&name);
-            (is_first || key.starts_with(&format!("{name}/"))) && !self.is_known(summary)
+            (is_first || key.starts_with(&format!("{name}/"))) && !self.is_other(summary)
         })
     }
 
     pub(crate) fn find(&self, checked: &CheckedRun) -> Option<Witness> {
         let Violation { checker, kind } = &self.violation;
-        let matches = |witness: &Witness| witness.kind == kind && !self.is_known(&witness.summary);
+        let matches = |witness: &Witness| witness.kind == kind && !self.is_other(&witness.summary);
         match witnesses(checked).find(|(name, _)| name == checker)? {
             (_, first) if matches(first) => Some(first.clone()),
             _ if self.is_plain() => None,
@@ -178,6 +195,9 @@ pub(crate) fn save_target(
         .fingerprint
         .iter()
         .any(|key| record.reasons.contains_key(key));
+    if !known.is_empty() {
+        target.narrow_to_cause(record.main_reason());
+    }
     if target.is_plain() && !is_refiled {
         return Ok(());
     }

@@ -169,26 +169,16 @@ impl KnownFailures {
         record.group().to_string()
     }
 
-    /// Returns the `witness` texts and [causes](crash_cause) that distinguish known failures from the
-    /// new one in `record`, which has the same checker and kind.
+    /// Returns the `witness` texts that distinguish known failures from the new one in `record`,
+    /// which has the same fingerprint.
     pub fn other_witnesses(&self, record: &Record) -> Vec<String> {
-        let (checker, kind) = record.filed_violation().unwrap_or_default();
-        let (prefix, reason) = (format!("{checker}/{kind}/"), record.main_reason());
         let texts = self
             .entries
             .iter()
             .filter(|entry| entry.names(&record.scenario, record.group()))
             .flat_map(|entry| &entry.witnesses)
-            .map(String::as_str);
-        let causes = self
-            .entries
-            .iter()
-            .flat_map(|entry| &entry.fingerprints)
-            .filter(|known| !covers(known, record.group()))
-            .filter_map(|known| known.strip_prefix(&prefix));
-        let distinct =
-            BTreeSet::from_iter(texts.chain(causes).filter(|text| !reason.contains(text)));
-        distinct.into_iter().map(String::from).collect()
+            .filter(|text| !record.main_reason().contains(*text));
+        Vec::from_iter(BTreeSet::from_iter(texts.cloned()))
     }
 
     /// Returns a symptom for each checker that did not examine the whole run, although the list
@@ -270,9 +260,10 @@ impl KnownFailures {
                     entry,
                     fingerprint: symptom.fingerprint.clone(),
                     summary: symptom.summary.to_string(),
-                    may_hide_others: record
-                        .unexamined()
-                        .any(|name| covers(name, &symptom.fingerprint)),
+                    may_hide_others: covers("unknown", &symptom.fingerprint)
+                        || record
+                            .unexamined()
+                            .any(|name| covers(name, &symptom.fingerprint)),
                 });
             }
         }
@@ -339,5 +330,10 @@ fn symptoms(record: &Record) -> Vec<Symptom<'_>> {
         .into_iter()
         .chain(others)
         .map(|name| first(format!("unknown/{name}"), name));
-    violations.chain(later).chain(undecided).collect()
+    let mut all = Vec::from_iter(violations.chain(later).chain(undecided));
+    // A crash explains an outage, even if it was not the first crash.
+    if let Some(rest) = all.get_mut(1..) {
+        rest.sort_by_key(|symptom| !(symptom.is_later && covers(NO_PANIC, &symptom.fingerprint)));
+    }
+    all
 }

@@ -135,7 +135,9 @@ impl Launcher<'_> {
                 None => return Ok(None),
             }
         }
-        Ok(Some(regression::combine(plan, settings, records)))
+        Ok(Some(regression::combine(
+            plan, settings, records, self.known,
+        )))
     }
 
     /// Executes a run twice and compares the digests and, for binaries, the system calls. The two

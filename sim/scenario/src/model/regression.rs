@@ -19,7 +19,9 @@ arguments! {
         attempts: Number<1, ATTEMPTS_MAX>,
         /// the violation that the plan had, as `CHECKER/KIND`
         violation: Option<Prose>,
-        /// texts, or causes of crashes, that mark a violation of that kind as a different, known bug
+        /// for a crash, the last part of its fingerprint
+        cause: Option<Prose>,
+        /// texts that mark a violation of that kind as a different, known bug
         except: Option<UniqueList<Prose>>,
         /// the number of `timings` that had the violation
         failed: Option<Number<0, ATTEMPTS_MAX>>,
@@ -81,7 +83,9 @@ pub struct Regression {
     pub attempts: u64,
     /// The violation that the plan had, as `CHECKER/KIND`.
     pub violation: Option<String>,
-    /// Texts, or causes of crashes, that mark a violation of that kind as a different, known bug.
+    /// For a crash, the last part of its fingerprint.
+    pub cause: Option<String>,
+    /// Texts that mark a violation of that kind as a different, known bug.
     pub except: Vec<String>,
     /// The number of other timing seeds that had the violation, and the number that were tried.
     pub rate: Option<(u64, u64)>,
@@ -96,6 +100,7 @@ impl Regression {
         Regression {
             attempts,
             violation: None,
+            cause: None,
             except: vec![],
             rate: None,
             faults: None,
@@ -110,6 +115,7 @@ impl From<RegressionSection> for Regression {
         Regression {
             attempts: section.attempts.0,
             violation: section.violation.map(|text| text.0),
+            cause: section.cause.map(|text| text.0),
             except: section
                 .except
                 .into_iter()
@@ -129,6 +135,7 @@ impl From<Regression> for RegressionSection {
         RegressionSection {
             attempts: Number(regression.attempts),
             violation: regression.violation.map(Prose),
+            cause: regression.cause.map(Prose),
             except: (!except.is_empty()).then_some(UniqueList(except)),
             failed: regression.rate.map(|(failed, _)| Number(failed)),
             timings: regression.rate.map(|(_, timings)| Number(timings)),

@@ -175,7 +175,9 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
         &output,
         systems,
         |checked, recording| {
-            replay.prefer_new_violation(checked)?;
+            if let Some(name) = replay.prefer_new_violation(checked)? {
+                eprintln!("note: of the violations below, this plan was saved for {name}");
+            }
             let run = &checked.run;
             mismatch = replay.digest_mismatch(run)?;
             let calls = replay
