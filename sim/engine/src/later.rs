@@ -146,7 +146,7 @@ fn restrict(history: &[Entry], ops: &BTreeSet<OpId>) -> Vec<Entry> {
 }
 
 /// Makes the outcome of the last successful operation in `witness` unknown. Returns whether there
-/// was one whose result no other operation depends on, as the users of a lease do on its grant.
+/// was one whose result no other operation depends on.
 fn withdraw_result(history: &mut [Entry], witness: &Witness) -> bool {
     let is_independent =
         |request: &Op| !request.may_write() || request.independent_part().is_some();

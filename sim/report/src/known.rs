@@ -281,15 +281,17 @@ fn note(symptom: &Symptom<'_>, expired: Option<&KnownFailure>, known: &[Match]) 
         ));
     }
     let known = &known.first()?.fingerprint;
-    Some(if symptom.summary.starts_with(UNEXAMINED_REASON) {
-        format!(
-            "the known failure {known} may hide one that its `witness` does not match. If it is \
+    Some(
+        if covers(&format!("unknown/{UNEXAMINED}"), &symptom.fingerprint) {
+            format!(
+                "the known failure {known} may hide one that its `witness` does not match. If it is \
              frequent, shorten the scenario. To accept the risk, add an entry for {}",
-            symptom.fingerprint
-        )
-    } else {
-        format!("this run also has the known failure {known}")
-    })
+                symptom.fingerprint
+            )
+        } else {
+            format!("this run also has the known failure {known}")
+        },
+    )
 }
 
 /// Returns the symptoms of a failed run, in the order in which they may name it.
