@@ -19,6 +19,7 @@ use crate::{
     violation::{Target, Violation, saved_target},
 };
 use measure::{Sample, measure};
+use squall_judge::EARLY_FAULTS;
 use squall_report::Record;
 use squall_scenario::{ATTEMPTS_MAX, Expect, Plan, Regression, Scenario, shrink::variations};
 use std::{
@@ -152,8 +153,12 @@ pub fn keep_measured(
     regression.violation = Some(violation.clone());
     regression.except.clone_from(&target.known_witnesses);
     regression.cause.clone_from(&target.cause);
-    regression.rate = Some(kept.rate()).filter(|(_, timings)| *timings > 0);
     regression.faults = common_faults(&kept.plan, &failing);
+    regression.after_startup = regression.faults.is_some()
+        && failing
+            .iter()
+            .all(|run| !run.events.contains_key(EARLY_FAULTS));
+    regression.rate = Some(kept.rate()).filter(|(_, timings)| *timings > 0);
 
     let mut scenario = kept.plan.clone().into_scenario();
     scenario.expect = expectation(&scenario, &violation);

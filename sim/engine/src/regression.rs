@@ -8,7 +8,7 @@ pub(crate) mod confidence;
 pub(crate) mod header;
 
 pub(crate) use attempt::{AttemptJob, Attempts};
-pub use attempt::{AttemptProgress, attempt_plan, attempt_record};
+pub use attempt::{AttemptProgress, attempt_plan, attempt_record, may_test_startup};
 
 use crate::{
     Error, Systems,

@@ -16,7 +16,7 @@ pub const EARLY_FAULTS_ALLOWED: Event = Event::custom(&EventKind {
 /// Returns the cause and the fix if faults took effect, but none began after the service's first
 /// work and no operation succeeded during one. Work is an acknowledged write or, if clients only
 /// read, any success.
-pub(crate) fn check_fault_times(history: &[Entry]) -> Option<String> {
+pub fn check_fault_times(history: &[Entry]) -> Option<String> {
     let (mut writes, mut active) = (BTreeSet::new(), Vec::new());
     let (mut first_work, mut last_fault) = (None, None);
     let has_writes = history

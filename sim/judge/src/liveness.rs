@@ -81,20 +81,28 @@ fn check(view: &View<'_>) -> Verdict {
             "{client} was not served within {} of {since} at {last}{cause}",
             format_duration(within)
         );
-        return Verdict::invalid("not-served", deadline, text);
+        match Verdict::invalid("not-served", deadline, text).unless_set_aside() {
+            Some(verdict) => return verdict,
+            // The other rules would only describe the same outage again.
+            None if !clients.iter().any(served) => return Verdict::Valid,
+            None => {}
+        }
     }
-    let writes = check_writes(view, healed, last, within);
+    let writes = check_writes(view, healed, last, within)
+        .unless_set_aside()
+        .unwrap_or(Verdict::Valid);
     if matches!(writes, Verdict::Invalid(_)) {
         return writes;
     }
-    if let Some(violation) = check_leadership(view, healed) {
+    if let Some(violation) = check_leadership(view, healed).and_then(Verdict::unless_set_aside) {
         return violation;
     }
     let replicas = check_replicas(view, nodes, within, deadline);
     // Of equally bad verdicts, this selects the last.
     let all = [writes, check_readiness(view), replicas].into_iter();
-    all.max_by_key(Verdict::kind)
-        .expect("the list is not empty")
+    all.filter_map(Verdict::unless_set_aside)
+        .max_by_key(Verdict::kind)
+        .unwrap_or(Verdict::Valid)
 }
 
 /// Checks that `nodes`, which were running after the faults were healed, are still running and have
@@ -154,23 +162,24 @@ fn check_replicas(
             .map(|(_, applied)| *applied)
             .max()
             .unwrap_or(0);
-        match finals.get(&node) {
-            Some((_, applied)) if *applied == most => {}
+        let violation = match finals.get(&node) {
+            Some((_, applied)) if *applied == most => continue,
             Some((at, applied)) => {
                 let text = format!(
                     "{node} did not catch up within {}: its final applied index is {applied}, \
                      but another node reached {most}",
                     format_duration(within)
                 );
-                return Verdict::invalid("lagging-replica", *at, text);
+                Verdict::invalid("lagging-replica", *at, text)
             }
-            None => {
-                return Verdict::invalid(
-                    "dead-replica",
-                    deadline,
-                    format!("{node} was running when the faults ended, but not when the run ended"),
-                );
-            }
+            None => Verdict::invalid(
+                "dead-replica",
+                deadline,
+                format!("{node} was running when the faults ended, but not when the run ended"),
+            ),
+        };
+        if let Some(verdict) = violation.unless_set_aside() {
+            return verdict;
         }
     }
     Verdict::Valid

@@ -10,7 +10,7 @@ use crate::{
     violation::timing_seed,
 };
 use serde::{Deserialize, Serialize};
-use squall_judge::without_minimization;
+use squall_judge::{EARLY_FAULTS, check_fault_times, without_minimization};
 use squall_report::{Record, RunReport};
 use squall_scenario::Plan;
 use std::{fmt, ops::Range};
@@ -31,6 +31,15 @@ pub fn attempt_record(report: &RunReport) -> Record {
         record.named.entry(fault.id.clone()).or_insert(1);
     }
     record
+}
+
+/// Returns true if the bug of `plan` may be in the service's startup, so that an attempt counts even
+/// if all its faults are early.
+pub fn may_test_startup(plan: &Plan) -> bool {
+    !plan
+        .regression
+        .iter()
+        .any(|settings| settings.after_startup)
 }
 
 /// The progress of a command that tries timing seeds. It displays as one line.
@@ -112,7 +121,8 @@ impl<'a> Attempts<'a> {
     }
 }
 
-/// A job that runs a plan to its end with all of its checkers.
+/// A job that runs a plan to its end with all of its checkers. If all faults were early, the
+/// record's events include [`EARLY_FAULTS`].
 #[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub(crate) struct AttemptJob {
     /// If true, the record also has the violations that follow the first one of each checker.
@@ -136,7 +146,12 @@ impl Job for AttemptJob {
             result => {
                 let checked = result?;
                 let mut record = attempt_record(&checked.report);
-                record.allow_early_faults();
+                if may_test_startup(plan) {
+                    record.allow_early_faults();
+                }
+                if check_fault_times(&checked.run.history).is_some() {
+                    record.events.insert(EARLY_FAULTS.to_string(), 1);
+                }
                 if self.finds_later_violations {
                     add_later_violations(&mut record, &checked, THOROUGH);
                 }

@@ -9,7 +9,7 @@ use crate::{
     history,
     later::{self, add_later_violations},
     process::write_unlocked,
-    regression::{attempt_plan, attempt_record},
+    regression::{attempt_plan, attempt_record, may_test_startup},
     run::Recording,
     scenario,
 };
@@ -143,7 +143,8 @@ fn execute(
         None => Record::of(&checked.report, plan.expect.checker()),
     };
     match request.attempt {
-        Some(_) => record.allow_early_faults(),
+        Some(_) if may_test_startup(&plan) => record.allow_early_faults(),
+        Some(_) => {}
         None => record.note_failing_writes(&checked.run.history),
     }
     if (dir.is_some() || request.has_known_failures) && record.test_result() == TestResult::Failed {

@@ -130,7 +130,7 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
             .join(&loaded.scenario.name)
             .join(seed.to_string());
         let mut result = run(Some(dir.into()))?;
-        if settings.is_some() {
+        if settings.iter().any(|settings| !settings.after_startup) {
             result.record.allow_early_faults();
         }
         let meaning = result.record.test_result();

@@ -29,6 +29,8 @@ arguments! {
         timings: Option<Number<1, ATTEMPTS_MAX>>,
         /// the ids of the faults that must each take effect in at least one attempt
         faults: Option<UniqueList<Name>>,
+        /// whether an attempt counts only if a fault fires after the service has begun to work
+        after_startup: Option<bool>,
     }
     check check_regression
 }
@@ -92,6 +94,8 @@ pub struct Regression {
     /// The ids of the faults that must each take effect in some attempt. With `None`, any one of
     /// the plan's faults is enough.
     pub faults: Option<Vec<String>>,
+    /// If true, an attempt counts only if a fault fires after the service has begun to work.
+    pub after_startup: bool,
 }
 
 impl Regression {
@@ -104,6 +108,7 @@ impl Regression {
             except: vec![],
             rate: None,
             faults: None,
+            after_startup: false,
         }
     }
 }
@@ -124,6 +129,7 @@ impl From<RegressionSection> for Regression {
                 .collect(),
             rate: rate.map(|(failed, timings)| (failed.0, timings.0)),
             faults: section.faults.map(ids),
+            after_startup: section.after_startup == Some(true),
         }
     }
 }
@@ -140,6 +146,7 @@ impl From<Regression> for RegressionSection {
             failed: regression.rate.map(|(failed, _)| Number(failed)),
             timings: regression.rate.map(|(_, timings)| Number(timings)),
             faults: regression.faults.map(list),
+            after_startup: regression.after_startup.then_some(true),
         }
     }
 }
