@@ -98,6 +98,32 @@ fn a_restarted_node_must_rejoin() {
 }
 
 #[test]
+fn a_slower_startup_does_not_make_a_kept_bug_look_fixed() {
+    let project = Project::new();
+    let system =
+        |mode: &str| project.system(&format!("nodes: {{ b: {{ count: 1, args: [{mode}] }} }}"));
+    system("hangs-again");
+    project.scenario(2, &[LOAD, RESTART, "liveness: { within: 5s }"]);
+    project.write(
+        "p.yaml",
+        &project.expect("plan s.yaml --system system.yaml", 0, &[]),
+    );
+    project.expect(
+        "keep p.yaml --exact --into . --name k --system system.yaml",
+        0,
+        &[],
+    );
+    system("slow");
+    for command in ["verify k.yaml --timings 5", "sweep k.yaml"] {
+        project.expect(
+            &format!("{command} --system system.yaml"),
+            4,
+            &["before the service worked"],
+        );
+    }
+}
+
+#[test]
 fn faults_must_reach_a_working_service() {
     let (project, early) = (
         Project::new(),
