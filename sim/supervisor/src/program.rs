@@ -107,6 +107,13 @@ impl fmt::Display for Exit {
 pub enum ProcessEvent<'a> {
     /// The process wrote a line to descriptor 2, even if that is redirected.
     ErrorLine(&'a str),
+    /// The process tried to bind a TCP socket without `SO_REUSEADDR`.
+    ExclusiveBind {
+        /// The requested port.
+        port: u16,
+        /// True if the call failed because the port was in use.
+        is_in_use: bool,
+    },
     /// The process ended.
     Ended(ProcessEnd<'a>),
 }

@@ -44,6 +44,14 @@ fn released_clients_runs_and_regressions_of_a_binary_detect_its_lost_write() {
 #[test]
 fn released_http_templates_detect_the_lost_write_once_the_server_reuses_its_address() {
     let dir = stored(THIRD);
+    compile_programs(&dir);
+    let unfixed = json(
+        &dir,
+        "run restart.yaml --seed 1 --system store-http.yaml",
+        1,
+    )
+    .to_string();
+    assert!(unfixed.contains("without SO_REUSEADDR"), "{unfixed}");
     let fix = "setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &(int){1}, 4); if (bind(";
     let source = read(&dir, "server.c").replace("if (bind(", fix);
     std::fs::write(dir.path().join("server.c"), source).unwrap();

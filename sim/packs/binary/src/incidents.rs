@@ -12,7 +12,10 @@ use squall_run::{Lifecycle, SimEnv, protocol::Readiness};
 use squall_supervisor::{ProcessEnd, ProcessEvent, ProcessObserver};
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex, MutexGuard},
+    sync::{
+        Arc, Mutex, MutexGuard,
+        atomic::{AtomicU16, Ordering},
+    },
 };
 
 /// The number of expected incidents, and of unexpected ones, that one monitor records.
@@ -31,6 +34,8 @@ pub(crate) struct Monitor {
     /// Set once the node is ready, or the client has had a successful operation.
     pub(crate) ready: Readiness,
     recorded: Mutex<Vec<Incident>>,
+    /// The port that the last `bind` without `SO_REUSEADDR` found in use, or 0.
+    busy_port: AtomicU16,
 }
 
 fn process() -> Arc<Process> {
@@ -44,6 +49,7 @@ impl Monitor {
             expected: expected.to_vec(),
             ready: Readiness::default(),
             recorded: Mutex::default(),
+            busy_port: AtomicU16::new(0),
         })
     }
 
@@ -54,6 +60,15 @@ impl Monitor {
     /// Returns whether an unexpected incident has been recorded.
     pub(crate) fn has_failed(&self) -> bool {
         self.recorded().iter().any(|it| !it.is_expected)
+    }
+
+    /// Describes a port that the program could not bind, if that kept it from becoming ready.
+    pub(crate) fn bind_failure(&self) -> Option<String> {
+        let port = self.busy_port.load(Ordering::Relaxed);
+        (port != 0 && !self.ready.is_set()).then(|| format!(
+            "it could not bind port {port}: without SO_REUSEADDR, closed connections keep a port \
+             in use for a minute"
+        ))
     }
 
     /// Records an incident, unless it repeats an earlier one.
@@ -87,6 +102,10 @@ impl Monitor {
                 if let Some(crash) = log.crash(&end) {
                     monitor.on_crash(crash, &end);
                 }
+            }
+            ProcessEvent::ExclusiveBind { port, is_in_use } => {
+                let busy = if is_in_use { port } else { 0 };
+                monitor.busy_port.store(busy, Ordering::Relaxed);
             }
             _ => {}
         })

@@ -303,6 +303,10 @@ async fn finish(
     };
     let conclusion = conclude(&cause, circumstances);
     let (Cause::Panic(message) | Cause::Exception(message) | Cause::Error(message)) = cause;
+    let message = match progress.monitor.bind_failure() {
+        Some(reason) => format!("{message} ({reason})"),
+        None => message,
+    };
     match conclusion {
         Conclusion::Expected => Ok(()),
         Conclusion::DiskFailure { restart } => {

@@ -11,6 +11,7 @@ use crate::linux::{
     kernel::{Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait, unavailable},
     objects::{Address, Object, Socket, SocketType, UnixName, flags::RDHUP},
 };
+use crate::program::ProcessEvent;
 use libc::sockaddr;
 use nix::errno::Errno;
 use squall_machine::BACKLOG;
@@ -111,7 +112,21 @@ pub(super) fn bind(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32) ->
             created => Some(created?.status()?.id()),
         };
     }
-    socket_of(k, fd)?.transport.bind(address, pid)?;
+    let socket = socket_of(k, fd)?;
+    let reuses = socket
+        .transport
+        .options()
+        .is_on(libc::SOL_SOCKET, libc::SO_REUSEADDR);
+    let port = match address {
+        Address::Ip(ip) if socket.is_stream() && !reuses => Some(ip.port()),
+        _ => None,
+    };
+    let result = socket.transport.bind(address, pid);
+    if let (Some(port), Some(observer)) = (port, &mut k.output.observer) {
+        let is_in_use = result == Err(Errno::EADDRINUSE);
+        observer(pid, ProcessEvent::ExclusiveBind { port, is_in_use });
+    }
+    result?;
     Ok(0)
 }
 
