@@ -98,6 +98,55 @@ fn a_restarted_node_must_rejoin() {
 }
 
 #[test]
+fn an_open_port_is_not_enough_if_the_other_nodes_serve() {
+    let project = Project::new();
+    let load = LOAD.replace("clients: 1", "clients: 3");
+    project.scenario(2, &[&load, RESTART, "checkers: [liveness, no-panic]"]);
+    for (keys, code, expected) in [
+        ("args: [slow]", 0, "VALID"),
+        ("args: [rejects]", 4, "n3 never became ready"),
+        ("args: [rejects-again]", 1, "n3 restarted"),
+        ("args: [short-lived], restart: on-exit", 1, "restart-loop"),
+    ] {
+        project.system(&format!(
+            "nodes: {{ a: {{ count: 2 }}, b: {{ count: 1, {keys} }} }}"
+        ));
+        project.expect(RUN, code, &[expected]);
+    }
+}
+
+#[test]
+fn faults_that_nothing_notices_are_a_gap() {
+    let project = Project::new();
+    project.replicas("clients: false");
+    for (fault, code, expected) in [
+        (
+            "at: 1s, partition: { isolate: n3, for: 500ms }",
+            4,
+            "nothing used",
+        ),
+        (
+            "at: 1s, disk: { io-error: { target: n1, for: 500ms } }",
+            4,
+            "nothing used",
+        ),
+        (
+            "at: 1s, partition: { groups: [[n1], [c1]], for: 500ms }",
+            0,
+            "PASS",
+        ),
+        (
+            "when: { event: node-restarted }, kill: { target: n1, restart_after: 1ms }",
+            0,
+            "no fault fired",
+        ),
+    ] {
+        project.scenario(2, &[LOAD, &format!("faults: [{{ {fault} }}]")]);
+        project.expect(&format!("{SWEEP} --strict"), code, &[expected]);
+    }
+}
+
+#[test]
 fn a_slower_startup_does_not_make_a_kept_bug_look_fixed() {
     let project = Project::new();
     let system =

@@ -4,7 +4,7 @@
 //! an effect never excuses a violation.
 
 use crate::{Verdict, early_faults::check_fault_times, readiness::check_readiness, replicas_equal};
-use squall_history::{Entry, EntryKind, NodeId, Observation, View, target_nodes};
+use squall_history::{Entry, EntryKind, Event, EventKind, NodeId, Observation, View, target_nodes};
 use std::collections::BTreeSet;
 
 /// The name of the `unknown` verdict of a run in which the checkers had too little to compare.
@@ -12,6 +12,13 @@ pub const EMPTY_RUN: &str = "empty-run";
 
 /// The name of the `unknown` verdict of a run whose faults all preceded the service's first work.
 pub const EARLY_FAULTS: &str = "early-faults";
+
+/// The event recorded at the end of a run whose faults obstructed no message or disk operation.
+pub const FAULTS_UNNOTICED: Event = Event::custom(&EventKind {
+    name: "faults-unnoticed",
+    subject: None,
+    about: "nothing used the links and disks that the faults affected",
+});
 
 /// The name of an optional service-specific checker that compares the final reads of several nodes.
 pub const CONVERGENCE: &str = "convergence";

@@ -64,7 +64,7 @@ mod verdict;
 pub use collect::{collect_violations, set_aside};
 pub use compat::*;
 pub use early_faults::{EARLY_FAULTS_ALLOWED, check_fault_times};
-pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, check_empty_run};
+pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, check_empty_run};
 pub use failing_writes::{failing_writes, frequent_errors};
 pub use leadership::{Elections, LEADERSHIP_DUE};
 pub use liveness::FINAL_STATE_MISSING;

@@ -22,14 +22,14 @@ pub const NOT_REJOINED: Event = Event::custom(&EventKind {
 pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
     if let Some((at, nodes)) = nodes_with(view, NOT_REJOINED) {
         let summary = format!(
-            "{nodes} restarted, but did not become ready again after the faults ended. If recovery \
+            "{nodes} restarted, but did not become ready to serve after the faults ended. If recovery \
              is only slow, raise `liveness.within`"
         );
         return Verdict::invalid("not-rejoined", at, summary);
     }
     nodes_with(view, NEVER_READY).map_or(Verdict::Valid, |(_, nodes)| {
         Verdict::Unknown(format!(
-            "{nodes} never became ready, so only part of the cluster was tested. Check the node \
+            "{nodes} never became ready to serve, so only part of the cluster was tested. Check the node \
              logs and, in a system file, `ready` and `ports`; a role that serves no requests needs \
              `clients: false`. Leave unused nodes out of the cluster. If startup is only slow, \
              raise `liveness.within`"

@@ -11,6 +11,20 @@ use squall_effect::{ClockChange, Damage, DiskChange, Http2Change, LinkChange};
 use std::collections::BTreeMap;
 
 impl Machine {
+    /// Returns whether a cut link or a disk fault may have affected anything. One of `nodes` that has
+    /// restarted counts, since a failure may have been the reason.
+    pub fn has_obstructed(&self, nodes: impl IntoIterator<Item = HostId>) -> bool {
+        let (_, state) = self.lock();
+        let mut hosts = nodes.into_iter().map(|id| &state.hosts[id.0]);
+        state.net.has_met_cut.get()
+            || hosts.any(|host| {
+                host.saw_injected_error
+                    || host.disk.ran_out_of_space
+                    || host.had_silent_disk_fault
+                    || host.incarnations > 1
+            })
+    }
+
     /// Changes a host's clocks and re-arms its timers.
     pub fn change_clock(&self, host: HostId, change: ClockChange) {
         let (now, mut state) = self.lock();
@@ -164,6 +178,8 @@ impl Machine {
 impl Machine {
     /// Adds a fault to a host's disk. The effects of several faults are combined.
     pub fn add_disk_fault(&self, host: HostId, change: DiskChange) {
+        self.lock().1.hosts[host.0].had_silent_disk_fault |=
+            matches!(change, DiskChange::Slow(_) | DiskChange::Misdirect { .. });
         let (now, mut state) = self.lock();
         state.hosts[host.0].disk.add_fault(now, change);
     }

@@ -141,6 +141,7 @@ impl Machine {
                     boot: None,
                     failpoints: Vec::new(),
                     saw_injected_error: false,
+                    had_silent_disk_fault: false,
                     incarnations: 0,
                     boots: 1,
                     must_reboot: false,

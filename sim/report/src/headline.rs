@@ -125,6 +125,7 @@ impl Sweep {
             .filter_map(warning)
             .chain(known_misses)
             .chain(self.empty_run_warnings())
+            .chain(self.faultless_warnings())
             .collect()
     }
 

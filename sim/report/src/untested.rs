@@ -5,6 +5,7 @@ use crate::{
     plain::{count, flat},
     sweep::SEEDS_FOR_SOMETIMES,
 };
+use squall_judge::FAULTS_UNNOTICED;
 
 /// The number of empty runs, for each run that tested a fault, from which they are a coverage gap.
 const EMPTY_PER_TESTED: usize = 9;
@@ -86,6 +87,7 @@ impl Sweep {
                 empty.map(|(_, message)| message),
                 self.describe_failing_writes(selected),
                 self.describe_idle_faults(selected),
+                self.describe_unnoticed_faults(selected),
             ];
             gaps.extend(
                 found
@@ -107,6 +109,29 @@ impl Sweep {
         let runs = count(tally.len() as u64, "run");
         (self.has_enough_runs(selected) && affected * 2 > tally.count(RunStatus::Valid))
             .then(|| format!("nearly all writes failed in {affected} of {runs}. {reason}"))
+    }
+
+    fn describe_unnoticed_faults(&self, selected: &SelectedScenario) -> Option<String> {
+        let tally = self.tally(&selected.scenario);
+        let runs = tally.events.get(FAULTS_UNNOTICED.name())?.runs;
+        (runs == tally.len() as u64 && self.has_enough_runs(selected)).then(|| format!(
+            "in {}, nothing used the links and disks that the faults affected. Check their targets \
+             and times", count(runs, "run")))
+    }
+
+    /// Returns a warning for each scenario in which no fault fired, in too few runs to be a gap.
+    pub(crate) fn faultless_warnings(&self) -> impl Iterator<Item = String> {
+        self.selected.iter().filter_map(|selected| {
+            let (name, tally) = (&selected.scenario, self.tally(&selected.scenario));
+            let is_faultless =
+                !selected.faults.is_empty() && tally.faults.is_empty() && tally.missed.is_empty();
+            (is_faultless && (1..SEEDS_FOR_SOMETIMES).contains(&tally.len())).then(|| {
+                flat(&format!(
+                    "{name}: no fault fired in {}",
+                    count(tally.len() as u64, "run")
+                ))
+            })
+        })
     }
 
     /// Describes a scenario in which faults fired, but none had an effect.

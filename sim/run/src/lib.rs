@@ -114,6 +114,7 @@ mod op_queue;
 mod overlap;
 mod overrides;
 mod pack;
+mod probe;
 mod progress;
 pub mod protocol;
 mod quorum;

@@ -32,6 +32,8 @@ pub(crate) struct NodeState {
     pub(crate) boots: u32,
     /// True from a call to [`Lifecycle::restart_soon`] until the next boot.
     pub(crate) awaits_restart: bool,
+    /// True once the node has exited by itself and asked to be restarted.
+    pub(crate) has_exited: bool,
     requested_restarts: u32,
     /// True while a fault makes the disk return errors or, for a binary, makes it full.
     is_failing: bool,
@@ -176,6 +178,7 @@ impl Lifecycle {
     /// while faults are active.
     pub fn restart_soon(&self) {
         self.state.lock().awaits_restart = true;
+        self.state.lock().has_exited = true;
         let boot = self.state.lock().boots;
         self.restarts.push(self.context.now(), self.node, boot);
     }

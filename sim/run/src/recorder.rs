@@ -227,6 +227,11 @@ impl Recorder {
         self.lock().history.iter().any(|entry| matches(&entry.what))
     }
 
+    /// Applies `read` to the history so far.
+    pub(crate) fn inspect<T>(&self, read: impl FnOnce(&[Entry]) -> T) -> T {
+        read(&self.lock().history)
+    }
+
     /// Returns whether any fault has fired so far.
     pub(crate) fn has_had_faults(&self) -> bool {
         let heal = squall_history::FaultRef::heal();

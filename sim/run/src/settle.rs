@@ -1,16 +1,66 @@
 //! The last phase of a run, in which replicas converge and report their final state.
 
 use crate::{context::RunContext, membership::Membership, unready::unready_nodes};
-use squall_history::{EntryKind, SimTime};
-use squall_judge::FINAL_STATE_MISSING;
+use squall_history::{EffectChange as Change, Entry, EntryKind, SimTime};
+use squall_judge::{FAULTS_UNNOTICED, FINAL_STATE_MISSING};
 use std::time::Duration;
 
 /// The interval at which the replicas' states are compared.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
+/// The time without a restart after which a node is not in a restart loop.
+const STABLE_AFTER: Duration = Duration::from_millis(3_100);
+
+/// Waits until the nodes that have exited by themselves stay up, or the deadline passes. A restart
+/// loop that faults excused at first then has time to show.
+async fn await_stable_processes(context: &RunContext, membership: &Membership, deadline: SimTime) {
+    let boots = || -> u32 {
+        let states = membership
+            .members()
+            .into_iter()
+            .map(|id| membership.state(id));
+        states
+            .filter(|state| state.has_exited)
+            .map(|state| state.boots)
+            .sum()
+    };
+    let mut before = 0;
+    while before != boots() && context.now() < deadline {
+        before = boots();
+        context.sleep(STABLE_AFTER).await;
+    }
+}
+
+/// Records an event if the run's only faults cut links or made disks fail, and nothing used those.
+pub(crate) fn note_unnoticed_faults(context: &RunContext, membership: &Membership) {
+    let is_passive = |history: &[Entry]| {
+        let mut changes = history.iter().filter_map(|entry| match &entry.what {
+            EntryKind::Effect(effect) if effect.took_effect() && !effect.fault.is_heal() => {
+                Some(&effect.change)
+            }
+            _ => None,
+        });
+        changes.clone().next().is_some()
+            && changes.all(|it| matches!(it, Change::Cut { .. } | Change::Disk { .. }))
+    };
+    let nodes = Vec::from_iter(
+        membership
+            .started()
+            .into_iter()
+            .map(|id| context.machine.node(id)),
+    );
+    if !context.machine.has_obstructed(nodes) && context.recorder.inspect(is_passive) {
+        context.record(EntryKind::Event {
+            event: FAULTS_UNNOTICED,
+            node: None,
+        });
+    }
+}
+
 /// Waits until all running replicas are ready and have the same state, or the deadline passes. Then
 /// records the state of each.
 pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadline: SimTime) {
+    await_stable_processes(context, membership, deadline).await;
     loop {
         membership.query_final_states(deadline).await;
         let finals = membership.final_states();

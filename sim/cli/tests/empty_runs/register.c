@@ -13,6 +13,7 @@ int main(int argc, char **argv) {
     if (IS("hangs") || (IS("hangs-again") && restarted)) puts("waiting for a peer"), fflush(stdout), sleep(9999);
     if (IS("exits-again") && restarted) return 1;
     if (IS("slow")) sleep(3);
+    if (IS("short-lived")) signal(SIGALRM, _exit), alarm(1);
     signal(SIGPIPE, SIG_IGN);
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
     int listener = socket(AF_INET, SOCK_STREAM, 0);
@@ -25,7 +26,7 @@ int main(int argc, char **argv) {
         if (fgets(request, sizeof request, in))
             while (fgets(line, sizeof line, in) && line[0] != '\r') {}
         int is_write = request[0] == 'P', status = is_write || value[0] ? 200 : 404;
-        if (IS("rejects") || (IS("one-write") && is_write && writes++)) status = 500;
+        if (IS("rejects") || (IS("rejects-again") && restarted) || (IS("one-write") && is_write && writes++)) status = 500;
         else sscanf(request, "PUT /%*[^=]=%31s", value);
         dprintf(fileno(in), "HTTP/1.0 %d X\r\nConnection: close\r\n\r\n%s", status, value);
         fclose(in);

@@ -17,6 +17,7 @@ use crate::{
 };
 use squall_history::{SeededStream, SimTime, stream};
 use std::{
+    cell::Cell,
     collections::{BTreeMap, VecDeque},
     io,
     net::{IpAddr, Ipv4Addr, SocketAddr},
@@ -162,6 +163,8 @@ pub(crate) struct Network {
     piece_rngs: BTreeMap<(usize, usize), SeededStream>,
     /// The number of links that are cut.
     cuts: usize,
+    /// True once traffic has met a cut link.
+    pub(crate) has_met_cut: Cell<bool>,
     /// For each host, the number of faults that make it refuse new connections.
     refusing: BTreeMap<usize, u32>,
     /// The random stream that selects requests to duplicate.
@@ -201,6 +204,7 @@ impl Network {
             splits_streams: false,
             piece_rngs: BTreeMap::new(),
             cuts: 0,
+            has_met_cut: Cell::new(false),
             refusing: BTreeMap::new(),
             duplicate_rng: stream(world_seed, DUPLICATE_LABEL),
             tap,
@@ -318,14 +322,18 @@ impl Network {
         self.refusing.get(&host).is_some_and(|times| *times > 0)
     }
 
-    /// Returns whether the link from one host to another is cut.
+    /// Returns whether the link from one host to another is cut, for traffic that needs it.
     pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
-        self.links[from * self.nics.len() + to].is_cut()
+        let is_cut = self.links[from * self.nics.len() + to].is_cut();
+        if is_cut {
+            self.has_met_cut.set(true);
+        }
+        is_cut
     }
 
     /// Cuts one directed link. Cuts are counted, so each needs its own heal.
     pub(crate) fn cut(&mut self, from: usize, to: usize) {
-        let newly = !self.is_cut(from, to);
+        let newly = !self.link(from, to).is_cut();
         self.cuts += usize::from(newly);
         self.link(from, to).cut();
     }
@@ -333,7 +341,7 @@ impl Network {
     /// Reverts one cut of the link from host `from` to host `to`.
     pub(crate) fn heal(&mut self, from: usize, to: usize) {
         self.link(from, to).heal();
-        let open = !self.is_cut(from, to);
+        let open = !self.link(from, to).is_cut();
         self.cuts -= usize::from(open);
     }
 
