@@ -131,7 +131,7 @@ fn faults_that_nothing_notices_are_a_gap() {
             "nothing used",
         ),
         (
-            "at: 1s, partition: { groups: [[n1], [c1]], for: 500ms }",
+            "at: 1s, partition: { isolate: n1, links: all, for: 500ms }",
             0,
             "PASS",
         ),
