@@ -44,6 +44,8 @@ impl Wakeups {
 
 struct Counter {
     count: AtomicU64,
+    /// The part of `count` that concerns only writers.
+    for_writers: AtomicU64,
     wakeups: Arc<Wakeups>,
 }
 
@@ -73,6 +75,7 @@ impl Edges {
     pub(crate) fn new(wakeups: &Arc<Wakeups>) -> Edges {
         let counter = Arc::new(Counter {
             count: AtomicU64::new(0),
+            for_writers: AtomicU64::new(0),
             wakeups: wakeups.clone(),
         });
         Edges {
@@ -93,6 +96,17 @@ impl Edges {
     /// Records an event that the program itself caused.
     pub(crate) fn add(&self) {
         self.counter.add();
+    }
+
+    /// Records an event that concerns only those that wait to write.
+    pub(crate) fn add_for_writers(&self) {
+        self.counter.for_writers.fetch_add(1, Relaxed);
+        self.add();
+    }
+
+    /// Returns the number of events, without those that concern only writers.
+    pub(crate) fn count_for_readers(&self) -> u64 {
+        self.count() - self.counter.for_writers.load(Relaxed)
     }
 
     /// Returns a waker with which the machine records an event and wakes the program's task.

@@ -184,7 +184,17 @@ impl FileTable {
                 if events.len() == limit {
                     break;
                 }
-                let edges = interest.has_mode(libc::EPOLLET).then(|| self.edges(file));
+                let edges =
+                    interest
+                        .has_mode(libc::EPOLLET)
+                        .then(|| match &self.files[&file].object {
+                            Object::Socket(socket)
+                                if !interest.has_mode(libc::EPOLLOUT | libc::EPOLLWRNORM) =>
+                            {
+                                socket.transport.edges().count_for_readers()
+                            }
+                            _ => self.edges(file),
+                        });
                 if edges.is_some() && edges == interest.edges_seen {
                     continue;
                 }

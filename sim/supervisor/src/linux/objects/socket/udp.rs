@@ -241,7 +241,7 @@ impl Transport for UdpSocket {
             socket.inject(NAME_SERVER, response);
         }
         // As on Linux, the release of the send buffer is an event.
-        self.edges.add();
+        self.edges.add_for_writers();
         Ok(bytes.len())
     }
 
