@@ -216,7 +216,7 @@ pub fn verify(
     let example = failed
         .into_iter()
         .min_by_key(|(_, r)| (!has_bug(r), r.verdict != RunStatus::Invalid));
-    // A timing is no evidence of a fix if a known failure hid the bug, or stopped the service first.
+    // A timing proves nothing if a known failure hid the bug, or stopped the service first.
     let may_hide = |record: &Record| {
         let is_violated = |checker| record.checkers.get(checker).is_some_and(|v| v == "invalid");
         is_violated("no-panic")
