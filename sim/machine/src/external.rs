@@ -34,9 +34,14 @@ impl Process {
         nics.map(|nic| (nic.label.clone(), nic.ip)).collect()
     }
 
+    /// Returns the seed of [`Process::stream`], which changes when the machine is reseeded.
+    pub fn seed(&self) -> u64 {
+        self.machine().lock().1.seed
+    }
+
     /// Returns the random stream with this label. Each boot of each host has its own streams.
     pub fn stream(&self, label: &str) -> SeededStream {
-        let seed = self.machine().lock().1.seed;
+        let seed = self.seed();
         let (host, incarnation) = (self.host_name(), self.incarnation);
         stream(seed, &format!("{label} {host}/{incarnation}"))
     }

@@ -83,8 +83,9 @@ impl Process {
         &self.machine
     }
 
+    /// Returns whether the process has not been killed and has not exited.
     #[inline]
-    pub(crate) fn is_alive(&self) -> bool {
+    pub fn is_alive(&self) -> bool {
         self.boot.is_alive()
     }
 

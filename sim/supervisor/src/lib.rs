@@ -43,12 +43,16 @@ mod unavailable;
 
 pub use fingerprint::fingerprint;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub use linux::{check_requirements, cpu_profile, run, run_counting, run_with, run_with_input};
+pub use linux::{
+    Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,
+    flush_mappings, run, run_counting, run_with, run_with_input,
+};
 pub use program::{
     CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver,
     Program, Requirement, RunOptions, UnavailableCalls,
 };
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unavailable::{
-    check_requirements, cpu_profile, run, run_counting, run_with, run_with_input,
+    Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,
+    flush_mappings, run, run_counting, run_with, run_with_input,
 };

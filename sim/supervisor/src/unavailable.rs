@@ -4,6 +4,7 @@ use crate::program::{
     CpuModel, Exit, OutputStream, Program, Requirement, RunOptions, UnavailableCalls,
 };
 use squall_machine::Process;
+use std::{convert::Infallible, io, process::ExitStatus};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 const PROBLEM: &str = "unmodified binaries run only on Linux on x86-64: use such a computer, or \
@@ -57,4 +58,55 @@ pub fn check_requirements() -> Vec<Requirement> {
 /// Returns the name of this platform's architecture.
 pub fn cpu_profile(_model: CpuModel) -> String {
     std::env::consts::ARCH.to_string()
+}
+
+/// Does nothing, because this platform has no programs.
+pub fn flush_mappings() {}
+
+/// Returns true, because this platform has no programs to wait for.
+pub fn can_snapshot() -> bool {
+    true
+}
+
+/// A frozen simulation, which this platform cannot create.
+pub struct Snapshot(Infallible);
+
+impl Snapshot {
+    /// Fails, because this platform cannot clone a simulation.
+    pub fn take() -> io::Result<Snapshot> {
+        Err(io::Error::new(io::ErrorKind::Unsupported, PROBLEM))
+    }
+
+    /// Forks this process and all programs.
+    pub fn fork(&mut self) -> io::Result<Forked> {
+        match self.0 {}
+    }
+}
+
+/// The side of a [`Snapshot::fork`] on which the caller continues.
+pub enum Forked {
+    /// The original process.
+    Template(RunningClone),
+    /// The new process.
+    Clone,
+}
+
+/// The handle to a clone, which this platform cannot create.
+pub struct RunningClone(Infallible);
+
+impl RunningClone {
+    /// Returns the clone's process id.
+    pub fn id(&self) -> u32 {
+        match self.0 {}
+    }
+
+    /// Waits for the clone to exit.
+    pub fn wait(self) -> io::Result<ExitStatus> {
+        match self.0 {}
+    }
+}
+
+/// Ends this process.
+pub fn exit_clone(status: i32) -> ! {
+    std::process::exit(status)
 }

@@ -66,6 +66,15 @@ impl End {
     }
 }
 
+impl From<End> for io::Error {
+    fn from(end: End) -> io::Error {
+        io::Error::other(match end {
+            End::Exited(_) => "the program has exited".to_string(),
+            End::Unsupported(reason) | End::Stuck(reason) | End::Internal(reason) => reason,
+        })
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::End;

@@ -10,6 +10,8 @@
 //! | `kernel` | Processes, threads, clocks, signals and the rest of a program's state |
 //! | `calls` | The table of system calls, and one module per family |
 //! | `scheduler` | The choice of the thread to run |
+//! | `programs` | The list of a simulation's programs |
+//! | `snapshot` | Clones of a simulation |
 
 mod abi;
 mod calls;
@@ -17,12 +19,17 @@ mod end;
 mod fs;
 mod kernel;
 mod objects;
+mod programs;
 mod requirements;
 mod scheduler;
+mod snapshot;
 mod sys;
 mod tracee;
 
+pub use programs::flush_mappings;
 pub use requirements::check_requirements;
+pub use snapshot::{Forked, RunningClone, Snapshot, can_snapshot};
+pub use sys::fork::exit_clone;
 pub use tracee::cpu_profile;
 
 use crate::program::{Exit, OutputStream, Program, RunOptions, UnavailableCalls};
@@ -30,7 +37,8 @@ use end::End;
 use kernel::{Kernel, OutputFn};
 use scheduler::Scheduler;
 use squall_machine::Process;
-use std::{future::poll_fn, sync::Arc};
+use std::{future::poll_fn, sync::Arc, task::Poll};
+use sys::fork::{ROLE, Role};
 use tokio::sync::mpsc::UnboundedReceiver;
 
 /// Runs `program` as the current simulated process, and returns how it ended.
@@ -120,7 +128,13 @@ async fn supervise(
         Err(end) => return end,
     };
     scheduler.kernel.output.observer = options.observer;
-    let end = poll_fn(|cx| scheduler.poll(cx)).await;
+    let listed = programs::Listed::new(scheduler);
+    let end = poll_fn(|cx| match ROLE.get() {
+        Role::Ordinary | Role::Clone => listed.lock().poll(cx),
+        Role::Template => Poll::Pending,
+    });
+    let end = end.await;
+    let mut scheduler = listed.lock();
     if let End::Internal(_) = end {
         return end;
     }

@@ -84,6 +84,7 @@ impl Scheduler {
     fn run_threads(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
         prepare_thread()?;
         self.kernel.wakeups.task.register(cx.waker());
+        self.kernel.follow_reseed();
         self.kernel.clock.synchronize();
         self.receive_signals()?;
         if let Some(input) = &mut self.kernel.input {

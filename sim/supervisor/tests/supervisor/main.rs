@@ -2,6 +2,7 @@
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
+mod clones;
 mod cluster;
 mod conformance;
 mod determinism;
@@ -14,6 +15,7 @@ mod permissions;
 mod processes;
 mod programs;
 mod reexecute;
+mod reseeding;
 mod resources;
 mod safety;
 mod simulation;

@@ -70,12 +70,12 @@ fn files_outside_the_mounts_are_invisible() {
 }
 
 /// Returns an argument that identifies the real process of one test.
-fn marker(test: &str) -> String {
+pub fn marker(test: &str) -> String {
     format!("{test}-{}", std::process::id())
 }
 
 /// Returns the id of the process whose last argument is `marker`.
-fn find_process(marker: &str) -> Option<i32> {
+pub fn find_process(marker: &str) -> Option<i32> {
     fs::read_dir("/proc").unwrap().flatten().find_map(|entry| {
         let pid = entry.file_name().to_str()?.parse().ok()?;
         let args = fs::read(entry.path().join("cmdline")).ok()?;

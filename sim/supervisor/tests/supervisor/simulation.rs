@@ -14,6 +14,13 @@ use tokio::sync::{mpsc, oneshot};
 #[derive(Clone, Default)]
 pub struct CallLog(Arc<Mutex<Vec<String>>>);
 
+impl CallLog {
+    /// Removes and returns the calls so far.
+    pub fn take(&self) -> Vec<String> {
+        std::mem::take(&mut *self.0.lock().unwrap())
+    }
+}
+
 impl Watcher for CallLog {
     fn saw(&self, _: SimTime, _: HostId, observation: Observation, _: bool) {
         if let Observation::Panicked { message } = observation {
@@ -121,7 +128,7 @@ pub fn try_simulate<T: Send + 'static>(
     let (config, log) = (MachineConfig::minimal(seed), CallLog::default());
     let control = |machine| async move { body(Node::new(&machine, 1)).await };
     let result = Machine::run_watched(config, Arc::new(log.clone()), control);
-    let calls = std::mem::take(&mut *log.0.lock().unwrap());
+    let calls = log.take();
     match result {
         Ok((value, _)) => Ok((value, calls)),
         Err(panic) => Err(take_abort().unwrap_or_else(|| {

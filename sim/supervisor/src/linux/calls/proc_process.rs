@@ -122,7 +122,7 @@ fn usage(resident: u64) -> String {
 /// Returns `maps` or `smaps`, without the host's paths and inode numbers.
 pub(super) fn maps(k: &Kernel, task: Task, has_sizes: bool) -> Result<Vec<u8>, Errno> {
     let (mut text, mut unassigned) = (String::new(), RESIDENT_SIZE);
-    for region in task.read(k, Memory::regions)? {
+    for region in task.read(k, Memory::merged_regions)? {
         let is_named = ["[heap]", "[stack]"].contains(&region.name.as_str());
         let name = if is_named { &region.name } else { "" };
         let (start, end, access) = (region.start, region.end, &region.permissions);

@@ -19,7 +19,7 @@ use syscalls::Sysno;
 
 /// The way in which the supervisor treats a system call.
 enum Class {
-    /// The seccomp filter lets the call through, because it affects only the program's memory.
+    /// The call reaches Linux and takes no time, because it affects only the program's memory.
     Native,
     /// A handler simulates the call.
     Simulated(Handler),

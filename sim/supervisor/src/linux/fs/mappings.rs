@@ -142,6 +142,11 @@ impl Mappings {
         self.mirrors.is_empty()
     }
 
+    /// Returns the real files behind all mirrors.
+    pub(crate) fn mirror_files(&self) -> impl Iterator<Item = &File> {
+        self.mirrors.values().map(|mirror| &mirror.memfd)
+    }
+
     /// Returns the mirror of `file`, creating it if necessary.
     pub(crate) fn mirror(&mut self, file: &DataFile) -> io::Result<&File> {
         Ok(match self.mirrors.entry(file.inode) {

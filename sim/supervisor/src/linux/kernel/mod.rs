@@ -13,6 +13,7 @@ mod settings;
 mod signals;
 mod start;
 mod state;
+mod streams;
 mod switch;
 mod thread;
 mod timers;

@@ -9,6 +9,7 @@ use super::{
     segments::Segments,
     settings::Settings,
     state::{Kernel, lock, random_bytes},
+    streams::Streams,
     thread::{Thread, Wait},
     timing::Timing,
 };
@@ -117,16 +118,12 @@ impl Kernel {
                 (Object::Pipe(reader), Some(Input::new(source, writer)))
             }
         };
-        let earlier_programs = process.count_program();
-        let stream = |label: &str| match earlier_programs {
-            0 => process.stream(label),
-            count => process.stream(&format!("{label} {count}")),
-        };
+        let streams = Streams::new(&process);
         let disk = SimDisk::current();
         disk.set_guarantees(program.disk).map_err(failed)?;
         let net = Network::new(&process);
         let outside = Outside::new(program, &process, net.ip());
-        let mut entropy = stream("entropy");
+        let mut entropy = streams.entropy(&process);
         let random = random_bytes(&mut entropy, 16).as_chunks().0[0];
         let (tracee, main, executable) = launch(program, &outside.layout, random)?;
         let data_dir = Directory::Writable(Arc::new(disk.open_dir("").map_err(failed)?));
@@ -144,8 +141,9 @@ impl Kernel {
             cpus: program.cpus,
             cpu: program.cpu,
             clock,
-            timing: Timing::new(stream("threads")),
+            timing: Timing::new(streams.threads(&process)),
             entropy,
+            streams,
             signal_board: SignalBoard::new(Edges::new(&wakeups)),
             files: FileTable::default(),
             fs: FileSystem::new(disk, outside).map_err(failed)?,

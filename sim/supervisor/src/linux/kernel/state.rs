@@ -8,6 +8,7 @@ use super::{
     process::UserProcess,
     reply::Reply,
     segments::Segments,
+    streams::Streams,
     thread::{Call, Thread, Wait},
     timing::Timing,
 };
@@ -58,6 +59,7 @@ pub(crate) struct Kernel {
     pub(crate) timing: Timing,
     /// The source of the program's own random numbers.
     pub(super) entropy: SeededStream,
+    pub(super) streams: Streams,
     pub(crate) signal_board: SignalBoard,
     pub(crate) files: FileTable,
     pub(crate) fs: FileSystem,
@@ -222,6 +224,14 @@ impl Kernel {
 
     pub(crate) fn new_edges(&self) -> Edges {
         Edges::new(&self.wakeups)
+    }
+
+    /// Replaces the program's random streams if the machine has been reseeded.
+    pub(crate) fn follow_reseed(&mut self) {
+        if self.streams.take_reseed(&self.process) {
+            self.entropy = self.streams.entropy(&self.process);
+            self.timing.reseed(self.streams.threads(&self.process));
+        }
     }
 
     pub(crate) fn random_bytes(&mut self, len: usize) -> Vec<u8> {

@@ -57,6 +57,13 @@ impl Timing {
         }
     }
 
+    /// Draws that behaviour again, and makes all later choices with `rng`.
+    pub(super) fn reseed(&mut self, rng: SeededStream) {
+        let new = Timing::new(rng);
+        (self.rng, self.slice, self.short_sleep_slack) =
+            (new.rng, new.slice, new.short_sleep_slack);
+    }
+
     /// Returns the time that loading the program takes.
     pub(crate) fn start_delay(&mut self) -> u64 {
         self.rng.in_range(MILLISECOND..=10 * MILLISECOND)

@@ -1,12 +1,15 @@
 //! Forks a child that confines itself and then executes a program.
 
-use super::pages::{SharedPages, Word};
+use super::{
+    fork::{ROLE, Role},
+    pages::{SharedPages, Word},
+};
 use nix::{errno::Errno, unistd::Pid};
 use seccompiler::sock_filter;
 use std::{
     ffi::{CString, c_char},
     fs::File,
-    io::PipeReader,
+    io::{self, PipeReader, Read},
     os::fd::AsRawFd,
     sync::atomic::Ordering,
 };
@@ -67,12 +70,50 @@ fn pointers(strings: &[CString]) -> Vec<*const c_char> {
     pointers.chain([std::ptr::null()]).collect()
 }
 
+/// Like `fork`, but a terminal's signals do not reach the child.
+///
+/// The child of a clone stays in the clone's session and gets the template as its parent, which can
+/// then reap it however the clone ends.
+///
+/// # Safety
+/// The child may only make system calls.
+unsafe fn fork_detached() -> io::Result<i32> {
+    // SAFETY: these calls take no pointers, and the caller restricts the child.
+    unsafe {
+        if ROLE.get() != Role::Clone {
+            let pid = Errno::result(libc::fork())?;
+            if pid == 0 {
+                libc::setsid();
+            }
+            return Ok(pid);
+        }
+        let ((mut reader, writer), tracer) = (io::pipe()?, u64::from(std::process::id()));
+        let flags = (libc::CLONE_PARENT | libc::SIGCHLD) as u64;
+        let pid = Errno::result(libc::syscall(
+            libc::SYS_clone,
+            flags,
+            0u64,
+            0u64,
+            0u64,
+            0u64,
+        ))?;
+        if pid == 0 {
+            // Yama requires this before a sibling traces the child.
+            libc::syscall(libc::SYS_prctl, libc::PR_SET_PTRACER, tracer);
+        } else {
+            drop(writer);
+            reader.read_to_end(&mut Vec::new())?;
+        }
+        Ok(pid as i32)
+    }
+}
+
 impl Child<'_> {
     /// Forks the child, and returns its id.
-    pub(crate) fn spawn(&self) -> Result<Pid, Errno> {
+    pub(crate) fn spawn(&self) -> io::Result<Pid> {
         let (args, env) = (pointers(self.args), pointers(self.env));
         // SAFETY: the child makes only system calls, and never returns.
-        match Errno::result(unsafe { libc::fork() })? {
+        match unsafe { fork_detached() }? {
             0 => {
                 let Err((step, errno)) = self.execute(&args, &env);
                 let error = self.pages.word(Word::StartError);
@@ -98,8 +139,6 @@ impl Child<'_> {
         // SAFETY: these are plain system calls, and every pointer refers to a live value of the
         // type that its call expects. The descriptors belong to this copy of the process alone.
         unsafe {
-            // A new session keeps the terminal's signals away.
-            libc::setsid();
             for signal in 1..=64 {
                 // `SIG_DFL` is 0, and `SIG_IGN` is 1.
                 let action = [self.ignored_signals >> (signal - 1) & 1, 0, 0, 0];

@@ -184,9 +184,10 @@ pub(crate) fn set_signal_info(tid: Pid, info: &SignalInfo) -> Result<(), Errno> 
     }
 }
 
+const NT_X86_XSTATE: usize = 0x202;
+
 /// Returns a stopped thread's floating-point and vector registers, in `xsave` format.
 pub(crate) fn vector_registers(tid: Pid) -> Result<Vec<u8>, Errno> {
-    const NT_X86_XSTATE: usize = 0x202;
     let mut state = vec![0u8; 16 << 10];
     let mut buffer = libc::iovec {
         iov_base: state.as_mut_ptr().cast(),
@@ -197,6 +198,17 @@ pub(crate) fn vector_registers(tid: Pid) -> Result<Vec<u8>, Errno> {
     unsafe { request(code, tid, NT_X86_XSTATE, &raw mut buffer as usize) }?;
     state.truncate(buffer.iov_len);
     Ok(state)
+}
+
+/// Loads a result of [`vector_registers`] into a stopped thread.
+pub(crate) fn set_vector_registers(tid: Pid, state: &[u8]) -> Result<(), Errno> {
+    let mut buffer = libc::iovec {
+        iov_base: state.as_ptr().cast_mut().cast(),
+        iov_len: state.len(),
+    };
+    let code = libc::PTRACE_SETREGSET as _;
+    // SAFETY: the request updates `buffer`, and reads at most `iov_len` bytes from `state`.
+    unsafe { request(code, tid, NT_X86_XSTATE, &raw mut buffer as usize) }
 }
 
 /// Installs a handler that does nothing, so that `signal` makes [`wait`] return [`Event::Tick`].

@@ -24,7 +24,6 @@ pub(super) static FILTER: LazyLock<BpfProgram> = LazyLock::new(|| {
         (libc::SYS_brk, vec![]),
         (libc::SYS_mmap, anonymous),
         (libc::SYS_mprotect, bits_equal(2, libc::PROT_WRITE, 0)),
-        (libc::SYS_mremap, vec![]),
         (libc::SYS_munmap, vec![]),
         (libc::SYS_rt_sigreturn, vec![]),
         (libc::SYS_sigaltstack, vec![]),

@@ -69,7 +69,7 @@ pub(crate) struct Region {
 }
 
 impl Region {
-    fn parse(line: &str) -> Option<Region> {
+    pub(super) fn parse(line: &str) -> Option<Region> {
         let mut fields = line.split_whitespace();
         let (start, end) = fields.next()?.split_once('-')?;
         Some(Region {
@@ -80,6 +80,12 @@ impl Region {
             inode: fields.nth(1)?.parse().ok()?,
             name: fields.next().unwrap_or_default().to_string(),
         })
+    }
+
+    /// Returns the permissions as an argument of `mmap`.
+    pub(super) fn protection(&self) -> u64 {
+        let bit = |letter, bit: i32| u64::from(self.permissions.contains(letter)) * bit as u64;
+        bit('r', libc::PROT_READ) | bit('w', libc::PROT_WRITE) | bit('x', libc::PROT_EXEC)
     }
 
     pub(crate) fn is_writable(&self) -> bool {

@@ -1,6 +1,7 @@
 //! A real process under `ptrace`. This module starts, stops and inspects it, and knows nothing of
 //! the simulation.
 
+mod copy;
 mod cpuid;
 mod filter;
 pub(crate) mod host_limits;
@@ -8,6 +9,7 @@ mod leak_check;
 mod memory;
 mod process;
 mod running;
+mod seams;
 mod spin;
 mod startup;
 mod thread;
@@ -15,6 +17,7 @@ mod tracer;
 mod vdso;
 mod watchdog;
 
+pub(crate) use copy::{AnonymousFiles, NewIds, SavedProcess};
 pub use cpuid::cpu_profile;
 pub(crate) use cpuid::cpuid;
 pub(crate) use memory::{Accesses, Buffers, Excerpts, Memory, Region};
@@ -22,7 +25,7 @@ pub(crate) use process::Tracee;
 pub(crate) use running::{Instruction, Trap};
 pub(crate) use startup::{Launch, fixed_addresses_problem, is_native_executable};
 pub(crate) use thread::TracedThread;
-pub(crate) use tracer::prepare_thread;
+pub(crate) use tracer::{prepare_clone, prepare_template, prepare_thread};
 pub(crate) use watchdog::Watchdog;
 
 /// The id of a program's first process. The ids of later threads and processes count up from it.

@@ -64,6 +64,11 @@ fn clone<T>(
     Ok((owner, child))
 }
 
+/// Returns the path, with a terminating zero, at which a program can open the supervisor's `file`.
+pub(super) fn descriptor_path(file: &File) -> String {
+    format!("/proc/{}/fd/{}\0", std::process::id(), file.as_raw_fd())
+}
+
 impl Tracee {
     pub(super) fn new(pid: Pid, pages: Arc<SharedPages>) -> Tracee {
         Tracee {
@@ -74,7 +79,7 @@ impl Tracee {
         }
     }
 
-    fn threads(&self) -> MutexGuard<'_, Vec<Pid>> {
+    pub(super) fn threads(&self) -> MutexGuard<'_, Vec<Pid>> {
         self.threads.lock().expect("this mutex is never poisoned")
     }
 
@@ -142,7 +147,7 @@ impl Tracee {
         is_writable: bool,
         mut args: [u64; 6],
     ) -> Result<i64, End> {
-        let path = format!("/proc/{}/fd/{}\0", std::process::id(), file.as_raw_fd());
+        let path = descriptor_path(file);
         let flags = if is_writable {
             libc::O_RDWR
         } else {

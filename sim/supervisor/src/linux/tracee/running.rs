@@ -104,7 +104,10 @@ impl Tracee {
                 Event::Seccomp => {
                     thread.load_registers()?;
                     thread.is_before_call = true;
-                    return Ok(Trap::Call);
+                    if thread.call().0 != libc::SYS_mremap as u64 {
+                        return Ok(Trap::Call);
+                    }
+                    self.remap(thread)?;
                 }
                 Event::SyscallBoundary => {
                     thread.load_registers()?;

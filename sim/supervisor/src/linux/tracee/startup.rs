@@ -47,6 +47,13 @@ const REJECTIONS: [Errno; 5] = [
     Errno::ENOTDIR,
 ];
 
+pub(super) const TRACE_OPTIONS: Options = Options::PTRACE_O_EXITKILL
+    .union(Options::PTRACE_O_TRACECLONE)
+    .union(Options::PTRACE_O_TRACEEXEC)
+    .union(Options::PTRACE_O_TRACEEXIT)
+    .union(Options::PTRACE_O_TRACESECCOMP)
+    .union(Options::PTRACE_O_TRACESYSGOOD);
+
 /// A program to start.
 pub(crate) struct Launch<'a> {
     /// The program's name in error messages.
@@ -194,15 +201,9 @@ impl Launch<'_> {
             ignored_signals: self.ignored_signals,
             gate: &gate,
         };
-        let pid = child.spawn().map_err(|errno| failed(errno.into()))?;
+        let pid = child.spawn().map_err(failed)?;
         let tracee = Tracee::new(pid, Arc::new(pages));
-        let options = Options::PTRACE_O_EXITKILL
-            | Options::PTRACE_O_TRACECLONE
-            | Options::PTRACE_O_TRACEEXEC
-            | Options::PTRACE_O_TRACEEXIT
-            | Options::PTRACE_O_TRACESECCOMP
-            | Options::PTRACE_O_TRACESYSGOOD;
-        ptrace::seize(pid, options).map_err(describe_ptrace)?;
+        ptrace::seize(pid, TRACE_OPTIONS).map_err(describe_ptrace)?;
         opener.write_all(&[1]).map_err(failed)?;
         Ok(tracee)
     }

@@ -9,13 +9,13 @@ use libc::user_regs_struct;
 use nix::{sys::ptrace, unistd::Pid};
 
 /// The value of `orig_rax` that makes the kernel skip a system call.
-const NO_CALL: u64 = u64::MAX;
+pub(super) const NO_CALL: u64 = u64::MAX;
 
 /// The length of the `syscall` instruction in bytes.
 pub(super) const SYSCALL_LEN: u64 = 2;
 
 /// The results with which the kernel reports that a call was interrupted and must be repeated.
-const RESTART_RESULTS: std::ops::RangeInclusive<i64> = -516..=-512;
+pub(super) const RESTART_RESULTS: std::ops::RangeInclusive<i64> = -516..=-512;
 
 /// The signals of intercepted instructions and of single steps. If a thread blocks one when it
 /// occurs, the kernel unblocks it and removes the program's handler.

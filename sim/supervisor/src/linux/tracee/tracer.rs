@@ -1,5 +1,6 @@
 //! Prepares the simulation's thread for tracing programs.
 
+use super::{filter::FILTER, host_limits};
 use crate::linux::{
     end::End,
     sys::{
@@ -25,6 +26,7 @@ use std::{
         linux::net::SocketAddrExt,
         unix::net::{SocketAddr, UnixDatagram},
     },
+    sync::LazyLock,
     time::Duration,
 };
 
@@ -40,8 +42,10 @@ const CLAIMS_PER_CORE: usize = 8;
 /// The settings of a tracing thread. They last until the thread exits, at the end of its run.
 struct Tracer {
     faulting: Faulting,
-    _ticks: Timer,
-    _core: Option<UnixDatagram>,
+    ticks: Timer,
+    /// The cores that the thread could use before it was pinned.
+    cores: Vec<usize>,
+    claim: Option<UnixDatagram>,
 }
 
 thread_local! {
@@ -53,9 +57,8 @@ thread_local! {
 ///
 /// Concurrent runs spread over the cores by claiming names in the abstract socket namespace, which
 /// the kernel releases even if a run is killed. Returns the claim.
-fn pin_to_core() -> Option<UnixDatagram> {
-    let this_thread = Pid::from_raw(0);
-    let (mut cores, current) = (cores::allowed().ok()?, sched_getcpu().ok()?);
+fn pin_to_core(allowed: &[usize]) -> Option<UnixDatagram> {
+    let (mut cores, current) = (allowed.to_vec(), sched_getcpu().ok()?);
     cores.sort_by_key(|core| *core != current);
     let claim = |round: usize, core: usize| {
         let name = SocketAddr::from_abstract_name(format!("squall-core-{core}-{round}")).ok()?;
@@ -64,10 +67,19 @@ fn pin_to_core() -> Option<UnixDatagram> {
     let claimed =
         (0..CLAIMS_PER_CORE).find_map(|round| cores.iter().find_map(|core| claim(round, *core)));
     let (core, claim) = claimed.unzip();
-    let mut only = CpuSet::new();
-    only.set(core.unwrap_or(current)).ok()?;
-    sched_setaffinity(this_thread, &only).ok()?;
+    pin(Pid::from_raw(0), core.unwrap_or(current)).ok()?;
     claim
+}
+
+fn pin(tid: Pid, core: usize) -> Result<(), Errno> {
+    let mut only = CpuSet::new();
+    only.set(core)?;
+    sched_setaffinity(tid, &only)
+}
+
+/// Moves a thread that this one did not start to this one's core, if possible.
+pub(super) fn share_core_with(tid: Pid) {
+    _ = sched_getcpu().and_then(|core| pin(tid, core));
 }
 
 fn start_ticks() -> Result<Timer, Errno> {
@@ -101,13 +113,39 @@ pub(crate) fn prepare_thread() -> Result<(), End> {
                 };
                 allow_most_files();
                 detect_file_size_limit().map_err(failed)?;
+                let cores = cores::allowed().unwrap_or_default();
                 *tracer = Some(Tracer {
-                    _core: pin_to_core(),
-                    _ticks: start_ticks().map_err(failed)?,
+                    claim: pin_to_core(&cores),
+                    cores,
+                    ticks: start_ticks().map_err(failed)?,
                     faulting: Faulting::enable().map_err(failed)?,
                 });
             }
         }
         Ok(())
     })
+}
+
+/// Prepares the calling thread to be forked, and releases its core for the clones.
+pub(crate) fn prepare_template() -> Result<(), End> {
+    // A clone would wait forever for a value that another thread was initializing during the fork.
+    prepare_thread()?;
+    LazyLock::force(&FILTER);
+    host_limits::is_memory_limited();
+    with_tracer(|tracer| tracer.claim = None);
+    Ok(())
+}
+
+/// Gives the thread of a new clone its own core and timer.
+pub(crate) fn prepare_clone() -> Result<(), Errno> {
+    with_tracer(|tracer| {
+        tracer.claim = pin_to_core(&tracer.cores);
+        // A fork inherits no timer, so the old id must not be deleted.
+        std::mem::forget(std::mem::replace(&mut tracer.ticks, start_ticks()?));
+        Ok(())
+    })
+}
+
+fn with_tracer<T>(change: impl FnOnce(&mut Tracer) -> T) -> T {
+    TRACER.with_borrow_mut(|tracer| change(tracer.as_mut().expect("the thread must be prepared")))
 }

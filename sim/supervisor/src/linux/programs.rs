@@ -1,0 +1,50 @@
+//! The list of the programs that run in this thread's simulation.
+
+use super::{end::End, kernel::Kernel, scheduler::Scheduler};
+use std::{
+    cell::RefCell,
+    sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
+};
+
+thread_local! {
+    static PROGRAMS: RefCell<Vec<Weak<Mutex<Scheduler>>>> = const { RefCell::new(Vec::new()) };
+}
+
+/// A program that is in the list until it is dropped.
+pub(super) struct Listed(Arc<Mutex<Scheduler>>);
+
+impl Listed {
+    pub(super) fn new(scheduler: Scheduler) -> Listed {
+        let scheduler = Arc::new(Mutex::new(scheduler));
+        PROGRAMS.with_borrow_mut(|programs| {
+            programs.retain(|program| program.strong_count() > 0);
+            programs.push(Arc::downgrade(&scheduler));
+        });
+        Listed(scheduler)
+    }
+
+    pub(super) fn lock(&self) -> MutexGuard<'_, Scheduler> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// Calls `visit` for each program, oldest first, and collects the results. No program's task may be
+/// running.
+pub(super) fn visit<T, C: FromIterator<T>>(mut visit: impl FnMut(&mut Kernel) -> T) -> C {
+    let programs = PROGRAMS.with_borrow(Vec::clone);
+    let live = programs.iter().filter_map(Weak::upgrade).map(Listed);
+    live.map(|program| visit(&mut program.lock().kernel))
+        .collect()
+}
+
+/// Passes what this simulation's programs have stored in shared mappings of files to their disks,
+/// as unsynced writes. Call it from a task that is not a program.
+pub fn flush_mappings() {
+    visit(|kernel| {
+        if kernel.process.is_alive()
+            && let Err(error) = kernel.mappings().write_back_all()
+        {
+            End::of_mapping(error).exit_or_abort(&kernel.process);
+        }
+    })
+}

@@ -1,0 +1,203 @@
+//! Clones a simulation: the supervisor's process, and every program of the calling thread.
+
+mod backup;
+mod running;
+
+pub use running::RunningClone;
+
+use super::{
+    kernel::Kernel,
+    programs,
+    sys::fork::{self, ROLE, Role, TAKEOVER_FAILED, exit_clone},
+    tracee::{self, AnonymousFiles, NewIds, SavedProcess},
+};
+use backup::Backup;
+use running::Group;
+use std::{collections::BTreeMap, io, os::fd::AsRawFd, sync::Arc};
+
+/// Returns whether a [`Snapshot`] can be taken now, which it cannot while a process shares its
+/// memory with a child after `vfork`. The result depends only on the simulation. Call this from a
+/// task that is not a program.
+pub fn can_snapshot() -> bool {
+    let is_in_vfork = |k: &mut Kernel| k.threads.iter().any(|it| it.vfork_child.is_some());
+    !programs::visit::<_, Vec<_>>(is_in_vfork).contains(&true)
+}
+
+/// The frozen programs of this thread's simulation, which is called the *template*. They continue
+/// only in clones, and are killed as usual when the template ends.
+///
+/// Use it on the simulation's thread, from a task that is not a program.
+///
+/// # Example
+///
+/// ```no_run
+/// use squall_supervisor::{Forked, Snapshot, exit_clone};
+///
+/// # async fn finish_run(seed: u64) -> i32 { 0 }
+/// # async fn example() -> std::io::Result<()> {
+/// let mut snapshot = Snapshot::take()?;
+/// for seed in 0..10 {
+///     match snapshot.fork()? {
+///         Forked::Clone => exit_clone(finish_run(seed).await),
+///         Forked::Template(clone) => assert!(clone.wait()?.success()),
+///     }
+/// }
+/// # Ok(())
+/// # }
+/// ```
+pub struct Snapshot {
+    processes: Vec<SavedProcess>,
+    backups: Vec<Backup>,
+    /// The result of preparing the processes, which the first fork does.
+    prepared: Option<Result<(), String>>,
+    /// Shared with the clone that runs, if there is one.
+    permit: Arc<()>,
+}
+
+/// The side of a [`Snapshot::fork`] on which the caller continues.
+pub enum Forked {
+    /// The original process.
+    Template(RunningClone),
+    /// The new process. It has only the calling thread, which supervises copies of all programs.
+    /// End it with [`exit_clone`].
+    Clone,
+}
+
+impl Snapshot {
+    /// Freezes all programs.
+    ///
+    /// # Errors
+    /// If they cannot be cloned. The simulation is then unchanged, and can continue.
+    pub fn take() -> io::Result<Snapshot> {
+        if ROLE.get() != Role::Ordinary {
+            return Err(io::Error::other(
+                "a snapshot of this simulation has already been taken",
+            ));
+        }
+        if !can_snapshot() {
+            return Err(io::Error::other("a program is waiting in `vfork`"));
+        }
+        let mut snapshot = Snapshot {
+            processes: Vec::new(),
+            backups: Vec::new(),
+            prepared: None,
+            permit: Arc::default(),
+        };
+        programs::visit::<_, io::Result<()>>(|kernel| snapshot.add(kernel))
+            .map_err(failed("save a program"))?;
+        tracee::prepare_template()?;
+        ROLE.set(Role::Template);
+        Ok(snapshot)
+    }
+
+    fn add(&mut self, kernel: &Kernel) -> io::Result<()> {
+        // A copy shares its pages with the template, and so appears smaller than it is.
+        kernel.measure_memory();
+        for (pid, process) in &kernel.processes {
+            let threads = kernel.threads_in(*pid).map(|thread| &thread.traced);
+            self.processes
+                .push(SavedProcess::new(&process.tracee, threads)?);
+        }
+        let mappings = kernel.mappings();
+        let pages = kernel.processes.values().map(|it| it.tracee.pages.file());
+        let segments = kernel.segments.by_id.values().map(|it| &it.memory);
+        let files = pages.chain(segments).chain(mappings.mirror_files());
+        for file in BTreeMap::from_iter(files.map(|file| (file.as_raw_fd(), file))).values() {
+            self.backups.push(Backup::new(file.try_clone()?)?);
+        }
+        Ok(())
+    }
+
+    /// Forks this process and all programs. A clone that cannot take over its programs exits with
+    /// code 71. A clone is killed when the calling thread exits.
+    ///
+    /// The clone inherits the locks that other threads hold, such as that of standard output, and
+    /// must not wait for them.
+    ///
+    /// # Errors
+    /// If the previous [`RunningClone`] still exists, or this computer cannot create the processes.
+    pub fn fork(&mut self) -> io::Result<Forked> {
+        if ROLE.get() != Role::Template || self.has_clone() {
+            return Err(io::Error::other(
+                "only the template can create clones, one at a time",
+            ));
+        }
+        self.reset()
+            .map_err(failed("prepare the programs for cloning"))?;
+        let copies = self.processes.iter().map(|it| it.fork().map(Group));
+        let copies = copies
+            .collect::<io::Result<Vec<_>>>()
+            .map_err(failed("fork a program"))?;
+        if let Some(pid) = fork::fork().map_err(failed("fork the simulation"))? {
+            let clone = RunningClone::new(pid, copies, self.permit.clone());
+            return Ok(Forked::Template(clone));
+        }
+        // Only the template may kill the groups.
+        match self.take_over(copies.leak()) {
+            Ok(()) => Ok(Forked::Clone),
+            Err(_) => exit_clone(TAKEOVER_FAILED),
+        }
+    }
+
+    fn has_clone(&self) -> bool {
+        Arc::strong_count(&self.permit) > 1
+    }
+
+    /// Brings the programs and their shared memory into the state from which a clone starts.
+    fn reset(&mut self) -> io::Result<()> {
+        if let Some(prepared) = self.prepared.clone() {
+            prepared.map_err(io::Error::other)?;
+            return self.backups.iter().try_for_each(Backup::restore);
+        }
+        let result = self.prepare().map_err(|error| error.to_string());
+        self.prepared = Some(result.clone());
+        result.map_err(io::Error::other)
+    }
+
+    fn prepare(&mut self) -> io::Result<()> {
+        let mut files = AnonymousFiles::default();
+        for process in &mut self.processes {
+            process.prepare(&mut files)?;
+        }
+        for file in files.into_files() {
+            self.backups.push(Backup::new(file)?);
+        }
+        Ok(())
+    }
+
+    fn take_over(&mut self, copies: &[Group]) -> io::Result<()> {
+        self.backups.clear();
+        tracee::prepare_clone()?;
+        let mut ids = NewIds::default();
+        for (process, copy) in self.processes.drain(..).zip(copies) {
+            process.take_over(copy.0, &mut ids)?;
+        }
+        programs::visit::<_, ()>(|kernel| {
+            for process in kernel.processes.values_mut() {
+                let tracee = Arc::get_mut(&mut process.tracee);
+                ids.apply_to_process(tracee.expect("no system call is being handled"));
+            }
+            for thread in &mut kernel.threads {
+                ids.apply_to_thread(&mut thread.traced);
+            }
+        });
+        Ok(())
+    }
+}
+
+impl Drop for Snapshot {
+    fn drop(&mut self) {
+        // When the template's programs end, their mappings are compared with the template's disks.
+        if self.prepared.is_some() && !self.has_clone() {
+            _ = self.reset();
+        }
+    }
+}
+
+/// Returns a function that adds the failed `operation` to an error.
+fn failed<E: Into<io::Error>>(operation: &'static str) -> impl Fn(E) -> io::Error {
+    move |error| {
+        let error: io::Error = error.into();
+        io::Error::new(error.kind(), format!("cannot {operation}: {error}"))
+    }
+}
