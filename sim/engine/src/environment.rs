@@ -15,7 +15,7 @@ pub(crate) type Environment = BTreeMap<String, String>;
 /// prefixed with the name of its system.
 pub(crate) fn of_all<'a>(packs: impl Iterator<Item = &'a Arc<dyn Pack>>) -> Environment {
     let mut all: Vec<_> = packs
-        .map(|pack| (pack.name(), pack.environment()))
+        .map(|pack| (pack.name(), with_overrides(&**pack)))
         .collect();
     all.retain(|(_, environment)| !environment.is_empty());
     let mut combined = Environment::new();
@@ -29,6 +29,19 @@ pub(crate) fn of_all<'a>(packs: impl Iterator<Item = &'a Arc<dyn Pack>>) -> Envi
         combined.extend(entries.map(|(key, value)| (format!("{prefix}{key}"), value.clone())));
     }
     combined
+}
+
+/// Returns a pack's environment, and the values of `--set`, on which all parts of a sweep must agree.
+fn with_overrides(pack: &dyn Pack) -> Environment {
+    let mut environment = pack.environment();
+    for (name, value) in pack
+        .binary_system()
+        .iter()
+        .flat_map(|it| &it.param_overrides)
+    {
+        environment.insert(format!("--set `{name}`"), value.clone());
+    }
+    environment
 }
 
 /// Returns the entries that identify the software under test rather than the computer.

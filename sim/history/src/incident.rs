@@ -26,6 +26,10 @@ pub enum IncidentKind {
     DataRace,
     /// A sanitizer found another error.
     Sanitizer,
+    /// One of a system file's `checks` failed. The message starts with its name.
+    FailedCheck,
+    /// A setup step or a check could not be completed. The run is then neither valid nor invalid.
+    Unfinished,
 }
 
 impl IncidentKind {
@@ -42,6 +46,8 @@ impl IncidentKind {
             IncidentKind::RestartLoop => ("restart-loop", "exited soon after its start"),
             IncidentKind::UnexpectedExit => ("unexpected-exit", "stopped for no reason"),
             IncidentKind::DataRace => ("data-race", "has a data race"),
+            IncidentKind::FailedCheck => ("failed-check", "failed a check"),
+            IncidentKind::Unfinished => ("unfinished", "did not finish a command"),
             IncidentKind::Sanitizer => ("sanitizer", "failed a sanitizer check"),
         }
     }

@@ -3,8 +3,13 @@
 //! Unlike a checker, this reads the effects of faults. It can only turn `valid` into `unknown`, so
 //! an effect never excuses a violation.
 
-use crate::{Verdict, early_faults::check_fault_times, readiness::check_readiness, replicas_equal};
-use squall_history::{Entry, EntryKind, Event, EventKind, NodeId, Observation, View, target_nodes};
+use crate::{
+    Verdict, early_faults::check_fault_times, no_panic, readiness::check_readiness, replicas_equal,
+};
+use squall_history::{
+    Entry, EntryKind, Event, EventKind, Incident, IncidentKind, NodeId, Observation, View,
+    target_nodes,
+};
 use std::collections::BTreeSet;
 
 /// The name of the `unknown` verdict of a run in which the checkers had too little to compare.
@@ -40,6 +45,7 @@ pub fn check_empty_run(
     let view = View::new(history);
     let compares = |checker| running > 1 && verdicts.iter().any(|(name, _)| *name == checker);
     let reason = unready_nodes(&view)
+        .or_else(|| unfinished_command(&view, verdicts))
         .or_else(|| no_success(history))
         .or_else(|| compares(replicas_equal::CHECKER.name).then(|| single_state(&view))?)
         .or_else(|| compares(CONVERGENCE).then(|| single_reader(history))?);
@@ -56,6 +62,21 @@ fn unready_nodes(view: &View<'_>) -> Option<String> {
         Verdict::Unknown(reason) => Some(reason),
         Verdict::Invalid(witness) => Some(witness.summary),
     }
+}
+
+/// Describes a command that did not finish, or a failed check that no checker was there to report.
+fn unfinished_command(view: &View<'_>, verdicts: &[(&'static str, Verdict)]) -> Option<String> {
+    let reports_checks = verdicts.iter().any(|it| it.0 == no_panic::CHECKER.name);
+    view.observations().find_map(|(_, node, observation)| {
+        let incident = Incident::of(observation)?;
+        match incident.kind {
+            IncidentKind::Unfinished => Some(incident.message),
+            IncidentKind::FailedCheck if !reports_checks => {
+                Some(format!("{node} {incident}. Add `no-panic` to `checkers`"))
+            }
+            _ => None,
+        }
+    })
 }
 
 fn no_success(history: &[Entry]) -> Option<String> {

@@ -69,6 +69,7 @@ fn incident(
 ) -> Option<Witness> {
     let incident = Incident::of(observation).filter(|it| !it.is_expected)?;
     let summary = match incident.kind {
+        IncidentKind::Unfinished => return None,
         IncidentKind::RestartLoop if restarts.count_exit(node) < LOOP_EXITS => return None,
         IncidentKind::RestartLoop => format!(
             "{node} exited soon after each of {LOOP_EXITS} starts in a row: {}",

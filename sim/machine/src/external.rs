@@ -132,3 +132,19 @@ impl Process {
         machine.progress.abort(kind, message);
     }
 }
+
+impl Machine {
+    /// Aborts the run, which ends once the current poll returns.
+    pub fn abort_run(&self, kind: AbortKind, message: String) {
+        self.progress.abort(kind, message);
+    }
+
+    /// Empties a disk on which no file is open. This does not count as a [wipe](Self::was_wiped).
+    pub fn clear_disk(&self, host: HostId) {
+        let (_, mut state) = self.lock();
+        let disk = &mut state.hosts[host.0].disk;
+        let was_wiped = disk.wiped;
+        disk.wipe();
+        disk.wiped = was_wiped;
+    }
+}

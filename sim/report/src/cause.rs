@@ -77,10 +77,13 @@ pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)])
 /// Returns the cause part of the fingerprint for a panic or a fatal error. `summary` has the form
 /// `CONTEXT: MESSAGE`.
 pub(crate) fn of_summary(summary: &str) -> String {
-    let message = summary
-        .split_once(": ")
-        .map_or(summary, |(_, message)| message)
-        .trim();
+    let (context, message) = summary.split_once(": ").unwrap_or(("", summary));
+    let message = message.trim();
+    // A check is identified by its name, whatever it prints.
+    if context.ends_with(" failed a check") {
+        let is_in_name = |c: &char| c.is_ascii_alphanumeric() || "-_".contains(*c);
+        return message.chars().take_while(is_in_name).collect();
+    }
     let location = message.split_whitespace().next_back().and_then(location);
     cause(message.lines().next().unwrap_or_default(), location)
 }

@@ -114,7 +114,7 @@ impl CommandLine {
 
     /// Inserts the options with which an earlier process selected its system file, unless this
     /// process has its own. `options` comes from an untrusted file, so options other than
-    /// `--system`, `--node-binary` and `--upgrade-binary` are dropped.
+    /// `--system`, `--node-binary`, `--upgrade-binary` and `--set` are dropped.
     #[must_use]
     pub fn with_recorded_system(mut self, options: &[(String, String)]) -> CommandLine {
         if !system_options().is_empty() {
@@ -122,7 +122,7 @@ impl CommandLine {
         }
         let rest = self.arguments.split_off(self.arguments.len().min(1));
         for (name, path) in options {
-            if ["--system", "--node-binary", "--upgrade-binary"].contains(&name.as_str()) {
+            if ["--system", "--node-binary", "--upgrade-binary", "--set"].contains(&name.as_str()) {
                 self = self.arg(name).path(path);
             }
         }

@@ -132,7 +132,7 @@ impl Tap for BinaryTap {
     fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String) {
         // A client's standard output holds its outcomes, which are in the history.
         let party = self.party(host);
-        if let ("stderr", _) | ("stdout", Party::Node(_)) = (level, party) {
+        if let ("stderr" | "squall", _) | ("stdout", Party::Node(_)) = (level, party) {
             let mut state = self.recorder.state();
             state
                 .output

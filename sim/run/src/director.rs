@@ -9,6 +9,7 @@ use crate::{
     binary_recorder::{BinaryRecorder, BinaryTap},
     capture::Capture,
     clients::Clients,
+    commands,
     context::RunContext,
     damage::Damage,
     driver::Driver,
@@ -480,6 +481,9 @@ impl Director {
             .founders()
             .into_iter()
             .for_each(|id| membership.boot(id));
+        if self.context.plan.has_setup_phase() {
+            commands::run_setup(&self.context, membership).await;
+        }
         let driver = self.start_clients();
         let healer = Healer::new(&self.interpreter);
         let play = async {
@@ -500,6 +504,8 @@ impl Director {
                 .await;
         };
         let play = with_background(play, membership.restart_on_request());
+        let setup = commands::run_setup_during_faults(&self.context, membership);
+        let play = with_background(play, setup);
         let context = &*self.context;
         let limits = record_time_limits(
             &context.plan,
@@ -584,6 +590,7 @@ impl Director {
         let (pack, hosts) = (self.pack.clone(), self.interpreter.membership.contacts());
         let [options, healed] = self.client_options();
         let initial = self.initial_contacts();
+        let params = self.context.plan.params().clone();
         Arc::new(
             move |NewClient {
                       ordinal,
@@ -600,14 +607,15 @@ impl Director {
                     members.retain(|id, _| *id == node);
                 }
                 let retries = options.retries.map(Number::to_u32);
-                pack.client(ClientContext {
+                let client = ClientContext {
                     members,
                     net: SimNet::current(),
                     op_timeout: options.timeout,
                     retries,
                     ordinal,
                     sink,
-                })
+                };
+                pack.client_with_params(client, &params)
             },
         )
     }
@@ -645,6 +653,7 @@ impl Director {
             }
             deadline = later;
         }
+        commands::await_commands(context, &self.interpreter.membership).await;
         if !driver.has_recovered() {
             self.interpreter.membership.require_readiness().await;
         }
@@ -690,6 +699,8 @@ impl Director {
         if self.pack.runs_binaries() && driver.has_recovered() {
             self.probe(&driver, healer.recovery_deadline(healed)).await;
         }
+        let membership = &self.interpreter.membership;
+        commands::run_checks(context, membership, driver.has_recovered()).await;
     }
 
     /// Tests the ready nodes that report no final state, since an open port proves little.
@@ -707,15 +718,17 @@ impl Director {
         reads.retain(|read| !read.may_write());
         let (pack, hosts) = (self.pack.clone(), membership.contacts());
         let op_timeout = timeouts::healed_clients(&context.plan).timeout;
+        let params = context.plan.params().clone();
         let connect = move |node| {
-            pack.client(ClientContext {
+            let client = ClientContext {
                 members: [(node, hosts[&node])].into(),
                 net: SimNet::current(),
                 op_timeout,
                 retries: Some(0),
                 ordinal: 1,
                 sink: StreamSink::new(drop),
-            })
+            };
+            pack.client_with_params(client, &params)
         };
         probe_nodes(context, nodes, reads, connect, deadline).await;
     }

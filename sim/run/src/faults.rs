@@ -194,6 +194,11 @@ impl<'r> Faults<'r> {
             }
         }
         let context = &self.interpreter.context;
+        if let Some(name) = fault.fault.action() {
+            return self
+                .interpreter
+                .run_action(&named, name, fault.fault.resolve_target(&view));
+        }
         if effects.is_empty() {
             context.record_effect(&named, vec![], Change::Nothing, EffectResult::NoTarget);
         }

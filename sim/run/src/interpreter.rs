@@ -2,11 +2,12 @@
 //! machine and records their results. No other code applies effects.
 
 use crate::{
-    clients::Clients, context::RunContext, damage::Damage, load_factor::LoadFactor,
+    clients::Clients, commands, context::RunContext, damage::Damage, load_factor::LoadFactor,
     membership::Membership, quorum::QuorumMonitor,
 };
 use squall_effect::{
-    Admin, ClockChange, DiskChange, Effect, FailpointAction, Http2Change, Party, PowerLoss,
+    Admin, ClockChange, DiskChange, Effect, Exemption, FailpointAction, Http2Change, Party,
+    PowerLoss,
 };
 use squall_history::{
     EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
@@ -39,6 +40,21 @@ impl Interpreter {
         let result = self.apply(fault, effect.clone());
         self.quorum.applied(&self.context, &effect, result);
         result
+    }
+
+    /// Starts the system file's action `name` on the nodes among `targets`.
+    pub(crate) fn run_action(&self, fault: &FaultRef, name: &str, targets: Vec<Party>) {
+        let context = &self.context;
+        if targets.is_empty() {
+            context.record_effect(fault, vec![], Change::Nothing, EffectResult::NoTarget);
+        }
+        for party in targets {
+            if let Party::Node(node) = party
+                && context.spared != Some(Exemption::Party(party))
+            {
+                commands::start_action(context, &self.membership, fault, name, node);
+            }
+        }
     }
 
     fn apply(&self, fault: &FaultRef, effect: Effect) -> Option<EffectResult> {
@@ -338,6 +354,7 @@ impl Interpreter {
                 machine.end(machine.node(node), Some(PowerLoss::Chance));
                 machine.wipe_disk(machine.node(node));
                 self.membership.state(node).has_joined = false;
+                self.membership.state(node).is_prepared = false;
                 damage.mark_damaged(node);
                 self.context.recorder.forget_damage(node);
                 (on(node), Change::Wipe, Started)

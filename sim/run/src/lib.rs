@@ -93,6 +93,8 @@ mod binary_recorder;
 mod call_log;
 mod capture;
 mod clients;
+mod command_failure;
+mod commands;
 mod compat;
 mod context;
 mod damage;
@@ -135,6 +137,7 @@ mod write_recovery;
 
 pub use binary_recorder::BinaryRecorder;
 pub use call_log::{CallDifference, CallLog};
+pub use command_failure::CommandFailure;
 pub use director::{
     Run, RunError, RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_to, run_traced,
     run_traced_until, run_while, run_with, run_with_overrides,

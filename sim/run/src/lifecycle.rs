@@ -25,6 +25,8 @@ pub(crate) struct NodeState {
     pub(crate) was_ever_ready: bool,
     /// True if a process has reported that it is ready since the disk was last empty.
     pub(crate) has_joined: bool,
+    /// True if the preparation of the disk has completed since it was last empty.
+    pub(crate) is_prepared: bool,
     pub(crate) is_upgraded: bool,
     pub(crate) is_leaving: bool,
     /// True if faults may start the node even after its removal from the cluster.
@@ -107,6 +109,21 @@ impl Lifecycle {
     /// Returns whether the node has been ready since it started with an empty disk.
     pub fn has_joined(&self) -> bool {
         self.state.lock().has_joined
+    }
+
+    /// Returns false if the disk is [prepared](Self::set_prepared). Otherwise removes what an
+    /// interrupted preparation has left on it, and returns true. No file may be open.
+    pub fn begin_preparing(&self) -> bool {
+        let (machine, is_needed) = (&self.context.machine, !self.state.lock().is_prepared);
+        if is_needed {
+            machine.clear_disk(machine.node(self.node));
+        }
+        is_needed
+    }
+
+    /// Reports that the disk is prepared, which it remains until it is wiped.
+    pub fn set_prepared(&self) {
+        self.state.lock().is_prepared = true;
     }
 
     /// Returns whether a rolling restart with `upgrade: true` has reached the node.

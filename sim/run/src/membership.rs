@@ -4,7 +4,7 @@
 use crate::{
     context::RunContext,
     lifecycle::{Lifecycle, NodeState, SharedState},
-    pack::{NodeContext, NodeHooks, Pack, Reporter},
+    pack::{CommandHandler, NodeContext, NodeHooks, Pack, Reporter},
     restarts::RestartQueue,
 };
 use squall_effect::{Admin, Party, budget::Voters};
@@ -12,7 +12,7 @@ use squall_history::{
     Effect, EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
     ProbedState, SimTime,
 };
-use squall_machine::{AbortKind, SimDisk, SimNet};
+use squall_machine::{AbortKind, Process, SimDisk, SimNet};
 use squall_scenario::{Plan, PlannedFault, PlannedStart};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -64,6 +64,8 @@ pub(crate) struct Membership {
     hooks: BTreeMap<NodeId, Arc<Mutex<NodeHooks>>>,
     states: BTreeMap<NodeId, SharedState>,
     restarts: Arc<RestartQueue>,
+    /// A token of which each running action, and a setup during faults, holds a clone.
+    pub(crate) commands: Arc<()>,
 }
 
 impl Membership {
@@ -91,6 +93,7 @@ impl Membership {
             hooks,
             states,
             restarts: Arc::default(),
+            commands: Arc::default(),
         }
     }
 
@@ -352,6 +355,14 @@ impl Membership {
                 }));
             }
         }
+    }
+
+    /// Returns the node's process and its handler for commands, if its program is running.
+    pub(crate) fn command_handler(&self, node: NodeId) -> Option<(Arc<Process>, CommandHandler)> {
+        let machine = &self.context.machine;
+        machine
+            .process(machine.node(node))
+            .zip(self.hooks(node).commands.clone())
     }
 
     fn hooks(&self, node: NodeId) -> MutexGuard<'_, NodeHooks> {

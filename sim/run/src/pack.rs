@@ -2,6 +2,7 @@
 //! uses.
 
 use crate::{
+    command_failure::CommandFailure,
     context::RunContext,
     history_sink::HistorySink,
     lifecycle::Lifecycle,
@@ -16,8 +17,8 @@ use squall_judge::Checker;
 use squall_linear::{CheckResult, Options, Progress, RawHistory, StreamingVerdict};
 use squall_machine::{SignalListener, SimDisk, SimNet};
 use squall_scenario::{
-    Admin, BinarySystem, Capabilities, Cluster, EventInfo, Failpoint, HolderTarget, NamedItem,
-    Profile, Service, workloads::WorkloadKind,
+    Admin, BinarySystem, Capabilities, Cluster, CommandSpec, EventInfo, Failpoint, HolderTarget,
+    NamedItem, Params, Profile, Service, workloads::WorkloadKind,
 };
 use squall_wire::Schema;
 use std::{
@@ -244,6 +245,11 @@ pub trait Pack: Send + Sync {
     /// options change because all faults have ended, and for the final reads.
     fn client(&self, client: ClientContext) -> Box<dyn Client>;
 
+    /// Like [`client`](Pack::client), for a pack whose clients depend on the plan's parameters.
+    fn client_with_params(&self, client: ClientContext, _params: &Params) -> Box<dyn Client> {
+        self.client(client)
+    }
+
     /// Creates a client of a real cluster, for `squall record`. Returns `None` if the system does
     /// not support recording, which is the default.
     fn connect(&self, _client: RealContext) -> Option<Box<dyn Client>> {
@@ -329,6 +335,10 @@ pub(crate) type Inspector = Box<dyn Fn() -> serde_json::Value + Send>;
 /// A function that handles admin requests on a node.
 pub(crate) type Administrator = Box<dyn Fn(Admin) -> BoxFuture<'static, Result<(), String>> + Send>;
 
+/// A function that runs the commands of a system file on a node.
+pub(crate) type CommandHandler =
+    Arc<dyn Fn(&CommandSpec) -> BoxFuture<'static, Result<(), CommandFailure>> + Send + Sync>;
+
 /// The configuration and I/O handles of a node, passed to [`Pack::boot`].
 pub struct NodeContext {
     /// The id of this node.
@@ -361,6 +371,7 @@ pub(crate) struct NodeHooks {
     pub(crate) query: Option<Query>,
     pub(crate) inspector: Option<Inspector>,
     pub(crate) administrator: Option<Administrator>,
+    pub(crate) commands: Option<CommandHandler>,
 }
 
 impl NodeContext {
@@ -407,6 +418,23 @@ impl NodeContext {
                 Poll::Pending
             }
         })
+    }
+
+    /// Returns the plan's values for the parameters of the system file.
+    pub fn params(&self) -> &Params {
+        self.reporter.context.plan.params()
+    }
+
+    /// Registers the handler for setup steps, actions and checks. Its future runs as a task of the
+    /// node, and must complete within a bounded time.
+    pub fn on_command(
+        &self,
+        handler: impl Fn(&CommandSpec) -> BoxFuture<'static, Result<(), CommandFailure>>
+        + Send
+        + Sync
+        + 'static,
+    ) {
+        self.hooks().commands = Some(Arc::new(handler));
     }
 
     /// Registers the handler for admin requests, such as leadership transfers, compactions and

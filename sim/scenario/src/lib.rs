@@ -49,8 +49,9 @@ pub use squall_effect::budget::Tolerance;
 pub use target::{PlannedTarget, RoleTarget, TARGET_WORDS, Target};
 pub use values::{Number, Probability, SampledSpan, Span, format_duration, parse_duration};
 pub use vocabulary::{
-    BinarySystem, Capabilities, Decoder, EventInfo, Failpoint, Framing, HolderTarget, NamedItem,
-    NodeRole, Profile, Service, Vocabulary,
+    AllowedParams, BinarySystem, Capabilities, CommandPhase, CommandSpec, Decoder, EventInfo,
+    Failpoint, Framing, HolderTarget, NamedItem, NodeRole, Params, Placement, Precondition,
+    Profile, Service, Vocabulary,
 };
 pub use yaml::{Diagnostic, Diagnostics, as_written};
 

@@ -181,6 +181,8 @@ impl Scenario {
     /// cannot affect this system or cluster. Each comes with the reason.
     pub fn omitted_swarm_kinds(&self) -> Vec<(&'static str, &'static str)> {
         self.swarm_kinds()
+            // Most systems have no actions, which deserves no note.
+            .filter(|kind| !kind.requires(Requirement::Actions) || self.swarm_names(kind))
             .filter_map(|kind| Some((kind.name, self.why_not_drawn(kind)?)))
             .collect()
     }
@@ -197,8 +199,7 @@ impl Scenario {
     /// Returns the reason why the scenario's swarm never draws faults of this kind, or `None` if it
     /// may.
     pub(crate) fn why_not_drawn(&self, kind: &FaultKind) -> Option<&'static str> {
-        let mut named = self.swarm.iter().flat_map(|swarm| &swarm.kinds.0);
-        let is_named = named.any(|name| name.0 == kind.name);
+        let is_named = self.swarm_names(kind);
         let opt_in = reason_for(&self.profile.opt_in_faults, kind.name);
         let unfit = if kind.includes.iter().any(|other| !self.supports(other)) {
             Some("that would also inject an unsupported fault")
@@ -208,6 +209,11 @@ impl Scenario {
             opt_in.filter(|_| !is_named)
         };
         self.why_no_effect(kind).or(unfit)
+    }
+
+    fn swarm_names(&self, kind: &FaultKind) -> bool {
+        let mut named = self.swarm.iter().flat_map(|swarm| &swarm.kinds.0);
+        named.any(|name| name.0 == kind.name)
     }
 
     /// Returns false if the profile excludes the fault kind with this name.
@@ -223,8 +229,15 @@ impl Scenario {
 
     /// Returns the reason why faults of this kind cannot affect the system, or `None` if they can.
     pub(crate) fn why_no_effect(&self, kind: &FaultKind) -> Option<&'static str> {
-        reason_for(&self.profile.unsupported_faults, kind.name)
-            .or_else(|| why_inapplicable(kind.family, self))
+        let unsupported = reason_for(&self.profile.unsupported_faults, kind.name);
+        if kind.requires(Requirement::Actions) {
+            let mut actions = self.profile.binary.iter().flat_map(|it| it.actions());
+            return unsupported.or(actions
+                .next()
+                .is_none()
+                .then_some("this system has no `actions`"));
+        }
+        unsupported.or_else(|| why_inapplicable(kind.family, self))
     }
 }
 

@@ -27,7 +27,8 @@ pub(crate) fn draw(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Opti
 fn draw_for_nodes(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Option<Box<dyn Fault>> {
     let candidates = || {
         let mut stream = rng.stream();
-        let drawn = (0..ATTEMPTS).map(move |_| (kind.draw)(&mut stream, &scenario.service));
+        let drawn = (0..ATTEMPTS)
+            .map(move |_| (kind.draw)(&mut stream, &scenario.service, &scenario.profile));
         drawn.filter(|fault| fault.least_nodes() <= rng.size.nodes)
     };
     let Some(binary) = &scenario.profile.binary else {

@@ -32,6 +32,7 @@
 //! calls that affect its own memory and threads reach the kernel. It therefore cannot send a real
 //! packet or change a real file. Any call that is not simulated ends the run.
 
+mod command;
 mod fingerprint;
 mod layout;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
@@ -41,6 +42,7 @@ mod script;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unavailable;
 
+pub use command::CommandRunner;
 pub use fingerprint::fingerprint;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use linux::{

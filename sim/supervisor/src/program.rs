@@ -8,7 +8,7 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::SystemTime,
 };
-use tokio::sync::mpsc::UnboundedReceiver;
+use tokio::sync::{mpsc::UnboundedReceiver, oneshot};
 
 /// The path at which a program sees its node's simulated disk. It is also the program's working
 /// directory, and the only place where what it writes can survive a power loss.
@@ -151,6 +151,24 @@ pub struct RunOptions {
     pub unavailable: UnavailableCalls,
     /// The observer of the program's processes. It does not change the run.
     pub observer: Option<ProcessObserver>,
+    /// The commands to run beside the program.
+    pub(crate) commands: Option<UnboundedReceiver<CommandRequest>>,
+    /// True if the program is itself a command, and so ends with its first process.
+    pub(crate) is_command: bool,
+}
+
+/// A function that receives each line of output.
+pub(crate) type OutputFn = Box<dyn FnMut(OutputStream, &str) + Send>;
+
+/// A request to run a command beside a program. Dropping the receiver of `exit` kills the command.
+#[cfg_attr(
+    not(all(target_os = "linux", target_arch = "x86_64")),
+    allow(dead_code)
+)]
+pub(crate) struct CommandRequest {
+    pub(crate) program: Program,
+    pub(crate) on_output: OutputFn,
+    pub(crate) exit: oneshot::Sender<Exit>,
 }
 
 /// Counts the system calls and options that failed because Squall does not provide them. Clones

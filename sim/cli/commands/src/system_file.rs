@@ -43,6 +43,15 @@ pub(crate) struct SystemOptions {
         help_heading = "Binaries"
     )]
     upgrade_binary: Vec<PathBuf>,
+    /// Choose the value of one of the system file's `params`, whatever the scenario or plan says
+    #[cfg(feature = "binary")]
+    #[arg(
+        long,
+        value_name = "NAME=VALUE",
+        requires = "system",
+        help_heading = "Binaries"
+    )]
+    set: Vec<String>,
 }
 
 /// The options that a worker process gets from its parent.
@@ -133,7 +142,14 @@ impl SystemOptions {
             )));
         }
         let overrides = self.overrides()?;
-        let file = SystemFile::load(path).map_err(convert)?;
+        let mut file = SystemFile::load(path).map_err(convert)?;
+        for setting in &self.set {
+            let usage =
+                |problem| Error::Usage(format!("`--set {}`: {problem}", setting.escape_debug()));
+            let parts = setting.split_once('=');
+            let (name, value) = parts.ok_or_else(|| usage("write `NAME=VALUE`".to_string()))?;
+            file.set_param(name, value).map_err(usage)?;
+        }
         file.check_has_clients().map_err(convert)?;
         let pack = BinaryPack::new(file, &overrides);
         if will_run {
@@ -147,7 +163,8 @@ impl SystemOptions {
         let given = options
             .into_iter()
             .flat_map(|(name, paths)| paths.iter().map(move |path| (name, path.clone())));
-        squall_report::set_system_options(given.collect());
+        let settings = self.set.iter().map(|setting| ("--set", setting.into()));
+        squall_report::set_system_options(given.chain(settings).collect());
         let mut packs = builtin.all().to_vec();
         packs.retain(|other| other.name() != pack.name());
         packs.insert(0, Arc::new(pack));

@@ -58,6 +58,7 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("no-panic", "client-assertion") => "The assertions of a client program must hold.",
         ("no-panic", "restart-loop") => "Without faults, a restarted node must keep running.",
         ("no-panic", "unexpected-exit") => "A node must run until it is stopped.",
+        ("no-panic", "failed-check") => "The system file's checks must pass after recovery.",
         ("no-panic", "data-race") => "A program must not have a data race.",
         ("no-panic", "sanitizer") => "A program must pass the checks of its sanitizers.",
         _ => return None,

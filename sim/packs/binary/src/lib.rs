@@ -13,6 +13,7 @@
 //! # Ok::<(), squall_binary::Error>(())
 //! ```
 
+mod command;
 mod compat;
 mod crash;
 mod error;

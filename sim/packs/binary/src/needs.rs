@@ -36,6 +36,10 @@ impl HostNeeds {
         let (mut needs, dir) = (HostNeeds::default(), file.dir.as_path());
         for kind in file.document.kinds() {
             needs.add_binaries(&kind, dir, overrides);
+            for command in file.document.commands_of(&kind) {
+                needs.add_program(command.program().as_ref(), dir);
+                needs.add_named(command.args().iter(), dir);
+            }
             let copied = kind.files.iter().filter_map(|(_, file)| file.origin());
             needs.add_paths(kind.mounts.iter().map(|(_, path)| path).chain(copied), dir);
             needs.add_named(kind.command_templates(false), dir);

@@ -1,9 +1,10 @@
 //! One boot of a node: starts the program, follows its output and classifies its exit.
 
 use crate::{
+    command::Invocation,
     events::{self, NODE_EXITED, NODE_READY, NODE_UPGRADED},
     exit::{Circumstances, Conclusion, conclude},
-    file::{Boot, Document, NodeKind, Pattern, Restart, Topology},
+    file::{Boot, Command, Document, NodeKind, Pattern, Restart, Topology, with_params},
     incidents::{Host, Monitor},
     output::{Cause, OutputSummary, generalize, observations},
     programs::RolePrograms,
@@ -14,10 +15,11 @@ use squall_env::{Env, Net};
 use squall_history::{Incident, IncidentKind, Observation, Role};
 use squall_machine::{AbortKind, Process};
 use squall_run::{
-    BoxFuture, Lifecycle, NodeContext, Reporter, SimDisk, SimEnv,
+    BoxFuture, CommandFailure, Lifecycle, NodeContext, Reporter, SimDisk, SimEnv,
     protocol::{Member, Ports, Protocol, Readiness},
 };
-use squall_supervisor::{Exit, RunOptions, UnavailableCalls};
+use squall_scenario::CommandSpec;
+use squall_supervisor::{CommandRunner, Exit, RunOptions, UnavailableCalls};
 use std::{
     io,
     net::SocketAddr,
@@ -196,13 +198,42 @@ impl Launcher {
             joins: node.joins,
             members: if kind.role.is_some() { &[] } else { &members },
         };
-        let values = topology.node_values(&own, &kind.peers, &boot);
+        let values = with_params(
+            topology.node_values(&own, &kind.peers, &boot),
+            node.params(),
+        );
+        let preparation = kind
+            .prepare
+            .as_ref()
+            .filter(|_| lifecycle.begin_preparing());
         if let Err(error) = install_files(kind, &values, &node.disk) {
             return abort(&format!("cannot write the system file's `files`: {error}")).await;
         }
         let launch = upgrade.unwrap_or(&programs.first);
         let (args, env) = kind.command(progress.is_upgraded);
         let program = launch.with(args, env, &values);
+        let invoke = |label: String, command: &Command| {
+            Invocation::new(
+                label,
+                command,
+                &programs.commands[&command.program()],
+                env,
+                &values,
+            )
+        };
+        if let Some(command) = preparation {
+            let prepared = prepare(invoke("`prepare`".to_string(), command), &node).await;
+            if prepared.is_err() || lifecycle.was_signalled() {
+                return abandon_boot(prepared, lifecycle).await;
+            }
+            progress.set_starting(kind);
+        }
+        let mut options = progress.options();
+        if self.document.setup.is_some() || self.document.commands().next().is_some() {
+            let commands = self.document.commands();
+            let all = commands.map(|(spec, it)| (spec.clone(), invoke(spec.to_string(), it)));
+            accept_commands(&node, all.collect(), CommandRunner::beside(&mut options));
+        }
         if kind.ready.is_none() {
             let (serving, progress) = (self.until_serving(kind, &node, ports), progress.clone());
             drop(SimEnv::spawn(async move {
@@ -213,8 +244,7 @@ impl Launcher {
         let (launcher, follower, index) = (self.clone(), progress.clone(), own.kind);
         let on_output = move |_, line: &str| follower.on_line(&launcher.kinds[index], line);
         let started = SimEnv::now();
-        let exit =
-            squall_supervisor::run_with(program.clone(), progress.options(), on_output).await;
+        let exit = squall_supervisor::run_with(program.clone(), options, on_output).await;
         let is_early = SimEnv::now().since(started) < EARLY_EXIT && self.is_calm(lifecycle);
         let hint = || startup::hidden_path(&program, &launch.dir, &node.disk);
         finish(&progress, kind, node.joins, exit, is_early, hint).await
@@ -260,6 +290,54 @@ fn until_listening(node: &NodeContext, port: u16) -> BoxFuture<'static, ()> {
             SimEnv::sleep(CONNECT_INTERVAL).await;
         }
     })
+}
+
+/// Runs the node's `prepare` command, and syncs its files.
+async fn prepare(
+    command: Result<Invocation, CommandFailure>,
+    node: &NodeContext,
+) -> Result<(), CommandFailure> {
+    node.lifecycle
+        .set_starting(|| "`prepare` did not finish".to_string());
+    command?.run(&CommandRunner::alone()).await?;
+    let synced = node.disk.sync_all().await;
+    synced.map_err(|error| {
+        CommandFailure::new(format!("wrote files that cannot be synced: {error}"))
+    })?;
+    node.lifecycle.set_prepared();
+    Ok(())
+}
+
+/// Ends a boot after `prepare`. If a fault may explain its failure, the node tries again.
+async fn abandon_boot(
+    prepared: Result<(), CommandFailure>,
+    lifecycle: &Lifecycle,
+) -> Result<(), String> {
+    if let (Err(failure), false) = (prepared, lifecycle.was_signalled()) {
+        let message = format!("`prepare` {failure}");
+        if !lifecycle.has_had_faults() {
+            return abort(&message).await;
+        }
+        lifecycle.set_starting(move || message.clone());
+        lifecycle.restart_soon();
+    }
+    Ok(())
+}
+
+/// Lets the run start these commands on the node.
+fn accept_commands(
+    node: &NodeContext,
+    all: Vec<(CommandSpec, Result<Invocation, CommandFailure>)>,
+    runner: CommandRunner,
+) {
+    node.on_command(move |wanted| {
+        let found = all.iter().find(|(spec, _)| spec == wanted);
+        let (_, command) = found
+            .expect("a plan has the commands of its system file")
+            .clone();
+        let runner = runner.clone();
+        Box::pin(async move { command?.run(&runner).await })
+    });
 }
 
 /// Writes the system file's `files` if the disk is new.

@@ -3,14 +3,17 @@
 use crate::{
     error::Error,
     events,
-    file::{Document, NodeKind, Restart, SystemFile, Topology},
+    file::{Document, NODES_MAX, NodeKind, Restart, SystemFile, Topology},
     node::Launcher,
     programs::{Overrides, node_programs},
 };
 use squall_history::{Dependency, DependencyKind, Event, NodeId};
 use squall_run::{BoxFuture, Capabilities, NodeContext, Nodes, Profile, protocol::Protocol};
 use squall_scenario::{BinarySystem, NodeRole, faults::Requirement};
-use std::{collections::BTreeMap, net::SocketAddr, sync::Arc};
+use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
+
+/// The time that the setup allows for a program to become ready, in addition to `failover`.
+const START_TIME: Duration = Duration::from_secs(120);
 
 /// The [`Nodes`] that run the binaries of a system file.
 pub struct BinaryNodes {
@@ -50,6 +53,7 @@ impl BinaryNodes {
             }
         }
         let mut limits = limits(&file.document, &kinds, service, protocol.is_some());
+        limits.param_overrides = file.param_overrides;
         let builtin = events
             .iter()
             .filter(|event| !matches!(event, Event::Own(_)));
@@ -126,6 +130,7 @@ impl Nodes for BinaryNodes {
         let (document, kinds) = (&self.launcher.document, &self.launcher.kinds);
         let name = "system file".to_string();
         let mut all = vec![Dependency::new(DependencyKind::File, name, document.hash())];
+        all.extend(command_dependencies(&self.launcher));
         for (kind, programs) in kinds.iter().zip(self.launcher.programs.iter().flatten()) {
             let role = match kind.role.as_deref() {
                 // The client program's entries have the prefix `client`.
@@ -153,6 +158,38 @@ impl Nodes for BinaryNodes {
     }
 }
 
+/// Returns the hashes of the commands' programs, and of the files that their arguments name.
+fn command_dependencies(launcher: &Launcher) -> Vec<Dependency> {
+    let mut distinct = BTreeMap::new();
+    for (kind, programs) in launcher
+        .kinds
+        .iter()
+        .zip(launcher.programs.iter().flatten())
+    {
+        for command in launcher.document.commands_of(kind) {
+            let launch = &programs.commands[&command.program()];
+            let (_, args) = distinct
+                .entry(command.program())
+                .or_insert((launch, Vec::new()));
+            args.extend_from_slice(command.args());
+        }
+    }
+    let all = distinct.into_iter();
+    all.flat_map(|(name, (launch, args))| launch.dependencies(&format!("command {name} "), &args))
+        .collect()
+}
+
+/// Returns the longest time that a node may need to become ready for the first time.
+fn setup_wait(document: &Document, kinds: &[NodeKind]) -> Duration {
+    let prepare = kinds
+        .iter()
+        .flat_map(|kind| &kind.prepare)
+        .map(|it| it.timeout);
+    let own =
+        START_TIME + prepare.max().unwrap_or_default() + document.failover.unwrap_or_default();
+    own.saturating_add(document.stagger.saturating_mul(NODES_MAX - 1))
+}
+
 /// Returns the roles, and the faults and settings that scenarios can use with the system file.
 fn limits(
     document: &Document,
@@ -169,6 +206,12 @@ fn limits(
         ))
     });
     limits.roles = roles.collect();
+    limits.params = document.allowed_params();
+    limits.commands = document.commands().map(|(spec, _)| spec).collect();
+    limits.setup_wait = document
+        .setup
+        .is_some()
+        .then(|| setup_wait(document, kinds));
     restrict_faults(document, has_admin, &mut limits);
     for (setting, placeholder) in [
         ("heartbeat", "heartbeat_ms"),

@@ -4,7 +4,7 @@ use crate::{
     executable,
     file::{
         CpuModelName, Document, HostPath, Map, MountPoint, NodeKind, SYSTEM_DIR, SystemFile,
-        Topology,
+        Topology, with_params,
     },
     interpreter,
     template::{Template, Values},
@@ -12,7 +12,7 @@ use crate::{
 use sha2::{Digest, Sha256};
 use squall_history::{Dependency, DependencyKind};
 use squall_machine::DiskGuarantees;
-use squall_scenario::yaml::suggest;
+use squall_scenario::{Params, yaml::suggest};
 use squall_supervisor::{CpuModel, Program};
 use std::{
     collections::BTreeMap,
@@ -47,11 +47,20 @@ pub(crate) struct Launch {
 impl Launch {
     /// Finds `binary`, which is relative to `base`. An error describes the problem.
     fn new(file: &SystemFile, binary: &Path, base: &Path) -> Result<Launch, String> {
+        // These servers ignore their own name, so runs must not depend on that of a link.
+        Launch::find(file, binary, base, file.document.protocol.is_native())
+    }
+
+    fn find(
+        file: &SystemFile,
+        binary: &Path,
+        base: &Path,
+        resolves_link: bool,
+    ) -> Result<Launch, String> {
         let search_path = std::env::var_os("PATH").unwrap_or_default();
         let found = executable::find(binary, base, &search_path)?;
         let mut program = interpreter::program(&found, base, &search_path)?;
-        // These servers ignore their own name, so runs must not depend on that of a link.
-        if file.document.protocol.is_native() && found.interpreter.is_none() {
+        if resolves_link && found.interpreter.is_none() {
             program.executable.clone_from(&found.real);
         }
         program.date = file.document.date.as_ref().map(|date| date.time);
@@ -73,6 +82,22 @@ impl Launch {
             })?;
             self.program.mounts.push((mount_point.clone(), absolute));
         }
+        Ok(())
+    }
+
+    /// Gives the program the mounts, CPUs and disk of the nodes of `kind`.
+    fn place_on(&mut self, file: &SystemFile, kind: &NodeKind) -> Result<(), String> {
+        self.mount(file, &kind.mounts)?;
+        let program = &mut self.program;
+        program.cpus = kind.cpus;
+        program.cpu = match kind.cpu_model {
+            CpuModelName::Portable => CpuModel::Portable,
+            CpuModelName::Host => CpuModel::Host,
+        };
+        program.disk = DiskGuarantees {
+            atomic_sectors: kind.disk.atomic_sectors,
+            journaled_names: kind.disk.journaled_names,
+        };
         Ok(())
     }
 
@@ -112,9 +137,10 @@ impl Launch {
         document: &Document,
         args: &[Template],
         env: &[(String, Template)],
+        params: &Params,
     ) -> Program {
         let values = Topology::current(document).client_values(&document.peers);
-        self.with(args, env, &values)
+        self.with(args, env, &with_params(values, params))
     }
 
     /// Returns the hashes of what the program's behavior depends on: its executable, its libraries,
@@ -171,6 +197,28 @@ pub(crate) fn client_program(
 pub(crate) struct RolePrograms {
     pub(crate) first: Launch,
     pub(crate) upgrade: Option<Launch>,
+    /// The programs of commands, by the name with which the system file refers to them.
+    pub(crate) commands: BTreeMap<String, Launch>,
+}
+
+fn command_programs(
+    file: &SystemFile,
+    kind: &NodeKind,
+) -> Result<BTreeMap<String, Launch>, String> {
+    let find = |program: String| {
+        let mut launch =
+            Launch::find(file, program.as_ref(), &file.dir, false).map_err(|problem| {
+                let name = &file.document.name.0;
+                format!("the system file `{name}` needs a program for a command, but {problem}")
+            })?;
+        launch.mount_system_dir();
+        launch.place_on(file, kind)?;
+        Ok((program, launch))
+    };
+    file.document
+        .commands_of(kind)
+        .map(|it| find(it.program()))
+        .collect()
 }
 
 /// The replacements that one command-line option gives.
@@ -245,17 +293,7 @@ impl Replacements<'_> {
         if kind.uses("system_dir", false) || kind.uses("system_dir", true) {
             launch.mount_system_dir();
         }
-        launch.mount(file, &kind.mounts)?;
-        let program = &mut launch.program;
-        program.cpus = kind.cpus;
-        program.cpu = match kind.cpu_model {
-            CpuModelName::Portable => CpuModel::Portable,
-            CpuModelName::Host => CpuModel::Host,
-        };
-        program.disk = DiskGuarantees {
-            atomic_sectors: kind.disk.atomic_sectors,
-            journaled_names: kind.disk.journaled_names,
-        };
+        launch.place_on(file, kind)?;
         Ok(Some(launch))
     }
 }
@@ -286,6 +324,7 @@ pub(crate) fn node_programs(
         Ok(RolePrograms {
             first: first.launch(file, kind)?.expect("every role has a binary"),
             upgrade: upgrade.launch(file, kind)?,
+            commands: command_programs(file, kind)?,
         })
     });
     programs.collect()

@@ -12,7 +12,7 @@ use squall_history::{Codec, Dependency, Event, Ownership, View};
 use squall_judge::Checker;
 use squall_linear::RawHistory;
 use squall_scenario::{
-    BinarySystem, Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem, Profile,
+    BinarySystem, Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem, Params, Profile,
     workloads::WorkloadKind,
 };
 use squall_wire::Schema;
@@ -179,6 +179,13 @@ impl<T: AsSystem> Pack for T {
     fn client(&self, mut client: ClientContext) -> Box<dyn Client> {
         self.as_system().nodes.use_client_ports(&mut client.members);
         self.as_system().transport.client(client)
+    }
+
+    fn client_with_params(&self, mut client: ClientContext, params: &Params) -> Box<dyn Client> {
+        self.as_system().nodes.use_client_ports(&mut client.members);
+        self.as_system()
+            .transport
+            .client_with_params(client, params)
     }
 
     fn is_new<'a>(&'a self, endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {

@@ -9,7 +9,7 @@ use squall_history::{Codec, Dependency, Event, NodeId, Ownership, View};
 use squall_judge::Checker;
 use squall_linear::RawHistory;
 use squall_scenario::{
-    EventInfo, Failpoint, HolderTarget, NamedItem, Profile, workloads::WorkloadKind,
+    EventInfo, Failpoint, HolderTarget, NamedItem, Params, Profile, workloads::WorkloadKind,
 };
 use squall_wire::Schema;
 use std::{collections::BTreeMap, net::SocketAddr};
@@ -119,6 +119,11 @@ pub trait Suite: Send + Sync {
 pub trait Transport: Send + Sync {
     /// Creates a client, inside that client's simulated process.
     fn client(&self, client: ClientContext) -> Box<dyn Client>;
+
+    /// Like [`client`](Self::client), for clients that depend on the plan's parameters.
+    fn client_with_params(&self, client: ClientContext, _params: &Params) -> Box<dyn Client> {
+        self.client(client)
+    }
 
     /// Creates a client of a real cluster, if the transport supports `squall record`.
     fn connect(&self, _client: RealContext) -> Option<Box<dyn Client>> {

@@ -50,6 +50,7 @@ impl<'p> Strikes<'p> {
         }
         let context = ChainContext {
             service: &plan.service,
+            profile: &plan.profile,
             has_leaders: plan.profile.capabilities.leaders,
             has_learners: plan.profile.binary.is_none(),
             nodes,

@@ -1,7 +1,7 @@
 //! The types with which a kind of fault takes part in the chains of an aimed swarm.
 
 use super::fault::Fault;
-use crate::{Failpoint, Service, language::Part, target::Target, values::Span};
+use crate::{Failpoint, Profile, Service, language::Part, target::Target, values::Span};
 use squall_history::{
     Event::{self, *},
     SeededStream,
@@ -102,6 +102,7 @@ impl Strike {
 /// The system and the swarm that one seed's chains are drawn for.
 pub(crate) struct ChainContext<'p> {
     pub(crate) service: &'p Service,
+    pub(crate) profile: &'p Profile,
     pub(crate) has_leaders: bool,
     pub(crate) has_learners: bool,
     pub(crate) nodes: u32,

@@ -100,6 +100,8 @@ pub enum Requirement {
     SnapshotRequest,
     /// A node may restart with an empty disk.
     EmptyRestart,
+    /// The system file has `actions`.
+    Actions,
     /// The cluster has more than one node.
     Peers,
 }

@@ -138,6 +138,11 @@ pub trait PlannedAction: Debug + Send + Sync {
         self.target().map_or(vec![], |target| target.resolve(view))
     }
 
+    /// Returns the name of the system file's action that the fault runs on its target, if any.
+    fn action(&self) -> Option<&str> {
+        None
+    }
+
     /// Converts the planned fault back into a scenario fault that has no random choices.
     fn written(&self) -> Box<dyn Fault>;
 

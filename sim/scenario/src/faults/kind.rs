@@ -6,7 +6,7 @@ use super::{
     fault::{Fault, PlannedAction, targets},
 };
 use crate::{
-    Service,
+    Profile, Service,
     effect::{ClusterView, Effect, Party},
     language::{Alias, Arguments, Part, PlanRng, Value, Visit, canonical, is_consistent},
     target::{NODE_COUNT, PlannedTarget, Target},
@@ -46,6 +46,21 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
     /// Draws a fault of this kind with random arguments, for a swarm (a random mix of faults). The
     /// result is then planned like any other fault.
     fn draw(rng: &mut SeededStream, service: &Service) -> Self;
+
+    /// Like [`draw`](Self::draw), for a kind whose arguments come from the system file.
+    fn draw_for(rng: &mut SeededStream, service: &Service, _profile: &Profile) -> Self {
+        Self::draw(rng, service)
+    }
+
+    /// Fills in the omitted arguments whose defaults come from the system file.
+    fn completed(self, _profile: &Profile) -> Self {
+        self
+    }
+
+    /// Returns false if [`completed`](Self::completed) has something to fill in.
+    fn is_complete(&self) -> bool {
+        true
+    }
 
     /// Draws a fault on `target` for a chain of an aimed swarm. Returns `None` if the drawn
     /// arguments do not fit.
@@ -94,6 +109,11 @@ pub(crate) trait PlannedEffects {
     /// Returns the number of nodes that the fault adds to the cluster.
     fn newcomers(&self) -> u32 {
         0
+    }
+
+    /// Returns the name of the system file's action that the fault runs, if any.
+    fn action(&self) -> Option<&str> {
+        None
     }
 
     /// Returns the implicit target of a fault that has no target argument.
@@ -153,7 +173,9 @@ impl<K: Kind> Fault for K {
     }
 
     fn leaner(&self) -> Vec<Box<dyn Fault>> {
-        boxes(Arguments::leaner(self))
+        let mut all = Arguments::leaner(self);
+        all.retain(K::is_complete);
+        boxes(all)
     }
 
     fn alternatives(&self) -> Vec<Box<dyn Fault>> {
@@ -255,6 +277,10 @@ impl<K: Kind> PlannedAction for Planned<K> {
 
     fn newcomers(&self) -> u32 {
         self.0.newcomers()
+    }
+
+    fn action(&self) -> Option<&str> {
+        self.0.action()
     }
 
     fn destroys(&self) -> bool {

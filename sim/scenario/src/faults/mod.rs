@@ -1,5 +1,6 @@
 //! The kinds of fault. Each is defined in a submodule and listed in [`REGISTRY`].
 
+mod action;
 mod admin;
 mod aim;
 mod clock;
@@ -63,6 +64,7 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<admin::Compact>(),
     FaultKind::of::<admin::Snapshot>(),
     FaultKind::of::<admin::Defragment>(),
+    FaultKind::of::<action::Action>(),
     FaultKind::of::<members::Grow>(),
     FaultKind::of::<members::Shrink>(),
     FaultKind::of::<members::Replace>(),

@@ -7,7 +7,7 @@ use super::{
     kind::Kind,
 };
 use crate::{
-    Decoder, Service, Vocabulary,
+    Decoder, Profile, Service, Vocabulary,
     language::{Argument, Value, arguments_of, join_doc_lines},
     target::Target,
     yaml::Node,
@@ -35,7 +35,7 @@ pub struct FaultKind {
     arguments: fn() -> Vec<Argument>,
     pub(crate) schema: fn(&Vocabulary) -> Json,
     pub(crate) read: fn(&mut Decoder, &Node) -> Option<Box<dyn Fault>>,
-    pub(crate) draw: fn(&mut SeededStream, &Service) -> Box<dyn Fault>,
+    pub(crate) draw: fn(&mut SeededStream, &Service, &Profile) -> Box<dyn Fault>,
     pub(crate) draw_aimed: fn(&mut SeededStream, &ChainContext<'_>, &Target) -> Option<Strike>,
 }
 
@@ -53,8 +53,12 @@ impl FaultKind {
             about: K::ABOUT,
             arguments: arguments_of::<K>,
             schema: K::schema,
-            read: |decoder, node| Some(Box::new(K::read(decoder, node)?)),
-            draw: |rng, service| Box::new(K::draw(rng, service)),
+            read: |decoder, node| {
+                Some(Box::new(
+                    K::read(decoder, node)?.completed(&decoder.scope.profile),
+                ))
+            },
+            draw: |rng, service, profile| Box::new(K::draw_for(rng, service, profile)),
             draw_aimed: K::aim,
         }
     }

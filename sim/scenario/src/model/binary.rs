@@ -35,7 +35,9 @@ impl BinarySystem {
 
     /// Returns whether the binaries can honour all settings of `cluster`.
     pub(crate) fn supports(&self, cluster: &Cluster) -> bool {
-        self.conflicts(cluster, |_| false).is_empty() && self.accepts_size(cluster.smallest())
+        self.conflicts(cluster, |_| false).is_empty()
+            && self.accepts_size(cluster.smallest())
+            && self.misplaced_command(cluster.smallest()).is_none()
     }
 
     /// Returns the settings that the binaries cannot honour. A setting with its default value

@@ -14,6 +14,7 @@ use super::{
     regression::RegressionSection,
     scenario::Scenario,
     schedule::ScheduledFault,
+    setup::{ChosenParams, SetupTime},
     spellings::widen,
     swarm::{Aimed, ShortRuns, SwarmSection},
     workload_list::Workloads,
@@ -80,6 +81,10 @@ arguments! {
         system_file: PlanOnly<Name>,
         /// the system's failover time when the plan was made
         failover: PlanOnly<Duration>,
+        /// values for the system file's `params`. `--set` overrides them
+        params: ChosenParams,
+        /// whether faults and load wait for the system file's `setup`, or start at boot
+        setup: SetupTime = SetupTime::BeforeFaults,
         /// the planted bugs to enable (see `squall list bugs`)
         bugs: UniqueList<BugName>,
         /// the cluster's size, consensus settings, network and disks
@@ -377,6 +382,8 @@ impl Scenario {
             system: self.names_system.then(|| SystemName(self.system.clone())),
             system_file: PlanOnly(self.system_file.as_ref().map(named)),
             failover: PlanOnly(self.profile.failover),
+            params: ChosenParams(self.params.clone()),
+            setup: self.setup_time(),
             bugs: UniqueList(self.bugs.iter().cloned().map(BugName).collect()),
             cluster: self.cluster.clone(),
             workloads: Workloads(self.workloads.clone()),

@@ -19,6 +19,7 @@ mod renamed;
 mod roles;
 mod scenario;
 mod schedule;
+mod setup;
 mod short_runs;
 mod spellings;
 mod swarm;

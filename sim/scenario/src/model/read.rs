@@ -12,6 +12,7 @@ use super::{
     renamed::with_current_system,
     scenario::Scenario,
     schedule::ScheduledFault,
+    setup::{self, SetupTime},
     workload_list::Workloads,
 };
 use crate::{
@@ -260,6 +261,8 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         names_system: document.system.is_some(),
         service,
         system_file: recorded_file.or_else(|| binary.map(|binary| binary.name.clone())),
+        params: document.params.completed(&profile),
+        sets_up_during_faults: document.setup == SetupTime::DuringFaults,
         profile: Arc::new(profile),
         bugs: document.bugs.0.into_iter().map(|bug| bug.0).collect(),
         cluster: document.cluster,
@@ -274,7 +277,8 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
             .unwrap_or_default(),
         swarm: document.swarm.map(|placed| placed.value.faults),
         allow_data_loss: document.allow_data_loss,
-        allow_early_faults: document.allow_early_faults,
+        allow_early_faults: document.allow_early_faults
+            || document.setup == SetupTime::DuringFaults,
         dropped: document.dropped.0.map_or(vec![], |lines| lines.0),
         liveness,
         derives_deadline: document.liveness.within.is_none() && document.world_seed.0.is_none(),
@@ -295,6 +299,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         world_seed: document.world_seed.0.map(|seed| seed.0),
     };
     binary::fit(d, &mut scenario, tree);
+    setup::check(d, &scenario, tree);
     check_zones(d, &scenario, tree);
     super::short_runs::check(d, &scenario, swarm_place, &fault_places);
     // Reachability depends on the system, so it cannot be checked if the system is unknown.

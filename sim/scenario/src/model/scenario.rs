@@ -9,7 +9,7 @@ use super::{
     schedule::ScheduledFault,
     swarm::{Swarm, SwarmShape},
 };
-use crate::{Profile, Service, workloads::Workload};
+use crate::{Params, Profile, Service, workloads::Workload};
 use squall_history::Event;
 use std::{sync::Arc, time::Duration};
 
@@ -31,6 +31,10 @@ pub struct Scenario {
     pub(crate) system_file: Option<String>,
     /// The system's profile. In a plan, its failover time is the one that the plan records.
     pub(crate) profile: Arc<Profile>,
+    /// The values of all parameters of the system file.
+    pub(crate) params: Params,
+    /// Whether faults and load start at boot, instead of after the system file's `setup`.
+    pub(crate) sets_up_during_faults: bool,
     /// The names of the enabled planted bugs.
     pub bugs: Vec<String>,
     /// The cluster's configuration.

@@ -1,7 +1,12 @@
 //! The limits of a system whose nodes are unmodified binaries.
 
-use super::role::{NodeRole, assign_roles};
+use super::{
+    command::{CommandPhase, CommandSpec, Placement},
+    params::{AllowedParams, Params},
+    role::{NodeRole, assign_roles},
+};
 use squall_history::{Event, NodeId, Op};
+use std::time::Duration;
 
 /// The facts about a system file that the parser and the planner need, in addition to the
 /// [`Service`](super::Service) of its client protocol.
@@ -35,6 +40,14 @@ pub struct BinarySystem {
     pub can_upgrade: bool,
     /// The kinds of node. If empty, all nodes are alike.
     pub roles: Vec<NodeRole>,
+    /// The time for which the setup waits for nodes, or `None` if the system file has no `setup`.
+    pub setup_wait: Option<Duration>,
+    /// The setup steps, actions and checks, each in their order.
+    pub commands: Vec<CommandSpec>,
+    /// The parameters that scenarios can choose.
+    pub params: AllowedParams,
+    /// The values that replace the choices of all scenarios and plans.
+    pub param_overrides: Params,
 }
 
 impl BinarySystem {
@@ -54,7 +67,25 @@ impl BinarySystem {
             min_election_heartbeats: 1,
             can_upgrade: false,
             roles: Vec::new(),
+            setup_wait: None,
+            commands: Vec::new(),
+            params: AllowedParams::default(),
+            param_overrides: Params::new(),
         }
+    }
+
+    pub(crate) fn actions(&self) -> impl Iterator<Item = &CommandSpec> {
+        self.commands
+            .iter()
+            .filter(|it| it.phase == CommandPhase::Action)
+    }
+
+    /// Returns a command whose node a cluster of `size` nodes lacks, and that node.
+    pub(crate) fn misplaced_command(&self, size: u32) -> Option<(&CommandSpec, NodeId)> {
+        self.commands.iter().find_map(|command| match command.on {
+            Placement::Node(node) if node.0 > size => Some((command, node)),
+            _ => None,
+        })
     }
 
     /// Returns the size of the smallest cluster that has a node of every role.

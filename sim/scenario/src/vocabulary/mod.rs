@@ -2,15 +2,19 @@
 //! failpoints and checkers.
 
 mod binary;
+mod command;
 mod decode;
 mod named;
+mod params;
 mod profile;
 mod role;
 mod system;
 
 pub use binary::BinarySystem;
 pub(crate) use binary::reason_for;
+pub use command::{CommandPhase, CommandSpec, Placement, Precondition};
 pub use named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
+pub use params::{AllowedParams, Params};
 pub use profile::{Framing, Profile};
 pub use role::NodeRole;
 pub(crate) use role::assign_roles;

@@ -32,9 +32,9 @@ pub use snapshot::{Forked, RunningClone, Snapshot, can_snapshot};
 pub use sys::fork::exit_clone;
 pub use tracee::cpu_profile;
 
-use crate::program::{Exit, OutputStream, Program, RunOptions, UnavailableCalls};
+use crate::program::{Exit, OutputFn, OutputStream, Program, RunOptions, UnavailableCalls};
 use end::End;
-use kernel::{Kernel, OutputFn};
+use kernel::Kernel;
 use scheduler::Scheduler;
 use squall_machine::Process;
 use std::{future::poll_fn, sync::Arc, task::Poll};
@@ -127,6 +127,8 @@ async fn supervise(
         Ok(kernel) => Scheduler::new(kernel, options.unavailable),
         Err(end) => return end,
     };
+    scheduler.kernel.commands.requests = options.commands;
+    scheduler.kernel.commands.is_program_a_command = options.is_command;
     scheduler.kernel.output.observer = options.observer;
     let listed = programs::Listed::new(scheduler);
     let end = poll_fn(|cx| match ROLE.get() {

@@ -90,6 +90,7 @@ impl Scheduler {
         if let Some(input) = &mut self.kernel.input {
             input.receive(cx);
         }
+        self.kernel.receive_commands(cx)?;
         loop {
             if let Some(input) = &mut self.kernel.input {
                 input.feed();

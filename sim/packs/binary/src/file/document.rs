@@ -2,10 +2,12 @@
 
 use super::{
     client::{ClientProgram, check_sections},
+    commands::{Command, CommandName, PlacedCommand, Step},
     expected::ExpectedFailure,
     files::{DataFile, DataPath},
     http::Http,
     nodes::{NodeKind, Role, RoleName},
+    params::{Choices, ParamName},
     ports::Ports,
     protocols::{Extension, ProtocolName},
     sections::{CpuModelName, Disk, FaultName, Peers, Restart, Roles, Upgrade},
@@ -15,8 +17,9 @@ use crate::template::Template;
 use serde_yaml::Value as Yaml;
 use sha2::{Digest, Sha256};
 use squall_scenario::{
-    Framing, Number, Profile, Tolerance,
+    AllowedParams, CommandPhase, CommandSpec, Framing, Number, Profile, Tolerance,
     language::{Check, Value, arguments, canonical, default_arguments},
+    yaml::Diagnostic,
 };
 use std::time::Duration;
 
@@ -39,6 +42,17 @@ arguments! {
         /// the files that a node finds in `/data` at its first boot, by path. A path that ends
         /// with `/` is an empty directory
         files: Map<DataPath, DataFile>,
+        /// the allowed values of each `{param.NAME}`, with the default first
+        params: Map<ParamName, Choices>,
+        /// the command that each node runs before it starts with a new or wiped disk
+        prepare: Option<Command>,
+        /// the steps that form the cluster. With this key, even if it is empty, a scenario starts
+        /// once the steps are done and all nodes are ready
+        setup: Option<List<Step>>,
+        /// the commands that the `action` fault can run, by name
+        actions: Map<CommandName, PlacedCommand>,
+        /// the commands that must succeed after recovery, by name
+        checks: Map<CommandName, PlacedCommand>,
         /// the roles, in the order of their nodes. The top-level keys are their defaults
         nodes: Map<RoleName, Role>,
         /// the program that nodes run after a `rolling-restart` with `upgrade: true`
@@ -110,7 +124,7 @@ arguments! {
 }
 
 /// The largest number of nodes in a cluster.
-const NODES_MAX: u32 = 9;
+pub(crate) const NODES_MAX: u32 = 9;
 
 fn check(document: &Document, check: &mut Check<'_>) {
     check_sections(document.protocol, check);
@@ -209,6 +223,7 @@ impl Document {
             args: self.args.0.clone(),
             env: self.env.0.clone(),
             files: self.files.0.clone(),
+            prepare: self.prepare.clone(),
             upgrade: self.upgrade.clone(),
             inherits_upgrade: true,
             ports: self.ports.clone(),
@@ -229,6 +244,54 @@ impl Document {
         let roles = self.nodes.0.iter();
         let kinds = roles.map(|(name, role)| default.clone().with_role(name, role));
         kinds.collect()
+    }
+
+    pub(crate) fn allowed_params(&self) -> AllowedParams {
+        let all = self.params.0.iter();
+        all.map(|(name, it)| (name.clone(), it.values.clone()))
+            .collect()
+    }
+
+    /// Returns each setup step, action and check, or the error in its `on`.
+    pub(super) fn try_commands(
+        &self,
+    ) -> impl Iterator<Item = Result<(CommandSpec, &Command), Diagnostic>> {
+        let steps = self.setup.iter().flat_map(|steps| &steps.0).zip(1u32..);
+        let steps = steps.map(|(it, number)| {
+            (
+                CommandPhase::Setup(it.after),
+                number.to_string(),
+                &it.placed,
+            )
+        });
+        let named = [
+            (CommandPhase::Action, &self.actions),
+            (CommandPhase::Check, &self.checks),
+        ];
+        let named = named.into_iter().flat_map(|(phase, all)| {
+            all.0
+                .iter()
+                .map(move |(name, it)| (phase, name.clone(), it))
+        });
+        let roles = Vec::from_iter(self.nodes.0.iter().map(|(name, _)| name.as_str()));
+        let has_leader = self.roles.is_some() || self.nodes.0.iter().any(|it| it.1.roles.is_some());
+        steps.chain(named).map(move |(phase, name, placed)| {
+            let on = placed.placement(&roles, has_leader)?;
+            Ok((CommandSpec::new(phase, name, on), &placed.command))
+        })
+    }
+
+    /// Returns the setup steps, actions and checks of a valid document.
+    pub(crate) fn commands(&self) -> impl Iterator<Item = (CommandSpec, &Command)> {
+        self.try_commands().flatten()
+    }
+
+    /// Returns every command that may run on the nodes of `kind`.
+    pub(crate) fn commands_of<'d>(
+        &'d self,
+        kind: &'d NodeKind,
+    ) -> impl Iterator<Item = &'d Command> {
+        self.commands().map(|it| it.1).chain(&kind.prepare)
     }
 
     /// Returns a SHA-256 hash of the values that affect a run. Comments, `about`, `install` and
@@ -272,6 +335,14 @@ impl Document {
     pub(crate) fn passes(&self, placeholder: &str) -> bool {
         let passes =
             |kind: &NodeKind| kind.uses(placeholder, false) && kind.uses(placeholder, true);
-        self.kinds().iter().any(passes)
+        self.kinds().iter().any(passes) || self.has_command_with(placeholder)
+    }
+
+    pub(super) fn has_command_with(&self, placeholder: &str) -> bool {
+        let kinds = self.kinds();
+        let commands = kinds.iter().flat_map(|kind| self.commands_of(kind));
+        commands
+            .flat_map(Command::args)
+            .any(|it| it.uses(placeholder))
     }
 }

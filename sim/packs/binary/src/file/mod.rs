@@ -1,11 +1,13 @@
 //! Reads and validates system files.
 
 mod client;
+mod commands;
 mod document;
 mod expected;
 mod files;
 mod http;
 mod nodes;
+mod params;
 mod ports;
 mod protocols;
 mod sections;
@@ -13,10 +15,12 @@ mod topology;
 mod validate;
 mod values;
 
-pub(crate) use document::Document;
+pub(crate) use commands::Command;
+pub(crate) use document::{Document, NODES_MAX};
 pub(crate) use expected::ExpectedFailure;
 pub(crate) use http::{Escape, Extractor, Fields, Http, Meaning, RequestTemplate};
 pub(crate) use nodes::NodeKind;
+pub(crate) use params::with_params;
 pub(crate) use sections::{CpuModelName, Restart};
 pub(crate) use topology::{Boot, NodeInfo, SYSTEM_DIR, Topology};
 pub(crate) use values::{HostPath, Map, MountPoint, Pattern};
@@ -24,7 +28,7 @@ pub(crate) use values::{HostPath, Map, MountPoint, Pattern};
 use crate::error::Error;
 use protocols::ProtocolName;
 use serde_json::json;
-use squall_scenario::{Vocabulary, language::Value};
+use squall_scenario::{Params, Vocabulary, language::Value};
 use std::path::{Path, PathBuf};
 
 /// A valid system file: the description of how to run a program as a node.
@@ -33,6 +37,7 @@ pub struct SystemFile {
     pub(crate) document: Document,
     /// The directory to which the file's paths are relative.
     pub(crate) dir: PathBuf,
+    pub(crate) param_overrides: Params,
 }
 
 impl SystemFile {
@@ -61,7 +66,21 @@ impl SystemFile {
         Ok(SystemFile {
             document: document.map_err(Box::new)?,
             dir: dir.to_path_buf(),
+            param_overrides: Params::new(),
         })
+    }
+
+    /// Gives a parameter this value in all scenarios and plans, as `--set` does.
+    ///
+    /// # Errors
+    /// If the file does not allow the value, or the parameter has been set before.
+    pub fn set_param(&mut self, name: &str, value: &str) -> Result<(), String> {
+        let checked = self.document.allowed_params().check(name, value);
+        checked.map_err(|(message, help)| format!("{message}: {help}"))?;
+        match self.param_overrides.insert(name.into(), value.into()) {
+            Some(_) => Err(format!("the parameter `{name}` is set twice")),
+            None => Ok(()),
+        }
     }
 
     /// Checks that the file describes its clients, as a [`BinaryPack`](crate::BinaryPack) requires.

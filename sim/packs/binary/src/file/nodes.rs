@@ -1,6 +1,7 @@
 //! The roles in `nodes`, and their combination with the top-level keys of a system file.
 
 use super::{
+    commands::Command,
     files::{DataFile, DataPath},
     ports::Ports,
     sections::{CpuModelName, Disk, Peers, Restart, Roles, Upgrade},
@@ -46,6 +47,8 @@ arguments! {
         env: Map<VariableName, Template>,
         /// further files in `/data`
         files: Map<DataPath, DataFile>,
+        /// the command that these nodes run before they start with a new or wiped disk
+        prepare: Option<Command>,
         /// the program that these nodes run after an upgrade
         upgrade: Option<Upgrade>,
         /// further ports, or other numbers for the top-level ones
@@ -89,6 +92,7 @@ pub(crate) struct NodeKind {
     pub(crate) args: Vec<Template>,
     pub(crate) env: Vec<(String, Template)>,
     pub(crate) files: Vec<(String, DataFile)>,
+    pub(crate) prepare: Option<Command>,
     pub(crate) upgrade: Option<Upgrade>,
     /// True if `upgrade` is the top-level one.
     pub(crate) inherits_upgrade: bool,
@@ -127,6 +131,7 @@ impl NodeKind {
             args: role.args.map_or(self.args, |args| args.0),
             env: merged(self.env, &role.env.0),
             files: merged(self.files, &role.files.0),
+            prepare: role.prepare.or(self.prepare),
             inherits_upgrade: role.upgrade.is_none(),
             upgrade: role.upgrade.or(self.upgrade.filter(|_| inherits_binary)),
             ports: self.ports.merged(&role.ports),

@@ -3,11 +3,12 @@
 use super::{
     document::Document,
     nodes::NodeKind,
-    topology::{Boot, Topology},
+    params::with_params,
+    topology::{Boot, NodeInfo, Topology},
 };
 use crate::template::{Template, Values};
 use squall_scenario::{
-    Cluster,
+    Cluster, Placement,
     yaml::{Diagnostic, SourceLocation, suggest},
 };
 use std::path::Path;
@@ -28,11 +29,13 @@ pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
     for each in kinds.iter().map(|kind| &kind.peers.each) {
         errors.extend(check_argument(each, &of_any_node, None));
     }
+    errors.extend(document.try_commands().filter_map(Result::err));
     if !errors.is_empty() {
         return errors;
     }
+    let params = document.allowed_params().defaults();
     if let Some(client) = &document.client {
-        let values = topology.client_values(&document.peers);
+        let values = with_params(topology.client_values(&document.peers), &params);
         let env = client.env.0.iter().map(|(_, value)| value);
         for template in client.args.0.iter().chain(env) {
             errors.extend(check_argument(template, &values, None));
@@ -45,10 +48,11 @@ pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
     };
     for node in &topology.nodes {
         let kind = &kinds[node.kind];
-        let values = topology.node_values(node, &kind.peers, &boot);
+        let values = with_params(topology.node_values(node, &kind.peers, &boot), &params);
         for template in kind
             .command_templates(false)
             .chain(kind.command_templates(true))
+            .chain(command_args(document, kind, node))
         {
             errors.extend(check_argument(template, &values, kind.role.as_deref()));
         }
@@ -57,7 +61,52 @@ pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
             errors.extend(require_terms(kind, document.protocol.name()));
         }
     }
+    if errors.is_empty() {
+        errors = unused_params(document, &kinds);
+    }
     errors
+}
+
+/// Returns the arguments of the commands that run on `node` of the smallest cluster.
+fn command_args<'d>(
+    document: &'d Document,
+    kind: &'d NodeKind,
+    node: &NodeInfo,
+) -> impl Iterator<Item = &'d Template> {
+    let own = document.commands().filter(|(spec, _)| match spec.on {
+        Placement::Role(role) => role == node.kind,
+        Placement::Node(id) => id == node.id || kind.role.is_none(),
+        Placement::Leader => kind.roles.is_some(),
+        _ => true,
+    });
+    own.map(|it| it.1)
+        .chain(&kind.prepare)
+        .flat_map(|it| it.args())
+}
+
+fn unused_params(document: &Document, kinds: &[NodeKind]) -> Vec<Diagnostic> {
+    let is_used = |name: &str| {
+        let clients = document.client.iter();
+        let mut of_client =
+            clients.flat_map(|it| it.env.0.iter().map(|it| &it.1).chain(&it.args.0));
+        kinds
+            .iter()
+            .any(|it| it.uses(name, false) || it.uses(name, true))
+            || of_client.any(|it| it.uses(name))
+            || document.has_command_with(name)
+    };
+    let all = document.params.0.iter();
+    let unused = all.filter(|(name, _)| !is_used(&format!("param.{name}")));
+    let errors = unused.map(|(name, choices)| {
+        let error = Diagnostic::new(
+            choices.place,
+            format!("the parameter `{name}` has no effect"),
+        );
+        error.help(format!(
+            "use `{{param.{name}}}` in `args`, `env`, `files` or a command"
+        ))
+    });
+    errors.collect()
 }
 
 /// Returns an error for each placeholder of an argument or variable that has no value.

@@ -13,7 +13,7 @@ use crate::{
 use squall_generic::{Request, WorkloadSpec, is_placeholder};
 use squall_history::{Dependency, Op};
 use squall_run::{Client, ClientContext, SimEnv, Transport, router::Router};
-use squall_scenario::BinarySystem;
+use squall_scenario::{BinarySystem, Params};
 use std::sync::Arc;
 
 pub(crate) struct GenericTransport {
@@ -95,6 +95,10 @@ impl Transport for GenericTransport {
     }
 
     fn client(&self, context: ClientContext) -> Box<dyn Client> {
+        self.client_with_params(context, &self.document.allowed_params().defaults())
+    }
+
+    fn client_with_params(&self, context: ClientContext, params: &Params) -> Box<dyn Client> {
         if let Some(http) = &self.http {
             return self.router(&context, HttpClient::new(http.clone(), &context));
         }
@@ -102,8 +106,8 @@ impl Transport for GenericTransport {
             unreachable!("a system file with a generic protocol has `http` or `client`");
         };
         let program = launch.as_ref().map_err(String::clone);
-        let program =
-            program.map(|launch| launch.for_client(&self.document, &client.args.0, &client.env.0));
+        let program = program
+            .map(|launch| launch.for_client(&self.document, &client.args.0, &client.env.0, params));
         let topology = Topology::current(&self.document);
         let expected = &self.document.expected_failures.0;
         self.router(

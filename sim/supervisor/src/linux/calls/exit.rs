@@ -21,10 +21,13 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
         return Ok(());
     };
     k.audit();
+    k.enter(pid);
+    let command = k.own_process().command;
     let end = ProcessEnd {
         executable: &k.processes[&pid].executable,
         exit,
-        ends_program: k.processes.len() == 1
+        ends_program: k.processes_of(None) == [pid]
+            || (is_main && k.commands.is_program_a_command)
             || (is_main && exit != Exit::Code(0) && !k.is_stopping),
         signals_from_others: k.processes[&pid].signals.from_others,
     };
@@ -32,7 +35,6 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     if end.ends_program {
         return Err(End::Exited(exit));
     }
-    k.enter(pid);
     robust::release_all(k)?;
     k.end_threads();
     for fd in k.fds().all() {
@@ -43,8 +45,11 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     hand_over_children(k, pid)?;
     if is_main {
         for (pid, process) in &mut k.processes {
-            process.is_main |= k.family[pid].parent == INIT;
+            process.is_main |= k.family[pid].parent == INIT && process.command.is_none();
         }
+    }
+    if let Some(command) = command {
+        k.leave_command(command, pid, exit);
     }
     k.report_change(pid, Change::Exited(exit))
 }

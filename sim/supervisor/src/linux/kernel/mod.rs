@@ -2,6 +2,7 @@
 
 mod actions;
 mod clock;
+mod commands;
 mod delivery;
 mod family;
 mod input;
@@ -22,7 +23,6 @@ mod timing;
 pub(crate) use actions::Action;
 pub(crate) use clock::{Deadline, NANOS_PER_SECOND, Readings, TICK};
 pub(crate) use family::{Change, INIT, Member};
-pub(crate) use output::OutputFn;
 pub(crate) use process::UserProcess;
 pub(crate) use reply::{Reply, Stop, unavailable, unsupported};
 pub(crate) use segments::Segment;

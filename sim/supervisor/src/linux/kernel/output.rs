@@ -1,6 +1,6 @@
 //! Splits a program's output into lines.
 
-use crate::program::{OutputStream, ProcessEnd, ProcessEvent, ProcessObserver};
+use crate::program::{OutputFn, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver};
 use squall_machine::Process;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -9,9 +9,6 @@ const LINE_MAX: usize = 64 << 10;
 
 /// The length in bytes at which a line is split if it is a response to standard input.
 const RESPONSE_MAX: usize = 16 << 20;
-
-/// A function that receives each line of output.
-pub(crate) type OutputFn = Box<dyn FnMut(OutputStream, &str) + Send>;
 
 pub(crate) struct Output {
     process: Arc<Process>,

@@ -23,6 +23,8 @@ pub(crate) struct UserProcess {
     pub(crate) limits: BTreeMap<u32, [u64; 2]>,
     /// True if a failure of this process ends the whole program.
     pub(crate) is_main: bool,
+    /// The command that the process is part of, or `None` for the program itself.
+    pub(crate) command: Option<u32>,
     /// True if the process has executed a program since it was forked.
     pub(crate) has_executed: bool,
     /// True if the process adopts its orphaned descendants.
@@ -56,6 +58,7 @@ impl UserProcess {
             timers: Vec::new(),
             limits: BTreeMap::new(),
             is_main: true,
+            command: None,
             has_executed: false,
             is_subreaper: false,
             parent_death_signal: 0,

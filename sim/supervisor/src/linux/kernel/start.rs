@@ -1,10 +1,11 @@
-//! The start of a program's first process.
+//! The start of the first process of a program or a command.
 
 use super::{
     clock::Clock,
+    commands::{Command, Commands},
     family::{INIT, Member},
     input::Input,
-    output::{Output, OutputFn},
+    output::Output,
     process::UserProcess,
     segments::Segments,
     settings::Settings,
@@ -23,16 +24,17 @@ use crate::{
         },
         tracee::{Launch, PROCESS_ID, TracedThread, Tracee},
     },
-    program::{DATA_DIR, OutputStream, Program},
+    program::{CommandRequest, DATA_DIR, OutputFn, OutputStream, Program},
     script::{Entry, SCRIPT_PATH},
 };
-use squall_machine::{HostEvent, Process, SimDisk};
+use squall_machine::{HostEvent, Process, SimDisk, Volume};
 use std::{
     collections::{BTreeMap, VecDeque},
     ffi::CString,
     fmt::Display,
     fs::File,
     sync::Arc,
+    task::Context,
 };
 use tokio::sync::mpsc::UnboundedReceiver;
 
@@ -154,24 +156,68 @@ impl Kernel {
             timer_fds: TimerFds::default(),
             output: Output::new(process.clone(), on_line, input.is_some()),
             input,
+            commands: Commands::default(),
             wakeups,
             process,
         };
+        kernel.listen_to_host();
+        kernel.clock.synchronize();
+        kernel.load(stdin);
+        Ok(kernel)
+    }
+
+    /// Gives the newest process, which must be the current one, its descriptors and its start time.
+    fn load(&mut self, stdin: Object) {
         for (object, flags) in [
             (stdin, libc::O_RDONLY),
             (Object::Output(OutputStream::Stdout), libc::O_WRONLY),
             (Object::Output(OutputStream::Stderr), libc::O_WRONLY),
         ] {
-            kernel
-                .open(object, flags)
-                .expect("all descriptors are free");
+            self.open(object, flags).expect("all descriptors are free");
         }
-        kernel.listen_to_host();
-        kernel.clock.synchronize();
-        kernel.own_member().started = kernel.clock.now();
-        let started = kernel.clock.after(kernel.timing.start_delay());
-        kernel.threads[0].wait = Some(Wait::delay(started));
-        Ok(kernel)
+        self.own_member().started = self.clock.now();
+        let started = self.clock.after(self.timing.start_delay());
+        let main = self.threads.last_mut().expect("a process has a thread");
+        main.wait = Some(Wait::delay(started));
+    }
+
+    /// Starts the requested commands, and kills those whose caller has stopped waiting.
+    pub(crate) fn receive_commands(&mut self, cx: &mut Context<'_>) -> Result<(), End> {
+        while let Some(request) = self.commands.next_request(cx) {
+            self.start_command(request)?;
+        }
+        for (first, command) in &mut self.commands.running {
+            if command.caller.poll_closed(cx).is_ready() {
+                self.killed.push_back(*first);
+            }
+        }
+        Ok(())
+    }
+
+    fn start_command(&mut self, request: CommandRequest) -> Result<(), End> {
+        let program = &request.program;
+        let outside = Outside::new(program, &self.process, self.net.ip());
+        let data_dir = self.fs.volume(Volume::Disk).open_dir("");
+        let data_dir = Arc::new(data_dir.map_err(|error| cannot_start(program, error))?);
+        let random = self.random_bytes(16).as_chunks().0[0];
+        let (tracee, main, executable) = launch(program, &outside.layout, random)?;
+        self.last_thread_id += 1;
+        let (pid, settings) = (self.last_thread_id, Settings::first(&executable, self.cpus));
+        let mut first = UserProcess::first(tracee, executable, Directory::Writable(data_dir));
+        (first.is_main, first.command) = (false, Some(pid));
+        self.processes.insert(pid, first);
+        self.family.insert(pid, Member::new(INIT, pid, pid));
+        self.threads.push(Thread::new(pid, pid, main, settings));
+        let command = Command {
+            outside,
+            output: Output::new(self.process.clone(), request.on_output, false),
+            exit: None,
+            caller: request.exit,
+        };
+        self.commands.running.insert(pid, command);
+        self.enter(pid);
+        self.load(Object::Device(Device::Null));
+        Ok(())
     }
 
     fn listen_to_host(&self) {

@@ -2,6 +2,7 @@
 
 use super::{
     clock::{Clock, Deadline},
+    commands::Commands,
     family::Member,
     input::Input,
     output::Output,
@@ -71,6 +72,7 @@ pub(crate) struct Kernel {
     pub(crate) timer_fds: TimerFds,
     pub(crate) input: Option<Input>,
     pub(crate) output: Output,
+    pub(crate) commands: Commands,
     pub(crate) wakeups: Arc<Wakeups>,
 }
 

@@ -7,7 +7,10 @@ use super::{
     state::Kernel,
     thread::Thread,
 };
-use crate::linux::tracee::{TracedThread, Tracee};
+use crate::{
+    linux::tracee::{TracedThread, Tracee},
+    program::Exit,
+};
 use std::collections::BTreeSet;
 
 impl Kernel {
@@ -59,6 +62,38 @@ impl Kernel {
     pub(crate) fn enter(&mut self, pid: u32) {
         assert!(self.processes.contains_key(&pid), "process {pid} is dead");
         self.pid = pid;
+        if !self.commands.running.is_empty() {
+            let command = self.processes[&pid].command;
+            self.commands
+                .switch(command, &mut self.fs.outside, &mut self.output);
+        }
+    }
+
+    /// Returns the live processes of a command, or those of the program itself for `None`.
+    pub(crate) fn processes_of(&self, command: Option<u32>) -> Vec<u32> {
+        let own = self
+            .processes
+            .iter()
+            .filter(|(_, it)| it.command == command);
+        own.map(|(pid, _)| *pid).collect()
+    }
+
+    /// Notes that the process `pid` of the command `id` is gone. The first process takes the others
+    /// with it, and the last one completes the command.
+    pub(crate) fn leave_command(&mut self, id: u32, pid: u32, exit: Exit) {
+        let others = self.processes_of(Some(id));
+        if let Some(command) = self.commands.running.get_mut(&pid) {
+            command.exit = Some(exit);
+            self.killed.extend(&others);
+        }
+        self.commands
+            .switch(None, &mut self.fs.outside, &mut self.output);
+        if others.is_empty()
+            && let Some(mut command) = self.commands.running.remove(&id)
+        {
+            command.output.flush();
+            _ = command.caller.send(command.exit.unwrap_or(exit));
+        }
     }
 
     /// Asserts that the processes, their relations, their threads and their files agree.
@@ -85,6 +120,7 @@ impl Kernel {
             signals: parent.signals.inherit(),
             limits: parent.limits.clone(),
             is_main: false,
+            command: parent.command,
             ..UserProcess::first(tracee, executable, working_dir)
         };
         for id in child.descriptors.files() {

@@ -1,0 +1,141 @@
+//! Runs one command of a system file in the current simulated process.
+
+use crate::{
+    file::Command,
+    output::shorten,
+    programs::Launch,
+    template::{Template, Values},
+};
+use squall_env::{Env, timeout_at};
+use squall_machine::Process;
+use squall_run::{CommandFailure, SimEnv};
+use squall_scenario::format_duration;
+use squall_supervisor::{CommandRunner, Exit, Program};
+use std::{
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+/// The first pause between the attempts of `until`. It doubles, because starts are expensive.
+const PAUSE_MIN: Duration = Duration::from_millis(100);
+const PAUSE_MAX: Duration = Duration::from_secs(5);
+
+/// The number of lines that a failure shows from the start of a command's output, and in total.
+const HEAD_LINES: usize = 5;
+const LINES_MAX: usize = 20;
+
+/// A command whose placeholders have been replaced.
+#[derive(Clone)]
+pub(crate) struct Invocation {
+    /// The name of the command in logs.
+    label: String,
+    program: Program,
+    repeats: bool,
+    timeout: Duration,
+}
+
+impl Invocation {
+    /// Fails if an argument has a placeholder that only other hosts have.
+    pub(crate) fn new(
+        label: String,
+        command: &Command,
+        launch: &Launch,
+        env: &[(String, Template)],
+        values: &Values,
+    ) -> Result<Invocation, CommandFailure> {
+        if let Some(name) = command
+            .args()
+            .iter()
+            .find_map(|it| it.try_expand(values).err())
+        {
+            return Err(CommandFailure::new(format!(
+                "has no value for `{{{name}}}` on this host"
+            )));
+        }
+        Ok(Invocation {
+            label,
+            program: launch.with(command.args(), env, values),
+            repeats: command.until.is_some(),
+            timeout: command.timeout,
+        })
+    }
+
+    /// Runs the command until it succeeds, fails or times out.
+    pub(crate) async fn run(self, runner: &CommandRunner) -> Result<(), CommandFailure> {
+        let (deadline, mut pause) = (SimEnv::now() + self.timeout, PAUSE_MIN);
+        let mut last: Option<CommandFailure> = None;
+        loop {
+            let output = Output::default();
+            let attempt = timeout_at::<SimEnv, _>(deadline, self.attempt(runner, output.clone()));
+            match attempt.await {
+                Ok(Exit::Code(0)) => return Ok(()),
+                Ok(exit) if !self.repeats => return Err(output.failure(exit)),
+                Ok(exit) => last = Some(output.failure(exit)),
+                Err(_) => return Err(self.timed_out(last, &output)),
+            }
+            if timeout_at::<SimEnv, _>(deadline, SimEnv::sleep(pause))
+                .await
+                .is_err()
+            {
+                return Err(self.timed_out(last, &output));
+            }
+            pause = PAUSE_MAX.min(pause * 2);
+        }
+    }
+
+    async fn attempt(&self, runner: &CommandRunner, output: Output) -> Exit {
+        self.log("starts");
+        let running = runner.run(self.program.clone(), move |_, line| output.push(line));
+        // This task is about to end with the node's program.
+        let Some(exit) = running.await else {
+            return std::future::pending().await;
+        };
+        self.log(&exit.to_string());
+        exit
+    }
+
+    /// `last` is the last attempt that ended, and `output` belongs to the last one that started.
+    fn timed_out(&self, last: Option<CommandFailure>, output: &Output) -> CommandFailure {
+        let reason = format!("reached its `timeout` of {}", format_duration(self.timeout));
+        self.log(&reason);
+        let Some(mut failure) = last else {
+            let mut failure = CommandFailure::new(reason);
+            failure.output = output.lines().clone();
+            return failure;
+        };
+        failure.reason = format!("{reason}, and last {}", failure.reason);
+        failure
+    }
+
+    fn log(&self, event: &str) {
+        let process = Process::running().expect("a command runs in a simulated process");
+        process.log("squall", &format!("{} {event}", self.label));
+    }
+}
+
+/// The first and the last lines that one attempt has printed.
+#[derive(Clone, Default)]
+struct Output(Arc<Mutex<Vec<String>>>);
+
+impl Output {
+    fn lines(&self) -> std::sync::MutexGuard<'_, Vec<String>> {
+        self.0.lock().expect("this mutex is never poisoned")
+    }
+
+    fn push(&self, line: &str) {
+        let mut lines = self.lines();
+        lines.extend((!line.trim().is_empty()).then(|| shorten(line)));
+        if lines.len() > LINES_MAX {
+            lines.remove(HEAD_LINES);
+            lines[HEAD_LINES] = "[...]".to_string();
+        }
+    }
+
+    fn failure(&self, exit: Exit) -> CommandFailure {
+        let mut failure = CommandFailure::new(exit.to_string());
+        failure.output = self.lines().clone();
+        // With these codes, a shell or the dynamic loader reports that a program cannot start.
+        failure.is_conclusive = !matches!(exit, Exit::Code(126 | 127));
+        failure
+    }
+}

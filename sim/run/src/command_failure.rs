@@ -1,0 +1,43 @@
+//! The result of a command that did not succeed.
+
+use std::fmt;
+
+/// The failure of a command. It displays as a phrase that follows the command's name.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CommandFailure {
+    /// A phrase such as `exited with code 1`.
+    pub reason: String,
+    /// The lines that the command printed. Those in the middle of a long output are left out.
+    pub output: Vec<String>,
+    /// True if the command itself reported the failure, and false if it could not run to its end.
+    pub is_conclusive: bool,
+}
+
+impl CommandFailure {
+    /// Describes a command that printed nothing, and could not run to its end.
+    pub fn new(reason: impl Into<String>) -> CommandFailure {
+        CommandFailure {
+            reason: reason.into(),
+            output: Vec::new(),
+            is_conclusive: false,
+        }
+    }
+
+    /// Returns the reason and the last line of output.
+    pub(crate) fn summary(&self) -> String {
+        match self.output.last() {
+            Some(line) => format!("{} after printing: {line}", self.reason),
+            None => self.reason.clone(),
+        }
+    }
+}
+
+impl fmt::Display for CommandFailure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match &self.output[..] {
+            [] => f.write_str(&self.reason),
+            lines => write!(f, "{}. Its output: {}", self.reason, lines.join(" | ")),
+        }
+    }
+}

@@ -1,0 +1,310 @@
+//! Decides when and where the setup steps, actions and checks of a system file run, and records
+//! their results. The nodes run them.
+
+use crate::{command_failure::CommandFailure, context::RunContext, membership::Membership};
+use squall_effect::Party;
+use squall_history::{
+    EffectChange, EffectResult, EntryKind, FaultRef, Incident, IncidentKind, NodeId, Observation,
+    SimTime,
+};
+use squall_machine::AbortKind;
+use squall_scenario::{CommandPhase, CommandSpec, Placement, Precondition, format_duration};
+use std::{sync::Arc, time::Duration};
+
+/// The interval at which a wait tests its condition.
+const POLL: Duration = Duration::from_millis(10);
+
+/// The time between two attempts at a setup step that a fault may have disturbed.
+const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// Runs the setup steps, and waits until all nodes are ready. Aborts the run if that fails.
+pub(crate) async fn run_setup(context: &Arc<RunContext>, membership: &Membership) {
+    tokio::select! {
+        biased;
+        () = Commands { context, membership }.set_up() => {}
+        () = membership.restart_on_request() => {}
+    }
+}
+
+/// Runs the setup of a plan with `setup: during-faults`. Does nothing for any other plan.
+pub(crate) async fn run_setup_during_faults(context: &Arc<RunContext>, membership: &Membership) {
+    if context.plan.setup_wait().is_some() && !context.plan.has_setup_phase() {
+        let _running = membership.commands.clone();
+        Commands {
+            context,
+            membership,
+        }
+        .set_up()
+        .await;
+    }
+}
+
+/// Waits for the setup and the actions that are still running. Each has a timeout.
+pub(crate) async fn await_commands(context: &RunContext, membership: &Membership) {
+    while Arc::strong_count(&membership.commands) > 1 {
+        context.sleep(POLL).await;
+    }
+}
+
+/// Runs the checks, and records those that fail or cannot run.
+pub(crate) async fn run_checks(context: &RunContext, membership: &Membership, has_recovered: bool) {
+    let commands = Commands {
+        context,
+        membership,
+    };
+    let all = context.plan.commands().iter();
+    for check in all.filter(|it| it.phase == CommandPhase::Check) {
+        let mut ready = membership.members();
+        ready.retain(|node| commands.is_ready(*node));
+        let nodes = commands.select(check.on, ready);
+        if !has_recovered {
+            commands.record_unfinished(
+                NodeId(1),
+                format!("{check} did not run, because the service did not recover"),
+            );
+        } else if nodes.is_empty() {
+            commands.record_unfinished(
+                NodeId(1),
+                format!("{check} did not run, because no ready node matches its `on`"),
+            );
+        } else {
+            commands.check(check, nodes).await;
+        }
+    }
+}
+
+/// Starts the action `name` on `node`, and records its result when it ends.
+pub(crate) fn start_action(
+    context: &Arc<RunContext>,
+    membership: &Membership,
+    fault: &FaultRef,
+    name: &str,
+    node: NodeId,
+) {
+    let mut all = context.plan.commands().iter();
+    let action = all.find(|it| it.phase == CommandPhase::Action && it.name == name);
+    let action = action.expect("a plan names only the actions of its system file");
+    let (own, fault, ask) = (context.clone(), fault.clone(), format!("run the {action}"));
+    let record = move |result, said| {
+        let change = EffectChange::Admin {
+            ask: ask.clone(),
+            said,
+        };
+        own.record_effect(&fault, vec![Party::Node(node)], change, result);
+    };
+    let Some((process, handler)) = membership.command_handler(node) else {
+        return record(EffectResult::NoTarget, Some("the node is down".to_string()));
+    };
+    record(EffectResult::Asked, None);
+    let (running, command) = (membership.commands.clone(), handler(action));
+    drop(process.spawn(async move {
+        match command.await {
+            Ok(()) => record(EffectResult::Applied, None),
+            Err(failure) => record(EffectResult::Refused, Some(failure.summary())),
+        }
+        drop(running);
+    }));
+}
+
+/// The node at which the setup failed, and the error message.
+type SetupError = (NodeId, String);
+
+#[derive(Clone, Copy)]
+struct Commands<'r> {
+    context: &'r RunContext,
+    membership: &'r Membership,
+}
+
+impl Commands<'_> {
+    fn has_started(self, node: NodeId) -> bool {
+        self.membership.command_handler(node).is_some()
+    }
+
+    fn is_ready(self, node: NodeId) -> bool {
+        self.has_started(node) && !self.membership.is_starting(node)
+    }
+
+    /// Returns the `nodes` that match `on`.
+    fn select(self, on: Placement, mut nodes: Vec<NodeId>) -> Vec<NodeId> {
+        let plan = &self.context.plan;
+        match on {
+            Placement::One => nodes.truncate(1),
+            Placement::Leader => nodes.retain(|it| Some(*it) == self.context.recorder.leader()),
+            Placement::Node(node) => nodes.retain(|it| *it == node),
+            Placement::Role(role) => {
+                nodes.retain(|it| plan.roles(plan.nodes())[role].1.contains(it))
+            }
+            _ => {}
+        }
+        nodes
+    }
+
+    async fn run(self, command: &CommandSpec, node: NodeId) -> Result<(), CommandFailure> {
+        let result = match self.membership.command_handler(node) {
+            Some((process, handler)) => process.spawn(handler(command)).await.ok(),
+            None => None,
+        };
+        let interrupted = || format!("was interrupted: {}", self.describe_exit(node));
+        result.unwrap_or_else(|| Err(CommandFailure::new(interrupted())))
+    }
+
+    fn record(self, node: NodeId, incident: Incident) {
+        let saw = incident.into();
+        self.context.record(EntryKind::Node { node, saw });
+    }
+
+    fn record_unfinished(self, node: NodeId, message: String) {
+        self.record(
+            node,
+            Incident::new(IncidentKind::Unfinished, message, vec![]),
+        );
+    }
+
+    async fn check(self, check: &CommandSpec, nodes: Vec<NodeId>) {
+        for node in nodes {
+            match self.run(check, node).await {
+                Ok(()) => {}
+                Err(failure) if failure.is_conclusive => {
+                    let message = format!("{} {}", check.name, failure.summary());
+                    let incident =
+                        Incident::new(IncidentKind::FailedCheck, message, failure.output);
+                    return self.record(node, incident);
+                }
+                Err(failure) => {
+                    self.record_unfinished(node, format!("{check} on {node} {failure}"))
+                }
+            }
+        }
+    }
+
+    async fn set_up(self) {
+        let Err((node, message)) = self.run_steps().await else {
+            return;
+        };
+        // An error would hide any violation that the faults have caused.
+        if self.context.recorder.has_had_faults() {
+            return self.record_unfinished(node, message);
+        }
+        self.context.machine.abort_run(AbortKind::Startup, message);
+        // The run ends once this poll returns.
+        self.context.sleep(POLL).await;
+    }
+
+    async fn run_steps(self) -> Result<(), SetupError> {
+        let all = self.membership.founders();
+        for step in self.context.plan.commands() {
+            let CommandPhase::Setup(after) = step.phase else {
+                continue;
+            };
+            if after == Precondition::AllReady {
+                self.await_nodes(&all, Self::is_ready).await?;
+            }
+            let nodes = || self.select(step.on, all.clone());
+            if !self.wait(|| !nodes().is_empty()).await {
+                let message = format!("{step} needs a leader, but no output matched `leadership`");
+                return Err((NodeId(1), message));
+            }
+            for node in nodes() {
+                self.run_step(step, after, node).await?;
+            }
+        }
+        self.await_nodes(&all, Self::is_ready).await
+    }
+
+    async fn run_step(
+        self,
+        step: &CommandSpec,
+        after: Precondition,
+        mut node: NodeId,
+    ) -> Result<(), SetupError> {
+        let context = self.context;
+        loop {
+            match after {
+                Precondition::Started => self.await_nodes(&[node], Self::has_started).await?,
+                _ => self.await_nodes(&[node], Self::is_ready).await?,
+            }
+            let may_be_disturbed = self.is_before_recovery();
+            match self.run(step, node).await {
+                Ok(()) => return Ok(()),
+                Err(_) if may_be_disturbed && context.recorder.has_had_faults() => {}
+                Err(failure) => return Err((node, format!("{step} on {node} {failure}"))),
+            }
+            context.sleep(RETRY_DELAY).await;
+            if step.on == Placement::Leader {
+                node = context.recorder.leader().unwrap_or(node);
+            }
+        }
+    }
+
+    /// Returns whether the setup runs during faults, and the service may still suffer from them.
+    fn is_before_recovery(self) -> bool {
+        let plan = &self.context.plan;
+        !plan.has_setup_phase()
+            && self.context.now() < SimTime(0) + plan.duration + plan.liveness.within
+    }
+
+    fn wait_limit(self) -> Duration {
+        self.context.plan.setup_wait().unwrap_or_default()
+    }
+
+    /// Waits until `is_done` returns true. Returns false after a timeout.
+    async fn wait(self, is_done: impl Fn() -> bool) -> bool {
+        let mut waited = Duration::ZERO;
+        while !is_done() {
+            if waited >= self.wait_limit() && !self.is_before_recovery() {
+                return false;
+            }
+            self.context.sleep(POLL).await;
+            waited += POLL;
+        }
+        true
+    }
+
+    /// Waits until `is_done` is true of all `nodes` at once.
+    async fn await_nodes(
+        self,
+        nodes: &[NodeId],
+        is_done: fn(Self, NodeId) -> bool,
+    ) -> Result<(), SetupError> {
+        let pending = || nodes.iter().copied().find(|node| !is_done(self, *node));
+        let dead = || nodes.iter().copied().find(|node| self.stays_down(*node));
+        self.wait(|| pending().is_none() || dead().is_some()).await;
+        if let Some(node) = dead() {
+            return Err((
+                node,
+                format!("the setup cannot finish: {}", self.describe_exit(node)),
+            ));
+        }
+        let Some(node) = pending() else {
+            return Ok(());
+        };
+        let diagnosis = self.membership.state(node).starting.as_ref().map(|it| it());
+        let reason = diagnosis.unwrap_or_else(|| self.describe_exit(node));
+        let limit = format_duration(self.wait_limit());
+        Err((
+            node,
+            format!("the setup waited {limit} for {node}: {reason}"),
+        ))
+    }
+
+    fn stays_down(self, node: NodeId) -> bool {
+        let machine = &self.context.machine;
+        !machine.is_running(machine.node(node))
+            && !self.membership.state(node).awaits_restart
+            && !self.is_before_recovery()
+    }
+
+    fn describe_exit(self, id: NodeId) -> String {
+        let cause = |what: &EntryKind| match what {
+            EntryKind::Node { node, saw } if *node == id => match saw {
+                Observation::Panicked { message } => Some(format!("{id} panicked: {message}")),
+                Observation::Refused { why } => Some(format!("{id} exited: {why}")),
+                _ => None,
+            },
+            _ => None,
+        };
+        let recorder = &self.context.recorder;
+        let last = recorder.inspect(|history| history.iter().rev().find_map(|it| cause(&it.what)));
+        last.unwrap_or_else(|| format!("{id} stopped"))
+    }
+}

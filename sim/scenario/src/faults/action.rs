@@ -1,0 +1,107 @@
+//! The `action` fault, which runs a command of the system file.
+
+use super::{Aim, ChainContext, Family, Kind, PlannedEffects, Requirement, Strike};
+use crate::{
+    CommandSpec, Decoder, Placement, Profile, Service,
+    effect::{ClusterView, Effect, Party},
+    language::{Value, arguments, as_text, schema},
+    target::{NodeTarget, RoleTarget, Target},
+    yaml::{Diagnostic, Node, suggest},
+};
+use squall_history::SeededStream;
+use std::time::Duration;
+
+arguments! {
+    /// Runs one of the system file's `actions`, such as a switchover. A command that fails is
+    /// recorded as rejected, and is not a violation.
+    pub(crate) struct Action => PlannedCommand, "an action" {
+        /// the key in `actions`
+        name: ActionName,
+        /// the nodes on which the command runs. If omitted, those of the action's `on`
+        target: Option<NodeTarget>,
+    }
+}
+
+fn actions(profile: &Profile) -> Vec<&CommandSpec> {
+    profile.binary.iter().flat_map(|it| it.actions()).collect()
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ActionName(String);
+
+impl Value for ActionName {
+    as_text!(
+        "the name of an action",
+        schema::pattern("^[A-Za-z0-9_-]{1,80}$")
+    );
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let name = decoder.text(node, &Self::form())?;
+        let all = actions(&decoder.scope.profile).into_iter();
+        let help = match &Vec::from_iter(all.map(|it| it.name.as_str()))[..] {
+            [] => "declare it under `actions` in the system file given by `--system`".into(),
+            names if names.contains(&name) => return Some(ActionName(name.to_string())),
+            names => suggest(name, names),
+        };
+        let message = format!(
+            "this system has no action `{}`",
+            squall_input::excerpt(name)
+        );
+        decoder.error(Diagnostic::new(node.place, message).help(help))
+    }
+}
+
+impl Kind for Action {
+    const NAME: &'static str = "action";
+    const FAMILY: Family = Family::Admin;
+    const EXAMPLE: &'static str = "action: { name: switchover }";
+    const AIM: Aim = Aim::PLAIN.weights([8, 8, 8]);
+    const REQUIRES: &'static [Requirement] = &[Requirement::Actions];
+
+    fn draw(_rng: &mut SeededStream, _service: &Service) -> Self {
+        unreachable!("an action is drawn from its system file")
+    }
+
+    fn draw_for(rng: &mut SeededStream, _service: &Service, profile: &Profile) -> Self {
+        let name = ActionName(rng.pick(&actions(profile)).name.clone());
+        Action { name, target: None }.completed(profile)
+    }
+
+    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, _target: &Target) -> Option<Strike> {
+        let fault = Self::draw_for(rng, chain.service, chain.profile);
+        // The system file decides where an action may run.
+        Some(Strike::new(Box::new(fault), None))
+    }
+
+    fn completed(mut self, profile: &Profile) -> Self {
+        let declared = || {
+            let binary = profile.binary.as_ref()?;
+            Some(
+                match binary.actions().find(|it| it.name == self.name.0)?.on {
+                    Placement::One => Target::One,
+                    Placement::All => Target::All,
+                    Placement::Leader => Target::LEADER,
+                    Placement::Node(node) => Target::from_parties(vec![Party::Node(node)]),
+                    Placement::Role(role) => Target::Role(RoleTarget::all(&binary.roles, role)),
+                },
+            )
+        };
+        self.target = self.target.or(declared().map(NodeTarget));
+        self
+    }
+
+    fn is_complete(&self) -> bool {
+        self.target.is_some()
+    }
+}
+
+impl PlannedEffects for PlannedCommand {
+    /// The command makes its changes itself.
+    fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
+        vec![]
+    }
+
+    fn action(&self) -> Option<&str> {
+        Some(&self.name.0)
+    }
+}

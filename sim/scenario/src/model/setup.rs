@@ -1,0 +1,149 @@
+//! The keys `params` and `setup`, with which a scenario configures its system file.
+
+use super::scenario::Scenario;
+use crate::{
+    AllowedParams, CommandSpec, Decoder, Params, Precondition, Profile, Vocabulary,
+    language::{Value, as_written, word_value, words},
+    yaml::{Diagnostic, Node},
+};
+use serde_json::{Value as Json, json};
+use serde_yaml::Value as Yaml;
+use std::time::Duration;
+
+words! {
+    /// The time at which a system file's `setup` runs.
+    pub(crate) enum SetupTime, "a time for the setup" {
+        /// Before time 0.
+        BeforeFaults = "before-faults",
+        /// From time 0, at which the nodes boot.
+        DuringFaults = "during-faults",
+    }
+}
+
+word_value!(
+    Precondition,
+    "a state to wait for",
+    [
+        ("all-ready", Precondition::AllReady),
+        ("ready", Precondition::Ready),
+        ("started", Precondition::Started)
+    ]
+);
+
+/// The values that a scenario gives to parameters.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ChosenParams(pub(super) Params);
+
+impl ChosenParams {
+    /// Adds the defaults of the other parameters, and applies `--set`.
+    pub(super) fn completed(self, profile: &Profile) -> Params {
+        let Some(binary) = &profile.binary else {
+            return self.0;
+        };
+        let mut params = binary.params.defaults();
+        params.extend(self.0);
+        params.extend(binary.param_overrides.clone());
+        params
+    }
+}
+
+impl Value for ChosenParams {
+    as_written!();
+
+    fn absent() -> Option<Self> {
+        Some(ChosenParams(Params::new()))
+    }
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let (mut fields, mut params) = (decoder.fields(node, "`params`")?, Params::new());
+        while let Some((name, place)) = fields.first_remaining() {
+            let value = decoder.text(fields.peek(name)?, "one value of the parameter")?;
+            let checked = match &decoder.scope.profile.binary {
+                Some(binary) => binary.params.check(name, value),
+                // A plan can be read without its system file, but not run.
+                None if decoder.scope.is_plan => Ok(()),
+                None => AllowedParams::default().check(name, value),
+            };
+            if let Err((message, help)) = checked {
+                decoder
+                    .mistakes
+                    .push(Diagnostic::new(place, message).help(help));
+            }
+            params.insert(name.to_string(), value.to_string());
+            fields.discard(name);
+        }
+        Some(ChosenParams(params))
+    }
+
+    fn write(&self) -> Yaml {
+        let entries = self.0.clone().into_iter();
+        Yaml::Mapping(
+            entries
+                .map(|(name, value)| (name.into(), value.into()))
+                .collect(),
+        )
+    }
+
+    fn form() -> String {
+        "a mapping of names to values".to_string()
+    }
+
+    fn schema(_vocabulary: &Vocabulary) -> Json {
+        let value = json!({ "type": ["string", "number", "boolean"] });
+        json!({ "type": "object", "additionalProperties": value })
+    }
+}
+
+/// Reports a `setup` key without effect, and a cluster that lacks the node of a command.
+pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+    if let Some(node) = tree.get("setup").filter(|node| !node.is_explicit_null())
+        && scenario.setup_wait().is_none()
+        && scenario.world_seed.is_none()
+    {
+        let error = Diagnostic::new(
+            node.place,
+            "`setup` has no effect: this system has no setup",
+        );
+        d.mistakes
+            .push(error.help("remove it, or add `setup: []` to the system file"));
+    }
+    let (binary, size) = (
+        scenario.profile.binary.as_ref(),
+        scenario.cluster.smallest(),
+    );
+    if let Some((command, node)) = binary.and_then(|it| it.misplaced_command(size)) {
+        let message =
+            format!("the system file's {command} runs on {node}, but the last node is n{size}");
+        let error = Diagnostic::new(tree.get("cluster").unwrap_or(tree).place, message);
+        d.mistakes.push(error.help("raise `cluster.nodes`"));
+    }
+}
+
+impl Scenario {
+    pub(super) fn setup_time(&self) -> SetupTime {
+        match self.sets_up_during_faults {
+            true => SetupTime::DuringFaults,
+            false => SetupTime::BeforeFaults,
+        }
+    }
+
+    /// Returns the values of all parameters of the system file.
+    pub fn params(&self) -> &Params {
+        &self.params
+    }
+
+    /// Returns the system file's setup steps, actions and checks.
+    pub fn commands(&self) -> &[CommandSpec] {
+        self.profile.binary.as_ref().map_or(&[], |it| &it.commands)
+    }
+
+    /// Returns the time for which the setup waits for nodes, or `None` if there is no setup.
+    pub fn setup_wait(&self) -> Option<Duration> {
+        self.profile.binary.as_ref()?.setup_wait
+    }
+
+    /// Returns whether the nodes boot and the system file's `setup` runs before time 0.
+    pub fn has_setup_phase(&self) -> bool {
+        self.setup_wait().is_some() && !self.sets_up_during_faults
+    }
+}

@@ -1,0 +1,73 @@
+//! When and where the commands of a system file run. Only its pack knows their programs.
+
+use squall_history::NodeId;
+use std::fmt;
+
+/// The nodes on which a command runs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Placement {
+    /// Any one node.
+    One,
+    /// Every node.
+    All,
+    /// The current leader.
+    Leader,
+    /// This node.
+    Node(NodeId),
+    /// Every node of the role at this position in the system file.
+    Role(usize),
+}
+
+/// The state that a setup step waits for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Precondition {
+    /// All initial nodes are ready.
+    AllReady,
+    /// The step's own node is ready.
+    Ready,
+    /// The program of the step's own node has started.
+    Started,
+}
+
+/// The part of a run to which a command belongs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum CommandPhase {
+    /// A step of `setup`.
+    Setup(Precondition),
+    /// One of the `actions`, which faults start.
+    Action,
+    /// One of the `checks`, which follow the recovery.
+    Check,
+}
+
+/// One command of a system file. It displays as a phrase such as `setup step 2`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct CommandSpec {
+    /// The part of a run to which it belongs.
+    pub phase: CommandPhase,
+    /// Its key, or the number of a setup step.
+    pub name: String,
+    /// The nodes on which it runs.
+    pub on: Placement,
+}
+
+impl CommandSpec {
+    /// Describes a command.
+    pub fn new(phase: CommandPhase, name: String, on: Placement) -> CommandSpec {
+        CommandSpec { phase, name, on }
+    }
+}
+
+impl fmt::Display for CommandSpec {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.phase {
+            CommandPhase::Setup(_) => write!(f, "setup step {}", self.name),
+            CommandPhase::Action => write!(f, "action `{}`", self.name),
+            CommandPhase::Check => write!(f, "check `{}`", self.name),
+        }
+    }
+}

@@ -1,0 +1,55 @@
+//! The parameters of a system file.
+
+use crate::yaml::suggest;
+use squall_input::excerpt;
+use std::collections::BTreeMap;
+
+/// The value of each parameter, by name.
+pub type Params = BTreeMap<String, String>;
+
+/// The values that each parameter may have. The first is its default.
+#[derive(Clone, Debug, Default)]
+pub struct AllowedParams(BTreeMap<String, Vec<String>>);
+
+impl FromIterator<(String, Vec<String>)> for AllowedParams {
+    fn from_iter<I: IntoIterator<Item = (String, Vec<String>)>>(all: I) -> Self {
+        AllowedParams(all.into_iter().collect())
+    }
+}
+
+impl AllowedParams {
+    /// Returns the default of each parameter.
+    pub fn defaults(&self) -> Params {
+        let all = self.0.iter();
+        all.filter_map(|(name, values)| Some((name.clone(), values.first()?.clone())))
+            .collect()
+    }
+
+    /// Checks that the parameter `name` exists and may have `value`.
+    ///
+    /// # Errors
+    /// Returns the message and the fix.
+    pub fn check(&self, name: &str, value: &str) -> Result<(), (String, String)> {
+        let Some(allowed) = self.0.get(name) else {
+            let help = match &Vec::from_iter(self.0.keys().map(String::as_str))[..] {
+                [] => "declare it under `params` in the system file given by `--system`".into(),
+                names => suggest(name, names),
+            };
+            return Err((
+                format!("this system has no parameter `{}`", excerpt(name)),
+                help,
+            ));
+        };
+        if allowed.iter().any(|it| it == value) {
+            return Ok(());
+        }
+        let listed = Vec::from_iter(allowed.iter().map(|it| format!("`{}`", excerpt(it))));
+        Err((
+            format!("the parameter `{name}` cannot be `{}`", excerpt(value)),
+            format!(
+                "use {}, or add the value to the system file's `params`",
+                listed.join(" or ")
+            ),
+        ))
+    }
+}

@@ -1,0 +1,62 @@
+//! The commands that run beside a program. Each is identified by the id of its first process.
+
+use super::output::Output;
+use crate::{
+    linux::fs::Outside,
+    program::{CommandRequest, Exit},
+};
+use std::{
+    collections::BTreeMap,
+    mem::swap,
+    task::{Context, Poll},
+};
+use tokio::sync::{mpsc::UnboundedReceiver, oneshot};
+
+/// The state that a command does not share with the program.
+pub(super) struct Command {
+    pub(super) outside: Outside,
+    pub(super) output: Output,
+    /// The way in which the first process ended.
+    pub(super) exit: Option<Exit>,
+    pub(super) caller: oneshot::Sender<Exit>,
+}
+
+#[derive(Default)]
+pub(crate) struct Commands {
+    pub(crate) requests: Option<UnboundedReceiver<CommandRequest>>,
+    /// True if the program ends with its first process.
+    pub(crate) is_program_a_command: bool,
+    pub(super) running: BTreeMap<u32, Command>,
+    /// The command that has exchanged its files and its output for those of the program.
+    current: Option<u32>,
+}
+
+impl Commands {
+    /// Makes `outside` and `output` those of `command`, or those of the program for `None`.
+    pub(super) fn switch(
+        &mut self,
+        command: Option<u32>,
+        outside: &mut Outside,
+        output: &mut Output,
+    ) {
+        if self.current == command {
+            return;
+        }
+        for id in self.current.iter().chain(&command) {
+            let own = self
+                .running
+                .get_mut(id)
+                .expect("a command outlives its processes");
+            swap(&mut own.outside, outside);
+            swap(&mut own.output, output);
+        }
+        self.current = command;
+    }
+
+    pub(super) fn next_request(&mut self, cx: &mut Context<'_>) -> Option<CommandRequest> {
+        match self.requests.as_mut()?.poll_recv(cx) {
+            Poll::Ready(request) => request,
+            Poll::Pending => None,
+        }
+    }
+}
