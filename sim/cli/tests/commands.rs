@@ -31,6 +31,7 @@ mod regressions;
 mod reports;
 mod scenario_input;
 mod score;
+mod setup;
 mod support;
 mod sweep;
 mod system_files;

@@ -12,6 +12,11 @@ args: @ARGS@
 ports: { client: @PORT@ }
 # peers: { each: "{name}:{client_port}", separator: "," }
 
+# A scenario starts once these steps are done and all nodes are ready (see docs/reference/setup.md).
+# A step is a command such as `{ on: n1, run: [./create-tables.sh] }`.
+setup: []
+# prepare: { run: [./init-data-dir.sh] }
+
 # How a job from `squall night init` gets your service onto a new machine.
 # install: { packages: [libssl-dev], run: [make] }
 
