@@ -7,20 +7,19 @@ install_debian python3 redis-server postgresql python3-psycopg2
 enter_examples
 cd systems/durability
 
-squall sweep scenarios/power-loss.yaml --system sqlite-wal.yaml --count 200
-squall sweep scenarios/power-loss.yaml --system sqlite-journal.yaml --count 200
+squall sweep scenarios/power-loss.yaml --system sqlite.yaml --count 200
+squall sweep scenarios/power-loss.yaml --system sqlite.yaml --set journal_mode=truncate --count 200
 squall sweep scenarios/power-loss.yaml --system redis.yaml --count 200
-squall sweep scenarios/after-setup.yaml --system postgresql.yaml --count 20
+squall sweep scenarios/power-loss.yaml --system postgresql.yaml --count 20
 
-# loses_writes SCENARIO SYSTEM EDIT: after the sed command EDIT, the system must lose an acknowledged write.
+# loses_writes SYSTEM NAME=VALUE: with this parameter, the system must lose an acknowledged write.
 loses_writes() {
-  sed "$3" "$2.yaml" >unsafe.yaml
-  expect_exit 1 squall run "scenarios/$1.yaml" --system unsafe.yaml --seeds 0..40
+  expect_exit 1 squall run scenarios/power-loss.yaml --system "$1.yaml" --set "$2" --seeds 0..40
   expect_output 'invalid (durable'
-  echo "$2 loses a write after $3"
+  echo "$1 loses a write with $2"
 }
 
-loses_writes power-loss sqlite-wal 's/wal, full/wal, normal/'
-loses_writes power-loss sqlite-journal 's/truncate, full/delete, full/'
-loses_writes power-loss redis 's/appendfsync always/appendfsync no/'
-loses_writes after-setup postgresql 's/synchronous_commit=on/synchronous_commit=off/'
+loses_writes sqlite synchronous=normal
+loses_writes sqlite journal_mode=delete
+loses_writes redis appendfsync=no
+loses_writes postgresql synchronous_commit=off

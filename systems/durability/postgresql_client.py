@@ -4,7 +4,6 @@
 import functools
 import json
 import sys
-import time
 from typing import Any
 
 import psycopg2
@@ -22,7 +21,6 @@ def perform(op: dict[str, Any]) -> dict[str, Any]:
     try:
         cursor = connect()
     except psycopg2.OperationalError as error:
-        time.sleep(0.1)
         return {"outcome": "fail", "error": str(error)}
     try:
         if op["op"] == "add":

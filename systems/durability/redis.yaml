@@ -5,14 +5,17 @@ about: One Redis server that syncs every write, and often rewrites its append-on
 binary: redis-server
 install: { packages: [redis-server, python3] }
 args: [redis.conf]
+params:
+  appendfsync: [always, "no"]
 ports: { client: 6379 }
 ready: Ready to accept connections
 files:
   redis.conf: |
     protected-mode no
     appendonly yes
-    appendfsync always
+    appendfsync {param.appendfsync}
     auto-aof-rewrite-min-size 1kb
+setup: []
 events:
   log-rewritten: Background AOF rewrite finished successfully
 protocol: json-lines

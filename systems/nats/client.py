@@ -1,5 +1,5 @@
 #!/usr/bin/python3
-"""A client of the `set` workload that keeps each set in a JetStream stream with three replicas."""
+"""A client of the `set` workload for JetStream. The system file creates one stream, so `keys` must be 1."""
 
 import asyncio
 import json
@@ -39,7 +39,6 @@ async def members(jetstream: JetStreamContext, stream: str) -> list[str]:
 class Client:
     def __init__(self) -> None:
         self.connections: dict[str, Connection] = {}
-        self.streams: set[str] = set()
         self.may_have_published = False
 
     async def connect(self, node: Json) -> JetStreamContext:
@@ -55,9 +54,6 @@ class Client:
         jetstream, stream = await self.connect(op["node"]), op["key"]
         if op["op"] == "read":
             return await members(jetstream, stream)
-        if stream not in self.streams:
-            await jetstream.add_stream(name=stream, subjects=[stream], num_replicas=3)
-            self.streams.add(stream)
         self.may_have_published = True
         await jetstream.publish(stream, op["value"].encode())
         return None
@@ -68,7 +64,6 @@ class Client:
             return {"outcome": "ok", "value": await asyncio.wait_for(self.send(op), op["timeout_ms"] / 1000)}
         except NoStreamResponseError as error:
             # The stream has no leader, or no longer exists.
-            self.streams.discard(op["key"])
             return {"outcome": "fail", "error": str(error)}
         except (Error, OSError) as error:
             if isinstance(error, TimeoutError):

@@ -31,8 +31,9 @@ nodes:
         replicaof {primary.ip} 6379
   sentinel:
     count: 3
-    binary: ./start-sentinel.sh
-    args: ["{primary.ip}"]
+    # A sentinel looks for replicas only every 10 s, so it starts once both have connected.
+    prepare: { until: [sh, -c, "redis-cli -h {primary.ip} info replication | grep connected_slaves:2"] }
+    args: [sentinel.conf, --sentinel]
     ports: { client: 26379 }
     ready: Sentinel ID is
     files:
@@ -41,6 +42,9 @@ nodes:
         sentinel monitor main {primary.ip} 6379 2
         sentinel down-after-milliseconds main 1000
         sentinel failover-timeout main 2000
+setup:
+  - { on: replica, until: [sh, -c, "redis-cli -h {ip} info replication | grep master_link_status:up"] }
+  - { on: sentinel, until: [sh, -c, "redis-cli -h {ip} -p 26379 info sentinel | grep slaves=2,sentinels=3"] }
 events:
   background-save: Background saving terminated with success
   promoted-to-primary: MASTER MODE enabled

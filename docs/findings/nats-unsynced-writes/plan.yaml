@@ -7,6 +7,7 @@ seed: "2"
 world_seed: 6700849829789611550
 system: generic
 system_file: nats
+params: { sync_interval: 2m }
 cluster: { nodes: 3 }
 workloads:
   - script:

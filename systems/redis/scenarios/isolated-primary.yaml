@@ -5,7 +5,7 @@ about: The primary loses contact with the replicas and sentinels, but not with i
 system: generic
 workloads:
   - set: { clients: 1, keys: 1, think: 100ms..200ms, consistency: eventual, settle: 3s }
-duration: 8s
+duration: 5s
 faults:
-  - { at: 4s, partition: { isolate: { role: primary }, for: 4s } }
+  - { at: 1s, partition: { isolate: { role: primary }, for: 4s } }
 sometimes: [failover]

@@ -4,10 +4,10 @@ about: Replicas and sentinels are cut off, stopped and lose power, while the pri
 system: generic
 workloads:
   - set: { clients: 2, keys: 1, think: 100ms..200ms }
-duration: 8s
+duration: 6s
 faults:
-  - { between: 2s..4s, partition: { isolate: n2, for: 2s..3s } }
-  - { between: 2s..6s, kill: { target: n3, power_loss: true, restart_after: 1s } }
-  - { between: 2s..6s, stop: { target: n4, grace: 500ms, restart_after: 500ms } }
+  - { between: 0s..2s, partition: { isolate: n2, for: 2s..3s } }
+  - { between: 0s..4s, kill: { target: n3, power_loss: true, restart_after: 1s } }
+  - { between: 0s..4s, stop: { target: n4, grace: 500ms, restart_after: 500ms } }
 never: [failover]
 sometimes: [background-save, node-restarted]

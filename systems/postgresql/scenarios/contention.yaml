@@ -1,0 +1,9 @@
+# Fails with --set 'isolation=read committed'.
+format: 1
+name: postgresql-contention
+about: Transactions compete for two rows, without faults.
+system: generic
+workloads:
+  - list-append: { clients: 3, keys: 2, max_steps: 4, think: 10ms, isolation: serializable }
+duration: 3s
+sometimes: [write-acknowledged]

@@ -1,0 +1,50 @@
+# yaml-language-server: $schema=../schema.json
+format: 1
+name: zookeeper
+about: A ZooKeeper ensemble.
+binary: java
+install: { packages: [zookeeper, python3-kazoo] }
+args:
+  # A small heap, one compiler and no performance counters make runs cheaper.
+  - -Xmx64m
+  - -XX:+UseSerialGC
+  - -XX:TieredStopAtLevel=1
+  - -XX:-UsePerfData
+  - -cp
+  - /usr/share/java/zookeeper.jar:/usr/share/java/slf4j-simple.jar
+  - org.apache.zookeeper.server.quorum.QuorumPeerMain
+  - zoo.cfg
+params:
+  # A server serves reads from its own copy, which is certain to be current only after the session's own write.
+  reads: [after-write, local]
+ports: { client: 2181 }
+peers: { each: "server.{id}={name}:2888:3888", separator: "\n" }
+files:
+  db/myid: "{id}"
+  zoo.cfg: |
+    dataDir=/data/db
+    clientPort={client_port}
+    {peers}
+    tickTime=200
+    initLimit=10
+    syncLimit=5
+    cnxTimeout=1000
+    fastleader.maxNotificationInterval=1000
+    preAllocSize=64
+    admin.enableServer=false
+    metricsProvider.className=org.apache.zookeeper.metrics.impl.NullMetricsProvider
+ready: "Peer state changed: (leading|following) - broadcast"
+# The ensemble forms by itself.
+setup: []
+leadership:
+  leader: "Peer state changed: leading - broadcast"
+  follower: "Peer state changed: following - broadcast"
+  candidate: "Peer state changed: looking"
+events: { new-log: Creating new log file }
+failover: 2s
+unsupported_faults: [duplicate]
+protocol: json-lines
+client:
+  binary: ./client.py
+  workloads: [register, set]
+  env: { READS: "{param.reads}" }
