@@ -1,0 +1,10 @@
+format: 1
+name: power-loss-after-snapshot
+about: A node loses power after a snapshot.
+cluster: { nodes: 3 }
+workloads:
+  - set: { clients: 8, keys: 8, think: 1ms, mix: { add: 20, read: 1 } }
+duration: 2s
+faults:
+  - when: { event: building, after: 50ms }
+    disk: { lose-unsynced: { target: subject, restart_after: 50ms } }
