@@ -93,12 +93,10 @@ impl<E: Env> Driver<E> {
     ) {
         let mut ordinal = 0;
         for workload in workloads {
-            for i in 1..=workload.clients() {
+            let names = (1..=workload.clients()).map(|i| ClientId(ordinal + i).to_string());
+            for source in workload.sources(&Vec::from_iter(names)) {
                 ordinal += 1;
-                let source: SharedOpQueue = {
-                    let source = workload.source(i, &ClientId(ordinal).to_string());
-                    OpQueue::new(source)
-                };
+                let source: SharedOpQueue = OpQueue::new(source);
                 {
                     let mut progress = self.shared.lock();
                     (progress.clients, progress.running) =

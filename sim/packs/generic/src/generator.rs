@@ -1,13 +1,13 @@
 //! Turns a workload's arguments into the requests of each client.
 
-use crate::{request::Request, response::Response, spec::WorkloadSpec};
+use crate::{keys::ActiveKeys, request::Request, response::Response, spec::WorkloadSpec};
 use squall_history::{OpResponse, SeededStream, stream};
 use squall_scenario::workloads::{Mix, MixOperations, OpSource, OpTiming, Pacing, Source, source};
 
 /// Implements `Kind` for arguments with `clients`, `keys`, `pace` and `seed`, next to their `SPEC`.
 /// With `mix`, it also defines `Ops` for a `Mix` of these operations.
 ///
-/// The three expressions can use the arguments under the name between the bars. `samples` has a
+/// The expressions can use the arguments under the name between the bars. `samples` has a
 /// request of each kind for the last key, and `probe` is [`Load::probe`].
 macro_rules! kind {
     (
@@ -15,6 +15,7 @@ macro_rules! kind {
         example: $example:literal,
         $(mix: [$($op:ident),*],)?
         samples: $samples:expr,
+        rotate_after: $rotate_after:expr,
         probe: $probe:expr,
         generator: $generator:expr,
     ) => {
@@ -41,17 +42,32 @@ macro_rules! kind {
             }
         }
 
-        impl squall_scenario::workloads::PlannedKind for $planned {
-            fn source(&self, n: u32, name: &str) -> Box<dyn squall_scenario::workloads::OpSource> {
+        impl $planned {
+            fn load(&self) -> $crate::generator::Load {
                 let $it = self;
-                let load = $crate::generator::Load {
+                $crate::generator::Load {
                     seed: self.seed,
                     pace: self.pace,
                     clients: self.clients.0,
-                    keys: self.keys.0,
+                    keys: $crate::keys::ActiveKeys::new($it.keys.0, $rotate_after),
                     probe: $probe,
-                };
-                load.source(n, name, $generator)
+                }
+            }
+        }
+
+        impl squall_scenario::workloads::PlannedKind for $planned {
+            fn source(&self, n: u32, name: &str) -> Box<dyn squall_scenario::workloads::OpSource> {
+                let $it = self;
+                self.load().source(n, name, $generator)
+            }
+
+            fn sources(
+                &self,
+                names: &[String],
+            ) -> Vec<Box<dyn squall_scenario::workloads::OpSource>> {
+                let ($it, load) = (self, self.load());
+                let clients = (1..).zip(names);
+                clients.map(|(n, name)| load.clone().source(n, name, $generator)).collect()
             }
         }
     };
@@ -91,7 +107,8 @@ impl Draw<'_> {
 
     pub(crate) fn key(&mut self) -> String {
         let workload = self.load.probe.spec();
-        workload.key(self.rng.in_range(1..=self.load.keys))
+        let slot = self.rng.in_range(1..=self.load.keys.slots);
+ workload.key(self.load.keys.current(slot))
     }
 
     /// Draws a key and an operation, and gives it a unique value if it needs one.
@@ -122,11 +139,12 @@ impl<O: MixOperations> Generator for Mix<O> {
 }
 
 /// The settings that all generated workloads have.
+#[derive(Clone)]
 pub(crate) struct Load {
     pub(crate) seed: u64,
     pub(crate) pace: Pacing,
     pub(crate) clients: u64,
-    pub(crate) keys: u64,
+    pub(crate) keys: ActiveKeys,
     /// The operation that tests whether a client is being served. Drawn requests get its guarantee.
     pub(crate) probe: Request,
 }
@@ -183,6 +201,7 @@ impl<G: Generator> Source for RandomSource<G> {
     }
 
     fn answered(&mut self, op: &Request, answer: &OpResponse<Response>) {
+        self.load.keys.count(op);
         self.generator.completed(op, Some(&answer.output));
     }
 

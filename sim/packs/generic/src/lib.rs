@@ -20,6 +20,7 @@ mod definition;
 mod encoding;
 mod final_reads;
 mod generator;
+mod keys;
 mod lock_events;
 mod options;
 mod pack;

@@ -67,6 +67,12 @@ pub trait PlannedWorkload: Debug + Send + Sync {
     /// in the values that it writes, to make them unique.
     fn source(&self, client: u32, name: &str) -> Box<dyn OpSource>;
 
+    /// Returns the generators of all clients of one run, given their names. They may share state.
+    fn sources(&self, names: &[String]) -> Vec<Box<dyn OpSource>> {
+        let clients = (1..).zip(names);
+        clients.map(|(n, name)| self.source(n, name)).collect()
+    }
+
     /// Returns a time limit that the workload sets for a checker, and the event that conveys it.
     /// Checkers cannot see the plan, so the event is recorded when that much of the run has passed.
     fn time_limit(&self) -> Option<(Duration, Event)> {

@@ -3,7 +3,7 @@ name: swarm
 about: Each seed draws its own faults.
 cluster: { nodes: @NODES@ }
 workloads:
-  - register: { clients: 3, keys: 3, think: 20ms..200ms }
+  - register: { clients: 3, keys: 3, rotate_after: 20, think: 20ms..200ms }
 duration: 12s
 swarm:
   # Some kills are power losses.

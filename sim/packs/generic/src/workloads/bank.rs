@@ -107,6 +107,7 @@ kind! {
     example: "bank: { accounts: 8, isolation: snapshot-isolation }",
     mix: [TRANSFER, READ],
     samples: samples(SPEC, &bank.mix, bank.keys.0),
+    rotate_after: None,
     probe: template(SPEC, bank.isolation.0, bank.settle),
     generator: bank.clone(),
 }

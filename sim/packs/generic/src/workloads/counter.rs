@@ -7,6 +7,7 @@ use crate::{
     },
     definition::Definition,
     generator::{kind, samples},
+    keys::{RotateAfter, sample_key},
     options::{Consistency, Settle, template},
     response::{Response, show},
     spec::{Guarantee, OpSpec, Returns, WorkloadSpec},
@@ -58,6 +59,8 @@ arguments! {
         clients: Clients = Number(5),
         /// number of counters
         keys: Keys = Number(1),
+        /// number of successful operations after which a counter is replaced by a new one
+        rotate_after: RotateAfter,
         /// request rate or think time
         @flat pace: Pacing,
         /// relative weight of each operation
@@ -76,7 +79,8 @@ kind! {
     Counter => PlannedCounter, |counter|
     example: "counter: { clients: 3, think: 50ms }",
     mix: [INCREMENT, READ],
-    samples: samples(SPEC, &counter.mix, counter.keys.0),
+    samples: samples(SPEC, &counter.mix, sample_key(counter.keys.0, counter.rotate_after)),
+    rotate_after: counter.rotate_after,
     probe: template(SPEC, counter.consistency.0, counter.settle),
     generator: counter.mix.clone(),
 }

@@ -8,6 +8,7 @@ use crate::{
     },
     definition::Definition,
     generator::{Draw, Generator, kind, samples},
+    keys::{RotateAfter, sample_key},
     options::{Settle, template},
     request::Request,
     spec::{Guarantee, OpSpec, Returns, WorkloadSpec},
@@ -68,6 +69,8 @@ arguments! {
         clients: Clients = Number(5),
         /// number of lists
         keys: Keys = Number(5),
+        /// number of successful operations after which a list is replaced by a new one
+        rotate_after: RotateAfter,
         /// request rate or think time
         @flat pace: Pacing,
         /// relative weight of each kind of step
@@ -139,7 +142,10 @@ kind! {
     ListAppend => PlannedListAppend, |lists|
     example: "list-append: { max_steps: 4, isolation: snapshot-isolation }",
     mix: [APPEND, READ],
-    samples: samples(SPEC, &lists.mix, lists.keys.0).into_iter().map(|it| lists.max_steps.wrap(it)),
+    samples: samples(SPEC, &lists.mix, sample_key(lists.keys.0, lists.rotate_after))
+        .into_iter()
+        .map(|it| lists.max_steps.wrap(it)),
+    rotate_after: lists.rotate_after,
     probe: lists.max_steps.wrap(template(SPEC, lists.isolation.0, lists.settle)),
     generator: lists.clone(),
 }

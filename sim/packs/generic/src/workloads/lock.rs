@@ -80,6 +80,7 @@ kind! {
     Lock => PlannedLock, |lock|
     example: "lock: { clients: 3, hold: 100ms }",
     samples: [first_acquire().inspection(&SPEC.key(lock.keys.0)), first_acquire()],
+    rotate_after: None,
     probe: first_acquire().inspection(&SPEC.key(1)),
     generator: LockGenerator { options: lock.clone(), release: None, is_holding: false },
 }

@@ -7,6 +7,7 @@ use crate::{
     },
     definition::Definition,
     generator::{kind, samples},
+    keys::{RotateAfter, sample_key},
     options::{Settle, template},
     response::show,
     spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec},
@@ -60,6 +61,8 @@ arguments! {
         clients: Clients = Number(5),
         /// number of queues
         keys: Keys = Number(1),
+        /// number of successful operations after which a queue is replaced by a new one
+        rotate_after: RotateAfter,
         /// request rate or think time
         @flat pace: Pacing,
         /// relative weight of each operation
@@ -78,7 +81,8 @@ kind! {
     Queue => PlannedQueue, |queue|
     example: "queue: { clients: 3, delivery: at-least-once }",
     mix: [ENQUEUE, DEQUEUE],
-    samples: samples(SPEC, &queue.mix, queue.keys.0),
+    samples: samples(SPEC, &queue.mix, sample_key(queue.keys.0, queue.rotate_after)),
+    rotate_after: queue.rotate_after,
     probe: template(SPEC, queue.delivery.0, queue.settle),
     generator: queue.mix.clone(),
 }

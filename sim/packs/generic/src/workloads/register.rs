@@ -8,6 +8,7 @@ use crate::{
     },
     definition::{Definition, Writes},
     generator::{Draw, Generator, kind, samples},
+    keys::{RotateAfter, sample_key},
     options::{Consistency, Settle, template},
     request::Request,
     response::{Response, show},
@@ -71,6 +72,8 @@ arguments! {
         clients: Clients = Number(5),
         /// number of keys
         keys: Keys = Number(5),
+        /// number of successful operations after which a key is replaced by a new one
+        rotate_after: RotateAfter,
         /// request rate or think time
         @flat pace: Pacing,
         /// relative weight of each operation
@@ -100,7 +103,8 @@ kind! {
     Register => PlannedRegister, |register|
     example: "register: { clients: 3, mix: { read: 2, write: 1, cas: 1 } }",
     mix: [READ, WRITE, CAS, DELETE],
-    samples: samples(SPEC, &register.mix, register.keys.0),
+    samples: samples(SPEC, &register.mix, sample_key(register.keys.0, register.rotate_after)),
+    rotate_after: register.rotate_after,
     probe: template(SPEC, register.consistency.0, register.settle),
     generator: RegisterGenerator { options: register.clone(), last_values: BTreeMap::new() },
 }

@@ -4,6 +4,7 @@ use crate::{
     checks::{durable, known_values, raw, set_order, unknown_writes},
     definition::Definition,
     generator::{kind, samples},
+    keys::{RotateAfter, sample_key},
     options::{Consistency, Settle, template},
     spec::{Guarantee, OpSpec, Returns, WorkloadSpec},
 };
@@ -47,6 +48,8 @@ arguments! {
         clients: Clients = Number(5),
         /// number of sets
         keys: Keys = Number(1),
+        /// number of successful operations after which a set is replaced by a new one
+        rotate_after: RotateAfter,
         /// request rate or think time
         @flat pace: Pacing,
         /// relative weight of each operation
@@ -65,7 +68,8 @@ kind! {
     Set => PlannedSet, |set|
     example: "set: { clients: 3, consistency: eventual }",
     mix: [ADD, READ],
-    samples: samples(SPEC, &set.mix, set.keys.0),
+    samples: samples(SPEC, &set.mix, sample_key(set.keys.0, set.rotate_after)),
+    rotate_after: set.rotate_after,
     probe: template(SPEC, set.consistency.0, set.settle),
     generator: set.mix.clone(),
 }

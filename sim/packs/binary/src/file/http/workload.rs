@@ -104,7 +104,8 @@ impl Requests {
         let missing = ops.filter(|op| self.template(op).is_none());
         let mut all = Vec::from_iter(missing.filter_map(|op| Some((op.name, op.optional?))));
         if self.keyed().is_none() {
-            let reason = "its requests do not use `{key}`, so it must have `keys: 1`";
+            let reason = "its requests do not use `{key}`, so it must have `keys: 1` and no \
+                          `rotate_after`";
             all.push((self.workload.objects, reason));
         }
         all

@@ -122,6 +122,7 @@ fn scenarios_can_use_only_what_the_client_supports() {
             "its `mix` has `cas`",
         ),
         (keyless, "counter: {}", ""),
+        (keyless, "counter: { rotate_after: 9 }", "no `rotate_after`"),
         (keyless, "counter: { keys: 2 }", "must have `keys: 1`"),
         (
             lists,
