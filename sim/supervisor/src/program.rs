@@ -4,6 +4,7 @@ use squall_machine::DiskGuarantees;
 use std::{
     collections::BTreeMap,
     fmt,
+    net::IpAddr,
     path::PathBuf,
     sync::{Arc, Mutex, MutexGuard},
     time::SystemTime,
@@ -45,6 +46,8 @@ pub struct Program {
     /// The wall time that the program sees at the start of the simulation, from 1970 to 2199.
     /// `None` means 2026-01-01 00:00:00 UTC. Clock faults apply on top of it.
     pub date: Option<SystemTime>,
+    /// Further names of simulated hosts, for `/etc/hosts` and DNS. A name may have several addresses.
+    pub host_aliases: Vec<(String, IpAddr)>,
 }
 
 impl Program {
@@ -60,6 +63,7 @@ impl Program {
             cpu: CpuModel::Portable,
             disk: DiskGuarantees::default(),
             date: None,
+host_aliases: Vec::new(),
         }
     }
 }

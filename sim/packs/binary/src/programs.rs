@@ -11,12 +11,13 @@ use crate::{
 };
 use sha2::{Digest, Sha256};
 use squall_history::{Dependency, DependencyKind};
-use squall_machine::DiskGuarantees;
+use squall_machine::{DiskGuarantees, Process};
 use squall_scenario::{Params, yaml::suggest};
 use squall_supervisor::{CpuModel, Program};
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
+sync::Arc,
 };
 
 /// Executables to run instead of those that a system file names. Each is a name to search for in
@@ -42,6 +43,8 @@ pub(crate) struct Launch {
     script: Option<PathBuf>,
     /// The directory of the system file.
     pub(crate) dir: PathBuf,
+    /// The system file, if it has roles whose names must resolve.
+    with_roles: Option<Arc<Document>>,
 }
 
 impl Launch {
@@ -68,6 +71,7 @@ impl Launch {
             program,
             script: found.interpreter.map(|_| found.real),
             dir: file.dir.join(".").canonicalize().unwrap_or_default(),
+with_roles: (!file.document.nodes.0.is_empty()).then(|| Arc::new(file.document.clone())),
         })
     }
 
@@ -114,6 +118,9 @@ impl Launch {
         values: &Values,
     ) -> Program {
         let mut program = self.program.clone();
+        if let (Some(document), Some(_)) = (&self.with_roles, Process::running()) {
+            program.host_aliases = Topology::current(document).role_addresses();
+        }
         program
             .args
             .extend(args.iter().map(|arg| arg.expand(values)));

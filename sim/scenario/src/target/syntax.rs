@@ -6,7 +6,7 @@ use super::{
     role::RoleTarget,
 };
 use crate::{
-    Decoder, HolderTarget, Service, Vocabulary,
+    Decoder, HolderTarget, NodeRole, Service, Vocabulary,
     effect::Party,
     language::{Part, PlanRng, Value, Visit, schema, single_entry, syntax_of},
     values::Number,
@@ -95,6 +95,12 @@ fn holder(service: &Service) -> Vec<HolderTarget> {
     service.holder.copied().into_iter().collect()
 }
 
+/// Returns the name of each role, with the target that selects all its nodes.
+fn role_words(roles: &[NodeRole]) -> impl Iterator<Item = (&str, Target)> {
+    let target = |index| Target::Role(RoleTarget::all(roles, index));
+    (0..roles.len()).map(move |index| (roles[index].name.as_str(), target(index)))
+}
+
 /// Returns help text for an unknown target that seems to mean a single node or client. The usual
 /// spelling suggestion would mislead, because it offers a plural such as `followers`, which selects
 /// every follower.
@@ -158,7 +164,9 @@ impl Value for Target {
                             Target::Chosen(PlannedTarget::Holder(holder.name)),
                         )
                     });
-                    let all: Vec<(&str, Target)> = WORDS.iter().cloned().chain(holders).collect();
+                    let binary = decoder.scope.profile.binary.clone();
+let roles = binary.iter().flat_map(|it| role_words(&it.roles));
+let all = Vec::from_iter(WORDS.iter().cloned().chain(holders).chain(roles));
                     let words: Vec<(&str, usize)> = all
                         .iter()
                         .enumerate()
@@ -170,12 +178,7 @@ impl Value for Target {
                     let Some(found) = decoder.word_of_service(node, "a target", &words, names)
                     else {
                         let error = decoder.mistakes.pop()?;
-                        let mut roles =
-                            decoder.scope.profile.binary.iter().flat_map(|it| &it.roles);
-                        let is_role = roles.any(|role| role.name == *text);
-                        let hint = is_role.then(|| format!("write `{{ role: {text} }}`"));
-                        return decoder
-                            .error(error.maybe_help(hint.or_else(|| singular_hint(text))));
+return decoder.error(error.maybe_help(singular_hint(text)));
                     };
                     Some(all[found].1.clone())
                 }

@@ -1125,7 +1125,6 @@ fn role_corpus() -> String {
         (&open, "cluster: { nodes: 2..4 }".to_string()),
         (&fixed, "clients: { sticky: n3 }".to_string()),
         (&fixed, kill("{ role: gaurd }")),
-        (&fixed, kill("guard")),
         (&fixed, kill("{ role: [guard], nodes: most }")),
         (&fixed, kill("{ role: store, nodes: minority }")),
         (&open, kill("{ role: store, nodes: 4 }")),

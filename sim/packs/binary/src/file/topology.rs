@@ -61,6 +61,11 @@ impl NodeInfo {
     }
 }
 
+fn is_host_name(name: &str) -> bool {
+    let number = name.strip_prefix(['n', 'c', 'N', 'C']);
+    name.eq_ignore_ascii_case("localhost") || number.is_some_and(|it| it.parse::<u32>().is_ok())
+}
+
 fn set(values: &mut Values, name: &str, value: impl ToString) {
     values.insert(name.to_string(), Ok(value.to_string()));
 }
@@ -121,6 +126,13 @@ impl Topology {
     pub(crate) fn smallest(kinds: &[NodeKind]) -> Topology {
         let size: u32 = kinds.iter().map(|kind| kind.count.unwrap_or(1)).sum();
         Topology::new(kinds, (0..size).map(|_| Ipv4Addr::UNSPECIFIED.into()))
+    }
+
+    /// Returns the role and the address of each node, unless the role is named like a host.
+    pub(crate) fn role_addresses(&self) -> Vec<(String, IpAddr)> {
+        let nodes = self.nodes.iter();
+        let all = nodes.filter_map(|node| Some((node.role.clone()?, node.ip)));
+        all.filter(|(role, _)| !is_host_name(role)).collect()
     }
 
     pub(crate) fn node(&self, id: NodeId) -> &NodeInfo {

@@ -88,6 +88,8 @@ fn a_role_target_selects_only_nodes_of_the_role() {
         |shape: &str| format!("faults: [{{ at: 1s, partition: {{ {shape}, for: 1s }} }}]");
     for (faults, expected) in [
         (kill("{ role: b }"), &["n2n3n4"][..]),
+        (kill("b"), &["n2n3n4"]),
+        (partition("isolate: c"), &["n5n6n7"]),
         (kill("{ role: c, nodes: one }"), &["n5", "n6", "n7"]),
         (kill("{ role: b, nodes: minority }"), &["n2", "n3", "n4"]),
         (

@@ -6,7 +6,7 @@ use crate::{
         objects::{Interface, NAME_SERVER, interfaces},
         tracee::USER_ID,
     },
-    program::DATA_DIR,
+    program::{DATA_DIR, Program},
 };
 use squall_machine::{BACKLOG, Process};
 use std::{collections::BTreeMap, net::Ipv4Addr};
@@ -113,10 +113,19 @@ fn cpu_topology(cpu: u32) -> [(String, String); 4] {
     values.map(|(name, value)| (format!("{dir}/{name}"), format!("{value}\n")))
 }
 
+/// Returns the lines of `/etc/hosts` for the simulated hosts.
+fn host_lines(process: &Process, program: &Program) -> String {
+    let lines = process.hosts().into_iter().map(|(name, ip)| {
+        let own = program.host_aliases.iter().filter(|(_, of)| *of == ip);
+        let aliases: String = own.map(|(alias, _)| format!(" {alias}")).collect();
+        format!("{ip} {name}{aliases}\n")
+    });
+    lines.collect()
+}
+
 /// Returns the generated files by path.
-pub(super) fn files(process: &Process, ip: Ipv4Addr, cpus: u32) -> BTreeMap<String, String> {
-    let hosts = process.hosts().into_iter();
-    let hosts: String = hosts.map(|(name, ip)| format!("{ip} {name}\n")).collect();
+pub(super) fn files(process: &Process, ip: Ipv4Addr, program: &Program) -> BTreeMap<String, String> {
+let (hosts, cpus) = (host_lines(process, program), program.cpus);
     let cpu_range = match cpus {
         1 => "0\n".to_string(),
         _ => format!("0-{}\n", cpus - 1),
@@ -171,6 +180,10 @@ pub(super) fn files(process: &Process, ip: Ipv4Addr, cpus: u32) -> BTreeMap<Stri
         ("/sys/devices/system/cpu/present", cpu_range.clone()),
         ("/sys/devices/system/cpu/possible", cpu_range),
     ]);
+    if !program.host_aliases.is_empty() {
+        // Otherwise glibc returns only the first address of a name.
+        files.insert("/etc/host.conf", "multi on\n".to_string());
+    }
     files.extend(
         CONSTANT_FILES
             .iter()

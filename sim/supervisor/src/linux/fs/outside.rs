@@ -63,7 +63,7 @@ impl Outside {
     pub(crate) fn new(program: &Program, process: &Process, ip: Ipv4Addr) -> Outside {
         Outside {
             layout: Layout::new(program),
-            generated: generated::files(process, ip, program.cpus),
+            generated: generated::files(process, ip, program),
             inodes: BTreeMap::new(),
         }
     }

@@ -64,8 +64,9 @@ fn encode(fields: &[u16]) -> Vec<u8> {
 }
 
 impl NameServer {
-    /// Creates a server for `localhost` and for `hosts`, whose names have one label.
-    pub(super) fn new(hosts: Vec<(String, IpAddr)>) -> NameServer {
+    /// Creates a server for `localhost` and for `hosts`, whose names have one label. Reverse lookups
+    /// do not return `aliases`.
+    pub(super) fn new(hosts: Vec<(String, IpAddr)>, aliases: &[(String, IpAddr)]) -> NameServer {
         let mut records = Vec::new();
         let mut add = |name: &str, v4: Ipv4Addr, v6: Ipv6Addr| {
             let target = [&[name.len() as u8], name.as_bytes(), &[0]].concat();
@@ -80,6 +81,13 @@ impl NameServer {
         for (name, ip) in hosts {
             if let IpAddr::V4(ip) = ip {
                 add(&name, ip, host_ipv6(ip));
+            }
+        }
+        for (alias, ip) in aliases {
+            if let IpAddr::V4(ip) = ip {
+                let name = alias.to_ascii_lowercase();
+                records.push((name.clone(), A, ip.octets().to_vec()));
+                records.push((name, AAAA, host_ipv6(*ip).octets().to_vec()));
             }
         }
         NameServer { records }
@@ -104,10 +112,10 @@ impl NameServer {
             .filter(|record| record.0 == name)
             .peekable();
         let code = records.peek().map_or(NAME_ERROR, |_| 0);
-        let answer = records.find(|record| record.1 == kind);
-        let mut response = header(code, 1, answer.is_some().into());
+        let answers = Vec::from_iter(records.filter(|record| record.1 == kind));
+        let mut response = header(code, 1, answers.len() as u16);
         response.extend(question);
-        if let Some((.., data)) = answer {
+        for (.., data) in answers {
             // The answer's name points to the question's. Its class is 1, for the Internet.
             response.extend(encode(&[0xc000 | HEADER_LEN as u16, kind, 1]));
             response.extend(TTL.to_be_bytes());
@@ -123,8 +131,17 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_alias_has_all_its_addresses() {
+        let aliases = [1, 2].map(|host| ("Db".to_string(), [10, 0, 0, host].into()));
+        let query = b"id\x01\0\0\x01\0\0\0\0\0\0\x02db\0\0\x01\0\x01";
+        let response = NameServer::new(vec![], &aliases).respond(query).unwrap();
+        let hosts = response[query.len()..].chunks(16).map(|answer| answer[15]);
+        assert_eq!((response[7], Vec::from_iter(hosts)), (2, vec![1, 2]));
+    }
+
+    #[test]
     fn truncated_query_is_ignored_or_rejected() {
-        let server = NameServer::new(vec![("n1".to_string(), [10, 0, 0, 1].into())]);
+        let server = NameServer::new(vec![("n1".to_string(), [10, 0, 0, 1].into())], &[]);
         let query = b"id\x01\0\0\x01\0\0\0\0\0\0\x02N1\0\0\x01\0\x01";
         assert!(
             server

@@ -33,12 +33,12 @@ pub(crate) struct Network {
 
 impl Network {
     /// Creates the network stack of `process`, which must be the current one.
-    pub(crate) fn new(process: &Process) -> Network {
+    pub(crate) fn new(process: &Process, aliases: &[(String, IpAddr)]) -> Network {
         Network {
             net: SimNet::current(),
             tcp_ports: Arc::new(TcpPorts::new(SimNet::current())),
             unix: SharedTable::default(),
-            name_server: Arc::new(NameServer::new(process.hosts())),
+            name_server: Arc::new(NameServer::new(process.hosts(), aliases)),
             dropped_files: Arc::default(),
             last_netlink_id: 0,
         }
