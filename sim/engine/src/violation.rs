@@ -97,7 +97,7 @@ impl Target {
             || self
                 .cause
                 .iter()
-                .any(|cause| *cause != crash_cause(summary))
+                .any(|cause| !(crash_cause(summary) + "/").starts_with(&format!("{cause}/")))
     }
 
     /// Returns whether the record of a run has this violation.

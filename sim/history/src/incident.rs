@@ -76,6 +76,10 @@ impl Incident {
     /// The time within which the exit of a node counts as the consequence of an incident.
     pub const EXIT_WINDOW: Duration = Duration::from_millis(100);
 
+    /// The text between the message of an exit or a crash and the error that led to it. That error
+    /// adds a part to the fingerprint.
+    pub const ROOT_CAUSE: &str = "; underlying error: ";
+
     /// Creates an unexpected incident of a node.
     pub fn new(kind: IncidentKind, message: String, output: Vec<String>) -> Incident {
         Incident {

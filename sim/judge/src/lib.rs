@@ -43,6 +43,7 @@ mod compat;
 mod disk_errors;
 mod early_faults;
 mod empty_run;
+mod exit_details;
 mod failing_writes;
 mod leaderless;
 mod leadership;

@@ -5,7 +5,7 @@
 //! damaged or returned errors, and a violation otherwise. The checker cannot detect a node that
 //! should have exited but continued. Other checkers detect the consequences of that.
 
-use crate::{Checker, Verdict, Witness, disk_errors::DiskErrors};
+use crate::{Checker, Verdict, Witness, disk_errors::DiskErrors, exit_details::{exit_violation, lost_files}};
 use squall_history::{Incident, IncidentKind, NodeId, Observation, Party, SimTime, View};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,10 +35,10 @@ fn check(view: &View<'_>) -> Verdict {
         };
         let verdict = match observation {
             Observation::Panicked { message } => {
-                Verdict::invalid("panic", at, format!("{node} panicked: {message}"))
+                exit_violation(view, "panic", (at, node), format!("{node} panicked: {message}"))
             }
             Observation::Refused { why } if !disks.justifies_exit(node) && !follows_report() => {
-                Verdict::invalid("refusal", at, format!("{node} exited with an error: {why}"))
+                exit_violation(view, "refusal", (at, node), format!("{node} exited with an error: {why}"))
             }
             Observation::State { .. } => {
                 let Some(witness) = incident(view, &mut restarts, (at, node, observation)) else {
@@ -81,10 +81,14 @@ fn incident(
         }
         _ => format!("{} {incident}", Incident::host(node, observation)),
     };
+    let mut details = incident.output;
+    if incident.client.is_none() && matches!(incident.kind, IncidentKind::ChildCrash | IncidentKind::RestartLoop) {
+        details.extend(lost_files(view, node, at));
+    }
     Some(Witness {
         kind: incident.kind.name(),
         summary,
-        details: incident.output,
+        details,
         at,
         ops: vec![],
         surviving: vec![],

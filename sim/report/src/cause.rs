@@ -5,6 +5,7 @@
 //! seeds.
 
 use sha2::{Digest, Sha256};
+use squall_history::Incident;
 use squall_judge::{Verdict, current_fingerprint};
 
 /// The number of words of an error message that appear in a fingerprint. The hash in the
@@ -75,8 +76,16 @@ pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)])
 }
 
 /// Returns the cause part of the fingerprint for a panic or a fatal error. `summary` has the form
-/// `CONTEXT: MESSAGE`.
+/// `CONTEXT: MESSAGE`. An underlying error is a further part, so that a fingerprint that was stored
+/// without it still [`covers`] the result.
 pub(crate) fn of_summary(summary: &str) -> String {
+    match summary.split_once(Incident::ROOT_CAUSE) {
+        Some((exit, error)) => format!("{}/{}", of_exit(exit), cause(error, None)),
+        None => of_exit(summary),
+    }
+}
+
+fn of_exit(summary: &str) -> String {
     let (context, message) = summary.split_once(": ").unwrap_or(("", summary));
     let message = message.trim();
     // A check is identified by its name, whatever it prints.

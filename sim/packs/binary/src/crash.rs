@@ -121,6 +121,9 @@ impl ErrorLog {
         {
             message = format!("{message} in {}", &frame[1]);
         }
+        if nature != Nature::ErrorExit || end.ends_program {
+            message = self.summary.with_root_cause(message);
+        }
         let output = self.lines.iter().map(|line| generalize(line)).collect();
         Some(Crash {
             nature,

@@ -31,6 +31,7 @@ mod output;
 mod pack;
 mod programs;
 mod protocol;
+mod root_cause;
 mod sanitizer;
 mod startup;
 mod template;

@@ -385,6 +385,7 @@ async fn finish(
         Some(reason) => format!("{message} ({reason})"),
         None => message,
     };
+    let message = progress.output().with_root_cause(message);
     match conclusion {
         Conclusion::Expected => Ok(()),
         Conclusion::DiskFailure { restart } => {

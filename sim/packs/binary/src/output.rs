@@ -4,9 +4,10 @@ use crate::{
     events,
     exception::Exceptions,
     file::{NodeKind, Pattern},
+root_cause::Tail,
 };
 use regex_lite::Regex;
-use squall_history::{Observation, Role};
+use squall_history::{Incident, Observation, Role};
 use squall_supervisor::Exit;
 use std::{collections::VecDeque, sync::LazyLock};
 
@@ -59,6 +60,7 @@ pub(crate) struct OutputSummary {
     /// The message of the first line that matched a `fatal` pattern.
     fatal: Option<String>,
     exceptions: Exceptions,
+tail: Tail,
 }
 
 impl OutputSummary {
@@ -72,6 +74,7 @@ impl OutputSummary {
             return;
         }
         self.exceptions.push(line);
+self.tail.push(line);
         if self.panic.is_none() {
             self.panic = self.panic_message(line);
         }
@@ -121,11 +124,27 @@ impl OutputSummary {
             .chain(self.last.iter().map(String::as_str))
             .collect();
         let lines = lines.join(" | ");
-        match self.exceptions.uncaught().map(shorten) {
+        let root_cause = self.tail.root_cause();
+match root_cause.as_deref().or(self.exceptions.uncaught()).map(shorten) {
             Some(error) if !lines.contains(&error) => {
                 format!("Its error: {error}. Its output: {lines}")
             }
             _ => format!("Its output: {lines}"),
+        }
+    }
+
+    /// Appends the error that led to an exit to its `message`, unless that already identifies it.
+    pub(crate) fn with_root_cause(&self, message: String) -> String {
+        if self.panic.is_some() || self.fatal.is_some() {
+            return message;
+        }
+        let Some(cause) = self.tail.root_cause().map(|it| generalize(&it)) else {
+            return message;
+        };
+        // Fingerprints ignore text in braces.
+        match message.split_once(&cause) {
+            Some((before, _)) if !before.contains('{') => message,
+            _ => format!("{message}{}{cause}", Incident::ROOT_CAUSE),
         }
     }
 
