@@ -26,6 +26,8 @@ mod messages;
 mod never;
 mod nightly;
 mod printed_commands;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod process_trees;
 mod reference;
 mod regressions;
 mod reports;

@@ -524,6 +524,7 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/linear/src/formats/text_log.rs",
     "sim/packs/binary/src/exception.rs",
     "sim/packs/binary/src/output.rs",
+    "sim/packs/binary/src/root_cause.rs",
     "sim/packs/binary/src/sanitizer.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
     "sim/packs/etcd/src/client/watch.rs",

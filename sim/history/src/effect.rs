@@ -219,9 +219,10 @@ pub enum Change {
     Nothing,
     /// All faults have ended.
     Healed,
-    /// An effect from an old history format, which recorded only a text description.
+    /// An effect that has only a description: a signal to one process of a node, or any effect in
+    /// an old history format.
     Said {
-        /// The effect's description, as the old history recorded it.
+        /// The effect's description.
         text: String,
     },
 }

@@ -31,12 +31,19 @@ pub(crate) fn lost_files(view: &View<'_>, node: NodeId, until: SimTime) -> Vec<S
     let Some((at, files)) = losses.last() else {
         return vec![];
     };
-    let mut lines = vec![format!("{node} lost unsynced data in the power loss at {at}:")];
-    lines.extend(files.iter().take(FILES_SHOWN).map(|(file, loss)| match loss {
-        FileLoss::Gone => format!("  {file} is missing or is an older file"),
-        FileLoss::Back => format!("  {file} was deleted, but is back"),
-        FileLoss::From(byte) => format!("  {file} differs from byte {byte}"),
-    }));
+    let mut lines = vec![format!(
+        "{node} lost unsynced data in the power loss at {at}:"
+    )];
+    lines.extend(
+        files
+            .iter()
+            .take(FILES_SHOWN)
+            .map(|(file, loss)| match loss {
+                FileLoss::Gone => format!("  {file} is missing or is an older file"),
+                FileLoss::Back => format!("  {file} was deleted, but is back"),
+                FileLoss::From(byte) => format!("  {file} differs from byte {byte}"),
+            }),
+    );
     if files.len() > FILES_SHOWN {
         lines.push(format!("  and {} more", files.len() - FILES_SHOWN));
     }

@@ -5,7 +5,11 @@
 //! damaged or returned errors, and a violation otherwise. The checker cannot detect a node that
 //! should have exited but continued. Other checkers detect the consequences of that.
 
-use crate::{Checker, Verdict, Witness, disk_errors::DiskErrors, exit_details::{exit_violation, lost_files}};
+use crate::{
+    Checker, Verdict, Witness,
+    disk_errors::DiskErrors,
+    exit_details::{exit_violation, lost_files},
+};
 use squall_history::{Incident, IncidentKind, NodeId, Observation, Party, SimTime, View};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,11 +38,19 @@ fn check(view: &View<'_>) -> Verdict {
                 .is_some_and(|until| at <= *until)
         };
         let verdict = match observation {
-            Observation::Panicked { message } => {
-                exit_violation(view, "panic", (at, node), format!("{node} panicked: {message}"))
-            }
+            Observation::Panicked { message } => exit_violation(
+                view,
+                "panic",
+                (at, node),
+                format!("{node} panicked: {message}"),
+            ),
             Observation::Refused { why } if !disks.justifies_exit(node) && !follows_report() => {
-                exit_violation(view, "refusal", (at, node), format!("{node} exited with an error: {why}"))
+                exit_violation(
+                    view,
+                    "refusal",
+                    (at, node),
+                    format!("{node} exited with an error: {why}"),
+                )
             }
             Observation::State { .. } => {
                 let Some(witness) = incident(view, &mut restarts, (at, node, observation)) else {
@@ -82,7 +94,12 @@ fn incident(
         _ => format!("{} {incident}", Incident::host(node, observation)),
     };
     let mut details = incident.output;
-    if incident.client.is_none() && matches!(incident.kind, IncidentKind::ChildCrash | IncidentKind::RestartLoop) {
+    if incident.client.is_none()
+        && matches!(
+            incident.kind,
+            IncidentKind::ChildCrash | IncidentKind::RestartLoop
+        )
+    {
         details.extend(lost_files(view, node, at));
     }
     Some(Witness {

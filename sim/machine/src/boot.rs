@@ -1,9 +1,9 @@
 //! The state of one boot of a host, shared between the host and its process.
 
-use crate::{contacts::ContactLog, signal_state::Signals};
+use crate::{contacts::ContactLog, process_table::ProcessTable, signal_state::Signals};
 use squall_history::SeededStream;
 use std::sync::{
-    Arc, Mutex,
+    Arc, Mutex, OnceLock,
     atomic::{AtomicBool, AtomicU32, Ordering},
 };
 
@@ -38,6 +38,7 @@ pub(crate) struct Boot {
     listener: Mutex<Option<HostListener>>,
     /// The number of external programs that the process has started.
     pub(crate) programs: AtomicU32,
+    pub(crate) process_table: OnceLock<Box<dyn ProcessTable>>,
     pub(crate) contacts: ContactLog,
     alive: AtomicBool,
     rng: Mutex<SeededStream>,
@@ -55,6 +56,7 @@ impl Boot {
             signals: Signals::default(),
             listener: Mutex::new(None),
             programs: AtomicU32::new(0),
+            process_table: OnceLock::new(),
             contacts: ContactLog::default(),
             alive: AtomicBool::new(true),
             rng: Mutex::new(rng),

@@ -1,7 +1,8 @@
 //! Support for `squall-supervisor`, whose simulated processes are backed by real ones.
 
 use crate::{
-    abort::AbortKind, boot::HostEvent, ids::HostId, machine::Machine, process::Process, tap::Tap,
+    abort::AbortKind, boot::HostEvent, ids::HostId, machine::Machine, process::Process,
+    process_table::ProcessTable, tap::Tap,
 };
 use squall_history::{ClientId, Incident, NodeId, SeededStream, stream};
 use std::{
@@ -50,6 +51,17 @@ impl Process {
     /// outside any task, while the machine is unlocked, and replaces any earlier listener.
     pub fn on_host_event(&self, listener: impl Fn(HostEvent) + Send + Sync + 'static) {
         self.boot.set_listener(Arc::new(listener));
+    }
+
+    /// Exposes the processes of the host's main program to faults. Only the first call has an effect.
+    pub fn set_process_table(&self, table: impl ProcessTable + 'static) {
+        _ = self.boot.process_table.set(Box::new(table));
+    }
+
+    /// Returns the processes of the host's main program, once that has started.
+    pub fn process_table(&self) -> Option<&dyn ProcessTable> {
+        let table = self.boot.process_table.get().filter(|_| self.is_alive())?;
+        Some(&**table)
     }
 
     /// Counts the start of an external program, and returns how many this process started before.

@@ -78,6 +78,7 @@ mod logs;
 mod machine;
 mod net;
 mod process;
+mod process_table;
 mod progress;
 mod queue;
 mod run;
@@ -110,6 +111,7 @@ pub use net::{
     is_broadcast,
 };
 pub use process::{Process, SimJoin, take_panic};
+pub use process_table::{ProcessEntry, ProcessTable};
 pub use run::{cpu_clock, take_program_memory, virtual_time};
 pub use signal::SignalListener;
 pub use tap::{Corruption, DeviceEvent, Loss, PacketEvent, Tap, Wire, WireEvent};

@@ -4,6 +4,7 @@ use crate::{
     agenda::{Action, Agenda},
     interpreter::Interpreter,
     overlap::{FaultHolds, Firing, stopped_party},
+    process_faults::ProcessFaults,
 };
 use squall_effect::{Effect, FailpointAction, Party};
 use squall_history::{
@@ -26,6 +27,7 @@ pub(crate) struct Faults<'r> {
     /// key.
     bound: BTreeMap<String, Vec<Party>>,
     holds: FaultHolds,
+    processes: ProcessFaults,
     firings: u64,
     /// The rolling restarts that have started. The value is true if one upgrades the nodes.
     rolling: BTreeMap<Firing, bool>,
@@ -38,6 +40,7 @@ impl<'r> Faults<'r> {
             agenda: Agenda::new(interpreter.context.plan.planned_faults()),
             bound: BTreeMap::new(),
             holds: FaultHolds::default(),
+            processes: ProcessFaults::default(),
             firings: 0,
             rolling: BTreeMap::new(),
         }
@@ -75,6 +78,18 @@ impl<'r> Faults<'r> {
             }
         }
         context.recorder.await_events(BTreeSet::new());
+        self.finish_process_faults();
+    }
+
+    /// Applies the remaining effects of faults on one process, since the heal treats only whole nodes.
+    fn finish_process_faults(&mut self) {
+        while let Some(action) = self.agenda.pop_due(SimTime::MAX) {
+            if let Action::FollowUp(firing, fault, effect) = action
+                && self.processes.includes(firing)
+            {
+                self.perform(firing, &fault, effect);
+            }
+        }
     }
 
     fn next_firing(&mut self) -> Firing {
@@ -93,6 +108,13 @@ impl<'r> Faults<'r> {
         else {
             return;
         };
+        if self.processes.includes(firing) {
+            let whole_node = self.next_firing();
+            for effect in self.processes.perform(context, (firing, fault), effect) {
+                self.perform(whole_node, fault, effect);
+            }
+            return;
+        }
         let incarnation_of = |party: Party| context.machine.incarnation(context.host(party));
         let (incarnation, boots) = match (&effect, stopped_party(&effect)) {
             (Effect::Pause { party } | Effect::Resume { party }, _) => {
@@ -206,6 +228,14 @@ impl<'r> Faults<'r> {
         if squall_scenario::faults::find(&named.kind).is_some_and(|kind| kind.is_rolling) {
             self.rolling
                 .insert(firing, fault.fault.written().upgrades());
+        }
+        if let Some(scope) = fault.fault.written().process() {
+            let hosts = fault.fault.resolve_target(&view);
+            self.processes
+                .choose(context, (firing, &named), &scope, hosts);
+            self.interpreter
+                .quorum
+                .disturb_until(now + fault.fault.max_duration());
         }
         let (at_once, later): (Vec<_>, Vec<_>) =
             effects.into_iter().partition(|(after, _)| after.is_zero());

@@ -1,5 +1,5 @@
 //! Applies effects (the individual steps of a fault, such as killing a process) to the simulated
-//! machine and records their results. No other code applies effects.
+//! machine and records their results. Only `process_faults` also applies effects.
 
 use crate::{
     clients::Clients, commands, context::RunContext, damage::Damage, load_factor::LoadFactor,

@@ -117,6 +117,7 @@ mod overlap;
 mod overrides;
 mod pack;
 mod probe;
+mod process_faults;
 mod progress;
 pub mod protocol;
 mod quorum;

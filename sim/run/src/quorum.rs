@@ -7,7 +7,7 @@
 
 use crate::{context::RunContext, damage::Damage, membership::Membership};
 use squall_effect::{ClockChange, DiskChange, Effect, Http2Change, Party, budget::Voters};
-use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId};
+use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId, SimTime};
 use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
 use std::{
     collections::BTreeSet,
@@ -33,6 +33,8 @@ struct ActiveFaults {
     /// The number of active faults that degrade a link, a disk or a process and are not tracked by
     /// another field.
     degraded: i64,
+    /// The time at which the last fault on one process of a node ends.
+    disturbed_until: Option<SimTime>,
 }
 
 fn remove_one<T: PartialEq>(from: &mut Vec<T>, item: &T) {
@@ -58,6 +60,13 @@ pub(crate) struct QuorumMonitor(Mutex<ActiveFaults>);
 impl QuorumMonitor {
     fn faults(&self) -> MutexGuard<'_, ActiveFaults> {
         self.0.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Records a fault on one process, which degrades its node until `end`.
+    pub(crate) fn disturb_until(&self, end: SimTime) {
+        let mut faults = self.faults();
+        faults.changes += 1;
+        faults.disturbed_until = faults.disturbed_until.max(Some(end));
     }
 
     /// Updates the active faults after an effect has been applied. `result` is `None` if the
@@ -229,6 +238,7 @@ impl QuorumMonitor {
         // office.
         let full_and_partitioned = !faults.full.is_empty() && !faults.cuts.is_empty();
         if faults.degraded != 0
+            || faults.disturbed_until >= Some(context.now())
             || !faults.drifting.is_empty()
             || full_and_partitioned
             || clients().any(is_paused)

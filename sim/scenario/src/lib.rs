@@ -46,7 +46,7 @@ pub use model::{
 };
 pub use plan::{NotAPlan, Plan, plan};
 pub use squall_effect::budget::Tolerance;
-pub use target::{PlannedTarget, RoleTarget, TARGET_WORDS, Target};
+pub use target::{PlannedTarget, ProcessScope, ProcessTarget, RoleTarget, TARGET_WORDS, Target};
 pub use values::{Number, Probability, SampledSpan, Span, format_duration, parse_duration};
 pub use vocabulary::{
     AllowedParams, BinarySystem, Capabilities, CommandPhase, CommandSpec, Decoder, EventInfo,

@@ -19,6 +19,10 @@ const MISSING: &str = "remove this entry, or add the missing fault, workload or 
 /// The fix for a fault that the system rules out.
 const UNSUPPORTED: &str = "remove this entry, or choose a fault that the system supports";
 
+/// The reason why an in-process system has no faults on one process, and the fix.
+const NO_PROCESSES: &str = "the nodes of an in-process system have no separate processes";
+const NEEDS_SYSTEM_FILE: &str = "remove this key, or pass a system file with `--system`";
+
 /// A summary of the faults and operations that a scenario can produce.
 struct Reachability {
     service: Arc<Service>,
@@ -348,6 +352,7 @@ pub(crate) fn check_reachability(
 ) {
     let possible = Reachability::of(scenario);
     let binary = scenario.profile.binary.as_ref();
+    let is_in_process = binary.is_none() && scenario.system_file().is_none();
     let mut report = |place: &SourceLocation, what: &str, reason: &str, help: &str| {
         let error = Diagnostic::new(*place, format!("{what}: {reason}"));
         d.mistakes.push(error.help(help));
@@ -392,6 +397,14 @@ pub(crate) fn check_reachability(
         if fault.fault.upgrades() && binary.is_some_and(|binary| !binary.can_upgrade) {
             let reason = "the system file has no `upgrade` section";
             report(place, "`upgrade` has no effect here", reason, MISSING);
+        }
+        if fault.fault.process().is_some() && is_in_process {
+            report(
+                place,
+                "`process` is not supported here",
+                NO_PROCESSES,
+                NEEDS_SYSTEM_FILE,
+            );
         }
         if fault.fault.adds_learner() && binary.is_some() {
             let reason = "the learners of a system file cannot report their final state";
@@ -441,6 +454,22 @@ pub(crate) fn check_reachability(
                 "the swarm does not draw the kind `failpoint`",
                 MISSING,
             );
+        }
+        if !scenario.swarm_shape.processes.0.is_empty() {
+            let what = "`processes` has no effect here";
+            let mut drawn = scenario
+                .swarm_kinds()
+                .filter(|it| scenario.why_not_drawn(it).is_none());
+            if is_in_process {
+                report(&place, what, NO_PROCESSES, NEEDS_SYSTEM_FILE);
+            } else if !drawn.any(|it| faults::ON_ONE_PROCESS.contains(&it.name)) {
+                report(
+                    &place,
+                    what,
+                    "the swarm draws no `kill`, `stop` or `pause`",
+                    MISSING,
+                );
+            }
         }
         for vary in &swarm.vary.0 {
             if let Some(reason) = why_constant(*vary, scenario) {

@@ -5,8 +5,9 @@ use crate::{
     faults::{self, Fault, FaultKind},
     language::{Part, PlanRng},
     model::Scenario,
-    target::{RoleTarget, Target},
+    target::{ProcessPattern, ProcessTarget, RoleTarget, Target},
 };
+use squall_history::SeededStream;
 
 /// The number of times that a fault's arguments are drawn before its kind counts as unfit.
 pub(crate) const ATTEMPTS: u32 = 100;
@@ -14,6 +15,10 @@ pub(crate) const ATTEMPTS: u32 = 100;
 /// Draws a fault of this kind. Returns `None` if the cluster is too small for all of them.
 pub(crate) fn draw(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Option<Box<dyn Fault>> {
     let mut fault = draw_for_nodes(kind, scenario, rng)?;
+    let processes = &scenario.swarm_shape.processes.0;
+    if !processes.is_empty() {
+        draw_process(&mut *fault, processes, &mut rng.at("processes").stream());
+    }
     if kind.family.causes_outages() {
         fault.parts(&mut |key, part| {
             if let ("for" | "restart_after" | "down" | "gap", Part::Span(span)) = (key, part) {
@@ -22,6 +27,17 @@ pub(crate) fn draw(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Opti
         });
     }
     Some(fault)
+}
+
+/// Limits half of the faults to one of `processes`. It draws nothing if there are none.
+pub(crate) fn draw_process(
+    fault: &mut dyn Fault,
+    processes: &[ProcessPattern],
+    rng: &mut SeededStream,
+) {
+    if !processes.is_empty() && rng.ratio(1, 2) {
+        fault.limit_to(ProcessTarget::new(rng.pick(processes).clone()));
+    }
 }
 
 fn draw_for_nodes(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Option<Box<dyn Fault>> {

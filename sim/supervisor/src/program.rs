@@ -63,7 +63,7 @@ impl Program {
             cpu: CpuModel::Portable,
             disk: DiskGuarantees::default(),
             date: None,
-host_aliases: Vec::new(),
+            host_aliases: Vec::new(),
         }
     }
 }
@@ -118,6 +118,8 @@ pub enum ProcessEvent<'a> {
         /// True if the call failed because the port was in use.
         is_in_use: bool,
     },
+    /// A fault sent this signal to the process alone.
+    Signalled(i32),
     /// The process ended.
     Ended(ProcessEnd<'a>),
 }
@@ -155,6 +157,8 @@ pub struct RunOptions {
     pub unavailable: UnavailableCalls,
     /// The observer of the program's processes. It does not change the run.
     pub observer: Option<ProcessObserver>,
+    /// True if faults on one process of the host choose among those of this program.
+    pub is_fault_target: bool,
     /// The commands to run beside the program.
     pub(crate) commands: Option<UnboundedReceiver<CommandRequest>>,
     /// True if the program is itself a command, and so ends with its first process.

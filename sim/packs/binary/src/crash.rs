@@ -70,6 +70,12 @@ pub(crate) enum Nature {
     ErrorExit,
 }
 
+/// Returns whether an exception is a failed assertion or an error of the language.
+pub(crate) fn is_bug(message: &str) -> bool {
+    let known = NATURES.iter().find(|(_, it)| it.is_match(message));
+    matches!(known, Some((Nature::Assertion | Nature::Bug, _)))
+}
+
 pub(crate) struct Crash {
     pub(crate) nature: Nature,
     pub(crate) message: String,

@@ -1,6 +1,6 @@
 //! Decides what a program's exit means for the run.
 
-use crate::{file::Restart, output::Cause};
+use crate::{crash::is_bug, file::Restart, output::Cause};
 
 /// The state of a node at the time when its program exited.
 #[derive(Clone, Copy, Default)]
@@ -13,6 +13,8 @@ pub(crate) struct Circumstances {
     pub(crate) is_disk_damaged: bool,
     /// True if the process was sent a signal, or the node's removal was requested.
     pub(crate) was_asked_to_stop: bool,
+    /// True if a fault has ended or paused one of the program's processes.
+    pub(crate) lost_process: bool,
     /// True if the node is joining the cluster and has not been ready yet.
     pub(crate) is_joining: bool,
     /// True if this is the first process of an initial node, and it has not been ready yet.
@@ -32,6 +34,8 @@ pub(crate) enum Conclusion {
     JoinFailure,
     /// The system file's restart policy covers the exit.
     Restart,
+    /// The program gave up after a fault on one of its processes.
+    LostProcess,
     /// The program's command line or environment is probably wrong.
     StartFailure,
     /// The program exited with an error, or for no reason.
@@ -59,6 +63,8 @@ pub(crate) fn conclude(cause: &Cause, node: Circumstances) -> Conclusion {
         Conclusion::Panic
     } else if node.was_asked_to_stop {
         Conclusion::Expected
+    } else if node.lost_process && !matches!(cause, Cause::Exception(it) if is_bug(it)) {
+        Conclusion::LostProcess
     } else if node.is_joining {
         Conclusion::JoinFailure
     } else if node.is_first_start {

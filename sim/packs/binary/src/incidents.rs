@@ -2,6 +2,7 @@
 
 use crate::{
     crash::{Crash, ErrorLog, Nature},
+    disruption::Disruption,
     file::{ExpectedFailure, Restart},
     sanitizer::{Reports, is_signal},
 };
@@ -34,6 +35,7 @@ pub(crate) struct Monitor {
     /// Set once the node is ready, or the client has had a successful operation.
     pub(crate) ready: Readiness,
     recorded: Mutex<Vec<Incident>>,
+    disruption: Mutex<Disruption>,
     /// The port that the last `bind` without `SO_REUSEADDR` found in use, or 0.
     busy_port: AtomicU16,
 }
@@ -49,12 +51,19 @@ impl Monitor {
             expected: expected.to_vec(),
             ready: Readiness::default(),
             recorded: Mutex::default(),
+            disruption: Mutex::default(),
             busy_port: AtomicU16::new(0),
         })
     }
 
     fn recorded(&self) -> MutexGuard<'_, Vec<Incident>> {
         self.recorded.lock().expect("this mutex is never poisoned")
+    }
+
+    pub(crate) fn disruption(&self) -> MutexGuard<'_, Disruption> {
+        self.disruption
+            .lock()
+            .expect("this mutex is never poisoned")
     }
 
     /// Returns whether an unexpected incident has been recorded.
@@ -96,7 +105,9 @@ impl Monitor {
                 log.push(line);
                 monitor.on_report(reports.push(line));
             }
+            ProcessEvent::Signalled(_) => monitor.disruption().observe(pid, event),
             ProcessEvent::Ended(end) => {
+                monitor.disruption().observe(pid, event);
                 let (log, mut reports) = processes.remove(&pid).unwrap_or_default();
                 monitor.on_report(reports.finish());
                 if let Some(crash) = log.crash(&end) {
@@ -128,7 +139,7 @@ impl Monitor {
         let is_starting = !self.ready.is_set();
         match (crash.nature, &self.host) {
             (Nature::Assertion | Nature::Bug, _) => false,
-            (Nature::Unhandled, Host::Node(..)) => is_starting,
+            (Nature::Unhandled, Host::Node(..)) => is_starting || self.disruption().has_occurred,
             (Nature::Network | Nature::Unhandled | Nature::ErrorExit, _) => {
                 // A node that has yet to start refuses connections even without faults.
                 is_starting

@@ -16,6 +16,7 @@
 mod command;
 mod compat;
 mod crash;
+mod disruption;
 mod error;
 mod events;
 mod exception;

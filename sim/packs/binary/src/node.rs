@@ -69,6 +69,7 @@ impl Progress {
     fn options(&self) -> RunOptions {
         let mut options = RunOptions::default();
         options.unavailable = self.unavailable.clone();
+        options.is_fault_target = true;
         options.observer = Some(self.monitor.observer());
         options
     }
@@ -375,6 +376,7 @@ async fn finish(
         saw_disk_error: Process::running().is_some_and(|process| process.saw_disk_error()),
         is_disk_damaged: lifecycle.is_disk_damaged(),
         was_asked_to_stop: lifecycle.was_signalled() || lifecycle.is_leaving(),
+        lost_process: progress.monitor.disruption().has_occurred,
         is_joining: joins && !lifecycle.has_joined(),
         is_first_start: (never_started && lifecycle.is_first_boot()) || has_timed_out,
         restart: Some(kind.restart).filter(|_| !has_timed_out),
@@ -404,6 +406,10 @@ async fn finish(
             progress
                 .reporter
                 .report(events::observation(NODE_EXITED.name()));
+            lifecycle.restart_soon();
+            Ok(())
+        }
+        Conclusion::LostProcess => {
             lifecycle.restart_soon();
             Ok(())
         }

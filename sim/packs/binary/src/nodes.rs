@@ -212,6 +212,10 @@ fn limits(
         .setup
         .is_some()
         .then(|| setup_wait(document, kinds));
+    limits.is_match = |pattern, text| match regex_lite::Regex::new(pattern) {
+        Ok(regex) => Ok(regex.is_match(text)),
+        Err(error) => Err(error.to_string()),
+    };
     restrict_faults(document, has_admin, &mut limits);
     for (setting, placeholder) in [
         ("heartbeat", "heartbeat_ms"),

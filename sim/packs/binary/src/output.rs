@@ -4,7 +4,7 @@ use crate::{
     events,
     exception::Exceptions,
     file::{NodeKind, Pattern},
-root_cause::Tail,
+    root_cause::Tail,
 };
 use regex_lite::Regex;
 use squall_history::{Incident, Observation, Role};
@@ -60,7 +60,7 @@ pub(crate) struct OutputSummary {
     /// The message of the first line that matched a `fatal` pattern.
     fatal: Option<String>,
     exceptions: Exceptions,
-tail: Tail,
+    tail: Tail,
 }
 
 impl OutputSummary {
@@ -74,7 +74,7 @@ impl OutputSummary {
             return;
         }
         self.exceptions.push(line);
-self.tail.push(line);
+        self.tail.push(line);
         if self.panic.is_none() {
             self.panic = self.panic_message(line);
         }
@@ -125,7 +125,11 @@ self.tail.push(line);
             .collect();
         let lines = lines.join(" | ");
         let root_cause = self.tail.root_cause();
-match root_cause.as_deref().or(self.exceptions.uncaught()).map(shorten) {
+        match root_cause
+            .as_deref()
+            .or(self.exceptions.uncaught())
+            .map(shorten)
+        {
             Some(error) if !lines.contains(&error) => {
                 format!("Its error: {error}. Its output: {lines}")
             }

@@ -17,7 +17,7 @@ use squall_supervisor::{CpuModel, Program};
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
-sync::Arc,
+    sync::Arc,
 };
 
 /// Executables to run instead of those that a system file names. Each is a name to search for in
@@ -71,7 +71,8 @@ impl Launch {
             program,
             script: found.interpreter.map(|_| found.real),
             dir: file.dir.join(".").canonicalize().unwrap_or_default(),
-with_roles: (!file.document.nodes.0.is_empty()).then(|| Arc::new(file.document.clone())),
+            with_roles: (!file.document.nodes.0.is_empty())
+                .then(|| Arc::new(file.document.clone())),
         })
     }
 

@@ -132,7 +132,9 @@ fn error_at(before: &[&str], lines: &[&str]) -> Option<(Severity, String)> {
             lines.iter().skip(1).any(|it| PATTERNS.entry.is_match(it))
                 && !lines[0].starts_with("Exception in thread")
                 && !lines[0].starts_with("Unhandled")
-                && before.last().is_some_and(|it| PATTERNS.harmless.is_match(it))
+                && before
+                    .last()
+                    .is_some_and(|it| PATTERNS.harmless.is_match(it))
         };
         let text = trace.filter(|_| !is_handled()).or_else(|| erlang(lines))?;
         Some((Severity::Exception, text))
@@ -149,7 +151,9 @@ fn python(lines: &[&str]) -> Option<String> {
 /// raised it distinguishes it from others.
 fn stack_trace(lines: &[&str]) -> Option<String> {
     let pattern = &PATTERNS.exception;
-    let outer = pattern.captures(lines[0]).filter(|it| it.name("cause").is_none())?;
+    let outer = pattern
+        .captures(lines[0])
+        .filter(|it| it.name("cause").is_none())?;
     let is_part = |line: &&&str| is_indented(line) || line.starts_with("Caused by: ");
     let trace = &lines[..=lines[1..].iter().take_while(is_part).count()];
     trace.iter().find_map(|line| frame(line))?;
@@ -157,7 +161,9 @@ fn stack_trace(lines: &[&str]) -> Option<String> {
     let cause = inner.find_map(|index| Some((index, pattern.captures(trace[index])?)));
     let (index, found) = cause.unwrap_or((0, outer));
     let is_runtime = |name: &str| {
-        ["java.", "jdk.", "sun.", "System."].iter().any(|it| name.starts_with(it))
+        ["java.", "jdk.", "sun.", "System."]
+            .iter()
+            .any(|it| name.starts_with(it))
     };
     let mut functions = trace[index..].iter().filter_map(|line| frame(line));
     let text = &found["text"];
@@ -205,8 +211,16 @@ fn json(line: &str) -> Option<(Severity, String)> {
     };
     let message = text(&["/msg", "/message", "/fields/message"]);
     let detail = text(&[
-        "/error", "/error.message", "/error/message", "/err", "/err/message", "/fields/error",
-        "/attr/error", "/attr/error/errmsg", "/attr/expr", "/attr/message",
+        "/error",
+        "/error.message",
+        "/error/message",
+        "/err",
+        "/err/message",
+        "/fields/error",
+        "/attr/error",
+        "/attr/error/errmsg",
+        "/attr/expr",
+        "/attr/message",
     ]);
     let parts = message.into_iter().chain(detail);
     let parts = Vec::from_iter(parts.filter_map(|part| part.trim().lines().next()));

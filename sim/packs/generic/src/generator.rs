@@ -108,7 +108,7 @@ impl Draw<'_> {
     pub(crate) fn key(&mut self) -> String {
         let workload = self.load.probe.spec();
         let slot = self.rng.in_range(1..=self.load.keys.slots);
- workload.key(self.load.keys.current(slot))
+        workload.key(self.load.keys.current(slot))
     }
 
     /// Draws a key and an operation, and gives it a unique value if it needs one.

@@ -38,7 +38,9 @@ impl ActiveKeys {
 
     /// Returns the number of the key in `slot`. Both count from 1.
     pub(crate) fn current(&self, slot: u64) -> u64 {
-        let retired = self.rotate_after.map_or(0, |limit| self.successes()[slot as usize - 1] / limit.0);
+        let retired = self
+            .rotate_after
+            .map_or(0, |limit| self.successes()[slot as usize - 1] / limit.0);
         slot + retired * self.slots
     }
 
@@ -49,7 +51,9 @@ impl ActiveKeys {
         }
         for (_, key, _) in request.accesses() {
             let digits = key.trim_start_matches(request.spec().key_prefix);
-            let number: u64 = digits.parse().expect("a generated key ends with its number");
+            let number: u64 = digits
+                .parse()
+                .expect("a generated key ends with its number");
             let index = (number - 1) % self.slots;
             if self.current(index + 1) == number {
                 self.successes()[index as usize] += 1;

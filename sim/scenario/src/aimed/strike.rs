@@ -7,7 +7,8 @@ use crate::{
     language::Part,
     model::Scenario,
     reachability::is_sharded,
-    target::Target,
+    swarm_fit::draw_process,
+    target::{ProcessPattern, Target},
     values::Span,
 };
 use squall_history::{EventSubject, SeededStream};
@@ -22,6 +23,7 @@ pub(super) struct Strikes<'p> {
     /// The swarm's fault kinds, each with the factor by which this seed favours it. A seed that
     /// nearly omits a kind, such as `kill`, finds the bugs that this kind would hide.
     kinds: Vec<(&'static FaultKind, u64)>,
+    processes: &'p [ProcessPattern],
 }
 
 /// The position of a fault in its chain.
@@ -58,7 +60,11 @@ impl<'p> Strikes<'p> {
             kinds: kinds.iter().map(|(kind, _)| kind.name).collect(),
             failpoints,
         };
-        Strikes { context, kinds }
+        Strikes {
+            context,
+            kinds,
+            processes: &plan.swarm_shape.processes.0,
+        }
     }
 
     /// Draws a fault on `target`. `subject` is the kind of host that the triggering event is about.
@@ -80,7 +86,11 @@ impl<'p> Strikes<'p> {
         }
         (0..ATTEMPTS).find_map(|_| {
             let kind = *pick_weighted(rng, &choices);
-            let strike = self.draw_kind(rng, kind, &target)?;
+            let mut strike = self.draw_kind(rng, kind, &target)?;
+            // The rest of a chain would wait for events that only a whole node causes.
+            if matches!(position, Position::Last) {
+                draw_process(&mut *strike.fault, self.processes, rng);
+            }
             let fault = &strike.fault;
             let fits_client = fault.takes_clients() && !kind.aim.needs_subset;
             (fault.least_nodes() <= self.context.nodes && (fits_client || !at_client))

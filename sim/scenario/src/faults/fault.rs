@@ -5,7 +5,7 @@ use super::family::Family;
 use crate::{
     effect::{ClusterView, Effect, Party},
     language::{Part, PlanRng, Visit, canonical},
-    target::{PlannedTarget, Target},
+    target::{PlannedTarget, ProcessScope, ProcessTarget, Target},
 };
 use serde_yaml::Value as Yaml;
 use std::{fmt::Debug, time::Duration};
@@ -53,6 +53,14 @@ pub trait Fault: Debug + Send + Sync {
     fn upgrades(&self) -> bool {
         false
     }
+
+    /// Returns the process to which the fault is limited on each of its nodes, if any.
+    fn process(&self) -> Option<ProcessScope> {
+        None
+    }
+
+    /// Limits a random fault to one process of each node, if its kind and target allow that.
+    fn limit_to(&mut self, _process: ProcessTarget) {}
 
     /// Returns whether the fault's targets stay down until all faults end.
     fn stays_down(&self) -> bool {

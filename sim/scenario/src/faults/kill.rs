@@ -4,8 +4,8 @@ use super::{Aim, Family, Kind, PlannedEffects, effects_for_each};
 use crate::{
     Service,
     effect::{ClusterView, Effect, Party, PowerLoss},
-    language::arguments,
-    target::Target,
+    language::{Check, arguments},
+    target::{ProcessScope, ProcessSignal, ProcessTarget, Target},
     values::Span,
 };
 use squall_history::SeededStream;
@@ -17,10 +17,32 @@ arguments! {
     pub(crate) struct Kill => PlannedKill, "a kill" {
         /// the nodes or clients to kill
         target: Target,
+        /// with a system file, the one process of each node to kill, by name or command line.
+        /// The node keeps running, unless `restart_after` is given to restart all of it
+        process: Option<ProcessTarget>,
+        /// with `process`, the signal to send
+        signal: ProcessSignal = ProcessSignal::Kill,
         /// whether to cut the host's power instead of sending SIGKILL
         power_loss: bool = false,
         /// the delay before the targets restart. If omitted, they stay down until all faults end
         restart_after: Option<Span>,
+    }
+    check check
+}
+
+fn check(kill: &Kill, check: &mut Check<'_>) {
+    ProcessTarget::check(kill.process.as_ref(), &kill.target, check);
+    if kill.process.is_some() && kill.power_loss {
+        check
+            .error(
+                "power_loss",
+                "a power loss cannot be limited to one process",
+            )
+            .help = Some("remove `power_loss` or `process`".to_string());
+    }
+    if kill.process.is_none() && kill.signal != ProcessSignal::Kill {
+        check.error("signal", "`signal` needs `process`").help =
+            Some("name a process, or use `stop` to signal a whole node".to_string());
     }
 }
 
@@ -57,13 +79,25 @@ impl Kind for Kill {
         };
         Kill {
             target,
+            process: None,
+            signal: ProcessSignal::Kill,
             power_loss: rng.ratio(2, 3),
             restart_after,
         }
     }
 
+    fn process(&self) -> Option<ProcessScope> {
+        ProcessScope::new(self.process.as_ref(), self.signal)
+    }
+
+    fn limit_to(&mut self, process: ProcessTarget) {
+        if !self.target.includes_clients() {
+            (self.process, self.power_loss, self.restart_after) = (Some(process), false, None);
+        }
+    }
+
     fn stays_down(&self) -> bool {
-        self.restart_after.is_none()
+        self.restart_after.is_none() && self.process.is_none()
     }
 }
 

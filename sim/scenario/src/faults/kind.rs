@@ -9,7 +9,7 @@ use crate::{
     Profile, Service,
     effect::{ClusterView, Effect, Party},
     language::{Alias, Arguments, Part, PlanRng, Value, Visit, canonical, is_consistent},
-    target::{NODE_COUNT, PlannedTarget, Target},
+    target::{NODE_COUNT, PlannedTarget, ProcessScope, ProcessTarget, Target},
 };
 use serde_yaml::{Mapping, Value as Yaml};
 use squall_history::SeededStream;
@@ -77,6 +77,14 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
     fn upgrades(&self) -> bool {
         false
     }
+
+    /// Returns the process to which the fault is limited on each of its nodes, if any.
+    fn process(&self) -> Option<ProcessScope> {
+        None
+    }
+
+    /// Limits a random fault to one process of each node, if its kind and target allow that.
+    fn limit_to(&mut self, _process: ProcessTarget) {}
 
     /// Returns whether the fault's targets stay down until all faults end.
     fn stays_down(&self) -> bool {
@@ -197,7 +205,15 @@ impl<K: Kind> Fault for K {
     }
 
     fn takes_clients(&self) -> bool {
-        K::TAKES_CLIENTS
+        K::TAKES_CLIENTS && Kind::process(self).is_none()
+    }
+
+    fn process(&self) -> Option<ProcessScope> {
+        Kind::process(self)
+    }
+
+    fn limit_to(&mut self, process: ProcessTarget) {
+        Kind::limit_to(self, process);
     }
 
     fn upgrades(&self) -> bool {

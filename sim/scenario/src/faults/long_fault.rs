@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     Capabilities,
-    target::{NodeTarget, PlannedTarget, Target},
+    target::{NodeTarget, PlannedTarget, ProcessSignal, Target},
     values::{Bytes, Span},
 };
 use squall_history::SeededStream;
@@ -52,11 +52,14 @@ pub(crate) fn draw(
         }),
         5 => Box::new(Kill {
             target: victim.clone(),
+            process: None,
+            signal: ProcessSignal::Kill,
             power_loss: true,
             restart_after: Some(duration),
         }),
         6 => Box::new(Pause {
             target: victim.clone(),
+            process: None,
             duration,
         }),
         7 | 8 => partition(Shape::Predefined(shape), Direction::Both),

@@ -103,6 +103,10 @@ pub(crate) const DEGRADATIONS: &[&str] = &[
     disk::Slow::NAME,
 ];
 
+/// The kinds that can be limited to one process.
+pub(crate) const ON_ONE_PROCESS: &[&str] =
+    &[kill::Kill::NAME, stop::Stop::NAME, pause::Pause::NAME];
+
 /// Returns the kind of fault with this name.
 pub fn find(name: &str) -> Option<&'static FaultKind> {
     REGISTRY.iter().find(|kind| kind.name == name)

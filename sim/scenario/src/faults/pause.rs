@@ -6,7 +6,7 @@ use crate::{
     Service,
     effect::{ClusterView, Effect},
     language::arguments,
-    target::Target,
+    target::{ProcessScope, ProcessSignal, ProcessTarget, Target},
     values::Span,
 };
 use squall_history::SeededStream;
@@ -18,9 +18,12 @@ arguments! {
     pub(crate) struct Pause => PlannedPause, "a pause" {
         /// the nodes or clients to suspend
         target: Target,
+        /// with a system file, the one process of each node to suspend, by name or command line
+        process: Option<ProcessTarget>,
         /// the length of the pause
         duration ["for"]: Span,
     }
+    check |pause, check| ProcessTarget::check(pause.process.as_ref(), &pause.target, check)
 }
 
 impl Kind for Pause {
@@ -30,6 +33,14 @@ impl Kind for Pause {
     const TAKES_CLIENTS: bool = true;
     const ENDS_PROCESSES: bool = false;
     const AIM: Aim = Aim::ISOLATION.weights([12, 12, 8]);
+
+    fn process(&self) -> Option<ProcessScope> {
+        ProcessScope::new(self.process.as_ref(), ProcessSignal::Kill)
+    }
+
+    fn limit_to(&mut self, process: ProcessTarget) {
+        self.process = Some(process).filter(|_| !self.target.includes_clients());
+    }
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let targets = [
@@ -43,6 +54,7 @@ impl Kind for Pause {
         ];
         Pause {
             target: rng.pick(&targets).clone(),
+            process: None,
             duration: Span::millis(50, 4_000),
         }
     }

@@ -8,7 +8,7 @@ use crate::{
     Service,
     effect::{ClusterView, Effect, Signal},
     language::{arguments, word_value},
-    target::NodeTarget,
+    target::{NodeTarget, ProcessScope, ProcessSignal, ProcessTarget},
     values::Span,
 };
 use squall_history::SeededStream;
@@ -21,6 +21,9 @@ arguments! {
     pub(crate) struct Stop => PlannedStop, "a stop" {
         /// the nodes to stop
         target: NodeTarget,
+        /// with a system file, the one process of each node to stop, by name or command line.
+        /// The node keeps running, unless `restart_after` is given to restart all of it
+        process: Option<ProcessTarget>,
         /// the signal to send. A process with no handler for the signal exits immediately
         signal: Signal = Signal::Terminate,
         /// the time allowed for the shutdown
@@ -44,14 +47,23 @@ impl Kind for Stop {
         let grace = *rng.pick(&[Span::millis(0, 100), Span::millis(100, 2_000)]);
         Stop {
             target: NodeTarget(target),
+            process: None,
             signal: Signal::Terminate,
             grace,
             restart_after: Some(Span::millis(0, 1_000)),
         }
     }
 
+    fn process(&self) -> Option<ProcessScope> {
+        ProcessScope::new(self.process.as_ref(), ProcessSignal::Kill)
+    }
+
+    fn limit_to(&mut self, process: ProcessTarget) {
+        (self.process, self.restart_after) = (Some(process), None);
+    }
+
     fn stays_down(&self) -> bool {
-        self.restart_after.is_none()
+        self.restart_after.is_none() && self.process.is_none()
     }
 }
 

@@ -4,6 +4,7 @@ use crate::{
     Decoder, Vocabulary,
     faults::{self, Family, Point},
     language::{Value, arguments, as_written, default_arguments, word_value, words},
+    target::ProcessPattern,
     values::{
         Probability, SampledSpan, Span, UniqueList, integer_range_schema, parse_integer_range,
     },
@@ -63,6 +64,9 @@ arguments! {
         /// two) extends the run by one fault that leaves a quorum connected. That fault lasts 5s
         /// longer than `quorum_writes.within`, or than `liveness.within` if the former is not set
         conditions: UniqueList<Condition>,
+        /// with a system file, patterns for processes that the service replaces by itself. Half of
+        /// the `kill`, `stop` and `pause` faults get one of them as their `process`
+        processes: UniqueList<ProcessPattern>,
     }
     check |args, check| {
         if args.fault_free.exceeds_90_percent() {

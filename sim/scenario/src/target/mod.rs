@@ -1,10 +1,13 @@
 //! Targets: the nodes and clients that a fault applies to.
 
 mod parties;
+mod process;
 mod resolve;
 mod role;
 mod syntax;
 
+pub(crate) use process::{ProcessPattern, ProcessSignal};
+pub use process::{ProcessScope, ProcessTarget};
 pub use resolve::{PlannedTarget, Target};
 pub use role::RoleTarget;
 pub(crate) use syntax::NODE_COUNT;

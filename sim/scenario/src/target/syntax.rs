@@ -165,8 +165,8 @@ impl Value for Target {
                         )
                     });
                     let binary = decoder.scope.profile.binary.clone();
-let roles = binary.iter().flat_map(|it| role_words(&it.roles));
-let all = Vec::from_iter(WORDS.iter().cloned().chain(holders).chain(roles));
+                    let roles = binary.iter().flat_map(|it| role_words(&it.roles));
+                    let all = Vec::from_iter(WORDS.iter().cloned().chain(holders).chain(roles));
                     let words: Vec<(&str, usize)> = all
                         .iter()
                         .enumerate()
@@ -178,7 +178,7 @@ let all = Vec::from_iter(WORDS.iter().cloned().chain(holders).chain(roles));
                     let Some(found) = decoder.word_of_service(node, "a target", &words, names)
                     else {
                         let error = decoder.mistakes.pop()?;
-return decoder.error(error.maybe_help(singular_hint(text)));
+                        return decoder.error(error.maybe_help(singular_hint(text)));
                     };
                     Some(all[found].1.clone())
                 }

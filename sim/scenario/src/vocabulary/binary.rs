@@ -26,6 +26,8 @@ pub struct BinarySystem {
     /// Maps an operation to the only kind of workload that sends it, if there is one. A script
     /// with such an operation is rejected if that workload is unsupported.
     pub workload_of: fn(&Op) -> Option<&'static str>,
+    /// Returns whether a fault's `process` pattern matches a text, or why the pattern is invalid.
+    pub is_match: fn(pattern: &str, text: &str) -> Result<bool, String>,
     /// The service-independent events that nodes cause by themselves, or report in their output.
     pub reported_events: Vec<Event>,
     /// The `cluster` settings that are passed to the binaries, among `heartbeat`,
@@ -61,6 +63,7 @@ impl BinarySystem {
             opt_in_faults: Vec::new(),
             unsupported_workloads: Vec::new(),
             workload_of: |_| None,
+            is_match: |pattern, text| Ok(text.contains(pattern)),
             reported_events: Vec::new(),
             settings: Vec::new(),
             has_election_range: false,

@@ -131,6 +131,9 @@ async fn supervise(
     scheduler.kernel.commands.is_program_a_command = options.is_command;
     scheduler.kernel.output.observer = options.observer;
     let listed = programs::Listed::new(scheduler);
+    if options.is_fault_target {
+        listed.expose_to_faults();
+    }
     let end = poll_fn(|cx| match ROLE.get() {
         Role::Ordinary | Role::Clone => listed.lock().poll(cx),
         Role::Template => Poll::Pending,

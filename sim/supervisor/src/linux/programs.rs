@@ -1,6 +1,7 @@
 //! The list of the programs that run in this thread's simulation.
 
 use super::{end::End, kernel::Kernel, scheduler::Scheduler};
+use squall_machine::{ProcessEntry, ProcessTable};
 use std::{
     cell::RefCell,
     sync::{Arc, Mutex, MutexGuard, PoisonError, Weak},
@@ -23,8 +24,40 @@ impl Listed {
         Listed(scheduler)
     }
 
+    pub(super) fn expose_to_faults(&self) {
+        let table = Table(Arc::downgrade(&self.0));
+        self.lock().kernel.process.set_process_table(table);
+    }
+
     pub(super) fn lock(&self) -> MutexGuard<'_, Scheduler> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// The processes of a program, for as long as it runs.
+struct Table(Weak<Mutex<Scheduler>>);
+
+impl Table {
+    /// Applies `action` to the program, unless it has ended. An error aborts the run.
+    fn with<T: Default>(&self, action: impl FnOnce(&mut Kernel) -> Result<T, End>) -> T {
+        let Some(program) = self.0.upgrade().map(Listed) else {
+            return T::default();
+        };
+        let kernel = &mut program.lock().kernel;
+        action(kernel).unwrap_or_else(|end| {
+            end.exit_or_abort(&kernel.process);
+            T::default()
+        })
+    }
+}
+
+impl ProcessTable for Table {
+    fn list(&self) -> Vec<ProcessEntry> {
+        self.with(|kernel| kernel.fault_targets())
+    }
+
+    fn signal(&self, pid: u32, signal: i32) -> bool {
+        self.with(|kernel| kernel.inject_signal(pid, signal))
     }
 }
 

@@ -100,7 +100,8 @@ impl Transport for GenericTransport {
 
     fn client_with_params(&self, context: ClientContext, params: &Params) -> Box<dyn Client> {
         if let Some(http) = &self.http {
-            return self.router(&context, HttpClient::new(http.clone(), &context));
+            let roles = Topology::current(&self.document).role_addresses();
+            return self.router(&context, HttpClient::new(http.clone(), roles, &context));
         }
         let (Some(launch), Some(client)) = (&self.program, &self.document.client) else {
             unreachable!("a system file with a generic protocol has `http` or `client`");

@@ -124,8 +124,12 @@ fn host_lines(process: &Process, program: &Program) -> String {
 }
 
 /// Returns the generated files by path.
-pub(super) fn files(process: &Process, ip: Ipv4Addr, program: &Program) -> BTreeMap<String, String> {
-let (hosts, cpus) = (host_lines(process, program), program.cpus);
+pub(super) fn files(
+    process: &Process,
+    ip: Ipv4Addr,
+    program: &Program,
+) -> BTreeMap<String, String> {
+    let (hosts, cpus) = (host_lines(process, program), program.cpus);
     let cpu_range = match cpus {
         1 => "0\n".to_string(),
         _ => format!("0-{}\n", cpus - 1),

@@ -5,6 +5,7 @@ mod clock;
 mod commands;
 mod delivery;
 mod family;
+mod faults;
 mod input;
 mod output;
 mod process;

@@ -31,6 +31,8 @@ const REDIRECTS_MAX: usize = 5;
 pub(super) struct HttpClient {
     http: Arc<Http>,
     net: SimNet,
+    /// The role and the address of each node, for redirects.
+    roles: Vec<(String, IpAddr)>,
     client: String,
     request_id: String,
     /// The connections that can be reused.
@@ -53,10 +55,15 @@ impl Reply {
 }
 
 impl HttpClient {
-    pub(super) fn new(http: Arc<Http>, context: &ClientContext) -> HttpClient {
+    pub(super) fn new(
+        http: Arc<Http>,
+        roles: Vec<(String, IpAddr)>,
+        context: &ClientContext,
+    ) -> HttpClient {
         HttpClient {
             http,
             net: context.net.clone(),
+            roles,
             client: ClientId(context.ordinal).to_string(),
             request_id: String::new(),
             idle: BTreeMap::new(),
@@ -195,7 +202,10 @@ impl HttpClient {
         };
         let ip = match host.trim_matches(['[', ']']).parse::<IpAddr>() {
             Ok(ip) => ip,
-            Err(_) => self.net.resolve(&host.to_ascii_lowercase())?,
+            Err(_) => match self.roles.iter().find(|it| it.0.eq_ignore_ascii_case(host)) {
+                Some((_, ip)) => *ip,
+                None => self.net.resolve(&host.to_ascii_lowercase())?,
+            },
         };
         let slash = if path.starts_with('/') { "" } else { "/" };
         let is_node = !ip.is_loopback() && !ip.is_unspecified();

@@ -1,0 +1,183 @@
+//! The choice of one process of a node, and the signals that it can be sent.
+
+use super::resolve::Target;
+use crate::{
+    Decoder, Vocabulary,
+    language::{Check, PlanRng, Value, arguments, as_text, words},
+    values::Number,
+    yaml::{Diagnostic, Kind, Node},
+};
+use serde_json::{Value as Json, json};
+use serde_yaml::Value as Yaml;
+
+/// The pattern that matches every process.
+const ANY: &str = "any";
+
+/// The largest position that is drawn. Every count of processes up to 10 divides it.
+const POSITION_MAX: u64 = 2_520;
+
+/// A regular expression for the name or the command line of a process.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct ProcessPattern(String);
+
+impl Value for ProcessPattern {
+    as_text!(
+        "a regular expression or `any`",
+        json!({ "type": "string", "minLength": 1 })
+    );
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let text = decoder.text(node, "a regular expression or `any`")?;
+        let binary = decoder.scope.profile.binary.as_ref();
+        let (message, help) = match binary.map(|it| (it.is_match)(text, "")) {
+            None | Some(Ok(false)) => return Some(ProcessPattern(text.to_string())),
+            Some(Ok(true)) => (
+                "this pattern matches even an empty name".to_string(),
+                "write `any` to choose among all processes",
+            ),
+            Some(Err(error)) => (
+                format!("invalid regular expression: {error}"),
+                "put it in single quotes, and escape punctuation with `\\`",
+            ),
+        };
+        decoder.error(Diagnostic::new(node.place, message).help(help))
+    }
+}
+
+arguments! {
+    /// One of the processes that match a pattern.
+    struct Choice, "`process`" {
+        /// the pattern for the process's name or current command line
+        matches: ProcessPattern,
+        /// the position among the matching processes, oldest first. It wraps around
+        nth: Option<Number<1, POSITION_MAX>>,
+    }
+}
+
+/// The process of a node to which a fault is limited.
+#[derive(Clone, Debug, PartialEq)]
+pub struct ProcessTarget(Choice);
+
+impl ProcessTarget {
+    /// Selects a random one of the processes that match.
+    pub(crate) fn new(matches: ProcessPattern) -> ProcessTarget {
+        ProcessTarget(Choice { matches, nth: None })
+    }
+
+    /// Returns the regular expression for the name or the command line, or `None` for any process.
+    pub fn pattern(&self) -> Option<&str> {
+        Some(self.0.matches.0.as_str()).filter(|text| *text != ANY)
+    }
+
+    /// Returns the planned choice among the `matching` processes, of which the oldest is first.
+    pub fn choose<'p, P>(&self, matching: &'p [P]) -> Option<&'p P> {
+        let index = self.0.nth.map_or(0, |nth| nth.0 as usize - 1);
+        matching.get(index.checked_rem(matching.len())?)
+    }
+
+    /// Reports a `process` on a target with clients.
+    pub(crate) fn check(process: Option<&Self>, target: &Target, check: &mut Check<'_>) {
+        if process.is_some() && target.includes_clients() {
+            let message = "`process` applies only to nodes, but the target includes clients";
+            check.error("process", message).help = Some("remove it, or target nodes".to_string());
+        }
+    }
+}
+
+impl Value for ProcessTarget {
+    type Planned = Self;
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        match node.kind {
+            Kind::Map(_) => Choice::read(decoder, node).map(ProcessTarget),
+            Kind::Scalar(_) | Kind::List(_) => {
+                ProcessPattern::read(decoder, node).map(ProcessTarget::new)
+            }
+        }
+    }
+
+    fn write(&self) -> Yaml {
+        match self.0.nth {
+            Some(_) => self.0.write(),
+            None => self.0.matches.write(),
+        }
+    }
+
+    fn form() -> String {
+        format!("a regular expression, `any` or {}", Choice::form())
+    }
+
+    fn schema(vocabulary: &Vocabulary) -> Json {
+        json!({ "anyOf": [ProcessPattern::schema(vocabulary), Choice::schema(vocabulary)] })
+    }
+
+    fn plan(&self, rng: &PlanRng) -> Self {
+        let mut planned = self.clone();
+        let draw = || Number(rng.stream().in_range(1..=POSITION_MAX));
+        planned.0.nth.get_or_insert_with(draw);
+        planned
+    }
+
+    fn planned(&self) -> Option<Self> {
+        self.0.nth.map(|_| self.clone())
+    }
+
+    fn unplanned(planned: &Self) -> Self {
+        planned.clone()
+    }
+}
+
+words! {
+    /// A signal for one process.
+    pub(crate) enum ProcessSignal, "a signal" {
+        /// SIGKILL.
+        Kill = "kill",
+        /// SIGTERM.
+        Terminate = "terminate",
+        /// SIGINT.
+        Interrupt = "interrupt",
+        /// SIGQUIT.
+        Quit = "quit",
+        /// SIGHUP.
+        Hangup = "hangup",
+        /// SIGUSR1.
+        User1 = "user1",
+        /// SIGUSR2.
+        User2 = "user2",
+    }
+}
+
+impl ProcessSignal {
+    /// Returns the signal's number and name on Linux.
+    pub(crate) fn on_linux(self) -> (i32, &'static str) {
+        match self {
+            ProcessSignal::Kill => (9, "SIGKILL"),
+            ProcessSignal::Terminate => (15, "SIGTERM"),
+            ProcessSignal::Interrupt => (2, "SIGINT"),
+            ProcessSignal::Quit => (3, "SIGQUIT"),
+            ProcessSignal::Hangup => (1, "SIGHUP"),
+            ProcessSignal::User1 => (10, "SIGUSR1"),
+            ProcessSignal::User2 => (12, "SIGUSR2"),
+        }
+    }
+}
+
+/// The meaning of the effects of a fault on one process. Its `Kill`, `Stop`, `Pause` and `Resume`
+/// are signals to that process, and its `Boot` restarts the whole node.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct ProcessScope {
+    /// The process.
+    pub target: ProcessTarget,
+    /// The number and the name of the signal that a `Kill` sends.
+    pub kill_signal: (i32, &'static str),
+}
+
+impl ProcessScope {
+    pub(crate) fn new(target: Option<&ProcessTarget>, signal: ProcessSignal) -> Option<Self> {
+        Some(ProcessScope {
+            target: target?.clone(),
+            kill_signal: signal.on_linux(),
+        })
+    }
+}
