@@ -3,6 +3,7 @@
 
 mod bytecode;
 mod generated;
+mod host_paths;
 mod locks;
 mod mappings;
 mod namespace;

@@ -4,7 +4,7 @@
 //! A symbolic link on the host appears as its target if the program cannot see that. Times, owners
 //! and inode numbers are replaced, so that two copies of an installation give the same run.
 
-use super::{bytecode, generated};
+use super::{bytecode, generated, host_paths::HostPaths};
 use crate::{
     layout::{Layout, below},
     linux::objects::{Device, Directory, Object, ReadOnlyFile, Status, errno_of},
@@ -14,6 +14,7 @@ use nix::errno::Errno;
 use squall_machine::Process;
 use std::{
     collections::{BTreeMap, BTreeSet},
+    ffi::OsString,
     fs::{self, File},
     net::Ipv4Addr,
     os::unix::fs::MetadataExt,
@@ -56,7 +57,8 @@ pub(crate) struct Outside {
     pub(crate) layout: Layout,
     generated: BTreeMap<String, String>,
     /// The inode numbers given out so far, by canonical path.
-    inodes: BTreeMap<PathBuf, u64>,
+    inodes: BTreeMap<OsString, u64>,
+    host_paths: HostPaths,
 }
 
 impl Outside {
@@ -65,6 +67,7 @@ impl Outside {
             layout: Layout::new(program),
             generated: generated::files(process, ip, program),
             inodes: BTreeMap::new(),
+            host_paths: HostPaths::default(),
         }
     }
 
@@ -83,8 +86,7 @@ impl Outside {
 
     fn find_on_host(&self, path: &str) -> Result<Entry, Errno> {
         let real = self.layout.host_path(path).ok_or(Errno::ENOENT)?;
-        let real = real.canonicalize().map_err(errno_of)?;
-        let metadata = real.metadata().map_err(errno_of)?;
+        let (real, metadata) = self.host_paths.resolve(&real).map_err(errno_of)?;
         let is_hidden =
             HIDDEN_DIRS.iter().any(|dir| real.starts_with(dir)) && !real.starts_with("/dev/shm");
         if is_hidden
@@ -131,7 +133,7 @@ impl Outside {
     /// Returns the inode number of the file whose canonical path is `key`.
     pub(crate) fn inode(&mut self, key: &Path) -> u64 {
         let next = 16 + self.inodes.len() as u64;
-        *self.inodes.entry(key.to_path_buf()).or_insert(next)
+        *self.inodes.entry(key.into()).or_insert(next)
     }
 
     /// Returns the target of the symbolic link at `path`. The host's links are included only if
