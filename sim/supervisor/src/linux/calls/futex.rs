@@ -26,11 +26,10 @@ fn shared_position(k: &Kernel, pid: u32, address: u64) -> Result<Option<(u64, u6
     let regions = k.processes[&pid]
         .tracee
         .memory
-        .regions()
+        .regions_in(address..address + 1)
         .map_err(End::failed("list mappings"))?;
     let region = regions
-        .iter()
-        .find(|region| (region.start..region.end).contains(&address))
+        .first()
         .filter(|region| region.permissions.ends_with('s'));
     Ok(region.map(|region| (region.inode, region.offset + address - region.start)))
 }

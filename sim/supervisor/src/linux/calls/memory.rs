@@ -103,12 +103,9 @@ pub(super) fn msync(k: &mut Kernel, start: Ptr, len: u64, flags: Flags) -> Reply
         if result != 0 || len == 0 || !flags.has(libc::MS_SYNC) {
             return Ok(result);
         }
-        let (mut regions, mappings) = (
-            k.memory().regions().map_err(End::failed("list mappings"))?,
-            k.mappings(),
-        );
-        let end = start.0.saturating_add(len);
-        regions.retain(|region| region.start < end && start.0 < region.end);
+        let (end, mappings) = (start.0.saturating_add(len), k.mappings());
+        let regions = k.memory().regions_in(start.0..end);
+        let mut regions = regions.map_err(End::failed("list mappings"))?;
         regions.retain(|region| region.permissions.ends_with('s'));
         let ranges = Vec::from_iter(regions.iter().filter_map(|region| {
             let offset = |address: u64| {

@@ -24,8 +24,8 @@ use std::{
 /// from when they are found.
 const SCAN_INTERVAL: u64 = 5_000_000_000;
 
-/// The most bytes of a mirror that are compared at once.
-const CHUNK: u64 = 1 << 20;
+/// The most bytes of a mirror that are compared at once. They should fit in the CPU's cache.
+const CHUNK: u64 = 128 << 10;
 
 struct Mirror {
     source: DataFile,
@@ -76,26 +76,29 @@ impl Mirror {
     }
 
     fn copy_stores(&self, mut bytes: Range<u64>) -> io::Result<()> {
+        let mut buffer = Vec::new();
         while !bytes.is_empty() {
+            // A search for the next hole would visit every page up to it, even beyond the range.
             let start = match lseek(&self.memfd, bytes.start as i64, Whence::SeekData) {
                 Err(Errno::ENXIO) => break,
-                start => start?,
+                start => start? as u64,
             };
-            let end = bytes
-                .end
-                .min(lseek(&self.memfd, start, Whence::SeekHole)? as u64);
-            for offset in (start as u64..end).step_by(CHUNK as usize) {
-                self.copy_chunk(offset, CHUNK.min(end - offset))?;
-            }
-            bytes.start = end;
+            buffer.resize(CHUNK.min(bytes.end.saturating_sub(start)) as usize, 0);
+            let len = self.memfd.read_at(&mut buffer, start)?;
+            self.copy_chunk(start, &buffer[..len])?;
+            bytes.start = start + len as u64;
         }
         Ok(())
     }
 
-    fn copy_chunk(&self, start: u64, len: u64) -> io::Result<()> {
-        let mut mapped = vec![0; len as usize];
-        self.memfd.read_exact_at(&mut mapped, start)?;
+    fn copy_chunk(&self, start: u64, mapped: &[u8]) -> io::Result<()> {
         let changed: Vec<(usize, &[u8])> = self.source.file.with_cache(|cached, _| {
+            if cached
+                .get(start as usize..)
+                .is_some_and(|rest| rest.starts_with(mapped))
+            {
+                return Vec::new();
+            }
             let sectors = (start as usize..)
                 .step_by(SECTOR)
                 .zip(mapped.chunks(SECTOR));

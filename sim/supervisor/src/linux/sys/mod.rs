@@ -8,6 +8,7 @@ pub(crate) mod cores;
 pub(crate) mod faulting;
 pub(crate) mod fork;
 pub(crate) mod limits;
+pub(crate) mod maps;
 pub(crate) mod pages;
 pub(crate) mod plain;
 pub(crate) mod spawn;

@@ -2,7 +2,7 @@
 
 use crate::linux::{
     abi::{Encoded, Ptr, Text},
-    sys::{pages::PAGE, plain::Plain},
+    sys::{maps::next_mapping, pages::PAGE, plain::Plain},
 };
 use nix::{
     errno::Errno,
@@ -11,7 +11,9 @@ use nix::{
 };
 use std::{
     collections::BTreeMap,
+    fs::File,
     io::{self, IoSlice, IoSliceMut},
+    ops::Range,
     sync::{Mutex, MutexGuard},
 };
 
@@ -20,6 +22,9 @@ const TRANSFER_MAX: usize = 0x7fff_f000;
 
 /// The length in bytes of an excerpt of data, which is enough for any socket address.
 const EXCERPT_MAX: usize = size_of::<libc::sockaddr_storage>();
+
+/// The bytes of a string that are read first, which is enough for most paths.
+const SHORT_STRING: usize = 256;
 
 /// The first bytes that a system call has read or written at each address. Strings are complete.
 pub(crate) type Excerpts = BTreeMap<u64, Vec<u8>>;
@@ -57,6 +62,7 @@ impl Buffers {
 }
 
 /// One line of `/proc/PID/maps`.
+#[derive(Debug, PartialEq, Eq)]
 pub(crate) struct Region {
     pub(crate) start: u64,
     pub(crate) end: u64,
@@ -223,6 +229,11 @@ impl Memory {
             // A read must not cross into the next page, which may not be mapped.
             let base = address.element(text.len()).0;
             let len = ((PAGE - base % PAGE) as usize).min(limit - text.len());
+            let len = if text.is_empty() {
+                len.min(SHORT_STRING)
+            } else {
+                len
+            };
             let mut chunk = vec![0; len];
             self.fill(&Buffers::single(base, len as u64).0, &mut chunk)?;
             let end = chunk.iter().position(|byte| *byte == 0);
@@ -295,5 +306,55 @@ impl Memory {
         let maps = std::fs::read(format!("/proc/{}/maps", self.pid))?;
         let maps = String::from_utf8_lossy(&maps);
         Ok(maps.lines().filter_map(Region::parse).collect())
+    }
+
+    /// Returns the mappings that overlap `addresses`, which must not be empty.
+    pub(crate) fn regions_in(&self, addresses: Range<u64>) -> io::Result<Vec<Region>> {
+        self.query_regions(addresses.clone())
+            .or_else(|_| self.filter_regions(addresses))
+    }
+
+    fn filter_regions(&self, addresses: Range<u64>) -> io::Result<Vec<Region>> {
+        let mut regions = self.regions()?;
+        regions.retain(|region| region.start < addresses.end && addresses.start < region.end);
+        Ok(regions)
+    }
+
+    fn query_regions(&self, mut addresses: Range<u64>) -> io::Result<Vec<Region>> {
+        let maps = File::open(format!("/proc/{}/maps", self.pid))?;
+        let mut regions = Vec::new();
+        while !addresses.is_empty()
+            && let Some((found, name)) = next_mapping(&maps, addresses.start)?
+            && found.start < addresses.end
+        {
+            addresses.start = found.end;
+            regions.push(Region {
+                start: found.start,
+                end: found.end,
+                permissions: found.permissions(),
+                offset: found.offset,
+                inode: found.inode,
+                name: name.split_whitespace().next().unwrap_or_default().into(),
+            });
+        }
+        Ok(regions)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::linux::sys::pages::{SharedPages, Word};
+
+    #[test]
+    fn queried_regions_equal_the_listed_ones() {
+        let (memory, pages) = (Memory::new(Pid::this()), SharedPages::new(&[]).unwrap());
+        let shared = pages.word(Word::Time).as_ptr() as u64;
+        let constant = "text".as_ptr() as u64;
+        for (address, count) in [(0, 0), (shared, 1), (constant, 1)] {
+            let listed = memory.filter_regions(address..address + 1).unwrap();
+            assert_eq!(listed.len(), count);
+            assert_eq!(memory.regions_in(address..address + 1).unwrap(), listed);
+        }
     }
 }
