@@ -193,6 +193,7 @@ impl FileTable {
                             {
                                 socket.transport.edges().count_for_readers()
                             }
+                            Object::Socket(socket) => socket.transport.edges().count(),
                             _ => self.edges(file),
                         });
                 if edges.is_some() && edges == interest.edges_seen {

@@ -107,6 +107,33 @@ pub(crate) fn resume(tid: Pid, how: Resume, signal: i32) -> Result<(), Errno> {
     unsafe { request(code as _, tid, 0, signal as usize) }
 }
 
+/// The kernel's `ptrace_syscall_info` at an [`Event::Seccomp`].
+#[derive(Default)]
+#[repr(C)]
+pub(crate) struct TrappedCall {
+    header: u64,
+    pub(crate) instruction_pointer: u64,
+    stack_pointer: u64,
+    pub(crate) number: u64,
+    pub(crate) args: [u64; 6],
+}
+
+/// Returns the call of a thread that has stopped with [`Event::Seccomp`].
+pub(crate) fn trapped_call(tid: Pid) -> Result<TrappedCall, Errno> {
+    const PTRACE_GET_SYSCALL_INFO: u32 = 0x420e;
+    let (mut call, size) = (TrappedCall::default(), size_of::<TrappedCall>());
+    // SAFETY: the request writes at most `size` bytes to `call`.
+    unsafe { request(PTRACE_GET_SYSCALL_INFO, tid, size, &raw mut call as usize) }?;
+    Ok(call)
+}
+
+/// Sets one register of a stopped thread, such as [`libc::RAX`].
+pub(crate) fn set_register(tid: Pid, register: i32, value: u64) -> Result<(), Errno> {
+    let offset = 8 * register as usize;
+    // SAFETY: the request takes a number as its data.
+    unsafe { request(libc::PTRACE_POKEUSER as _, tid, offset, value as usize) }
+}
+
 /// Sends `signal` to one thread of the process `pid`.
 pub(crate) fn send_signal(pid: Pid, tid: Pid, signal: i32) -> Result<(), Errno> {
     // SAFETY: `tgkill` takes no pointers.

@@ -8,26 +8,56 @@ use std::sync::LazyLock;
 
 const VALID: &str = "the seccomp filter must be valid";
 
-/// Returns a rule that matches if the bits `mask` of argument `index` equal `value`.
-fn bits_equal(index: u8, mask: i32, value: i32) -> Vec<SeccompRule> {
-    let compare = SeccompCmpOp::MaskedEq(mask as u64);
-    let condition = SeccompCondition::new(index, SeccompCmpArgLen::Dword, compare, value as u64);
-    vec![SeccompRule::new(vec![condition.expect(VALID)]).expect(VALID)]
+/// The condition that the bits `mask` of a call's argument number `index` equal `value`.
+#[derive(Clone, Copy)]
+struct Bits {
+    index: u8,
+    mask: i32,
+    value: i32,
 }
 
-/// The filter. The calls that it lets through affect only the program's own memory and signal
-/// frames, and their results are the same in every run.
+impl Bits {
+    fn rule(self) -> SeccompRule {
+        let (compare, value) = (SeccompCmpOp::MaskedEq(self.mask as u64), self.value as u64);
+        let condition = SeccompCondition::new(self.index, SeccompCmpArgLen::Dword, compare, value);
+        SeccompRule::new(vec![condition.expect(VALID)]).expect(VALID)
+    }
+}
+
+/// Huge and locked pages are excluded, because they depend on the host.
+const ANONYMOUS: Bits = Bits {
+    index: 3,
+    mask: libc::MAP_ANONYMOUS | libc::MAP_HUGETLB | libc::MAP_LOCKED,
+    value: libc::MAP_ANONYMOUS,
+};
+
+const NOT_WRITABLE: Bits = Bits {
+    index: 2,
+    mask: libc::PROT_WRITE,
+    value: 0,
+};
+
+/// The calls that reach the kernel. They affect only the program's own memory and signal frames,
+/// and their results are the same in every run.
+const ALLOWED: [(i64, Option<Bits>); 6] = [
+    (libc::SYS_brk, None),
+    (libc::SYS_mmap, Some(ANONYMOUS)),
+    (libc::SYS_mprotect, Some(NOT_WRITABLE)),
+    (libc::SYS_munmap, None),
+    (libc::SYS_rt_sigreturn, None),
+    (libc::SYS_sigaltstack, None),
+];
+
+/// Returns whether the filter stops a thread before this call.
+pub(super) fn traps(number: i64, args: [u64; 6]) -> bool {
+    let holds = |bits: Bits| args[usize::from(bits.index)] as i32 & bits.mask == bits.value;
+    !ALLOWED
+        .iter()
+        .any(|(allowed, bits)| *allowed == number && bits.is_none_or(holds))
+}
+
 pub(super) static FILTER: LazyLock<BpfProgram> = LazyLock::new(|| {
-    let host_dependent = libc::MAP_HUGETLB | libc::MAP_LOCKED;
-    let anonymous = bits_equal(3, libc::MAP_ANONYMOUS | host_dependent, libc::MAP_ANONYMOUS);
-    let allowed = [
-        (libc::SYS_brk, vec![]),
-        (libc::SYS_mmap, anonymous),
-        (libc::SYS_mprotect, bits_equal(2, libc::PROT_WRITE, 0)),
-        (libc::SYS_munmap, vec![]),
-        (libc::SYS_rt_sigreturn, vec![]),
-        (libc::SYS_sigaltstack, vec![]),
-    ];
+    let allowed = ALLOWED.map(|(number, bits)| (number, Vec::from_iter(bits.map(Bits::rule))));
     let (trap, allow) = (SeccompAction::Trace(0), SeccompAction::Allow);
     let filter = SeccompFilter::new(allowed.into(), trap, allow, TargetArch::x86_64);
     filter.expect(VALID).try_into().expect(VALID)

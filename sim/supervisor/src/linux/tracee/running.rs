@@ -102,8 +102,7 @@ impl Tracee {
             }
             match event {
                 Event::Seccomp => {
-                    thread.load_registers()?;
-                    thread.is_before_call = true;
+                    thread.load_call()?;
                     if thread.call().0 != libc::SYS_mremap as u64 {
                         return Ok(Trap::Call);
                     }

@@ -231,7 +231,9 @@ impl Launch<'_> {
                 libc::AT_MINSIGSTKSZ => SIGNAL_STACK_MIN,
                 _ => value,
             };
-            tracee.memory.set(Ptr::new(address + 8), replacement)?;
+            if replacement != value {
+                tracee.memory.set(Ptr::new(address + 8), replacement)?;
+            }
             address += 16;
         }
     }

@@ -1,6 +1,6 @@
 //! A stopped thread: its registers, and the system calls that the supervisor makes in it.
 
-use super::{host_limits, vdso};
+use super::{filter, host_limits, vdso};
 use crate::linux::{
     end::End,
     sys::trace::{self, Event, Resume, SignalInfo},
@@ -26,6 +26,9 @@ pub(crate) struct TracedThread {
     pub(super) tid: Pid,
     /// The registers at the last stop.
     pub(super) regs: user_regs_struct,
+    /// False if only `rip` and the call's number and arguments are current in `regs`. Most calls need
+    /// no others, and the kernel is slow to copy them all.
+    has_all_registers: bool,
     /// True if the thread is stopped before a system call that the kernel has not yet executed.
     pub(super) is_before_call: bool,
     /// The thread that the last executed call created.
@@ -81,6 +84,7 @@ impl TracedThread {
         Ok(TracedThread {
             tid,
             regs: ptrace::getregs(tid).map_err(End::failed("read registers"))?,
+            has_all_registers: true,
             is_before_call: false,
             child: None,
             mask_after_handler: None,
@@ -91,10 +95,29 @@ impl TracedThread {
 
     pub(super) fn load_registers(&mut self) -> Result<(), End> {
         self.regs = ptrace::getregs(self.tid).map_err(End::failed("read registers"))?;
+        self.has_all_registers = true;
         Ok(())
     }
 
+    /// Reads the call of a thread that the filter has stopped.
+    pub(super) fn load_call(&mut self) -> Result<(), End> {
+        let call = trace::trapped_call(self.tid).map_err(End::failed("read a system call"))?;
+        let regs = &mut self.regs;
+        (regs.orig_rax, regs.rip) = (call.number, call.instruction_pointer);
+        [regs.rdi, regs.rsi, regs.rdx, regs.r10, regs.r8, regs.r9] = call.args;
+        (self.is_before_call, self.has_all_registers) = (true, false);
+        Ok(())
+    }
+
+    fn load_missing_registers(&mut self) -> Result<(), End> {
+        match self.has_all_registers {
+            true => Ok(()),
+            false => self.load_registers(),
+        }
+    }
+
     pub(super) fn store_registers(&self) -> Result<(), End> {
+        assert!(self.has_all_registers, "the registers must be loaded");
         ptrace::setregs(self.tid, self.regs).map_err(End::failed("set registers"))
     }
 
@@ -116,11 +139,17 @@ impl TracedThread {
     /// Makes the trapped system call return `result`.
     pub(crate) fn finish_call(&mut self, result: i64) -> Result<(), End> {
         (self.regs.rax, self.regs.orig_rax) = (result as u64, NO_CALL);
-        self.store_registers()
+        if self.has_all_registers {
+            return self.store_registers();
+        }
+        trace::set_register(self.tid, libc::ORIG_RAX, NO_CALL)
+            .and_then(|()| trace::set_register(self.tid, libc::RAX, result as u64))
+            .map_err(End::failed("set registers"))
     }
 
     /// Makes the thread repeat the trapped system call when it is resumed, after any signal handler.
     pub(crate) fn restart_call(&mut self) -> Result<(), End> {
+        self.load_missing_registers()?;
         self.regs.rip -= SYSCALL_LEN;
         self.finish_call(self.regs.orig_rax as i64)
     }
@@ -128,6 +157,7 @@ impl TracedThread {
     /// Executes a real system call in a thread that is stopped in a trapped call, and returns the
     /// raw result. The trapped call must still be finished.
     pub(crate) fn execute(&mut self, number: i64, args: [u64; 6]) -> Result<i64, End> {
+        self.load_missing_registers()?;
         let mut regs = self.regs;
         [regs.rdi, regs.rsi, regs.rdx, regs.r10, regs.r8, regs.r9] = args;
         let mut is_inside = std::mem::take(&mut self.is_before_call);
@@ -139,15 +169,20 @@ impl TracedThread {
         }
         ptrace::setregs(self.tid, regs).map_err(End::failed("set registers"))?;
         loop {
-            self.resume(Resume::ToSyscall, 0)?;
+            // A call that the filter traps needs no second stop at its entry.
+            let how = match !is_inside && filter::traps(number, args) {
+                true => Resume::Continue,
+                false => Resume::ToSyscall,
+            };
+            self.resume(how, 0)?;
             match next_event(self.tid)? {
                 Event::SyscallBoundary if is_inside => break,
-                Event::SyscallBoundary => is_inside = true,
+                Event::SyscallBoundary | Event::Seccomp => is_inside = true,
                 Event::Clone => {
                     let child = ptrace::getevent(self.tid).map_err(End::failed("find a child"))?;
                     self.child = Some(Pid::from_raw(child as i32));
                 }
-                Event::Seccomp | Event::Interrupted | Event::Signal(_) => {}
+                Event::Interrupted | Event::Signal(_) => {}
                 other => return Err(unexpected(other)),
             }
         }
