@@ -12,5 +12,6 @@ squall bench checker
 .ci/in-turns 'squall run scenarios/smoke/first.yaml >/dev/null' 'squall run scenarios/smoke/first.yaml >/dev/null'
 .ci/explained "$squall" scenarios/canary/stale-read.yaml
 fetch_etcd
+.ci/native-etcd "$squall" "$SQUALL_ETCD_34" --rounds 1 --seconds 2
 build_release_server
 .ci/beside-etcd "$(dirname "$node")" "$SQUALL_ETCD_35/etcd" --rounds 1 --seconds 1 --no-failover
