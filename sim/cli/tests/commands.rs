@@ -8,6 +8,7 @@ mod binary_reports;
 mod budgets;
 mod check;
 mod cli;
+mod clones;
 mod compat;
 mod determinism;
 mod docs;

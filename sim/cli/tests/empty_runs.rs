@@ -11,10 +11,10 @@ const LOAD: &str = "workloads: [register: { clients: 1, keys: 1, think: 200ms }]
 const RESTART: &str = "faults: [{ at: 1s, kill: { target: { role: b }, restart_after: 10ms } }]\n";
 
 /// A directory with the program `register.c`.
-struct Project(TempDir);
+pub struct Project(TempDir);
 
 impl Project {
-    fn new() -> Project {
+    pub fn new() -> Project {
         let project = Project(tempfile::tempdir().unwrap());
         project.write("register.c", include_str!("empty_runs/register.c"));
         let mut cc = Command::new("cc");
@@ -24,11 +24,15 @@ impl Project {
         project
     }
 
-    fn write(&self, file: &str, text: &str) {
+    pub fn path(&self) -> &std::path::Path {
+        self.0.path()
+    }
+
+    pub fn write(&self, file: &str, text: &str) {
         fs::write(self.0.path().join(file), text).unwrap();
     }
 
-    fn system(&self, keys: &str) {
+    pub fn system(&self, keys: &str) {
         let start = "format: 1\nname: r\nbinary: ./register\nports: { client: 80 }\nprotocol: http\n\
             http: { register: { read: 'GET /{key}', write: { method: PUT, path: '/{key}={value}', \
             body: '' } } }";
@@ -42,7 +46,7 @@ impl Project {
         ));
     }
 
-    fn scenario(&self, seconds: u32, keys: &[&str]) {
+    pub fn scenario(&self, seconds: u32, keys: &[&str]) {
         let keys = keys.concat();
         self.write(
             "s.yaml",

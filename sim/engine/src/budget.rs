@@ -3,24 +3,40 @@
 //! The time comes from the kernel's totals for this process and its children, as `time` reports it.
 //! It therefore includes planning, saving, worker processes and supervised programs.
 
-use crate::clock::unix_ms;
+use crate::{clock::unix_ms, supervise::children_cpu_time};
 use std::{
-    sync::atomic::{AtomicBool, Ordering},
+    sync::atomic::{AtomicBool, AtomicU64, Ordering},
     time::Duration,
 };
 
-/// Returns the CPU-seconds of this process and of all descendants that have been waited for.
+/// The CPU-milliseconds of the programs that are kept for cloning. The kernel's totals omit them.
+static IDLE_PROGRAMS_MS: AtomicU64 = AtomicU64::new(0);
+
+/// Returns the CPU-seconds of this process, of all descendants that have been waited for, and of the
+/// programs that are kept for cloning.
 pub fn process_cpu_s() -> f64 {
+    let idle = Duration::from_millis(IDLE_PROGRAMS_MS.load(Ordering::Relaxed));
+    let own = cpu_time::ProcessTime::now().as_duration();
+    (own + idle + rusage_cpu(libc::RUSAGE_CHILDREN)).as_secs_f64()
+}
+
+/// Updates the CPU time of the programs that are kept for cloning.
+pub(crate) fn note_idle_programs() {
+    let total = children_cpu_time(std::process::id());
+    IDLE_PROGRAMS_MS.store(total.as_millis() as u64, Ordering::Relaxed);
+}
+
+/// Returns the CPU time that `getrusage` reports. Unlike clocks, it is real inside a simulation.
+pub(crate) fn rusage_cpu(who: libc::c_int) -> Duration {
     // SAFETY: `rusage` holds only integers, so zeros are valid, and the call only writes to it.
     #[allow(unsafe_code, reason = "rustix has no `getrusage`")]
-    let children = unsafe {
+    let usage = unsafe {
         let mut usage: libc::rusage = std::mem::zeroed();
-        libc::getrusage(libc::RUSAGE_CHILDREN, &mut usage);
+        libc::getrusage(who, &mut usage);
         usage
     };
-    let seconds = |time: libc::timeval| time.tv_sec as f64 + time.tv_usec as f64 / 1e6;
-    let own = cpu_time::ProcessTime::now().as_duration();
-    own.as_secs_f64() + seconds(children.ru_utime) + seconds(children.ru_stime)
+    let micros = |time: libc::timeval| time.tv_sec as u64 * 1_000_000 + time.tv_usec as u64;
+    Duration::from_micros(micros(usage.ru_utime) + micros(usage.ru_stime))
 }
 
 /// Rounds CPU-seconds to the milliseconds that records store.

@@ -50,6 +50,7 @@ pub mod build_info;
 pub mod bundle;
 pub mod check;
 pub mod clock;
+mod clones;
 mod environment;
 mod error;
 mod exit_code;

@@ -34,5 +34,5 @@ pub use rerun::{isolated_history, recheck};
 pub(crate) use seeds::SeedJob;
 pub use seeds::{SeedFinding, SeedsEvent, SeedsOptions, SeedsOutcome, run_seeds};
 pub use single::{CheckedRun, run_once, run_traced, run_until};
-pub(crate) use single::{has_violation, run_with_overrides};
+pub(crate) use single::{differs_from_clone, has_violation, run_in_clone, run_with_overrides};
 pub use squall_machine::Heartbeat;

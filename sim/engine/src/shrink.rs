@@ -21,7 +21,7 @@ use crate::{
     regression::header::{RATE, SHRUNK, VIOLATION},
     run::Recording,
     scenario::load_plan,
-    violation::{Failure, Selection, Violation, find_failure, saved_target, timing_seed},
+    violation::{Failure, Selection, Target, Violation, find_failure, saved_target, timing_seed},
 };
 use candidate_errors::CandidateErrors;
 use oracle::TrialOracle;
@@ -219,10 +219,8 @@ pub(crate) fn shrink_within(
     let write = |rate: String| write_plan(&shrunk, &failure, &rate, &out);
     // The plan is written at once, in case the process is killed during the remaining runs.
     write(describe_rate(None, 0))?;
-    let saving = match options.out {
-        Some(_) => Ok(false),
-        None => save_run(&shrunk, &saved.shrunk_run(), systems, budget),
-    };
+    let run_dir = options.out.is_none().then(|| saved.shrunk_run());
+    let saving = save_run(&shrunk, &target, run_dir, systems, budget);
     let seeds: Vec<u64> = (1..=VALIDATION_SEEDS).map(timing_seed).collect();
     let results = oracle.validate(&shrunk, &seeds);
     let reproductions = (!budget.is_cancelled()).then(|| results.iter().filter(|r| **r).count());
@@ -260,23 +258,31 @@ fn write_plan(shrunk: &Plan, failure: &Failure, rate: &str, out: &Path) -> Resul
         .map_err(Error::io(out))
 }
 
-/// Saves a run of the shrunk plan if the budget allows, and returns whether it did.
+/// Runs the shrunk plan from scratch, and returns whether it did. The run is saved in `saved` if the
+/// budget allows. A result of clones is confirmed in any case.
 fn save_run(
     shrunk: &Plan,
-    target: &SavedRun,
+    target: &Target,
+    saved: Option<SavedRun>,
     systems: &Systems,
     budget: Budget<'_>,
 ) -> Result<bool, Error> {
     // The run of an earlier result would not match the new plan.
-    if target.plan_path().exists() {
-        fs::remove_dir_all(target.dir()).map_err(Error::io(target.dir()))?;
+    if let Some(saved) = saved.as_ref().filter(|saved| saved.plan_path().exists()) {
+        fs::remove_dir_all(saved.dir()).map_err(Error::io(saved.dir()))?;
     }
-    if budget.is_spent() {
+    if !shrunk.has_setup_phase() && (saved.is_none() || budget.is_spent()) {
         return Ok(false);
     }
-    match SaveTracedJob(target.dir().into()).run_cancellable(shrunk, systems, budget.cancel) {
+    let job = SaveTracedJob(saved.map(|saved| saved.dir().into()), target.clone());
+    match job.run_cancellable(shrunk, systems, budget.cancel) {
         Err(Error::Interrupted) => Ok(false),
-        result => result.map(|()| true),
+        Ok(false) if shrunk.has_setup_phase() => Err(Error::NonDeterminism(
+            "the shrunk plan failed in a clone, but not from scratch. Set SQUALL_CLONES=0 and \
+             shrink again"
+                .to_string(),
+        )),
+        result => result.map(|_| true),
     }
 }
 
@@ -316,18 +322,21 @@ fn describe_size(size: &PlanSize) -> String {
 }
 
 /// A job that runs a plan and saves the run in the given directory, including the messages sent
-/// during the final [`TRACE_WINDOW`].
+/// during the final [`TRACE_WINDOW`]. It returns whether the run has the violation.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct SaveTracedJob(OsString);
+pub(crate) struct SaveTracedJob(Option<OsString>, Target);
 
 impl Job for SaveTracedJob {
     const NAME: &'static str = "save-traced";
-    type Output = ();
+    type Output = bool;
 
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<(), Error> {
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
         let from = SimTime(0) + plan.duration.saturating_sub(TRACE_WINDOW);
         let recording = Recording::new(plan, systems)?;
         let checked = recording.run_traced(plan, (from, SimTime::MAX), systems)?;
-        save_recorded_to(plan, None, &checked, &recording, Path::new(&self.0)).map(drop)
+        if let Some(dir) = &self.0 {
+            save_recorded_to(plan, None, &checked, &recording, Path::new(dir))?;
+        }
+        Ok(self.1.find(&checked).is_some())
     }
 }

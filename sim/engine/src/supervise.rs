@@ -2,7 +2,7 @@
 
 mod usage;
 
-pub(crate) use usage::resident_bytes;
+pub(crate) use usage::{children_cpu_time, resident_bytes};
 
 use std::{
     io::{self, Read},
@@ -14,7 +14,7 @@ use std::{
     },
     time::Duration,
 };
-use usage::{children, cpu_time, exceeds_memory};
+use usage::{cpu_time, descendants, exceeds_memory};
 
 /// The interval at which a child's limits are checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -151,7 +151,7 @@ pub(crate) fn enforce_limits(
     let (mut programs, mut listed_at) = (Vec::new(), Duration::ZERO);
     while !finished.load(Ordering::Relaxed) {
         if waited >= listed_at + LIST_INTERVAL {
-            (programs, listed_at) = (pid().map(children).unwrap_or_default(), waited);
+            (programs, listed_at) = (pid().map(descendants).unwrap_or_default(), waited);
         }
         if let Some(total) = pid().and_then(cpu_time) {
             cpu = total.saturating_sub(*cpu_at_start.get_or_insert(total));
@@ -166,8 +166,7 @@ pub(crate) fn enforce_limits(
             None
         };
         if reason.is_some() {
-            let programs = pid().into_iter().flat_map(children);
-            cpu += programs.filter_map(cpu_time).sum::<Duration>();
+            cpu += pid().map(children_cpu_time).unwrap_or_default();
             return (reason.filter(|_| kill()), cpu);
         }
         std::thread::park_timeout(POLL_INTERVAL);

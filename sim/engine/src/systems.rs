@@ -1,6 +1,6 @@
 //! The registry of systems under test.
 
-use crate::{Error, history};
+use crate::{Error, clones::Clones, history};
 use squall_history::{History, ReadError};
 use squall_run::{Pack, service};
 use squall_scenario::{BinarySystem, Vocabulary};
@@ -8,12 +8,22 @@ use std::{path::Path, sync::Arc};
 
 /// The registry of systems that scenarios can test. Each system is represented by a [`Pack`].
 #[derive(Clone)]
-pub struct Systems(Vec<Arc<dyn Pack>>);
+pub struct Systems(Vec<Arc<dyn Pack>>, Arc<Clones>);
 
 impl Systems {
     /// Creates a registry that contains the given systems.
     pub fn new(packs: Vec<Arc<dyn Pack>>) -> Systems {
-        Systems(packs)
+        Systems(packs, Arc::default())
+    }
+
+    /// Registers a function that receives the reason if runs cannot be cloned after their setup
+    /// phase, so that each has to repeat it. Only the first function is kept.
+    pub fn on_cloning_disabled(&self, report: fn(&str)) {
+        _ = self.1.on_disabled.set(report);
+    }
+
+    pub(crate) fn clones(&self) -> &Clones {
+        &self.1
     }
 
     /// Returns all systems, in the order in which they were registered.

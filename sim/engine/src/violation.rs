@@ -289,7 +289,7 @@ pub(crate) fn find_failure(
         // Without a worker, the history need not be encoded and decoded.
         let (plan, systems) = (plan.clone(), systems.clone());
         let find = move || {
-            let checked = run_once(&plan, &systems)?;
+            let checked = run_with_overrides(&plan, Overrides::default(), None, &systems)?;
             let failure = selection.choose(&plan, &checked);
             Ok(failure.map(|failure| (failure, checked.run.history)))
         };
@@ -333,7 +333,8 @@ impl Job for CandidateJob {
         if self.0.is_plain() {
             return has_violation(plan, (checker, kind), systems);
         }
-        Ok(self.0.find(&run_once(plan, systems)?).is_some())
+        let checked = run_with_overrides(plan, Overrides::default(), None, systems)?;
+        Ok(self.0.find(&checked).is_some())
     }
 }
 

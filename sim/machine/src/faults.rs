@@ -213,7 +213,9 @@ impl Machine {
         // Reverting writes later would also revert the damage.
         self.finish_blocking_syncs(host);
         self.notify(host, HostEvent::BeforeDiskDamage);
-        let description = self.lock().1.hosts[host.0].disk.damage(self.now(), damage);
+        let description = self.lock().1.hosts[host.0]
+            .disk
+            .damage(self.elapsed(), damage);
         self.notify(host, HostEvent::AfterDiskDamage);
         description
     }

@@ -82,6 +82,7 @@ mod process_table;
 mod progress;
 mod queue;
 mod run;
+mod setup;
 mod signal;
 mod signal_state;
 mod syncs;

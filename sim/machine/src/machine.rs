@@ -90,7 +90,7 @@ pub(crate) struct State {
     /// The seed from which the machine's random streams are currently derived. `pending_reseed`
     /// holds the time and seed of a scheduled reseed, if any.
     pub(crate) seed: u64,
-    pending_reseed: Option<(SimTime, u64)>,
+    pub(crate) pending_reseed: Option<(SimTime, u64)>,
     pub(crate) watcher: Arc<dyn Watcher>,
     pub(crate) tap: Option<Arc<dyn Tap>>,
 }
@@ -110,6 +110,42 @@ pub struct Machine {
     poisoned: OnceLock<String>,
 }
 
+/// Creates a host and its network interface.
+pub(crate) fn new_host(config: &MachineConfig, id: HostId) -> (Host, Nic) {
+    let (letter, subnet, i) = match id.node(config.nodes) {
+        Ok(node) => ('n', 0, node.0),
+        Err(client) => ('c', 1, client),
+    };
+    let (label, seed) = (format!("{letter}{i}"), config.world_seed);
+    let mut rng = stream(seed, &format!("clock {label}"));
+    // Each monotonic clock has a different origin, so code must not compare clocks
+    // across hosts.
+    let start = LocalInstant(rng.in_range(1_000_000_000..=3_600_000_000_000));
+    let ip = Ipv4Addr::new(
+        10,
+        0,
+        subnet,
+        u8::try_from(i).expect("a machine has at most 255 nodes and 255 clients"),
+    );
+    let nic = Nic::new(label.clone(), ip);
+    let host = Host {
+        pauses: 0,
+        clock: Clock::new(start),
+        disk: DiskState::new(config.disk.clone(), DiskState::rngs(seed, &label)),
+        memory: DiskState::in_memory(),
+        boot: None,
+        failpoints: Vec::new(),
+        saw_injected_error: false,
+        had_silent_disk_fault: false,
+        incarnations: 0,
+        boots: 1,
+        must_reboot: false,
+        http2: config.http2.then(Arc::default),
+        label,
+    };
+    (host, nic)
+}
+
 impl Machine {
     /// Creates a machine in the current madsim runtime.
     pub(crate) fn new(
@@ -118,38 +154,8 @@ impl Machine {
         progress: Arc<Progress>,
     ) -> Arc<Machine> {
         let seed = config.world_seed;
-        let (mut hosts, mut nics) = (Vec::new(), Vec::new());
-        for (count, subnet, letter) in [(config.nodes, 0, 'n'), (config.clients, 1, 'c')] {
-            for i in 1..=count {
-                let label = format!("{letter}{i}");
-                let mut rng = stream(seed, &format!("clock {label}"));
-                // Each monotonic clock has a different origin, so code must not compare clocks
-                // across hosts.
-                let start = LocalInstant(rng.in_range(1_000_000_000..=3_600_000_000_000));
-                let ip = Ipv4Addr::new(
-                    10,
-                    0,
-                    subnet,
-                    u8::try_from(i).expect("a machine has at most 255 nodes and 255 clients"),
-                );
-                nics.push(Nic::new(label.clone(), ip));
-                hosts.push(Host {
-                    pauses: 0,
-                    clock: Clock::new(start),
-                    disk: DiskState::new(config.disk.clone(), DiskState::rngs(seed, &label)),
-                    memory: DiskState::in_memory(),
-                    boot: None,
-                    failpoints: Vec::new(),
-                    saw_injected_error: false,
-                    had_silent_disk_fault: false,
-                    incarnations: 0,
-                    boots: 1,
-                    must_reboot: false,
-                    http2: config.http2.then(Arc::default),
-                    label,
-                });
-            }
-        }
+        let ids = (0..(config.nodes + config.clients) as usize).map(HostId);
+        let (hosts, nics) = ids.map(|id| new_host(&config, id)).unzip();
         let tap = watcher.tap();
         let net = Network::new(seed, nics, config.link.clone(), tap.clone());
         let state = State {
@@ -173,15 +179,21 @@ impl Machine {
         })
     }
 
-    /// Returns the simulated time since the start of the run.
+    /// Returns the simulated time since the start of the run, or since the end of its setup phase.
     #[inline]
     pub fn now(&self) -> SimTime {
+        self.progress.since_epoch(self.elapsed())
+    }
+
+    /// Returns the simulated time including the setup phase.
+    #[inline]
+    pub(crate) fn elapsed(&self) -> SimTime {
         SimTime(self.time.elapsed().as_nanos() as u64)
     }
 
     #[inline(always)]
     pub(crate) fn lock(&self) -> (SimTime, MutexGuard<'_, State>) {
-        (self.now(), self.state.lock())
+        (self.elapsed(), self.state.lock())
     }
 
     /// Records the panic `message` and marks the machine as poisoned, if the machine's lock is
@@ -224,7 +236,7 @@ impl Machine {
     /// If the machine has no such client host.
     pub fn client_host(&self, i: u32) -> HostId {
         assert!(
-            i >= 1 && i <= self.config.clients,
+            i >= 1 && (self.config.nodes + i) as usize <= self.lock().1.hosts.len(),
             "there is no client host {i}"
         );
         HostId((self.config.nodes + i) as usize - 1)
@@ -247,7 +259,7 @@ impl Machine {
     /// Returns the simulated time, and whether any link is cut.
     pub fn now_and_cut(&self) -> (SimTime, bool) {
         let (now, state) = self.lock();
-        (now, state.net.any_cut())
+        (state.net.since_epoch(now), state.net.any_cut())
     }
 
     /// Returns the node on `host`, or `None` for a client host.
@@ -321,7 +333,8 @@ impl State {
 
     /// Reports that the process on a host read stored data.
     pub(crate) fn note_disk_read(&self, now: SimTime, host: usize) {
-        self.watcher.disk_read(now, HostId(host));
+        self.watcher
+            .disk_read(self.net.since_epoch(now), HostId(host));
     }
 
     /// Returns whether a tap (an observer of low-level events) is attached.
@@ -332,13 +345,17 @@ impl State {
     /// Reports a disk or timer event to the tap (an observer of low-level events), if there is one.
     pub(crate) fn emit(&self, at: SimTime, host: usize, event: DeviceEvent<'_>) {
         if let Some(tap) = &self.tap {
-            tap.device(at, HostId(host), event);
+            tap.device(self.net.since_epoch(at), HostId(host), event);
         }
     }
 
     /// Reports something that happened on `host`, such as a panic, to the run's `Watcher`.
     pub(crate) fn observe(&mut self, now: SimTime, host: usize, observation: Observation) {
-        self.watcher
-            .saw(now, HostId(host), observation, self.net.any_cut());
+        self.watcher.saw(
+            self.net.since_epoch(now),
+            HostId(host),
+            observation,
+            self.net.any_cut(),
+        );
     }
 }

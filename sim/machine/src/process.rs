@@ -224,7 +224,9 @@ impl<F: Future> Future for Scoped<F> {
             return Poll::Ready(Err(JoinError::Panicked));
         };
         let machine = &this.process.machine;
-        machine.progress.enter(this.process.host, || machine.now());
+        machine
+            .progress
+            .enter(this.process.host, || machine.elapsed());
         exchange(this.lent);
         let polled = std::panic::catch_unwind(AssertUnwindSafe(|| future.poll(cx)));
         exchange(this.lent);

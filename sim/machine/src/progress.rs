@@ -12,7 +12,7 @@ use std::{
     path::{Path, PathBuf},
     sync::{
         Mutex, MutexGuard, OnceLock, PoisonError,
-        atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed},
     },
     task::Waker,
     time::Duration,
@@ -40,6 +40,10 @@ pub(crate) struct Progress {
     host: AtomicUsize,
     /// The latest sample of the simulated clock, in nanoseconds.
     now: AtomicU64,
+    /// The end of the setup phase in nanoseconds, or the maximum value during that phase.
+    pub(crate) epoch: AtomicU64,
+    /// True once the run only serves as the original of clones.
+    pub(crate) is_frozen: AtomicBool,
     /// The CPU time that one poll may take, or `None` if the watchdog is disabled.
     pub(crate) limit: Option<Duration>,
     /// The CPU time that child processes used for this run, in nanoseconds.
@@ -78,6 +82,8 @@ impl Progress {
             polls: AtomicU64::new(0),
             host: AtomicUsize::new(NO_HOST),
             now: AtomicU64::new(0),
+            epoch: AtomicU64::new(0),
+            is_frozen: AtomicBool::new(false),
             limit,
             child_cpu: AtomicU64::new(0),
             child_memory: Mutex::default(),
@@ -127,11 +133,12 @@ impl Progress {
         if busy.samples > self.busy_samples_max {
             let hosts: Vec<String> = busy.hosts.iter().map(|host| self.name(*host)).collect();
             let message = format!(
-                "{} at {now}: tasks were polled {} times without ever waiting for simulated time. \
+                "{} at {}: tasks were polled {} times without ever waiting for simulated time. \
                  Either a task yields or retries in a loop without sleeping, or the scenario's \
                  latencies and think times are all close to zero. Add a sleep or a latency, or \
                  raise SQUALL_WATCHDOG",
                 hosts.join(", "),
+                self.since_epoch(now),
                 busy.samples * SAMPLE,
             );
             self.abort(AbortKind::NoProgress, message);
@@ -156,7 +163,12 @@ impl Progress {
 
     /// Returns the latest sample of the simulated clock.
     pub(crate) fn now(&self) -> SimTime {
-        SimTime(self.now.load(Relaxed))
+        self.since_epoch(SimTime(self.now.load(Relaxed)))
+    }
+
+    #[inline]
+    pub(crate) fn since_epoch(&self, time: SimTime) -> SimTime {
+        SimTime(time.0.saturating_sub(self.epoch.load(Relaxed)))
     }
 
     /// Returns the number of polls so far, and the host whose task is being polled.

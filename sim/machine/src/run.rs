@@ -221,7 +221,7 @@ impl Machine {
 
     /// Ends every process and lets the executor drop their tasks, so that a run leaves nothing
     /// behind.
-    async fn power_off(&self) {
+    pub(crate) async fn power_off(&self) {
         let hosts = self.lock().1.hosts.len();
         for host in 0..hosts {
             self.end_process(HostId(host), true);
@@ -248,7 +248,11 @@ impl State {
                     "a timer of {} fired at {local:?}, before its deadline {deadline:?}",
                     self.hosts[host].label
                 );
-                self.emit(now, host, DeviceEvent::Rings(started_at));
+                self.emit(
+                    now,
+                    host,
+                    DeviceEvent::Rings(self.net.since_epoch(started_at)),
+                );
             }
             TimerEvent::Arrival { conn, end } => self.traffic().segments_arrive(now, conn, end),
             TimerEvent::Retransmit { conn, end } => self.traffic().retransmit(now, conn, end),

@@ -12,7 +12,10 @@ use crate::{
 use std::{
     fs,
     path::Path,
-    sync::mpsc::{Receiver, RecvTimeoutError},
+    sync::{
+        atomic::Ordering,
+        mpsc::{Receiver, RecvTimeoutError},
+    },
     time::Duration,
 };
 
@@ -58,7 +61,7 @@ pub(crate) fn supervise(
         let position = progress.position();
         let found = match (
             progress.abandoned(),
-            limit,
+            limit.filter(|_| !progress.is_frozen.load(Ordering::Relaxed)),
             stall.as_mut().filter(|stall| stall.position == position),
         ) {
             (Some(why), ..) => Some((AbortKind::Unsupported, why.to_string())),

@@ -19,23 +19,19 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Runs the setup steps, and waits until all nodes are ready. Aborts the run if that fails.
 pub(crate) async fn run_setup(context: &Arc<RunContext>, membership: &Membership) {
-    tokio::select! {
-        biased;
-        () = Commands { context, membership }.set_up() => {}
-        () = membership.restart_on_request() => {}
+    Commands {
+        context,
+        membership,
     }
+    .set_up()
+    .await;
 }
 
 /// Runs the setup of a plan with `setup: during-faults`. Does nothing for any other plan.
 pub(crate) async fn run_setup_during_faults(context: &Arc<RunContext>, membership: &Membership) {
     if context.plan.setup_wait().is_some() && !context.plan.has_setup_phase() {
         let _running = membership.commands.clone();
-        Commands {
-            context,
-            membership,
-        }
-        .set_up()
-        .await;
+        run_setup(context, membership).await;
     }
 }
 

@@ -4,17 +4,49 @@ use crate::{history_sink::HistorySink, recorder::Recorder};
 use squall_effect::{Exemption, Party};
 use squall_history::{ClientId, Effect, EffectChange, EffectResult, EntryKind, FaultRef, SimTime};
 use squall_machine::{HostId, Machine};
-use squall_scenario::Plan;
-use std::{sync::Arc, time::Duration};
+use squall_scenario::{
+    Plan,
+    faults::{self, Requirement},
+};
+use std::{
+    ops::Deref,
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
 
 /// The state that all parts of a run share, including the simulated machine, the history recorder
 /// and the plan.
 pub(crate) struct RunContext {
     pub(crate) machine: Arc<Machine>,
     pub(crate) recorder: Arc<Recorder>,
-    pub(crate) plan: Plan,
+    pub(crate) plan: CurrentPlan,
     /// The host or link that is exempt from faults in this run, if any.
-    pub(crate) spared: Option<Exemption>,
+    pub(crate) spared: OnceLock<Exemption>,
+    /// The result of [`changes_members`], which nodes need even in the setup phase.
+    pub(crate) may_change_members: bool,
+}
+
+/// Dereferences to the plan. The setup phase sees a reduced plan, so that it cannot depend on what
+/// follows it.
+pub(crate) struct CurrentPlan {
+    pub(crate) setup: Option<Plan>,
+    pub(crate) whole: OnceLock<Plan>,
+}
+
+impl Deref for CurrentPlan {
+    type Target = Plan;
+
+    fn deref(&self) -> &Plan {
+        let plan = self.whole.get().or(self.setup.as_ref());
+        plan.expect("a run without a setup phase has its whole plan from the start")
+    }
+}
+
+/// Returns whether the plan has faults that can change the cluster's membership.
+pub(crate) fn changes_members(plan: &Plan) -> bool {
+    let planned = plan.planned_faults().iter();
+    let mut kinds = planned.filter_map(|planned| faults::find(planned.fault.kind()));
+    kinds.any(|kind| kind.requires(Requirement::MemberChanges))
 }
 
 impl RunContext {

@@ -104,7 +104,8 @@ impl<'r> Faults<'r> {
         let context = &self.interpreter.context;
         let Some(effect) = context
             .spared
-            .map_or(Some(effect.clone()), |spared| effect.sparing(spared))
+            .get()
+            .map_or(Some(effect.clone()), |spared| effect.sparing(*spared))
         else {
             return;
         };

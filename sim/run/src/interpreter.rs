@@ -50,7 +50,7 @@ impl Interpreter {
         }
         for party in targets {
             if let Party::Node(node) = party
-                && context.spared != Some(Exemption::Party(party))
+                && context.spared.get().copied() != Some(Exemption::Party(party))
             {
                 commands::start_action(context, &self.membership, fault, name, node);
             }

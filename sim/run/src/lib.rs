@@ -101,6 +101,7 @@ mod damage;
 mod director;
 mod driver;
 mod due_time;
+mod entry_points;
 mod events;
 mod faults;
 mod heal;
@@ -128,6 +129,8 @@ pub mod router;
 mod service_events;
 mod session;
 mod settle;
+mod setup;
+mod simulation;
 mod system;
 mod target_tracker;
 mod time_limits;
@@ -139,22 +142,24 @@ mod write_recovery;
 pub use binary_recorder::BinaryRecorder;
 pub use call_log::{CallDifference, CallLog};
 pub use command_failure::CommandFailure;
-pub use director::{
-    Run, RunError, RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_to, run_traced,
+pub use driver::Driver;
+pub use entry_points::{
+    RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_template, run_to, run_traced,
     run_traced_until, run_while, run_with, run_with_overrides,
 };
-pub use driver::Driver;
 pub use history_sink::HistorySink;
 pub use io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
 pub use lifecycle::Lifecycle;
 pub use load_factor::LoadFactor;
 pub use overrides::Overrides;
 pub use pack::{
-    BoxFuture, Client, ClientContext, Connect, NewClient, NodeContext, Pack, PackModel,
+    BoxFuture, Client, ClientContext, CloneFn, Connect, NewClient, NodeContext, Pack, PackModel,
     RealContext, Reporter, StreamSink, StreamingCheck, service,
 };
 pub use recorder::{ContinueFn, HISTORY_MAX};
 pub use service_events::{FinalReads, ServiceEvents, with_reported_events};
+pub use setup::setup_key;
+pub use simulation::{Branch, BranchEnd, ForkFn, Run, RunError};
 pub use system::{AsSystem, Nodes, Suite, System, Transport};
 pub use target_tracker::TargetTracker;
 pub use time_limits::record_time_limits;

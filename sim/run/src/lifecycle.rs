@@ -3,7 +3,6 @@
 use crate::{context::RunContext, restarts::RestartQueue};
 use squall_history::{DiskHealth, EntryKind, Incident, IncidentKind, NodeId};
 use squall_machine::Process;
-use squall_scenario::faults::{self, Requirement};
 use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
@@ -202,9 +201,7 @@ impl Lifecycle {
 
     /// Returns whether the plan has faults that can change the cluster's membership.
     pub fn may_change_members(&self) -> bool {
-        let planned = self.context.plan.planned_faults().iter();
-        let mut kinds = planned.filter_map(|planned| faults::find(planned.fault.kind()));
-        kinds.any(|kind| kind.requires(Requirement::MemberChanges))
+        self.context.may_change_members
     }
 
     /// Requests that the node be restarted after the exit that is about to happen. The restart

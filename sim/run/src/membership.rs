@@ -34,8 +34,8 @@ const RESERVE_NODES_MAX: u32 = 12;
 /// The time that a query of a node's final state may continue after the convergence deadline.
 const QUERY_OVERTIME: Duration = Duration::from_secs(2);
 
-/// Returns the number of hosts to reserve for nodes that join.
-pub(crate) fn reserve_nodes(plan: &Plan) -> u32 {
+/// Returns the number of node hosts, including those reserved for nodes that join.
+pub(crate) fn node_hosts(plan: &Plan) -> u32 {
     let times = |fault: &PlannedFault| {
         if let PlannedStart::On(wait) = fault.start {
             wait.repeat
@@ -46,7 +46,7 @@ pub(crate) fn reserve_nodes(plan: &Plan) -> u32 {
     let requested = plan.planned_faults().iter().fold(0u32, |sum, f| {
         sum.saturating_add(f.fault.newcomers().saturating_mul(times(f)))
     });
-    requested.min(RESERVE_NODES_MAX)
+    plan.nodes() + requested.min(RESERVE_NODES_MAX)
 }
 
 pub(crate) struct Membership {
@@ -71,7 +71,7 @@ pub(crate) struct Membership {
 impl Membership {
     pub(crate) fn new(context: Arc<RunContext>, pack: Arc<dyn Pack>) -> Membership {
         let (machine, size) = (&context.machine, context.plan.nodes());
-        let ids = (1..=size + reserve_nodes(&context.plan)).map(NodeId);
+        let ids = (1..=machine.config().nodes).map(NodeId);
         let hosts: BTreeMap<NodeId, SocketAddr> = ids
             .clone()
             .map(|id| (id, machine.addr(machine.node(id), PORT)))

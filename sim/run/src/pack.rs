@@ -36,6 +36,10 @@ use std::{
 /// A boxed future that runs on a node or a client.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
+/// Forks the OS process with the programs of its nodes, and returns true in the clone. The original
+/// passes the clone's process id to the callback, and returns once the clone has ended.
+pub type CloneFn = Box<dyn FnMut(&dyn Fn(u32)) -> std::io::Result<bool>>;
+
 /// Everything that is specific to one system under test: its nodes, clients, workloads and
 /// checkers.
 ///
@@ -204,6 +208,18 @@ pub trait Pack: Send + Sync {
     /// claim is wrong, `--recheck` reports runs that differ.
     fn may_share_process(&self) -> bool {
         false
+    }
+
+    /// Writes what the nodes hold in mapped files to their disks, at the end of a setup phase.
+    /// Returns false if the nodes could not be cloned at this moment, so that the phase continues.
+    fn flush_setup(&self) -> bool {
+        true
+    }
+
+    /// Freezes the nodes after [`flush_setup`](Self::flush_setup), so that they can be cloned. An
+    /// error says why that is impossible.
+    fn snapshot(&self) -> std::io::Result<CloneFn> {
+        Err(std::io::ErrorKind::Unsupported.into())
     }
 
     /// Returns whether runs should track network messages and disk reads. The default is false.

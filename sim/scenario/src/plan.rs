@@ -84,6 +84,26 @@ impl Plan {
         }
     }
 
+    /// Gives the plan's setup phase, if it has one, another timing seed.
+    pub fn with_setup_seed(mut self, seed: u64) -> Plan {
+        self.written.setup_seed = self.has_setup_phase().then_some(seed);
+        self
+    }
+
+    /// Returns the plan of the setup phase, if there is one. It has no faults and no clients, and
+    /// the default network and disks.
+    pub fn setup_plan(&self) -> Option<Plan> {
+        let seed = self
+            .has_setup_phase()
+            .then(|| self.setup_seed.unwrap_or(0))?;
+        let (mut plan, default) = (self.with_world_seed(seed), crate::Cluster::default());
+        (plan.faults, plan.workloads) = (vec![], vec![]);
+        let written = &mut plan.written;
+        (written.faults, written.workloads) = (vec![], vec![]);
+        (written.cluster.network, written.cluster.disk) = (default.network, default.disk);
+        Some(plan)
+    }
+
     /// Converts the plan into a scenario, which can be edited.
     pub fn into_scenario(self) -> Scenario {
         self.written
@@ -176,6 +196,9 @@ impl TryFrom<Scenario> for Plan {
     }
 }
 
+/// The number of consecutive seeds that share a setup phase, so that their runs can be clones.
+const SEEDS_PER_SETUP: u64 = 64;
+
 /// Resolves a scenario's random choices with `seed`. A scenario that is already a plan yields that
 /// plan for every seed.
 pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
@@ -189,6 +212,9 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     let mut plan = scenario.clone();
     (plan.bites, plan.bitten) = (None, None);
     plan.seed = Some(seed.to_string());
+    if plan.has_setup_phase() {
+        plan.setup_seed.get_or_insert(seed / SEEDS_PER_SETUP);
+    }
     let seed = aimed::mix_seed(scenario, seed);
     let world_seed = plan
         .world_seed

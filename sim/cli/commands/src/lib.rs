@@ -162,6 +162,11 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
     if let (Command::Run(_) | Command::Sweep(_), Some(options)) = (&cli.command, options) {
         options.warn_about_host();
     }
+    systems.on_cloning_disabled(|reason| {
+        eprintln!(
+            "note: each run repeats the setup phase, because cloning is not possible: {reason}"
+        );
+    });
     let result = match cli.command {
         Command::Run(with) => commands::run::run(&with.args, &systems),
         Command::Sweep(with) => commands::sweep::run(&with.args, &systems),

@@ -6,21 +6,28 @@ use crate::{
     isolate::{Job, job_cpu_s},
     later::{THOROUGH, add_later_violations},
     parallel,
-    run::run_once,
+    run::{differs_from_clone, run_once, run_with_overrides},
     violation::timing_seed,
 };
 use serde::{Deserialize, Serialize};
 use squall_judge::{EARLY_FAULTS, check_fault_times, without_minimization};
-use squall_report::{Record, RunReport};
+use squall_report::{Record, RunReport, RunStatus};
 use squall_scenario::Plan;
 use std::{fmt, ops::Range};
 
+/// The number of attempts that each have their own setup phase, and the number of later attempts
+/// that share one. The phase may decide whether a bug occurs, for example by electing the leader.
+const ATTEMPTS_PER_SETUP: u64 = 8;
+
 /// Returns the plan of the attempt with this number. Attempt 0 is the plan itself.
 pub fn attempt_plan(plan: &Plan, number: u64) -> Plan {
-    match number {
-        0 => plan.clone(),
-        _ => plan.with_world_seed(timing_seed(number)),
-    }
+    let setup = match number {
+        0 => return plan.clone(),
+        1..ATTEMPTS_PER_SETUP => number,
+        _ => number - number % ATTEMPTS_PER_SETUP,
+    };
+    plan.with_world_seed(timing_seed(number))
+        .with_setup_seed(timing_seed(setup))
 }
 
 /// Returns the record of an attempt. Unlike that of other runs, its `named` field also has the
@@ -65,6 +72,8 @@ pub(crate) struct Attempts<'a> {
     pub(crate) jobs: usize,
     pub(crate) runs: usize,
     pub(crate) job: AttemptJob,
+    /// The fingerprints of the failures that have also been run from scratch.
+    confirmed: Vec<Option<String>>,
     on_progress: &'a (dyn Fn(AttemptProgress) + Sync),
 }
 
@@ -79,6 +88,7 @@ impl<'a> Attempts<'a> {
             jobs: jobs.max(1),
             runs: 0,
             job: AttemptJob::default(),
+            confirmed: Vec::new(),
             on_progress,
         }
     }
@@ -89,11 +99,43 @@ impl<'a> Attempts<'a> {
         let run = |plan: &Plan| self.job.run_cancellable(plan, self.systems, budget.cancel);
         let results = parallel::map(plans, self.jobs, run).into_iter();
         let finished = results.take_while(|result| !matches!(result, Err(Error::Interrupted)));
-        let records = finished.collect::<Result<Vec<_>, _>>()?;
+        let mut records = finished.collect::<Result<Vec<_>, _>>()?;
+        for (plan, record) in plans.iter().zip(&mut records) {
+            self.confirm(plan, record, budget)?;
+        }
         self.runs += records.len();
         let (runs, cpu_s) = (self.runs, budget.used_s());
         (self.on_progress)(AttemptProgress { runs, cpu_s });
         Ok(records)
+    }
+
+    /// Repeats a clone's failure from scratch if it is new, and replaces `record` if the runs differ.
+    fn confirm(
+        &mut self,
+        plan: &Plan,
+        record: &mut Record,
+        budget: Budget<'_>,
+    ) -> Result<(), Error> {
+        let clones = self.systems.clones();
+        let is_new =
+            record.verdict == RunStatus::Invalid && !self.confirmed.contains(&record.fingerprint);
+        if !(is_new && plan.has_setup_phase() && clones.is_enabled()) {
+            return Ok(());
+        }
+        let job = AttemptJob {
+            from_scratch: true,
+            ..self.job
+        };
+        match job.run_cancellable(plan, self.systems, budget.cancel) {
+            Ok(again) if again.digest == record.digest => self.confirmed.push(again.fingerprint),
+            Ok(again) => {
+                clones.disable(&differs_from_clone(&again.seed));
+                *record = again;
+            }
+            Err(Error::Interrupted) => {}
+            Err(error) => return Err(error),
+        }
+        Ok(())
     }
 
     /// Runs those of the attempts `numbers` that are not yet in `records`, until `is_done` returns
@@ -127,6 +169,8 @@ impl<'a> Attempts<'a> {
 pub(crate) struct AttemptJob {
     /// If true, the record also has the violations that follow the first one of each checker.
     pub(crate) finds_later_violations: bool,
+    /// If true, no clone is used.
+    from_scratch: bool,
 }
 
 impl Job for AttemptJob {
@@ -134,10 +178,14 @@ impl Job for AttemptJob {
     type Output = Record;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Record, Error> {
+        let run = || match self.from_scratch {
+            true => run_once(plan, systems),
+            false => run_with_overrides(plan, Default::default(), None, systems),
+        };
         // A known failure is recognized by its summary, which minimization can change.
         let result = match self.finds_later_violations {
-            true => run_once(plan, systems),
-            false => without_minimization(|| run_once(plan, systems)),
+            true => run(),
+            false => without_minimization(run),
         };
         let mut record = match result {
             Err(Error::Aborted(aborted)) => {

@@ -1,6 +1,10 @@
 //! Runs a range of seeds of one scenario, up to the first violation.
 
-use super::{monitor::StopAt, recording::Recording};
+use super::{
+    monitor::StopAt,
+    recording::Recording,
+    single::{differs_from_clone, run_in_clone},
+};
 use crate::{
     Error, Exit, Systems, artifacts,
     budget::{process_cpu_s, round_cpu_s},
@@ -133,11 +137,26 @@ impl Job for SeedJob {
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let reports = Path::new(&self.reports);
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
+        let cloned = (!self.recheck)
+            .then(|| run_in_clone(plan, Default::default(), stop_at.clone(), systems));
+        let cloned = cloned
+            .flatten()
+            .map(|it| Record::of(&it.report, it.report.canary.as_deref()));
+        let cloned_digest = match cloned {
+            Some(record) if record.test_result() == TestResult::Met => return Ok((record, None)),
+            failed => failed.map(|record| record.digest),
+        };
         let recording = Recording::new(plan, systems)?;
         let checked = recording
             .run_until(plan, stop_at, systems)
             .map_err(|error| artifacts::save_if_aborted(error, plan, &recording, reports))?;
-        if self.recheck {
+        let differs = cloned_digest.is_some_and(|digest| digest != checked.run.digest);
+        if differs {
+            systems
+                .clones()
+                .disable(&differs_from_clone(&self.seed.to_string()));
+        }
+        if self.recheck || differs {
             recording.recheck(plan, &checked, self.fail_fast, systems)?;
         }
         let report = &checked.report;

@@ -9,7 +9,7 @@ use crate::{Error, Exit, Systems, process::peak_rss_mb};
 use squall_history::{Entry, EntryKind, Event, SimTime, View};
 use squall_judge::{Verdict, check_all, check_history, without_minimization};
 use squall_report::{FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult};
-use squall_run::{Overrides, Pack, Run, RunOptions};
+use squall_run::{Branch, ContinueFn, Overrides, Pack, Run, RunOptions};
 use squall_scenario::Plan;
 use std::{
     collections::BTreeSet,
@@ -77,20 +77,52 @@ pub fn run_until(
     stop_at: Option<StopAt>,
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
-    run_with_overrides(plan, Overrides::default(), stop_at, systems)
+    run_with(plan, RunOptions::default(), stop_at, systems)
 }
 
 /// Runs a plan until `stop_at` is met or the plan ends, and checks the history. `overrides` alters
-/// the run, for example by exempting a host from faults.
+/// the run, for example by exempting a host from faults. It uses a clone if it can.
 pub(crate) fn run_with_overrides(
     plan: &Plan,
     overrides: Overrides,
     stop_at: Option<StopAt>,
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
+    if let Some(checked) = run_in_clone(plan, overrides, stop_at.clone(), systems) {
+        return Ok(checked);
+    }
     let mut options = RunOptions::default();
     options.overrides = overrides;
     run_with(plan, options, stop_at, systems)
+}
+
+/// Like [`run_with_overrides`], but returns `None` if the plan must run from scratch.
+pub(crate) fn run_in_clone(
+    plan: &Plan,
+    overrides: Overrides,
+    stop_at: Option<StopAt>,
+    systems: &Systems,
+) -> Option<CheckedRun> {
+    let pack = systems
+        .get(&plan.system)
+        .ok()
+        .filter(|_| plan.has_setup_phase())?;
+    let (monitor, should_continue) = stop_at
+        .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
+        .unzip();
+    let mut branch = Branch::new(plan.clone());
+    (branch.overrides, branch.should_continue) = (overrides, should_continue);
+    let (run, memory) = systems.clones().run(branch, &pack)?;
+    let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
+    catch_unwind(AssertUnwindSafe(|| {
+        check(plan, run, monitor_cpu, memory, pack)
+    }))
+    .ok()
+}
+
+/// Returns the reason to stop cloning after the run of `seed` went differently from scratch.
+pub(crate) fn differs_from_clone(seed: &str) -> String {
+    format!("a clone of seed {seed} differed from the same run from scratch")
 }
 
 impl Recording {
@@ -131,7 +163,8 @@ fn run_with(
         options.should_continue = should_continue;
         let (run, trace) = squall_run::run_with(plan, pack.clone(), options)?;
         let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
-        let mut checked = check(plan, run, monitor_cpu, pack);
+        let memory = squall_machine::take_program_memory();
+        let mut checked = check(plan, run, monitor_cpu, memory, pack);
         checked.report.told = trace;
         Ok(checked)
     };
@@ -158,16 +191,25 @@ pub(crate) fn has_violation(
 ) -> Result<bool, Error> {
     let pack = systems.get(&plan.system)?;
     let (pack_checkers, selected) = (pack.checkers(), [checker.to_string()]);
-    let (monitor, mut should_continue) =
-        Monitor::start(StopAt::violation(checker, kind), pack_checkers);
-    // The monitor never stops a run during the final reads. Hiding their start marker lets it
-    // stop the run just before them.
-    let before_final_reads = move |entries: &[Entry]| match entries.split_last() {
-        Some((last, earlier)) if last.what == EntryKind::FinalReads => should_continue(earlier),
-        _ => should_continue(entries),
+    let monitor = || -> ContinueFn {
+        let (_, mut should_continue) =
+            Monitor::start(StopAt::violation(checker, kind), pack_checkers);
+        // The monitor never stops a run during the final reads. Hiding their start marker lets it
+        // stop the run just before them.
+        Box::new(move |entries: &[Entry]| match entries.split_last() {
+            Some((last, earlier)) if last.what == EntryKind::FinalReads => should_continue(earlier),
+            _ => should_continue(entries),
+        })
     };
-    let run = squall_run::run_by_phases(plan, pack.clone(), Box::new(before_final_reads))?;
-    monitor.join();
+    let cloned = plan.has_setup_phase().then(|| {
+        let mut branch = Branch::new(plan.clone());
+        (branch.should_continue, branch.by_phases) = (Some(monitor()), true);
+        systems.clones().run(branch, &pack)
+    });
+    let run = match cloned.flatten() {
+        Some((run, _)) => run,
+        None => squall_run::run_by_phases(plan, pack.clone(), monitor())?,
+    };
     let check =
         || without_minimization(|| check_all(&View::new(&run.history), &selected, pack_checkers));
     let verdicts = catch_unwind(AssertUnwindSafe(check))
@@ -179,8 +221,14 @@ pub(crate) fn has_violation(
 }
 
 /// Checks a finished run. `monitor_cpu` is the CPU time that the monitor thread spent on checking
-/// while the run was in progress.
-fn check(plan: &Plan, run: Run, monitor_cpu: Duration, pack: Arc<dyn Pack>) -> CheckedRun {
+/// while the run was in progress, and `memory` is the bytes that its programs used.
+fn check(
+    plan: &Plan,
+    run: Run,
+    monitor_cpu: Duration,
+    memory: u64,
+    pack: Arc<dyn Pack>,
+) -> CheckedRun {
     let check_cpu = squall_run::cpu_clock();
     let seed = plan.seed.clone().unwrap_or_default();
     let context = PlanInfo {
@@ -206,8 +254,7 @@ fn check(plan: &Plan, run: Run, monitor_cpu: Duration, pack: Arc<dyn Pack>) -> C
     let checking = check_cpu.elapsed() + monitor_cpu;
     report.checking_s = checking.as_secs_f64();
     report.cpu_s = (run.cpu + checking).as_secs_f64();
-    report.rss_mb =
-        peak_rss_mb() + squall_machine::take_program_memory() as f64 / f64::from(1 << 20);
+    report.rss_mb = peak_rss_mb() + memory as f64 / f64::from(1 << 20);
     CheckedRun { run, report, pack }
 }
 

@@ -28,8 +28,22 @@ pub(super) fn cpu_time(pid: u32) -> Option<Duration> {
     Some(Duration::from_millis(10 * ticks.sum::<Option<u64>>()?))
 }
 
+/// Returns the CPU time of the children that a process has not waited for.
+pub(crate) fn children_cpu_time(pid: u32) -> Duration {
+    children(pid).into_iter().filter_map(cpu_time).sum()
+}
+
+/// Returns the children of a process, including those of the clones that it has forked.
+pub(super) fn descendants(pid: u32) -> Vec<u32> {
+    let program = |pid: u32| fs::read_link(format!("/proc/{pid}/exe")).ok();
+    let (own, mut all) = (program(pid), children(pid));
+    let clones = all.iter().copied().filter(|child| program(*child) == own);
+    all.extend(Vec::from_iter(clones.flat_map(children)));
+    all
+}
+
 /// Returns the children of a process. Every process of a supervised program is one.
-pub(super) fn children(pid: u32) -> Vec<u32> {
+fn children(pid: u32) -> Vec<u32> {
     if !Path::new("/proc/thread-self/children").exists() {
         return search_children(pid);
     }

@@ -1,7 +1,7 @@
 //! The worker's side of a sweep: runs one seed per request, and writes its record to standard
 //! output.
 
-use super::fork_server;
+use super::fork_server::{self, CLONED};
 use crate::{
     Error, Exit, Systems,
     artifacts::{run_dir, save_aborted, save_recorded_to},
@@ -10,11 +10,12 @@ use crate::{
     later::{self, add_later_violations},
     process::write_unlocked,
     regression::{attempt_plan, attempt_record, may_test_startup},
-    run::Recording,
+    run::{CheckedRun, Recording, run_in_clone},
     scenario,
 };
 use serde::{Deserialize, Serialize};
 use squall_report::{CanaryResult, Record, RunStatus, TestResult};
+use squall_scenario::Plan;
 use std::{
     ffi::OsString,
     io::{self, Write as _},
@@ -28,6 +29,9 @@ pub(crate) const FORK_SERVER_MODE: &str = "fork-server";
 /// The command-line mode in which a worker process executes a single request, given in its
 /// arguments.
 pub(crate) const SINGLE_RUN_MODE: &str = "single-run";
+
+/// The start of a line that gives the reason why a worker cannot use clones.
+pub(super) const CANNOT_CLONE: &str = "\u{1}cannot clone: ";
 
 /// A request for one run. It is sent as one line of JSON.
 #[derive(Serialize, Deserialize)]
@@ -47,6 +51,9 @@ pub(super) struct RunRequest {
     /// If true, a failed run is searched thoroughly for violations behind known ones.
     #[serde(default)]
     pub(super) has_known_failures: bool,
+    /// If false, the run starts from scratch.
+    #[serde(default)]
+    pub(super) may_clone: bool,
 }
 
 /// Returns the file to which the system calls of binaries are written, next to their history.
@@ -68,13 +75,11 @@ pub(crate) fn serve_forked(systems: &Systems) -> Result<(), Error> {
     let mut charged_s = 0.0;
     while let Some(json) = next.map_err(Error::io(Path::new("standard input")))? {
         let request = RunRequest::parse(&json)?;
-        if request.may_share_process {
+        // Each clone would have to copy the huge pages that it writes to.
+        if request.may_share_process && !request.may_clone {
             fork_server::use_huge_pages();
         }
-        // A run that was not valid may have left state behind, so its process is not reused.
-        if execute(&request, &mut charged_s, systems)? != RunStatus::Valid
-            || !request.may_share_process
-        {
+        if !execute(&request, &mut charged_s, systems)? || !request.may_share_process {
             break;
         }
         next = fork_server::wait_for_reuse();
@@ -97,11 +102,9 @@ pub(crate) fn serve_single(json: &str, systems: &Systems) -> Result<(), Error> {
 ///
 /// `charged_s` is the CPU time of this process that earlier records include. This record gets the
 /// rest, so that it covers startup, planning and saving.
-fn execute(
-    request: &RunRequest,
-    charged_s: &mut f64,
-    systems: &Systems,
-) -> Result<RunStatus, Error> {
+///
+/// Returns whether the process can be reused. A run that was not valid may have left state behind.
+fn execute(request: &RunRequest, charged_s: &mut f64, systems: &Systems) -> Result<bool, Error> {
     let mut charge = || {
         let cpu_s = round_cpu_s(process_cpu_s() - *charged_s);
         *charged_s += cpu_s;
@@ -115,8 +118,12 @@ fn execute(
         .as_ref()
         .map(|dir| run_dir(Path::new(dir), &plan));
     let stdout_error = Error::io(Path::new("standard output"));
-    let recording = Recording::new(&plan, systems)?;
-    let checked = match recording.run_until(&plan, None, systems) {
+    let cloned = request
+        .may_clone
+        .then(|| try_clone(&plan, systems))
+        .flatten();
+    let (is_cloned, recording) = (cloned.is_some(), Recording::new(&plan, systems)?);
+    let checked = match cloned.map_or_else(|| recording.run_until(&plan, None, systems), Ok) {
         Err(Error::Aborted(aborted)) => {
             let seed = plan.seed.as_deref().unwrap_or_default();
             let mut record = aborted.to_record(&plan.name, seed);
@@ -129,11 +136,11 @@ fn execute(
             record.cpu_s = charge();
             let line = format!("\n{}\n", record.to_line());
             write_unlocked(io::stdout(), &line).map_err(stdout_error)?;
-            return Ok(record.verdict);
+            return Ok(false);
         }
         result => result?,
     };
-    if let Some(path) = &request.history {
+    if let Some(path) = request.history.as_ref().filter(|_| !is_cloned) {
         history::write(&checked.run.history, Path::new(path))?;
         let calls = calls_path(Path::new(path));
         recording.write_calls(&calls).map_err(Error::io(&calls))?;
@@ -156,7 +163,7 @@ fn execute(
         add_later_violations(&mut record, &checked, limit);
     }
     // This saves failures, and also the run that catches a canary.
-    if let Some(dir) = dir.filter(|_| record.test_result() != TestResult::Met) {
+    if let Some(dir) = dir.filter(|_| !is_cloned && record.test_result() != TestResult::Met) {
         // The verdict is reported even if the run cannot be saved.
         match save_recorded_to(&plan, Some(&loaded.source), &checked, &recording, &dir) {
             Ok(_) => record.kept = Some(dir.display().to_string()),
@@ -168,5 +175,15 @@ fn execute(
     }
     record.cpu_s = charge();
     writeln!(io::stdout(), "\n{}", record.to_line()).map_err(stdout_error)?;
-    Ok(record.verdict)
+    Ok(is_cloned || record.verdict == RunStatus::Valid)
+}
+
+/// Runs the plan in a clone if that is possible, and tells the sweep whether it was.
+fn try_clone(plan: &Plan, systems: &Systems) -> Option<CheckedRun> {
+    let checked = run_in_clone(plan, Default::default(), None, systems);
+    let line = match &checked {
+        Some(_) => CLONED.to_string(),
+        None => format!("{CANNOT_CLONE}{}", systems.clones().why_disabled()?),
+    };
+    writeln!(io::stdout(), "\n{line}").ok().and(checked)
 }

@@ -29,6 +29,9 @@ const MARKER: &str = "\n\u{1}squall: ";
 /// request.
 const IDLE: &str = "idle";
 
+/// The line that a worker prints if it has used a clone. It has then saved nothing.
+pub(super) const CLONED: &str = "\u{1}cloned";
+
 /// The maximum number of runs that one forked process executes.
 const MAX_RUNS_PER_PROCESS: u32 = 50;
 
@@ -158,6 +161,8 @@ struct IdleProcess {
     pid: u32,
     /// The number of runs that the process has completed.
     runs: u32,
+    /// True if its last run used a clone. That leaves nothing behind, and the original is valuable.
+    has_cloned: bool,
 }
 
 /// The fork server's output up to and including the next status line.
@@ -222,9 +227,9 @@ impl ForkServer {
         // Memory left over from earlier runs must not use up much of this run's limit.
         let max_bytes = MAX_REUSE_BYTES.min(limits.memory / 4);
         let is_reusable = |idle: IdleProcess| {
-            may_reuse
-                && idle.runs < MAX_RUNS_PER_PROCESS
-                && resident_bytes(idle.pid).is_some_and(|bytes| bytes < max_bytes)
+            let is_fresh = idle.runs < MAX_RUNS_PER_PROCESS
+                && resident_bytes(idle.pid).is_some_and(|bytes| bytes < max_bytes);
+            may_reuse && (is_fresh || idle.has_cloned)
         };
         if !self.idle.is_none_or(is_reusable) && !self.stop_idle_process()? {
             return Ok((None, None));
@@ -236,7 +241,11 @@ impl ForkServer {
         let is_idle = response.status.as_deref() == Some(IDLE);
         let runs = self.idle.map_or(0, |idle| idle.runs) + 1;
         let idle_pid = response.pid.filter(|_| is_idle && is_alive);
-        self.idle = idle_pid.map(|pid| IdleProcess { pid, runs });
+        self.idle = idle_pid.map(|pid| IdleProcess {
+            pid,
+            runs,
+            has_cloned: response.stdout.contains(CLONED),
+        });
         if runs > 1 {
             // This text is part of a crash's fingerprint, so it must not change.
             response.stderr += &format!("(it was run {runs} of that process)");

@@ -1,8 +1,8 @@
 //! Executes one run of a sweep in a worker process, and turns the outcome into a record.
 
 use super::{
-    child::{FORK_SERVER_MODE, RunRequest, SINGLE_RUN_MODE, calls_path},
-    fork_server::ForkServer,
+    child::{CANNOT_CLONE, FORK_SERVER_MODE, RunRequest, SINGLE_RUN_MODE, calls_path},
+    fork_server::{CLONED, ForkServer},
     schedule::ScheduledRun,
     selection::seed_from_text,
     settings::Settings,
@@ -17,7 +17,10 @@ use crate::{
     isolate::worker_command,
     process::hostname,
     regression,
-    run::recording::{compare_calls, describe_divergence, open_calls},
+    run::{
+        differs_from_clone,
+        recording::{compare_calls, describe_divergence, open_calls},
+    },
     scenario,
     supervise::{self, Output, Termination},
 };
@@ -26,10 +29,14 @@ use squall_report::{CanaryResult, KnownFailures, Provenance, Record, RunStatus, 
 use squall_run::CallDifference;
 use squall_scenario::{Plan, Regression};
 use std::{
+    collections::BTreeSet,
     fs::{self, File},
     io::BufReader,
     path::{Path, PathBuf},
-    sync::atomic::{AtomicBool, Ordering},
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicBool, Ordering},
+    },
 };
 
 /// The state that all threads of a sweep need to start worker processes.
@@ -48,6 +55,15 @@ pub(super) struct Launcher<'a> {
     /// False once a fork server has failed to start. Each run is then executed by starting this
     /// program anew instead of by forking.
     pub(super) can_fork: AtomicBool,
+    /// The fingerprints of the failures that have been confirmed from scratch.
+    pub(super) confirmed: Mutex<BTreeSet<Option<String>>>,
+}
+
+/// The result of one execution of a run.
+enum Executed {
+    FromScratch(Record),
+    InClone(Record),
+    Cancelled,
 }
 
 impl Launcher<'_> {
@@ -67,22 +83,10 @@ impl Launcher<'_> {
         let started = unix_ms();
         let regression = self.regression(run);
         let attempt = regression.as_ref().map(|_| 0);
-        let record = if recheck {
-            // The names include the process id, because another process may run the same seed.
-            let pid = std::process::id();
-            let histories = ['a', 'b'].map(|c| self.dir.join(format!(".{c}-{pid}-{index}.jsonl")));
-            let record = self.run_twice(run, attempt, &histories, server);
-            for file in &histories {
-                _ = fs::remove_file(file);
-                _ = fs::remove_file(calls_path(file));
-            }
-            record?
-        } else {
-            self.run_in_worker(run, attempt, None, Some(server))?
-        };
+        let record = self.run_attempt(run, attempt, index, recheck, server)?;
         let record = match (record, regression) {
             (Some(first), Some((plan, settings))) => {
-                self.run_other_attempts(run, &plan, &settings, first, server)?
+                self.run_other_attempts(run, index, &plan, &settings, first, server)?
             }
             (record, _) => record,
         };
@@ -112,6 +116,7 @@ impl Launcher<'_> {
     fn run_other_attempts(
         &self,
         run: &ScheduledRun<'_>,
+        index: usize,
         plan: &Plan,
         settings: &Regression,
         first: Record,
@@ -130,7 +135,7 @@ impl Launcher<'_> {
             if self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
                 return Ok(None);
             }
-            match self.run_in_worker(run, Some(number), None, Some(server))? {
+            match self.run_attempt(run, Some(number), index, false, server)? {
                 Some(record) => records.push(record),
                 None => return Ok(None),
             }
@@ -140,22 +145,86 @@ impl Launcher<'_> {
         )))
     }
 
-    /// Executes a run twice and compares the digests and, for binaries, the system calls. The two
-    /// executions write their histories to the two files in `histories`.
-    fn run_twice(
+    /// Executes a run, or one attempt of a regression. It is repeated from scratch if `recheck` is
+    /// set, or if it has a new failure in a clone.
+    fn run_attempt(
         &self,
         run: &ScheduledRun<'_>,
         attempt: Option<u64>,
-        histories: &[PathBuf; 2],
+        index: usize,
+        recheck: bool,
         server: &mut Option<ForkServer>,
     ) -> Result<Option<Record>, Error> {
-        let first = match self.run_in_worker(run, attempt, Some(&histories[0]), Some(server))? {
-            Some(first) if !first.digest.is_empty() => first,
-            unfinished => return Ok(unfinished),
+        // The names include the process id, because another process may run the same seed.
+        let pid = std::process::id();
+        let files = ['a', 'b'].map(|c| self.dir.join(format!(".{c}-{pid}-{index}.jsonl")));
+        let record =
+            match self.run_in_worker(run, attempt, recheck.then_some(&files[0]), Some(server))? {
+                Executed::FromScratch(first) if recheck => self.repeat(run, attempt, first, &files),
+                Executed::InClone(first) if recheck || self.is_new_failure(&first) => {
+                    self.confirm(run, attempt, first, &files)
+                }
+                Executed::FromScratch(record) | Executed::InClone(record) => {
+                    return Ok(Some(record));
+                }
+                Executed::Cancelled => Ok(None),
+            };
+        for file in &files {
+            _ = fs::remove_file(file);
+            _ = fs::remove_file(calls_path(file));
+        }
+        record
+    }
+
+    /// Returns true for a failure that is not known, and for the first instance of a known one.
+    fn is_new_failure(&self, record: &Record) -> bool {
+        let mut confirmed = self
+            .confirmed
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        record.test_result() != TestResult::Met
+            && (confirmed.insert(record.fingerprint.clone()) || !self.known.covers(record))
+    }
+
+    /// Repeats the run of a clone from scratch, which also saves a failure. If the two differ, a
+    /// third run shows whether the system is deterministic at all.
+    fn confirm(
+        &self,
+        run: &ScheduledRun<'_>,
+        attempt: Option<u64>,
+        cloned: Record,
+        histories: &[PathBuf; 2],
+    ) -> Result<Option<Record>, Error> {
+        let Executed::FromScratch(mut record) =
+            self.run_in_worker(run, attempt, Some(&histories[0]), None)?
+        else {
+            return Ok(None);
         };
+        record.cpu_s = round_cpu_s(record.cpu_s + cloned.cpu_s);
+        if record.digest == cloned.digest || record.digest.is_empty() {
+            return Ok(Some(record));
+        }
+        self.systems
+            .clones()
+            .disable(&differs_from_clone(&record.seed));
+        self.repeat(run, attempt, record, histories)
+    }
+
+    /// Executes a run again and compares the digests and, for binaries, the system calls. The two
+    /// executions write their histories to the two files in `histories`.
+    fn repeat(
+        &self,
+        run: &ScheduledRun<'_>,
+        attempt: Option<u64>,
+        first: Record,
+        histories: &[PathBuf; 2],
+    ) -> Result<Option<Record>, Error> {
+        if first.digest.is_empty() {
+            return Ok(Some(first));
+        }
         // The second run is not forked, so it does not inherit the first one's hash keys or heap.
         let second = self.run_in_worker(run, attempt, Some(&histories[1]), None)?;
-        let Some(second) = second else {
+        let Executed::FromScratch(second) = second else {
             return Ok(None);
         };
         let comparison = cpu_time::ThreadTime::now();
@@ -212,15 +281,18 @@ impl Launcher<'_> {
         record
     }
 
-    /// Executes a run once, forked from `server` if one is given. Returns `None` if the sweep was
-    /// cancelled.
+    /// Executes a run once, forked from `server` if one is given. Only then can it use a clone.
     fn run_in_worker(
         &self,
         run: &ScheduledRun<'_>,
         attempt: Option<u64>,
         history: Option<&Path>,
         server: Option<&mut Option<ForkServer>>,
-    ) -> Result<Option<Record>, Error> {
+    ) -> Result<Executed, Error> {
+        let has_setup = self
+            .systems
+            .binary_system()
+            .is_some_and(|binary| binary.setup_wait.is_some());
         let request = RunRequest {
             scenario: run.entry.path.clone(),
             seed: run.seed,
@@ -232,14 +304,25 @@ impl Launcher<'_> {
             history: history.map(Into::into),
             may_share_process: run.entry.may_share_process,
             has_known_failures: !self.known.is_empty(),
+            may_clone: has_setup && self.systems.clones().is_enabled(),
         };
-        let output = self.send(&request, server)?;
+        let output = self.send(request, server)?;
+        if let Some(reason) = output
+            .stdout
+            .lines()
+            .find_map(|line| line.strip_prefix(CANNOT_CLONE))
+        {
+            self.systems.clones().disable(reason);
+        }
         let (limits, stderr) = (self.settings.limits(), output.stderr.trim());
         // A crash's fingerprint is derived from its reason, so those texts must not change.
         let (ending, reason) = match output.termination {
-            Termination::Cancelled => return Ok(None),
+            Termination::Cancelled => return Ok(Executed::Cancelled),
             Termination::Exit(0) => match serde_json::from_str(last_line(&output.stdout)) {
-                Ok(record) => return Ok(Some(record)),
+                Ok(record) if output.stdout.contains(CLONED) => {
+                    return Ok(Executed::InClone(record));
+                }
+                Ok(record) => return Ok(Executed::FromScratch(record)),
                 Err(e) => (
                     RunStatus::Crashed,
                     format!("its process printed no valid record: {e}: {stderr}"),
@@ -262,7 +345,7 @@ impl Launcher<'_> {
                 format!("the run used more than {} MiB", limits.memory >> 20),
             ),
         };
-        Ok(Some(Record {
+        Ok(Executed::FromScratch(Record {
             canary: run
                 .entry
                 .expected
@@ -281,10 +364,12 @@ impl Launcher<'_> {
     /// available, starts a new process of this program for the request.
     fn send(
         &self,
-        request: &RunRequest,
+        mut request: RunRequest,
         server: Option<&mut Option<ForkServer>>,
     ) -> Result<Output, Error> {
-        let json = serde_json::to_string(request).expect("scenario paths are UTF-8");
+        let json = |request: &RunRequest| {
+            serde_json::to_string(request).expect("scenario paths are UTF-8")
+        };
         let (limits, path) = (self.settings.limits(), &request.scenario);
         if let Some(slot) = server.filter(|_| self.can_fork.load(Ordering::Relaxed)) {
             if slot.is_none() {
@@ -294,20 +379,33 @@ impl Launcher<'_> {
             }
             if let Some(server) = slot.take() {
                 let (output, server) = server
-                    .run(&json, request.may_share_process, limits, self.cancel)
+                    .run(
+                        &json(&request),
+                        request.may_share_process,
+                        limits,
+                        self.cancel,
+                    )
                     .map_err(Error::io(path))?;
                 *slot = server;
                 // A forked process retains freed memory, including that of earlier runs. Only a
                 // new process shows whether this run exceeds the limit.
-                if let Some(output) = output.filter(|o| o.termination != Termination::OutOfMemory) {
-                    return Ok(output);
+                match output {
+                    Some(output) if output.termination != Termination::OutOfMemory => {
+                        return Ok(output);
+                    }
+                    Some(_) if request.may_clone => {
+                        let reason = "a clone and its original together exceed --memory-limit";
+                        self.systems.clones().disable(reason);
+                    }
+                    _ => {}
                 }
             } else {
                 self.can_fork.store(false, Ordering::Relaxed);
             }
         }
+        request.may_clone = false;
         let mut command = worker_command(SINGLE_RUN_MODE)?;
-        supervise::run(command.arg(json), limits, self.cancel).map_err(Error::io(path))
+        supervise::run(command.arg(json(&request)), limits, self.cancel).map_err(Error::io(path))
     }
 }
 

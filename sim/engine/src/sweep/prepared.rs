@@ -238,6 +238,7 @@ impl PreparedSweep {
             saves_failures: true,
             cancel,
             deadline,
+            confirmed: Default::default(),
             can_fork: AtomicBool::new(true),
         };
         let cores = || std::thread::available_parallelism().map_or(1, |n| n.get() as u64);

@@ -56,6 +56,7 @@ impl<'a> SeedRunner<'a> {
             saves_failures: false,
             cancel: self.cancel,
             deadline: None,
+            confirmed: Default::default(),
             can_fork: AtomicBool::new(self.can_fork),
         };
         let record = launcher.run(&ScheduledRun::of_seed(entry, seed), 0, &mut self.server);

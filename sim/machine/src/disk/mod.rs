@@ -148,7 +148,7 @@ struct Blocking {
 
 /// A host's disk, and the page cache in front of it.
 pub(crate) struct DiskState {
-    profile: DiskProfile,
+    pub(crate) profile: DiskProfile,
     rng: SeededStream,
     /// The disk's active faults. They draw random numbers from `fault_rng`, so that they do not
     /// change the sequence of normal latencies.

@@ -21,14 +21,18 @@ impl DiskState {
         }
     }
 
-    /// Makes the changes that have expired by `now` durable, unless the device is failing or they
-    /// may still be reverted.
+    /// Makes the changes that have expired by `now` durable, if possible.
     pub(crate) fn write_back(&mut self, now: SimTime) {
         self.next_writeback = now + WRITEBACK_INTERVAL;
+        self.write_back_before(now - (EXPIRY + WRITEBACK_INTERVAL));
+    }
+
+    /// Makes the changes before `expired` durable. Returns false if the device is failing or they
+    /// may still be reverted.
+    pub(crate) fn write_back_before(&mut self, expired: SimTime) -> bool {
         if self.has_blocking_syncs() || self.fails_syncs() {
-            return;
+            return false;
         }
-        let expired = now - (EXPIRY + WRITEBACK_INTERVAL);
         self.dirty.retain(|id| {
             self.inodes.get_mut(id).is_some_and(|inode| {
                 inode.write_back(expired);
@@ -37,5 +41,6 @@ impl DiskState {
         });
         self.names.write_back(expired);
         self.drop_unreachable_inodes();
+        true
     }
 }

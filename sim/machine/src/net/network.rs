@@ -170,6 +170,8 @@ pub(crate) struct Network {
     /// The random stream that selects requests to duplicate.
     duplicate_rng: SeededStream,
     tap: Option<Arc<dyn Tap>>,
+    /// The time that observers see as 0.
+    pub(crate) epoch: SimTime,
 }
 
 impl Network {
@@ -183,17 +185,9 @@ impl Network {
         profile: LinkProfile,
         tap: Option<Arc<dyn Tap>>,
     ) -> Network {
-        let link = |(is_loopback, rng)| {
-            if is_loopback {
-                Link::loopback(rng)
-            } else {
-                Link::new(profile.clone(), rng)
-            }
-        };
-        let links = link_rngs(world_seed, &nics).map(link).collect();
-        Network {
-            links,
-            nics,
+        let mut network = Network {
+            links: Vec::new(),
+            nics: Vec::new(),
             conns: Conns::default(),
             connecting: BTreeMap::new(),
             listening: Listeners::default(),
@@ -208,7 +202,32 @@ impl Network {
             refusing: BTreeMap::new(),
             duplicate_rng: stream(world_seed, DUPLICATE_LABEL),
             tap,
+            epoch: SimTime(0),
+        };
+        network.extend(nics, &profile);
+        network
+    }
+
+    /// Adds hosts, and gives `profile` to all links between different hosts.
+    pub(crate) fn extend(&mut self, nics: Vec<Nic>, profile: &LinkProfile) {
+        let (before, mut existing) = (self.nics.len(), std::mem::take(&mut self.links).into_iter());
+        self.nics.extend(nics);
+        let count = self.nics.len();
+        for (index, (is_loopback, rng)) in link_rngs(self.seed, &self.nics).enumerate() {
+            let exists = index / count < before && index % count < before;
+            let link = exists.then(|| existing.next()).flatten();
+            let mut link = link.unwrap_or_else(|| Link::loopback(rng));
+            if !is_loopback {
+                link.set_profile(profile.clone());
+            }
+            self.links.push(link);
         }
+    }
+
+    /// Converts a time to the one that observers see.
+    #[inline]
+    pub(crate) fn since_epoch(&self, time: SimTime) -> SimTime {
+        SimTime(time.0.saturating_sub(self.epoch.0))
     }
 
     /// Restarts the network's random streams from `seed`.
@@ -235,7 +254,7 @@ impl Network {
     ) {
         if let Some(tap) = &self.tap {
             tap.wire(Wire {
-                at,
+                at: self.since_epoch(at),
                 conn: id.0,
                 end,
                 from: HostId(from),
@@ -246,9 +265,18 @@ impl Network {
     }
 
     /// Reports a datagram or a corrupted segment to the tap, if there is one.
-    pub(super) fn emit_packet(&self, at: SimTime, from: usize, to: usize, event: PacketEvent<'_>) {
+    pub(super) fn emit_packet(
+        &self,
+        at: SimTime,
+        from: usize,
+        to: usize,
+        mut event: PacketEvent<'_>,
+    ) {
         if let Some(tap) = &self.tap {
-            tap.packet(at, HostId(from), HostId(to), event);
+            if let PacketEvent::Corrupted { arrives, .. } = &mut event {
+                *arrives = self.since_epoch(*arrives);
+            }
+            tap.packet(self.since_epoch(at), HostId(from), HostId(to), event);
         }
     }
 

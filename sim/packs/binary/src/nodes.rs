@@ -10,6 +10,7 @@ use crate::{
 use squall_history::{Dependency, DependencyKind, Event, NodeId};
 use squall_run::{BoxFuture, Capabilities, NodeContext, Nodes, Profile, protocol::Protocol};
 use squall_scenario::{BinarySystem, NodeRole, faults::Requirement};
+use squall_supervisor::{Forked, Snapshot};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
 /// The time that the setup allows for a program to become ready, in addition to `failover`.
@@ -151,6 +152,22 @@ impl Nodes for BinaryNodes {
         for (id, address) in members {
             address.set_port(topology.node(*id).ports.client());
         }
+    }
+
+    fn flush_setup(&self) -> bool {
+        squall_supervisor::flush_mappings();
+        squall_supervisor::can_snapshot()
+    }
+
+    fn snapshot(&self) -> std::io::Result<squall_run::CloneFn> {
+        let mut snapshot = Snapshot::take()?;
+        Ok(Box::new(move |on_start| {
+            let Forked::Template(clone) = snapshot.fork()? else {
+                return Ok(true);
+            };
+            on_start(clone.id());
+            clone.wait().map(|_| false)
+        }))
     }
 
     fn may_share_process(&self) -> bool {

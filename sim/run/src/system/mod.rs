@@ -5,7 +5,7 @@ mod parts;
 pub use parts::{Nodes, Suite, Transport};
 
 use crate::{
-    pack::{BoxFuture, Client, ClientContext, NodeContext, Pack, PackModel, RealContext},
+    pack::{BoxFuture, Client, ClientContext, CloneFn, NodeContext, Pack, PackModel, RealContext},
     service_events::{FinalReads, ServiceEvents, with_reported_events},
 };
 use squall_history::{Codec, Dependency, Event, Ownership, View};
@@ -156,6 +156,14 @@ impl<T: AsSystem> Pack for T {
     fn service_events(&self) -> Box<dyn ServiceEvents> {
         let System { nodes, suite, .. } = self.as_system();
         with_reported_events(nodes.reported_events(), suite.service_events())
+    }
+
+    fn flush_setup(&self) -> bool {
+        self.as_system().nodes.flush_setup()
+    }
+
+    fn snapshot(&self) -> std::io::Result<CloneFn> {
+        self.as_system().nodes.snapshot()
     }
 
     fn may_share_process(&self) -> bool {

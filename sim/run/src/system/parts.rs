@@ -2,7 +2,7 @@
 //! [`Pack`](crate::Pack) method also have its contract.
 
 use crate::{
-    pack::{BoxFuture, Client, ClientContext, NodeContext, PackModel, RealContext},
+    pack::{BoxFuture, Client, ClientContext, CloneFn, NodeContext, PackModel, RealContext},
     service_events::{FinalReads, NoOp, ServiceEvents},
 };
 use squall_history::{Codec, Dependency, Event, NodeId, Ownership, View};
@@ -54,6 +54,16 @@ pub trait Nodes: Send + Sync {
 
     /// Changes each address to the port on which its node serves clients, if that differs.
     fn use_client_ports(&self, _members: &mut BTreeMap<NodeId, SocketAddr>) {}
+
+    /// Writes mapped files to the disks, and returns whether the setup phase can end now.
+    fn flush_setup(&self) -> bool {
+        true
+    }
+
+    /// Freezes the nodes, so that they can be cloned.
+    fn snapshot(&self) -> std::io::Result<CloneFn> {
+        Err(std::io::ErrorKind::Unsupported.into())
+    }
 
     /// Initializes immutable data that all runs share.
     fn prepare(&self) {}

@@ -75,6 +75,8 @@ arguments! {
         seed: PlanOnly<Name>,
         /// the timing seed, which drives latencies and scheduling
         world_seed: PlanOnly<Number<0, { u64::MAX }>>,
+        /// the timing seed of the system's setup phase, which 64 consecutive seeds share
+        setup_seed: PlanOnly<Number<0, { u64::MAX }>>,
         /// the system under test. If omitted, the first system that `squall list systems` prints
         system: Option<SystemName>,
         /// the `name` of the system file that the plan was made for
@@ -379,6 +381,7 @@ impl Scenario {
             about: Prose(self.about.clone()),
             seed: PlanOnly(self.seed.as_ref().map(named)),
             world_seed: PlanOnly(self.world_seed.map(Number)),
+            setup_seed: PlanOnly(self.setup_seed.map(Number)),
             system: self.names_system.then(|| SystemName(self.system.clone())),
             system_file: PlanOnly(self.system_file.as_ref().map(named)),
             failover: PlanOnly(self.profile.failover),

@@ -297,6 +297,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         regression: document.regression.map(Into::into),
         seed: document.seed.0.map(|seed| seed.0),
         world_seed: document.world_seed.0.map(|seed| seed.0),
+        setup_seed: document.setup_seed.0.map(|seed| seed.0),
     };
     binary::fit(d, &mut scenario, tree);
     setup::check(d, &scenario, tree);

@@ -90,6 +90,8 @@ pub struct Scenario {
     pub seed: Option<String>,
     /// The timing seed, which drives latencies and scheduling. Every plan has one.
     pub world_seed: Option<u64>,
+    /// The timing seed of the setup phase. In a plan, `None` means 0.
+    pub(crate) setup_seed: Option<u64>,
     /// The `regression` section of a plan that is run under several timing seeds.
     pub regression: Option<Regression>,
 }

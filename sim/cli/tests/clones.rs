@@ -1,0 +1,126 @@
+//! Tests that runs share their setup phase, and are the same as runs from scratch.
+
+use crate::{
+    empty_runs::Project,
+    support::{binary, expect_exit, text},
+};
+use rustix::fs::inotify::{self, CreateFlags, ReadFlags, WatchFlags};
+use squall_report::Record;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    mem::MaybeUninit,
+    process::Command,
+};
+
+const LOAD: &str =
+    "cluster: { nodes: 1 }\nworkloads: [register: { clients: 2, keys: 1, think: 100ms }]\n";
+const HARMLESS: &str = "faults: [{ at: 400ms..700ms, pause: { target: n1, for: 50ms..200ms } }]\n";
+const LOSSY: &str = "faults:\n- { at: 400ms, pause: { target: n1, for: 50ms } }\n\
+    - { at: 990ms, kill: { target: n1, restart_after: 5ms } }\n";
+
+/// Returns a project whose server needs 3 s to start, and whose setup reads the file `counted`.
+fn project(faults: &str) -> Project {
+    let project = Project::new();
+    fs::create_dir(project.path().join("shared")).unwrap();
+    project.write("shared/counted", "x");
+    let dir = project.path().join("shared").display().to_string();
+    project.system(&format!(
+        "args: [slow]\nmounts: {{ /shared: '{dir}' }}\nsetup: [{{ run: [cp, /shared/counted, copy] }}]\n\
+         checks: {{ synced: {{ run: [test, -s, copy] }} }}"
+    ));
+    project.scenario(1, &[LOAD, faults]);
+    project
+}
+
+/// Runs a command, and returns how often it opened the file `counted`.
+#[track_caller]
+fn opens(project: &Project, line: &str, clones: &str, code: i32) -> usize {
+    let watcher = inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC).unwrap();
+    let file = project.path().join("shared/counted");
+    inotify::add_watch(&watcher, file, WatchFlags::OPEN | WatchFlags::CLOSE).unwrap();
+    let mut command = Command::new(binary());
+    command.args(line.split(' ')).arg("--system=system.yaml");
+    let output = command
+        .env("SQUALL_CLONES", clones)
+        .current_dir(project.path())
+        .output()
+        .unwrap();
+    expect_exit(&output, code);
+    assert!(!text(&output.stderr).contains("cloning"), "{output:?}");
+    let mut buffer = [MaybeUninit::uninit(); 1024];
+    let mut events = inotify::Reader::new(watcher, &mut buffer);
+    let flags = std::iter::from_fn(|| events.next().ok().map(|event| event.events()));
+    flags
+        .filter(|flags| flags.contains(ReadFlags::OPEN))
+        .count()
+}
+
+fn records(project: &Project, reports: &str) -> BTreeMap<String, Record> {
+    let files = crate::support::files_below(&project.path().join(reports));
+    let file = files
+        .iter()
+        .find(|file| file.ends_with("records.jsonl"))
+        .unwrap();
+    let lines = fs::read_to_string(file).unwrap();
+    let records = lines.lines().flat_map(serde_json::from_str::<Record>);
+    records
+        .map(|record| (record.seed.clone(), record))
+        .collect()
+}
+
+#[test]
+fn a_sweep_sets_up_once_and_has_the_digests_of_runs_from_scratch() {
+    let project = project(HARMLESS);
+    let sweep = |name: &str, jobs: u32, clones: &str| {
+        let line = format!("sweep s.yaml --count 6 --recheck 0% --jobs {jobs} --reports {name}");
+        let opens = opens(&project, &line, clones, 0);
+        (
+            opens,
+            Vec::from_iter(records(&project, name).into_values().map(|it| it.digest)),
+        )
+    };
+    let ((all, expected), (few, digests)) = (sweep("scratch", 1, "0"), sweep("cloned", 1, "1"));
+    assert_eq!((all, few), (6, 1));
+    assert_eq!(BTreeSet::from_iter(&expected).len(), 6);
+    assert_eq!(digests, expected);
+    assert_eq!(sweep("parallel", 2, "1").1, expected);
+}
+
+#[test]
+fn the_files_of_the_setup_phase_survive_an_immediate_power_loss() {
+    let project = project(
+        "allow_early_faults: true\nfaults: [{ at: 0s, kill: { target: n1, power_loss: true, restart_after: 5ms } }]",
+    );
+    assert_eq!(opens(&project, "run s.yaml --seeds 0..8", "1", 0), 1);
+}
+
+#[test]
+fn a_failure_is_confirmed_from_scratch_and_shrinks_in_clones() {
+    let project = project(LOSSY);
+    let sweep = "sweep s.yaml --count 20 --recheck 0% --jobs 1 --max-fail 1 --reports r";
+    assert!(opens(&project, sweep, "1", 1) >= 2);
+    let saved = records(&project, "r")
+        .into_values()
+        .find_map(|record| record.kept)
+        .unwrap();
+    assert!(project.path().join(&saved).join("calls.log.gz").exists());
+    opens(&project, &format!("replay {saved}"), "1", 1);
+    assert_eq!(
+        opens(
+            &project,
+            &format!("shrink {saved} --jobs 1 --budget 2s"),
+            "1",
+            0
+        ),
+        2
+    );
+    assert!(
+        opens(
+            &project,
+            &format!("explain {saved} --jobs 1 --budget 1s"),
+            "1",
+            0
+        ) <= 2
+    );
+}

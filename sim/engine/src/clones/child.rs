@@ -1,0 +1,83 @@
+//! The clone's side of a run. It sends one JSON [`Message`] per line to the original process.
+
+use crate::{budget::rusage_cpu, history};
+use serde::{Deserialize, Serialize};
+use signal_hook::low_level::exit;
+use squall_history::Entry;
+use squall_run::{Branch, BranchEnd, Pack, Run};
+use std::{
+    io::{Read, Write},
+    os::unix::net::UnixStream,
+    sync::Arc,
+    time::Duration,
+};
+
+#[derive(Serialize, Deserialize)]
+pub(super) enum Message {
+    /// The new entries of the history. The reply is one byte, which is 0 if the run should stop.
+    Entries(String),
+    Finished {
+        history: String,
+        digest: String,
+        sim: Duration,
+        cpu: Duration,
+        overflowed: bool,
+        stopped: bool,
+        memory: u64,
+    },
+    /// The history changes when it is written and read, so it cannot be sent.
+    Unreadable,
+}
+
+/// Ends the clone if its run is aborted or panics, because the threads that would handle that exist
+/// only in the original process.
+struct ExitOnDrop;
+
+impl Drop for ExitOnDrop {
+    fn drop(&mut self) {
+        exit(1);
+    }
+}
+
+fn send(mut socket: &UnixStream, message: &Message) {
+    let line = serde_json::to_string(message).expect("messages serialize to JSON") + "\n";
+    if socket.write_all(line.as_bytes()).is_err() {
+        exit(1);
+    }
+}
+
+/// Makes `branch` report to `socket`: at its end and, if `is_monitored`, while it runs.
+pub(super) fn connect(
+    mut branch: Branch,
+    is_monitored: bool,
+    socket: UnixStream,
+    pack: Arc<dyn Pack>,
+) -> (Branch, BranchEnd) {
+    let (socket, guard) = (Arc::new(socket), ExitOnDrop);
+    if is_monitored {
+        let socket = socket.clone();
+        branch.should_continue = Some(Box::new(move |entries: &[Entry]| {
+            send(&socket, &Message::Entries(history::encode(entries)));
+            let mut reply = [0];
+            (&*socket).read_exact(&mut reply).is_ok() && reply != [0]
+        }));
+    }
+    let end = move |run: Run, memory: u64| {
+        let (_guard, lines) = (guard, history::encode(&run.history));
+        let message = match history::decode(&lines, &*pack) {
+            Ok(decoded) if decoded == run.history => Message::Finished {
+                history: lines,
+                digest: run.digest,
+                sim: run.sim,
+                cpu: run.cpu + rusage_cpu(libc::RUSAGE_SELF),
+                overflowed: run.overflowed,
+                stopped: run.stopped,
+                memory,
+            },
+            _ => Message::Unreadable,
+        };
+        send(&socket, &message);
+        exit(0)
+    };
+    (branch, Box::new(end))
+}

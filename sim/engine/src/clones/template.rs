@@ -1,0 +1,223 @@
+//! A simulation that is frozen at the end of its setup phase, and forks a clone for each run.
+
+use super::child::{self, Message};
+use crate::history;
+use rustix::process::{Pid, Signal, kill_process};
+use squall_run::{Branch, BranchEnd, ContinueFn, Pack, Run, run_template};
+use squall_scenario::Plan;
+use std::{
+    fmt, fs,
+    io::{self, BufRead, BufReader, ErrorKind, Write},
+    os::unix::net::UnixStream,
+    sync::{
+        Arc,
+        mpsc::{self, Receiver, Sender},
+    },
+    thread::{self, JoinHandle},
+    time::Duration,
+};
+
+/// The interval at which a clone that sends nothing is checked for a deadlock.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The reason why a clone gave no run.
+#[derive(Clone)]
+pub(super) enum Failure {
+    /// The setup phase failed, as it will in a run from scratch.
+    Setup,
+    /// This clone was aborted, or died.
+    Unfinished,
+    /// No clone can work, for this reason.
+    Impossible(String),
+}
+
+fn impossible(reason: impl fmt::Display) -> Failure {
+    Failure::Impossible(reason.to_string())
+}
+
+struct Request {
+    branch: Branch,
+    is_monitored: bool,
+    socket: UnixStream,
+}
+
+enum Status {
+    /// The template is waiting for a request, and has no clone.
+    Idle,
+    /// A clone with this process id is running.
+    Forked(u32),
+    Failed(io::Error),
+    /// The simulation has ended with an error.
+    Aborted,
+}
+
+/// The handle to a template. Dropping it ends the simulation and waits for its programs to exit.
+pub(super) struct Template {
+    /// `None` asks the template to end.
+    requests: Sender<Option<Request>>,
+    statuses: Receiver<Status>,
+    thread: Option<JoinHandle<()>>,
+    pack: Arc<dyn Pack>,
+}
+
+impl Template {
+    /// Runs the setup phase of `plan`.
+    pub(super) fn boot(plan: Plan, pack: Arc<dyn Pack>) -> Result<Template, Failure> {
+        let ((requests, inbox), (outbox, statuses)) = (mpsc::channel(), mpsc::channel());
+        let (own_pack, clone_pack, last_status) = (pack.clone(), pack.clone(), outbox.clone());
+        let fork = move || {
+            let result = serve(&inbox, &outbox, clone_pack);
+            let branch = result
+                .map_err(|error| outbox.send(Status::Failed(error)))
+                .ok()??;
+            // This is a clone, in which the channels' locks may be held.
+            std::mem::forget((inbox, outbox));
+            Some(branch)
+        };
+        let thread = thread::spawn(move || {
+            // A simulation that is stuck never drops its sender.
+            if run_template(&plan, own_pack, Box::new(fork)).is_err() {
+                _ = last_status.send(Status::Aborted);
+            }
+        });
+        let template = Template {
+            requests,
+            statuses,
+            thread: Some(thread),
+            pack,
+        };
+        match template.statuses.recv() {
+            Ok(Status::Idle) => Ok(template),
+            Ok(Status::Failed(error)) => Err(impossible(error)),
+            _ => Err(Failure::Setup),
+        }
+    }
+
+    /// Runs `branch` in a new clone. Returns the run, and its programs' memory in bytes.
+    pub(super) fn run(&mut self, mut branch: Branch) -> Result<(Run, u64), Failure> {
+        let (own_end, socket) = UnixStream::pair().map_err(impossible)?;
+        (own_end.set_read_timeout(Some(CHECK_INTERVAL))).map_err(impossible)?;
+        let should_continue = branch.should_continue.take();
+        _ = self.requests.send(Some(Request {
+            branch,
+            is_monitored: should_continue.is_some(),
+            socket,
+        }));
+        let Status::Forked(pid) = self.next_status()? else {
+            return Err(impossible("the frozen simulation has ended"));
+        };
+        let result = self.follow(pid, &own_end, should_continue);
+        // Clones hold copies of this descriptor, so closing it would have no effect.
+        _ = own_end.shutdown(std::net::Shutdown::Both);
+        self.next_status()?;
+        result
+    }
+
+    fn next_status(&self) -> Result<Status, Failure> {
+        match self.statuses.recv().map_err(impossible)? {
+            Status::Failed(error) => Err(impossible(error)),
+            status => Ok(status),
+        }
+    }
+
+    /// Answers the messages of the clone `pid` until its run ends.
+    fn follow(
+        &self,
+        pid: u32,
+        mut socket: &UnixStream,
+        mut should_continue: Option<ContinueFn>,
+    ) -> Result<(Run, u64), Failure> {
+        let mut reader = BufReader::new(socket);
+        let decode = |lines: &str| history::decode(lines, &*self.pack).map_err(impossible);
+        loop {
+            match receive(pid, &mut reader).ok_or(Failure::Unfinished)? {
+                Message::Entries(lines) => {
+                    let entries = decode(&lines)?;
+                    let proceed = should_continue.as_mut().is_none_or(|check| check(&entries));
+                    _ = socket.write_all(&[u8::from(proceed)]);
+                }
+                Message::Finished {
+                    history,
+                    digest,
+                    sim,
+                    cpu,
+                    overflowed,
+                    stopped,
+                    memory,
+                } => {
+                    let history = decode(&history)?;
+                    return Ok((
+                        Run {
+                            history,
+                            digest,
+                            sim,
+                            cpu,
+                            overflowed,
+                            stopped,
+                        },
+                        memory,
+                    ));
+                }
+                Message::Unreadable => {
+                    return Err(impossible(
+                        "the history cannot be read back from its JSON form",
+                    ));
+                }
+            }
+        }
+    }
+}
+
+impl Drop for Template {
+    fn drop(&mut self) {
+        _ = self.requests.send(None);
+        _ = self.thread.take().map(JoinHandle::join);
+    }
+}
+
+/// Forks a clone for each request. Returns the request's run in a clone, and `None` in the template.
+fn serve(
+    requests: &Receiver<Option<Request>>,
+    statuses: &Sender<Status>,
+    pack: Arc<dyn Pack>,
+) -> io::Result<Option<(Branch, BranchEnd)>> {
+    let mut fork = pack.snapshot()?;
+    loop {
+        _ = statuses.send(Status::Idle);
+        let Ok(Some(Request {
+            branch,
+            is_monitored,
+            socket,
+        })) = requests.recv()
+        else {
+            return Ok(None);
+        };
+        let is_clone = fork(&|pid| _ = statuses.send(Status::Forked(pid)));
+        if let Ok(true) = is_clone {
+            return Ok(Some(child::connect(branch, is_monitored, socket, pack)));
+        }
+        _ = socket.shutdown(std::net::Shutdown::Write);
+        is_clone?;
+    }
+}
+
+/// Reads the next message of the clone `pid`, or returns `None` if the clone ends without one.
+fn receive(pid: u32, reader: &mut impl BufRead) -> Option<Message> {
+    let mut line = Vec::new();
+    while let Err(error) = reader.read_until(b'\n', &mut line) {
+        if error.kind() != ErrorKind::WouldBlock {
+            return None;
+        }
+        if is_deadlocked(pid) {
+            _ = kill_process(Pid::from_raw(pid.try_into().ok()?)?, Signal::KILL);
+        }
+    }
+    serde_json::from_slice(&line).ok()
+}
+
+/// Returns whether a clone waits for a lock. Another thread must have held it during the fork, and
+/// that thread does not exist in the clone.
+fn is_deadlocked(pid: u32) -> bool {
+    const FUTEX: &str = "202 ";
+    fs::read_to_string(format!("/proc/{pid}/syscall")).is_ok_and(|call| call.starts_with(FUTEX))
+}

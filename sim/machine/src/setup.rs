@@ -1,0 +1,71 @@
+//! The setup phase: a period before time 0, in which only the nodes exist.
+//!
+//! Inside this crate, times count from the machine's creation. Public methods, the `Watcher` and
+//! the `Tap` count from the *epoch*, which is the end of the setup phase if there is one.
+
+use crate::{
+    ids::HostId,
+    machine::{Machine, MachineConfig, new_host},
+};
+use squall_history::SimTime;
+use std::{sync::atomic::Ordering::Relaxed, time::Duration};
+
+impl Machine {
+    /// Stops [`now`](Self::now) at 0 until [`end_setup`](Self::end_setup). The hosts' clocks keep
+    /// running, and [`sleep_until`](Self::sleep_until) treats its argument as a duration.
+    ///
+    /// # Panics
+    /// If the machine has client hosts.
+    pub fn begin_setup(&self) {
+        assert_eq!(self.config.clients, 0, "clients are added after the setup");
+        self.set_epoch(SimTime::MAX);
+    }
+
+    /// Makes everything on a host's disk durable. Returns false, and does nothing, during a sync.
+    pub fn sync_disk(&self, host: HostId) -> bool {
+        self.lock().1.hosts[host.0]
+            .disk
+            .write_back_before(SimTime::MAX)
+    }
+
+    /// Starts the time, and adopts the seed, client hosts, links, disks and scheduled reseed of
+    /// `config`. [`config`](Self::config) continues to describe the setup phase.
+    pub fn end_setup(&self, config: &MachineConfig) {
+        self.set_epoch(self.elapsed());
+        let (now, mut state) = self.lock();
+        let (hosts, nics): (Vec<_>, Vec<_>) = (0..config.clients)
+            .map(|client| new_host(config, HostId((config.nodes + client) as usize)))
+            .unzip();
+        state.hosts.extend(hosts);
+        state.net.extend(nics, &config.link);
+        for host in &mut state.hosts {
+            host.disk.profile = config.disk.clone();
+        }
+        state.pending_reseed = Some((now, config.world_seed));
+        state.reseed_if_due(now);
+        state.pending_reseed =
+            (config.drawn_anew).map(|(at, seed)| (now + at.since(SimTime(0)), seed));
+    }
+
+    fn set_epoch(&self, epoch: SimTime) {
+        self.progress.epoch.store(epoch.0, Relaxed);
+        self.lock().1.net.epoch = epoch;
+    }
+
+    /// Prepares the machine to be copied with its OS process. The watchdog then lets the machine's
+    /// thread block, and the CPU time of programs counts from zero.
+    pub fn freeze(&self) {
+        self.progress.is_frozen.store(true, Relaxed);
+        self.progress.child_cpu.store(0, Relaxed);
+    }
+
+    /// Ends the run in a copy of the OS process, which has no caller to return to. Returns the CPU
+    /// time and the bytes of memory that programs have used, or `None` if the run was aborted.
+    pub async fn shut_down(&self) -> Option<(Duration, u64)> {
+        self.power_off().await;
+        self.assert_not_poisoned();
+        let progress = &self.progress;
+        let cpu = Duration::from_nanos(progress.child_cpu.load(Relaxed));
+        (progress.aborted().is_none()).then(|| (cpu, progress.child_memory()))
+    }
+}

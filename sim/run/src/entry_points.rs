@@ -1,0 +1,228 @@
+//! The functions that run a plan, with different ways to observe or stop it.
+
+use crate::{
+    binary_recorder::{BinaryRecorder, BinaryTap},
+    capture::Capture,
+    membership::node_hosts,
+    overrides::Overrides,
+    pack::Pack,
+    recorder::ContinueFn,
+    simulation::{Branch, ForkFn, Observer, Run, RunError, simulate},
+    trace::Trace,
+};
+use squall_history::{ProbedState, SimTime};
+use squall_machine::Tap;
+use squall_scenario::Plan;
+use squall_wire::{PacketCapture, TraceEvent};
+use std::sync::Arc;
+
+/// Runs a plan on a new simulated machine. The same plan and pack always produce the same history.
+///
+/// This only records the history. It does not run the checkers. See the [crate
+/// documentation](crate) for a complete example.
+///
+/// # Errors
+/// If the plan enables an unknown planted bug, or the harness itself fails.
+pub fn run(plan: &Plan, pack: Arc<dyn Pack>) -> Result<Run, RunError> {
+    run_while(plan, pack, None)
+}
+
+/// Runs a plan, periodically passing new history entries to `should_continue`, and stops early if
+/// that function returns false. Up to that point, the history is the same as with [`run`].
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_while(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    should_continue: Option<ContinueFn>,
+) -> Result<Run, RunError> {
+    run_with_overrides(plan, pack, Overrides::default(), should_continue)
+}
+
+/// Runs a plan with the changes in `overrides`, such as exempting a host from faults. As in
+/// [`run_while`], `should_continue` can stop the run early.
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_with_overrides(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    overrides: Overrides,
+    should_continue: Option<ContinueFn>,
+) -> Result<Run, RunError> {
+    let options = RunOptions {
+        overrides,
+        should_continue,
+        ..Default::default()
+    };
+    run_with(plan, pack, options).map(|(run, _)| run)
+}
+
+/// Options for [`run_with`]. The default is an ordinary run.
+#[derive(Default)]
+#[non_exhaustive]
+pub struct RunOptions {
+    /// Changes to the run, such as exempting a host from faults.
+    pub overrides: Overrides,
+    /// A function that can stop the run early, as in [`run_while`].
+    pub should_continue: Option<ContinueFn>,
+    /// The time at which to stop the run.
+    pub until: Option<SimTime>,
+    /// The times between which to trace, as in [`run_traced`].
+    pub trace: Option<(SimTime, SimTime)>,
+    /// The recorder of the nodes' output and system calls. It can be read even after an abort.
+    pub binaries: Option<Arc<BinaryRecorder>>,
+}
+
+/// Runs a plan with any combination of options. Returns the run and its trace, which is empty
+/// unless one was requested.
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_with(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    options: RunOptions,
+) -> Result<(Run, Vec<TraceEvent>), RunError> {
+    let nodes = node_hosts(plan);
+    let trace = options
+        .trace
+        .map(|(from, to)| (Arc::new(Trace::new(from, to, nodes)), pack.schema()));
+    let mut tap = trace
+        .as_ref()
+        .map(|(trace, _)| trace.clone() as Arc<dyn Tap>);
+    if let Some(recorder) = options.binaries {
+        let next = tap;
+        tap = Some(Arc::new(BinaryTap {
+            recorder,
+            nodes,
+            next,
+        }));
+    }
+    let branch = Branch {
+        overrides: options.overrides,
+        should_continue: options.should_continue,
+        ..Branch::new(plan.clone())
+    };
+    let observer = Observer {
+        until: options.until,
+        tap,
+        fork: None,
+    };
+    let (run, _) = simulate(branch, pack, observer)?;
+    let events = trace.map(|(trace, schema)| trace.take(schema.as_ref()));
+    Ok((run, events.unwrap_or_default()))
+}
+
+/// Runs a plan, and stops early if `should_continue` returns false. Unlike [`run_while`], this
+/// calls the function only between phases: when all faults end, and before the final reads.
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_by_phases(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    should_continue: ContinueFn,
+) -> Result<Run, RunError> {
+    let branch = Branch {
+        should_continue: Some(should_continue),
+        by_phases: true,
+        ..Branch::new(plan.clone())
+    };
+    simulate(branch, pack, Observer::default()).map(|(run, _)| run)
+}
+
+/// Runs a plan, and returns the run with a trace of the network messages, disk syncs, timers and
+/// log lines between the times `from` and `to`.
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_traced(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    from: SimTime,
+    to: SimTime,
+) -> Result<(Run, Vec<TraceEvent>), RunError> {
+    traced(plan, pack, (from, to), None)
+}
+
+/// Runs a plan until the time `to`, and returns the run with a trace of the events from the time
+/// `from` onwards. Fails in the same cases as [`run_traced`].
+pub fn run_traced_until(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    from: SimTime,
+    to: SimTime,
+) -> Result<(Run, Vec<TraceEvent>), RunError> {
+    traced(plan, pack, (from, to), Some(to))
+}
+
+fn traced(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    window: (SimTime, SimTime),
+    until: Option<SimTime>,
+) -> Result<(Run, Vec<TraceEvent>), RunError> {
+    let options = RunOptions {
+        trace: Some(window),
+        until,
+        ..Default::default()
+    };
+    run_with(plan, pack, options)
+}
+
+/// Runs a plan, and returns the run with a packet capture of all network traffic.
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_captured(plan: &Plan, pack: Arc<dyn Pack>) -> Result<(Run, PacketCapture), RunError> {
+    let capture = Arc::new(Capture::new(node_hosts(plan)));
+    let observer = Observer {
+        tap: Some(capture.clone()),
+        ..Default::default()
+    };
+    let (run, _) = simulate(Branch::new(plan.clone()), pack, observer)?;
+    Ok((run, capture.take()))
+}
+
+/// The state of the nodes at one point in a run, and the messages in flight at that point.
+pub type RunSnapshot = (ProbedState, Vec<TraceEvent>);
+
+/// Runs a plan until the time `at`, and returns the run with a snapshot of the cluster at that
+/// time. The snapshot is `None` if the run ended earlier.
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_to(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    at: SimTime,
+) -> Result<(Run, Option<RunSnapshot>), RunError> {
+    let trace = Arc::new(Trace::new(SimTime(0), at, node_hosts(plan)));
+    let schema = pack.schema();
+    let observer = Observer {
+        tap: Some(trace.clone()),
+        until: Some(at),
+        ..Default::default()
+    };
+    let (run, holdings) = simulate(Branch::new(plan.clone()), pack, observer)?;
+    Ok((
+        run,
+        holdings.map(|holdings| (holdings, trace.on_the_wire(schema.as_ref()))),
+    ))
+}
+
+/// Runs the setup phase of `plan`, and then calls `fork` inside the simulation. That function may
+/// copy the OS process, and continue each copy with a plan that has the same
+/// [`setup_key`](crate::setup_key).
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_template(plan: &Plan, pack: Arc<dyn Pack>, fork: ForkFn) -> Result<(), RunError> {
+    let observer = Observer {
+        fork: Some(fork),
+        ..Default::default()
+    };
+    simulate(Branch::new(plan.clone()), pack, observer).map(drop)
+}

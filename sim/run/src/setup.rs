@@ -1,0 +1,47 @@
+//! The setup phase, which precedes time 0 and is the same for many plans.
+
+use crate::{
+    commands::run_setup,
+    context::{RunContext, changes_members},
+    heal::with_background,
+    membership::{Membership, node_hosts},
+    pack::Pack,
+};
+use squall_scenario::Plan;
+use std::{sync::Arc, time::Duration};
+
+/// The interval at which the end of the phase is tried again, and the limit on those attempts.
+const RETRY_INTERVAL: Duration = Duration::from_millis(1);
+const ATTEMPTS_MAX: u32 = 5_000;
+
+/// Returns a text that is equal for two plans of one pack only if their setup phases are identical.
+/// Returns `None` if the plan has no such phase.
+pub fn setup_key(plan: &Plan) -> Option<String> {
+    let setup = plan.setup_plan()?;
+    let members = (node_hosts(plan), changes_members(plan));
+    let settings = (&setup.cluster, setup.params(), &setup.bugs);
+    Some(format!(
+        "{:?}",
+        (&setup.system, setup.world_seed(), members, settings)
+    ))
+}
+
+/// Boots the nodes, runs the setup commands and syncs the disks.
+pub(crate) async fn set_up(context: &Arc<RunContext>, membership: &Membership, pack: &dyn Pack) {
+    let (machine, nodes) = (&context.machine, membership.founders());
+    machine.begin_setup();
+    nodes.iter().for_each(|id| membership.boot(*id));
+    let phase = async {
+        run_setup(context, membership).await;
+        let mut unsynced = nodes.clone();
+        for _ in 0..ATTEMPTS_MAX {
+            let may_end = pack.flush_setup();
+            unsynced.retain(|id| !machine.sync_disk(machine.node(*id)));
+            if may_end && unsynced.is_empty() {
+                break;
+            }
+            context.sleep(RETRY_INTERVAL).await;
+        }
+    };
+    with_background(phase, membership.restart_on_request()).await;
+}

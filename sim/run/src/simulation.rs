@@ -1,0 +1,339 @@
+//! Creates the machine for a plan, runs its setup phase and its scenario, and collects the result.
+
+use crate::{
+    audit,
+    context::{CurrentPlan, RunContext, changes_members},
+    director::Director,
+    membership::{Membership, node_hosts},
+    overrides::Overrides,
+    pack::Pack,
+    recorder::{ContinueFn, MonitorSchedule, Recorded, Recorder},
+    setup::set_up,
+};
+use squall_history::{History, ProbedState, SimTime, digest_of};
+use squall_machine::{DiskProfile, LinkProfile, Machine, MachineConfig, Tap, cpu_clock};
+use squall_scenario::{Framing, Plan, faults::Family, yaml::suggest};
+use std::{
+    sync::{Arc, OnceLock},
+    time::Duration,
+};
+
+/// The result of running a plan.
+#[derive(Debug)]
+pub struct Run {
+    /// The history that was recorded during the run.
+    pub history: History,
+    /// The history's digest, which identifies the run.
+    pub digest: String,
+    /// The simulated duration of the run.
+    pub sim: Duration,
+    /// The CPU time that the run's thread used, plus the time to compute the digest.
+    pub cpu: Duration,
+    /// True if the history was truncated at [`HISTORY_MAX`](crate::HISTORY_MAX) entries.
+    pub overflowed: bool,
+    /// True if the caller stopped the run early. The history then has no `End` entry.
+    pub stopped: bool,
+}
+
+/// An error that prevents a plan from running to its end.
+#[derive(Debug, PartialEq, Eq)]
+pub enum RunError {
+    /// The plan enables a planted bug that the system under test does not define.
+    NoSuchBug {
+        /// The unknown bug name that the plan uses.
+        name: String,
+        /// The names of the planted bugs that the system under test defines.
+        known: Vec<&'static str>,
+    },
+    /// The simulator or a client panicked, or the run was aborted. This is not a verdict on the
+    /// system under test.
+    Harness(String),
+}
+
+impl std::fmt::Display for RunError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            RunError::NoSuchBug { name, known } if known.is_empty() => {
+                write!(f, "there is no planted bug `{name}`: this system has none")
+            }
+            RunError::NoSuchBug { name, known } => write!(
+                f,
+                "there is no planted bug `{name}`: {}",
+                suggest(name, known)
+            ),
+            RunError::Harness(reason) => write!(f, "the harness itself failed: {reason}"),
+        }
+    }
+}
+
+impl std::error::Error for RunError {}
+
+/// The part of a run that follows its setup phase, or the whole run if it has none.
+#[non_exhaustive]
+pub struct Branch {
+    /// The plan to run.
+    pub plan: Plan,
+    /// Changes to the run, such as exempting a host from faults.
+    pub overrides: Overrides,
+    /// A function that can stop the run early, as in [`run_while`](crate::run_while).
+    pub should_continue: Option<ContinueFn>,
+    /// If true, that function is called as in [`run_by_phases`](crate::run_by_phases).
+    pub by_phases: bool,
+}
+
+impl Branch {
+    /// Describes an ordinary run of `plan`.
+    pub fn new(plan: Plan) -> Branch {
+        Branch {
+            plan,
+            overrides: Overrides::default(),
+            should_continue: None,
+            by_phases: false,
+        }
+    }
+}
+
+/// Receives the run of a copied OS process and its programs' memory in bytes, and ends that process.
+/// The run's CPU time covers only its programs. If the run fails, this function is dropped instead.
+pub type BranchEnd = Box<dyn FnOnce(Run, u64)>;
+
+/// Copies the OS process. It returns the run to continue with in a copy, and `None` in the original.
+pub type ForkFn = Box<dyn FnOnce() -> Option<(Branch, BranchEnd)> + Send>;
+
+/// Options for observing a run. They may stop it early, but do not otherwise change it.
+#[derive(Default)]
+pub(crate) struct Observer {
+    pub(crate) tap: Option<Arc<dyn Tap>>,
+    /// The time at which to stop the run and collect the nodes' state.
+    pub(crate) until: Option<SimTime>,
+    pub(crate) fork: Option<ForkFn>,
+}
+
+/// Returns the configuration of the simulated machine on which `plan` runs.
+fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
+    let known: Vec<&'static str> = pack.bugs().iter().map(|bug| bug.name).collect();
+    if let Some(name) = plan
+        .bugs
+        .iter()
+        .find(|name| !known.contains(&name.as_str()))
+    {
+        return Err(RunError::NoSuchBug {
+            name: name.clone(),
+            known,
+        });
+    }
+    let binary = pack.binary_system();
+    let can_upgrade = binary.as_ref().is_some_and(|binary| binary.can_upgrade);
+    if plan.system_file() != binary.as_ref().map(|binary| &*binary.name)
+        || (plan.upgrades() && !can_upgrade)
+    {
+        let reason = "the plan and the pack are not for the same system file";
+        return Err(RunError::Harness(reason.to_string()));
+    }
+    let (network, disk) = (&plan.cluster.network, &plan.cluster.disk);
+    Ok(MachineConfig {
+        world_seed: plan.world_seed(),
+        nodes: node_hosts(plan),
+        clients: plan.clients(),
+        link: LinkProfile {
+            latency_min: network.latency.0.min,
+            latency_max: network.latency.0.max,
+            loss: network.loss,
+            bandwidth: None,
+        },
+        disk: DiskProfile {
+            sync_min: disk.sync.0.min,
+            sync_max: disk.sync.0.max,
+        },
+        bugs: plan.bugs.iter().cloned().collect(),
+        http2: plan
+            .planned_faults()
+            .iter()
+            .any(|fault| fault.fault.family() == Family::Http2),
+        drawn_anew: None,
+    })
+}
+
+/// Runs `branch` on a new machine. Also returns the nodes' state, if the observer stopped the run.
+pub(crate) fn simulate(
+    branch: Branch,
+    pack: Arc<dyn Pack>,
+    Observer { tap, until, fork }: Observer,
+) -> Result<(Run, Option<ProbedState>), RunError> {
+    let setup = branch.plan.setup_plan();
+    let whole = branch_config(&branch, &*pack)?;
+    let first = match &setup {
+        Some(setup) => MachineConfig {
+            nodes: whole.nodes,
+            ..config(setup, &*pack)?
+        },
+        None => whole,
+    };
+    let recorder = Arc::new(Recorder::new(
+        first.nodes,
+        pack.service_events(),
+        tap,
+        pack.tracks_io(),
+    ));
+    let ran = Machine::run_watched(first, recorder.clone(), move |machine| async move {
+        configure_streams(&machine, branch.plan.profile().framing, &*pack);
+        let whole = setup.is_none().then(|| branch.plan.clone());
+        let context = Arc::new(RunContext {
+            machine,
+            recorder,
+            plan: CurrentPlan {
+                setup,
+                whole: whole.map(OnceLock::from).unwrap_or_default(),
+            },
+            spared: OnceLock::new(),
+            may_change_members: changes_members(&branch.plan),
+        });
+        let membership = Arc::new(Membership::new(context.clone(), pack.clone()));
+        if context.plan.setup.is_some() {
+            set_up(&context, &membership, &*pack).await;
+        }
+        let simulation = Simulation {
+            context,
+            membership,
+            pack,
+        };
+        match fork {
+            Some(fork) => simulation.fork(fork).await,
+            None => simulation.play(branch, until).await,
+        }
+    });
+    let (ending, cpu) = ran.map_err(|panic| {
+        let text = panic
+            .downcast_ref::<String>()
+            .cloned()
+            .or_else(|| panic.downcast_ref::<&str>().map(|s| s.to_string()));
+        RunError::Harness(text.unwrap_or_else(|| "a panic without a message".to_string()))
+    })?;
+    let digesting = cpu_clock();
+    let (mut run, holdings) = ending.into_run(cpu)?;
+    run.cpu += digesting.elapsed();
+    Ok((run, holdings))
+}
+
+fn branch_config(branch: &Branch, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
+    Ok(MachineConfig {
+        drawn_anew: branch.overrides.drawn_anew,
+        ..config(&branch.plan, pack)?
+    })
+}
+
+/// Chooses how the network treats the bytes of the system's connections.
+fn configure_streams(machine: &Machine, framing: Framing, pack: &dyn Pack) {
+    // A protocol may rely on TCP's checksum, which turns a corrupted segment into a lost one.
+    if framing == Framing::Opaque {
+        machine.verify_checksums();
+    }
+    // In process, a library reassembles HTTP/2 frames, so the service would never observe pieces.
+    if framing == Framing::Opaque || pack.runs_binaries() {
+        machine.split_streams();
+    }
+}
+
+/// A run at time 0.
+struct Simulation {
+    context: Arc<RunContext>,
+    membership: Arc<Membership>,
+    pack: Arc<dyn Pack>,
+}
+
+impl Simulation {
+    /// Runs the scenario to its end, or to the time `until`.
+    async fn play(&self, branch: Branch, until: Option<SimTime>) -> Ending {
+        let RunContext {
+            machine,
+            recorder,
+            plan,
+            spared,
+            ..
+        } = &*self.context;
+        let config = branch_config(&branch, &*self.pack).expect("the plan must fit the pack");
+        if plan.whole.set(branch.plan).is_ok() {
+            machine.end_setup(&config);
+            configure_streams(machine, plan.profile().framing, &*self.pack);
+        }
+        if let Some(exemption) = branch.overrides.spared {
+            _ = spared.set(exemption);
+        }
+        let director = Director::new(
+            self.context.clone(),
+            self.membership.clone(),
+            self.pack.clone(),
+        );
+        director.apply_zones(&config.link);
+        if let Some(should_continue) = branch.should_continue {
+            let schedule = match branch.by_phases {
+                true => MonitorSchedule::BetweenPhases,
+                false => MonitorSchedule::Often,
+            };
+            recorder.monitor(should_continue, schedule);
+        }
+        let mut whole = std::pin::pin!(
+            recorder.unless_stopped(director.direct(branch.overrides.clients_leave))
+        );
+        let is_cut = tokio::select! {
+            biased;
+            () = &mut whole => false,
+            () = machine.sleep_until(until.unwrap_or(SimTime::MAX)), if until.is_some() => true,
+        };
+        self.end(is_cut.then(|| self.membership.holdings()))
+    }
+
+    /// Runs a scenario in each copy of the OS process that `fork` makes, and none in the original.
+    async fn fork(&self, fork: ForkFn) -> Ending {
+        let machine = &self.context.machine;
+        machine.freeze();
+        if let Some((branch, end)) = fork() {
+            let ending = self.play(branch, None).await;
+            if let Some((cpu, memory)) = machine.shut_down().await
+                && let Ok((run, _)) = ending.into_run(cpu)
+            {
+                end(run, memory);
+            }
+        }
+        self.end(None)
+    }
+
+    fn end(&self, holdings: Option<ProbedState>) -> Ending {
+        let recorded = self.context.recorder.take();
+        audit::assert_well_formed(&recorded.history);
+        Ending {
+            recorded,
+            holdings,
+            at: self.context.now(),
+        }
+    }
+}
+
+/// What a simulation has produced.
+struct Ending {
+    recorded: Recorded,
+    holdings: Option<ProbedState>,
+    at: SimTime,
+}
+
+impl Ending {
+    fn into_run(self, cpu: Duration) -> Result<(Run, Option<ProbedState>), RunError> {
+        let Ending {
+            recorded,
+            holdings,
+            at,
+        } = self;
+        if let Some(reason) = recorded.harness_failure {
+            return Err(RunError::Harness(reason));
+        }
+        let run = Run {
+            digest: digest_of(&recorded.history),
+            history: recorded.history,
+            sim: Duration::from_nanos(at.0),
+            cpu,
+            overflowed: recorded.overflowed,
+            stopped: recorded.stopped || holdings.is_some(),
+        };
+        Ok((run, holdings))
+    }
+}
