@@ -22,6 +22,36 @@ pub(crate) fn is_linearizable(calls: &[RawCall]) -> bool {
     })
 }
 
+/// Removes the adds with unknown outcomes that a violation does not need, and their values from all
+/// reads. That cannot create a violation. Returns `None` if a search can afford these adds.
+pub(crate) fn without_irrelevant_adds(calls: &[RawCall]) -> Option<Vec<RawCall>> {
+    const AFFORDABLE: usize = 10;
+    let is_unknown_add = |call: &&RawCall| &*call.kind == "add" && call.end == RawOutcome::Unknown;
+    let values = Vec::from_iter(calls.iter().filter(is_unknown_add).map(|call| &call.input));
+    let mut reduced = (values.len() > AFFORDABLE).then(|| calls.to_vec())?;
+    let mut groups = vec![&values[..]];
+    while let Some(group) = groups.pop() {
+        let (removed, mut candidate) =
+            (BTreeSet::from_iter(group.iter().copied()), reduced.clone());
+        candidate.retain(|call| !removed.contains(&call.input));
+        for call in &mut candidate {
+            if let RawOutcome::Ok(Some(Value::List(members))) = &mut call.end {
+                *members = members
+                    .iter()
+                    .filter(|it| !removed.contains(it))
+                    .cloned()
+                    .collect();
+            }
+        }
+        if !is_linearizable(&candidate) {
+            reduced = candidate;
+        } else if group.len() > 1 {
+            groups.extend(group.chunks(group.len().div_ceil(2)));
+        }
+    }
+    Some(reduced)
+}
+
 /// Returns the only possible stages, or `None` if the reads allow no order at all.
 fn stages(calls: &[RawCall]) -> Option<Vec<Vec<&RawCall>>> {
     let (mut adds, mut reads_by_size) = (BTreeMap::new(), BTreeMap::<usize, Vec<_>>::new());
@@ -97,6 +127,41 @@ mod tests {
             .collect();
         calls.sort_by_key(|call| call.invoked);
         calls
+    }
+
+    #[test]
+    fn keeps_only_the_unknown_add_that_a_read_lost() {
+        let call = |id: usize, kind: &str, input, end: RawOutcome| RawCall {
+            id: CallId(id as u64),
+            process: Value::Int(id as i64),
+            kind: kind.into(),
+            key: None,
+            input,
+            invoked: 2 * id,
+            returned: if end == RawOutcome::Unknown {
+                usize::MAX
+            } else {
+                2 * id + 1
+            },
+            end,
+            times: (0, 0),
+        };
+        let read = |id, lost| {
+            let members = (0..48).filter(|it| *it != lost).map(Value::Int).collect();
+            call(
+                id,
+                "read",
+                Value::Nil,
+                RawOutcome::Ok(Some(Value::List(members))),
+            )
+        };
+        let adds = (0..48).map(|id| call(id, "add", Value::Int(id as i64), RawOutcome::Unknown));
+        let calls = Vec::from_iter(adds.chain([read(48, -1), read(49, 7)]));
+        let reduced = without_irrelevant_adds(&calls).unwrap();
+        assert_eq!(
+            Vec::from_iter(reduced.iter().map(|it| it.id.0)),
+            [7, 48, 49]
+        );
     }
 
     #[test]

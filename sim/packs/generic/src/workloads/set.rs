@@ -35,6 +35,14 @@ pub(crate) const WORKLOAD: Definition = Definition {
         if set_order::is_linearizable(&history.calls) {
             return Verdict::Valid;
         }
+        if let Some(reduced) = set_order::without_irrelevant_adds(&history.calls)
+            && let Verdict::Invalid(mut witness) =
+                raw::check_model(view, "set", &raw::from_calls(reduced))
+        {
+            let note = "values whose add has an unknown outcome are omitted unless they matter";
+            witness.details.push(note.to_string());
+            return Verdict::Invalid(witness);
+        }
         unknown_writes::resolve(set, &mut history);
         raw::check_model(view, "set", &history)
     }),
