@@ -15,7 +15,8 @@ use std::{
 
 const LOAD: &str =
     "cluster: { nodes: 1 }\nworkloads: [register: { clients: 2, keys: 1, think: 100ms }]\n";
-const HARMLESS: &str = "faults: [{ at: 400ms..700ms, pause: { target: n1, for: 50ms..200ms } }]\n";
+const HARMLESS: &str =
+    "faults: [{ between: 400ms..700ms, pause: { target: n1, for: 50ms..200ms } }]\n";
 const LOSSY: &str = "faults:\n- { at: 400ms, pause: { target: n1, for: 50ms } }\n\
     - { at: 990ms, kill: { target: n1, restart_after: 5ms } }\n";
 

@@ -31,7 +31,7 @@ pub(crate) const FORK_SERVER_MODE: &str = "fork-server";
 pub(crate) const SINGLE_RUN_MODE: &str = "single-run";
 
 /// The start of a line that gives the reason why a worker cannot use clones.
-pub(super) const CANNOT_CLONE: &str = "\u{1}cannot clone: ";
+pub(super) const CANNOT_CLONE: &str = "\u{1}cannot-clone ";
 
 /// A request for one run. It is sent as one line of JSON.
 #[derive(Serialize, Deserialize)]
