@@ -93,6 +93,15 @@ CASE(option_values) {
     SHOW(option(tcp_with(SOL_SOCKET, SO_SNDBUF, 1), SOL_SOCKET, SO_SNDBUF));
     SHOW(state_of(tcp(0)));
     connect_pair(tcp(0), tcp(0));
+    SHOW(set(client, IPPROTO_TCP, TCP_FASTOPEN, 5));
+    SHOW(set(listener, IPPROTO_TCP, TCP_FASTOPEN, 5));
+    for (int tos = 4; tos < 40; tos += 4) SHOW(option(tcp_with(IPPROTO_IP, IP_TOS, tos), SOL_SOCKET, SO_PRIORITY));
+    int udp = socket(AF_INET, SOCK_DGRAM, 0), local = htonl(INADDR_LOOPBACK);
+    SHOW(set(client, IPPROTO_IP, IP_MULTICAST_IF, local));
+    SHOW(set(udp, IPPROTO_IP, IP_MULTICAST_IF, inet_addr("203.0.113.9")));
+    SHOW(setsockopt(udp, IPPROTO_IP, IP_MULTICAST_IF, (int[]){0, 0, 99999}, 12));
+    SHOW(setsockopt(udp, IPPROTO_IP, IP_MULTICAST_IF, (int[]){0, local}, 8));
+    SHOW(option(udp, IPPROTO_IP, IP_MULTICAST_IF));
     SHOW(setsockopt(client, IPPROTO_TCP, TCP_CONGESTION, "reno", 4));
     MUST(getsockopt(client, IPPROTO_TCP, TCP_CONGESTION, buffer, &(socklen_t){16}));
     puts(buffer);

@@ -4,7 +4,7 @@ use super::{control::credentials, sockets::socket_of, tcp_info};
 use crate::linux::{
     abi::{Ptr, Time, field},
     kernel::{Kernel, Reply, unavailable},
-    objects::{Address, SocketType, handshake_timeouts},
+    objects::{Address, Interface, SocketType, handshake_timeouts, interfaces},
     tracee::Memory,
 };
 use libc::{IPPROTO_IP, IPPROTO_IPV6, IPPROTO_TCP, SOL_SOCKET};
@@ -25,6 +25,9 @@ const ALGORITHMS: [&str; 2] = ["cubic", "reno"];
 /// The size in bytes of an algorithm's name, with its padding.
 const ALGORITHM_LEN: usize = 16;
 
+/// The `SO_PRIORITY` that `IP_TOS` sets, by its bits for low delay and for throughput.
+const PRIORITIES: [i64; 4] = [0, 2, 6, 4];
+
 /// The type of an option's value.
 enum Kind {
     /// An `int` that is 0 or 1, with its default.
@@ -43,7 +46,7 @@ enum Kind {
     Linger,
     /// A `timeval`.
     Timeout,
-    /// The interface for multicast datagrams. A node has only one.
+    /// The interface for multicast datagrams. It is stored with a flag that is set for loopback.
     Interface,
     /// A multicast group to join (true) or to leave.
     Membership(bool),
@@ -155,6 +158,30 @@ fn read_group(memory: &Memory, level: i32, name: i32, data: Ptr<i32>) -> Result<
         .ok_or(Errno::EINVAL)
 }
 
+/// Reads the interface that an index, an address, an `ip_mreq` or an `ip_mreqn` selects.
+fn read_interface(k: &Kernel, level: i32, data: Ptr<i32>, len: i32) -> Result<[i64; 2], Errno> {
+    let int = |index| k.memory().get(data.element(index));
+    let (address, index) = match (level, len) {
+        (_, ..4) => return Err(Errno::EINVAL),
+        (IPPROTO_IPV6, _) => (0, int(0)?),
+        (_, 12..) => (int(1)?, int(2)?),
+        (_, 8..) => (int(1)?, 0),
+        _ => (int(0)?, 0),
+    };
+    let ip = IpAddr::from(address.to_ne_bytes());
+    let is_selected = |it: &Interface| match index {
+        0 if it.is_loopback() => ip.is_loopback(),
+        0 => ip.is_unspecified() || ip == it.ipv4.0,
+        _ => it.index == index as u32,
+    };
+    let (value, missing) = match level {
+        IPPROTO_IP => (address, Errno::EADDRNOTAVAIL),
+        _ => (index, Errno::ENODEV),
+    };
+    let selected = interfaces(k.net.ip()).into_iter().find(is_selected);
+    Ok([value.into(), selected.ok_or(missing)?.is_loopback().into()])
+}
+
 /// Reads and checks the argument of `setsockopt`.
 fn read_value(
     memory: &Memory,
@@ -210,7 +237,26 @@ pub(super) fn setsockopt(
     }
     let kind = kind_of(socket.socket_type, level, name)?;
     let mut options = socket.transport.options().clone();
-    let value = read_value(k.memory(), level, data, len, &kind)?;
+    let is_invalid = match kind {
+        Kind::Interface => socket.socket_type.protocol == IPPROTO_TCP && level == IPPROTO_IP,
+        _ => {
+            (level, name) == (IPPROTO_TCP, libc::TCP_FASTOPEN)
+                && socket.transport.stream().is_some()
+        }
+    };
+    let value = match kind {
+        _ if is_invalid => return Err(Errno::EINVAL.into()),
+        Kind::Interface => read_interface(k, level, data, len)?,
+        _ => read_value(k.memory(), level, data, len, &kind)?,
+    };
+    if (level, name) == (IPPROTO_IP, libc::IP_TOS)
+        && value != options.get(level, name).unwrap_or_default()
+    {
+        let priority = PRIORITIES[(value[0] as usize >> 3) & 3];
+        options
+            .values
+            .insert((SOL_SOCKET, libc::SO_PRIORITY), [priority, 0]);
+    }
     if let Kind::Membership(joins) = kind {
         let group = read_group(k.memory(), level, name, data)?;
         match joins {

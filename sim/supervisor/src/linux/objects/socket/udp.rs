@@ -105,6 +105,15 @@ impl UdpSocket {
         value.map(|value| value as u8)
     }
 
+    /// Returns whether `to` is a group, and multicast datagrams use the loopback interface.
+    fn is_local_multicast(&self, to: SocketAddr) -> bool {
+        let interface = match to {
+            SocketAddr::V4(_) => self.options.get(IPPROTO_IP, libc::IP_MULTICAST_IF),
+            SocketAddr::V6(_) => self.options.get(IPPROTO_IPV6, libc::IPV6_MULTICAST_IF),
+        };
+        to.ip().is_multicast() && matches!(interface, Some([_, 1]))
+    }
+
     fn payload_max(&self, to: SocketAddr) -> usize {
         let discovery = self.ip_option(to, libc::IP_MTU_DISCOVER, libc::IPV6_MTU_DISCOVER);
         let forbids_fragments = matches!(
@@ -235,6 +244,12 @@ impl Transport for UdpSocket {
             };
             let class = self.ip_option(to, libc::IP_TOS, libc::IPV6_TCLASS);
             let (hops, class) = (message.hops.or(hops), message.class.or(class));
+            // A multicast datagram with no hops stays on its host.
+            let hops = if self.is_local_multicast(to) {
+                Some(0)
+            } else {
+                hops
+            };
             let sent = socket.send_with_header(bytes, to, hops, class.unwrap_or(0));
             sent.map_err(errno_of)?;
         } else if let Some(response) = self.name_server.respond(bytes) {
