@@ -224,6 +224,16 @@ impl<'a> Replay<'a> {
             })
     }
 
+    /// Returns whether the plan is a regression whose bug may be in the service's startup, so that a
+    /// run counts even if all its faults are early.
+    pub fn may_test_startup(&self) -> bool {
+        let file = plan_path(&self.input.path);
+        let is_regression = self.plan.regression.is_some()
+            || scenario::load(&file, &[], self.systems)
+                .is_ok_and(|loaded| regression::settings(&loaded, &file).is_some());
+        is_regression && regression::may_test_startup(&self.plan)
+    }
+
     /// If a sweep found a new violation behind a known one in this saved run, puts it in the report
     /// in place of the known one. Returns its `CHECKER/KIND` if other checkers also failed.
     pub fn prefer_new_violation(&self, checked: &mut CheckedRun) -> Result<Option<String>, Error> {

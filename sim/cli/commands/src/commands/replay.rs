@@ -5,6 +5,7 @@ use crate::terminal::show;
 use squall_engine::{Error, Exit, Systems, artifacts, replay::Replay, run::Recording};
 use squall_history::{ClientId, NodeId, Party, SimTime};
 use squall_input::units;
+use squall_judge::EARLY_FAULTS;
 use squall_report::{CommandLine, Format, Moment};
 use std::{path::PathBuf, time::Duration};
 
@@ -177,6 +178,12 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
         |checked, recording| {
             if let Some(name) = replay.prefer_new_violation(checked)? {
                 eprintln!("note: of the violations below, this plan was saved for {name}");
+            }
+            if replay.may_test_startup() {
+                checked
+                    .report
+                    .verdicts
+                    .retain(|(name, _)| *name != EARLY_FAULTS);
             }
             let run = &checked.run;
             mismatch = replay.digest_mismatch(run)?;
