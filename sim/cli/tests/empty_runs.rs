@@ -1,6 +1,6 @@
 //! Tests that a run which tested nothing is not valid, and fails a sweep only if it is typical.
 
-use crate::support::{expect_exit, quick, squall};
+use crate::support::{binary, expect_exit, quick, squall, text};
 use squall_report::{Format, Record, RunStatus, SelectedScenario, Sweep};
 use std::{fs, process::Command};
 use tempfile::TempDir;
@@ -120,6 +120,82 @@ fn an_open_port_is_not_enough_if_the_other_nodes_serve() {
 }
 
 #[test]
+fn a_node_that_serves_nothing_is_reported_unless_it_may_be_a_standby() {
+    let project = Project::new();
+    for (clients, working, others, mode, code, expected) in [
+        (3, 1, 2, "mute", 4, "n2 and n3 never became ready"),
+        (3, 1, 2, "mute-again", 1, "n2 and n3 restarted"),
+        (3, 1, 1, "rejects-again", 1, "n2 restarted"),
+        (1, 2, 1, "rejects", 4, "n3 never became ready"),
+        (3, 1, 2, "rejects", 0, "VALID"),
+        (3, 1, 1, "follows", 0, "VALID"),
+    ] {
+        let load = LOAD.replace("clients: 1", &format!("clients: {clients}"));
+        project.scenario(
+            2,
+            &[
+                &load.replace("200ms", "80ms"),
+                RESTART,
+                "checkers: [liveness, no-panic]",
+            ],
+        );
+        project.system(&format!(
+            "nodes:\n  a: {{ count: {working}, args: [leads] }}\n  \
+             b: {{ count: {others}, args: [{mode}] }}"
+        ));
+        project.expect(RUN, code, &[expected]);
+    }
+}
+
+#[test]
+fn a_workload_without_reads_also_tests_each_node() {
+    let project = Project::new();
+    project.write(
+        "system.yaml",
+        "format: 1\nname: r\nbinary: ./register\nports: { client: 80 }\nprotocol: http\n\
+         http: { queue: { enqueue: 'PUT /{key}', dequeue: 'DELETE /{key}' } }\n\
+         nodes: { a: { count: 1 }, b: { count: 1, args: [mute] } }",
+    );
+    project.scenario(
+        2,
+        &["workloads: [queue: { clients: 1, think: 200ms }]\ncheckers: [liveness]"],
+    );
+    project.expect(RUN, 4, &["n2 never became ready"]);
+}
+
+#[test]
+fn a_limit_of_the_host_never_becomes_a_verdict() {
+    let project = Project::new();
+    project.scenario(1, &[LOAD]);
+    for (limit, mode, name) in [
+        ("-u 3", "leads", "ulimit -u"),
+        ("-i 0", "leads", "ulimit -i"),
+        ("-s 7000", "leads", "ulimit -H -s"),
+        ("-v 2000000", "leads", "ulimit -v"),
+        ("-S -t 1", "busy", "ulimit -t"),
+    ] {
+        project.system(&format!("nodes: {{ a: {{ count: 1, args: [{mode}] }} }}"));
+        let mut shell = Command::new("bash");
+        shell.args(["-c", &format!("ulimit {limit} && exec \"$0\" {RUN}")]);
+        let output = shell
+            .arg(binary())
+            .current_dir(&project.0)
+            .output()
+            .unwrap();
+        let (report, errors) = (text(&output.stdout), text(&output.stderr));
+        // Root is exempt from some limits, and Squall's own process may be the one that reaches them.
+        match output.status.code() {
+            Some(0) => assert_ne!(mode, "busy"),
+            Some(6) => assert!(errors.contains(name), "{limit}: {errors}"),
+            code => assert!(
+                !matches!(code, Some(1 | 4)) && !report.contains("VALID"),
+                "{limit}: {report}{errors}"
+            ),
+        }
+    }
+}
+
+#[test]
 fn faults_that_nothing_notices_are_a_gap() {
     let project = Project::new();
     project.replicas("clients: false");
@@ -203,6 +279,7 @@ fn faults_must_reach_a_working_service() {
     let plan = project.expect("plan s.yaml --system system.yaml", 0, &[]);
     project.write("s.yaml", &(plan + "regression: { attempts: 2 }\n"));
     project.expect(RUN, 0, &[]);
+    project.expect("replay s.yaml --system system.yaml", 0, &[]);
     project.expect(SWEEP, 0, &["1 passed"]);
 
     project.scenario(2, &[LOAD, RESTART, "allow_early_faults: true"]);
@@ -351,6 +428,9 @@ fn quorum_properties_follow_tolerates() {
         &["not applicable to this run: quorum-writes"],
     );
     run("1", "n1", writes, 1, &["the quorum n2, n3 had"]);
+    // After n1 has refused the connection, the error from n2 ends the write.
+    let retried = writes.replace("retries: 0", "retries: 5");
+    run("1", "n1", &retried, 1, &["the quorum n2, n3 had"]);
     run("1", "[n1, n2]", writes, 1, &["the quorum n3 had"]);
     let out = run("2", "{ role: b }", writes, 0, &["quorum-writes"]);
     assert!(!out.contains("not applicable"), "{out}");

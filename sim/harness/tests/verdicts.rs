@@ -453,6 +453,23 @@ fn a_node_that_neither_listens_nor_sends_is_not_ready() {
 }
 
 #[test]
+fn a_node_that_listens_must_respond_unless_it_is_a_witness() {
+    for (is_witness, expect) in [(false, "n3 never became ready"), (true, "Valid")] {
+        let harness = register(2).service(move |node: Node| async move {
+            let serves = node.id() < 3;
+            if serves || is_witness {
+                return serve(node, move |value| serves.then_some(value)).await;
+            }
+            let _listener = TcpListener::bind(node.addr()).await?;
+            std::future::pending().await
+        });
+        let body = "cluster: { nodes: 3 }\nworkloads: [mixed: { clients: 2, think: 100ms }]";
+        let verdict = format!("{:?}", check(harness, "liveness", body).0);
+        assert!(verdict.contains(expect), "{verdict}");
+    }
+}
+
+#[test]
 fn a_checker_with_nothing_to_compare_does_not_make_a_run_valid() {
     for (responds, expect) in [
         (true, "only n1 reported"),

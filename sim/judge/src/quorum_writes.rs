@@ -43,6 +43,14 @@ pub const QUORUM_DISTURBED: Event = Event::custom(&EventKind {
     about: "a fault, a restart or a membership change disturbed the connected quorum",
 });
 
+/// The event recorded just before the outcome of a write that failed in the first half of its timeout,
+/// if the scenario sets `quorum_writes`. Its last attempt then did not merely run out of time.
+pub const QUICK_ERROR: Event = Event::custom(&EventKind {
+    name: "quick-error",
+    subject: None,
+    about: "an error ended the retries of a write long before its timeout",
+});
+
 pub(crate) const CHECKER: Checker = Checker {
     name: "quorum-writes",
     client_side: false,
@@ -141,6 +149,7 @@ fn check(view: &View<'_>) -> Verdict {
     let mut targets: BTreeMap<ClientId, NodeId> = BTreeMap::new();
     // The latest membership as (log index, number of voters). Without one, every node votes.
     let (mut membership, mut booted) = (None, BTreeSet::new());
+    let mut is_quick_error = false;
     for (_, entry) in view.entries() {
         let now = entry.t;
         let mut failed = None;
@@ -175,6 +184,7 @@ fn check(view: &View<'_>) -> Verdict {
                 .iter_mut()
                 .for_each(|it| it.bound = Some(now.since(it.start))),
             EntryKind::Event { event, .. } if *event == QUORUM_DISTURBED => period = None,
+            EntryKind::Event { event, .. } if *event == QUICK_ERROR => is_quick_error = true,
             EntryKind::Healed { .. } => break,
             EntryKind::Invoke { client, op, ask } if ask.is_plain_write() => {
                 writes.insert(
@@ -210,11 +220,12 @@ fn check(view: &View<'_>) -> Verdict {
                 }
             }
             EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
-                // Ignore an attempt that had less than half of the operation's total time.
+                let is_quick = std::mem::take(&mut is_quick_error);
+                // Otherwise, ignore an attempt that had less than half of the operation's total time.
                 let had_time = |write: &Write| {
-                    write
-                        .attempt
-                        .filter(|(_, began)| 2 * now.since(*began) >= now.since(write.invoked))
+                    write.attempt.filter(|(_, began)| {
+                        is_quick || 2 * now.since(*began) >= now.since(write.invoked)
+                    })
                 };
                 failed = writes
                     .remove(op)

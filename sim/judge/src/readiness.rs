@@ -17,6 +17,13 @@ pub const NOT_REJOINED: Event = Event::custom(&EventKind {
     about: "a restarted node did not become ready again",
 });
 
+/// The event recorded at the end of a run for a node that has served nothing, if its test failed.
+pub const NOT_PROBED: Event = Event::custom(&EventKind {
+    name: "node-not-probed",
+    subject: Some(EventSubject::Node),
+    about: "the client that should test a node returned no outcome",
+});
+
 /// Returns a violation for nodes that did not rejoin. Nodes that were never ready may only be
 /// misconfigured, so they make the verdict `unknown`.
 pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
@@ -26,6 +33,12 @@ pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
              is only slow, raise `liveness.within`"
         );
         return Verdict::invalid("not-rejoined", at, summary);
+    }
+    if let Some((_, nodes)) = nodes_with(view, NOT_PROBED) {
+        return Verdict::Unknown(format!(
+            "{nodes} served nothing, and the client that should test this returned no outcome. Make \
+             the client end each operation within its timeout"
+        ));
     }
     nodes_with(view, NEVER_READY).map_or(Verdict::Valid, |(_, nodes)| {
         Verdict::Unknown(format!(

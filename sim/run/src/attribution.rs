@@ -6,6 +6,26 @@ use std::collections::BTreeMap;
 
 pub(crate) type Contacts = BTreeMap<NodeId, Contact>;
 
+/// If several nodes responded, keeps only those that received the most keys and values of `op`, which
+/// are its words with a digit. The order alone cannot separate a lookup before it from a ping after it.
+pub(crate) fn retain_recipients(contacts: &mut Contacts, op: &impl ToString) {
+    contacts.retain(|_, contact| contact.exchange.is_some());
+    if contacts.len() < 2 {
+        return;
+    }
+    let text = op.to_string();
+    let words = text
+        .split(|c: char| !c.is_alphanumeric())
+        .map(str::as_bytes);
+    let words = words.filter(|word| word.len() > 1 && word.iter().any(u8::is_ascii_digit));
+    let received = |contact: &Contact| {
+        let is_sent = |word: &&[u8]| contact.data.windows(word.len()).any(|part| part == *word);
+        words.clone().filter(is_sent).count()
+    };
+    let most = contacts.values().map(received).fold(1, usize::max);
+    contacts.retain(|_, contact| received(contact) == most);
+}
+
 /// Returns the node that served a successful attempt: the last one that responded. Earlier exchanges
 /// are lookups or redirects. If another exchange overlaps the last one, either may have been the
 /// operation, so there is no result.
@@ -37,6 +57,25 @@ pub(crate) fn ended_at(contacts: &Contacts, node: NodeId) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_data_separates_a_request_from_a_lookup_or_a_ping() {
+        for (sent, expected) in [
+            (&["SET k1 17", "PING"][..], Some(1)),
+            (&["WHERE k1", "SET k1 17", "GET k1"], Some(2)),
+            (&["SET k1 17", "SET k1 17"], Some(2)),
+            (&["encrypted", "encrypted"], None),
+            (&["encrypted"], Some(1)),
+        ] {
+            let mut contacts = Contacts::new();
+            for (id, data) in (1..).zip(sent) {
+                let (contact, at) = (contacts.entry(NodeId(id)).or_default(), 2 * u64::from(id));
+                (contact.exchange, contact.data) = (Some((at, at + 1)), data.as_bytes().to_vec());
+            }
+            retain_recipients(&mut contacts, &"write k1=17");
+            assert_eq!(server(&contacts), expected.map(NodeId), "{sent:?}");
+        }
+    }
 
     #[test]
     fn names_a_node_only_if_the_traffic_is_unambiguous() {

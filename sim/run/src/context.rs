@@ -1,6 +1,6 @@
 //! The context that all parts of a run share.
 
-use crate::{history_sink::HistorySink, recorder::Recorder};
+use crate::{history_sink::HistorySink, recorder::Recorder, time_limits::is_quick_error};
 use squall_effect::{Exemption, Party};
 use squall_history::{ClientId, Effect, EffectChange, EffectResult, EntryKind, FaultRef, SimTime};
 use squall_machine::{HostId, Machine};
@@ -94,6 +94,20 @@ impl HistorySink for RunContext {
     }
 
     fn write(&self, what: EntryKind) {
+        if let EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } = &what
+            && self.plan.quorum_writes.is_some()
+        {
+            let (now, timeout) = (self.now(), self.plan.client_options.timeout);
+            if self
+                .recorder
+                .inspect(|history| is_quick_error(history, *op, now, timeout))
+            {
+                self.record(EntryKind::Event {
+                    event: squall_judge::QUICK_ERROR,
+                    node: None,
+                });
+            }
+        }
         self.record(what);
     }
 

@@ -16,7 +16,7 @@ use crate::{
     leadership::await_stable_leaders,
     load_factor::LoadFactor,
     membership::Membership,
-    pack::{ClientContext, Connect, NewClient, Pack, StreamSink},
+    pack::{ClientContext, Connect, NewClient, Pack},
     probe::probe_nodes,
     quorum::QuorumMonitor,
     service_events::FinalReadPlan,
@@ -290,41 +290,10 @@ impl Director {
         .await;
         self.interpreter.membership.require_readiness().await;
         note_unnoticed_faults(context, &self.interpreter.membership);
-        if self.pack.runs_binaries() && driver.has_recovered() {
-            self.probe(&driver, healer.recovery_deadline(healed)).await;
-        }
         let membership = &self.interpreter.membership;
+        let deadline = healer.recovery_deadline(healed);
+        probe_nodes(context, membership, &self.pack, &driver, deadline).await;
         commands::run_checks(context, membership, driver.has_recovered()).await;
-    }
-
-    /// Tests the ready nodes that report no final state, since an open port proves little.
-    async fn probe(&self, driver: &Driver<SimEnv>, deadline: SimTime) {
-        let (context, membership) = (&self.context, &self.interpreter.membership);
-        let mut nodes = self.initial_contacts();
-        nodes.retain(|&id| {
-            !membership.has_queries()
-                && context.machine.is_running(context.machine.node(id))
-                && !membership.is_starting(id)
-                && !context.recorder.is_damaged(id)
-                && !membership.state(id).is_leaving
-        });
-        let mut reads = driver.final_read_plan(Duration::ZERO).reads;
-        reads.retain(|read| !read.may_write());
-        let (pack, hosts) = (self.pack.clone(), membership.contacts());
-        let op_timeout = timeouts::healed_clients(&context.plan).timeout;
-        let params = context.plan.params().clone();
-        let connect = move |node| {
-            let client = ClientContext {
-                members: [(node, hosts[&node])].into(),
-                net: SimNet::current(),
-                op_timeout,
-                retries: Some(0),
-                ordinal: 1,
-                sink: StreamSink::new(drop),
-            };
-            pack.client_with_params(client, &params)
-        };
-        probe_nodes(context, nodes, reads, connect, deadline).await;
     }
 
     /// Waits until `done` returns true or the deadline passes. `done` is re-evaluated whenever the

@@ -126,6 +126,7 @@ mod recorder;
 mod restarts;
 pub mod retry;
 pub mod router;
+mod servers;
 mod service_events;
 mod session;
 mod settle;

@@ -36,6 +36,9 @@ pub trait Sender: Send {
     /// simulation, the client's traffic then determines the node that is recorded.
     const MAY_REROUTE: bool = false;
 
+    /// Whether an attempt contacts no further node once one has served it.
+    const ENDS_AT_SERVER: bool = false;
+
     /// Prepares for a new operation, and returns the only node that may serve it, if there is one.
     ///
     /// # Errors
@@ -133,12 +136,21 @@ impl<E: Env, S: Sender> Router<E, S> {
     }
 
     /// Returns the node to record for an attempt that was directed to `chosen`.
-    fn attribute(&mut self, contacts: &Contacts, chosen: NodeId, is_ok: bool) -> Option<NodeId> {
+    fn attribute(
+        &mut self,
+        mut contacts: Contacts,
+        op: &Op,
+        chosen: NodeId,
+        is_ok: bool,
+    ) -> Option<NodeId> {
         if is_ok {
             self.ignores_routes |= !contacts.is_empty() && !contacts.contains_key(&chosen);
-            return attribution::server(contacts);
+            if !S::ENDS_AT_SERVER {
+                attribution::retain_recipients(&mut contacts, op);
+            }
+            return attribution::server(&contacts);
         }
-        (!self.ignores_routes && attribution::ended_at(contacts, chosen)).then_some(chosen)
+        (!self.ignores_routes && attribution::ended_at(&contacts, chosen)).then_some(chosen)
     }
 
     /// Chooses the first node for `op`, and returns the maximum number of retries.
@@ -224,7 +236,9 @@ impl<E: Env, S: Sender> Attempt for Call<'_, E, S> {
         take_contacts();
         let result = self.router.sender.attempt(self.op, &mut route).await;
         if let Some(contacts) = take_contacts().filter(|_| !route.is_confirmed) {
-            let node = self.router.attribute(&contacts, route.node, result.is_ok());
+            let node = self
+                .router
+                .attribute(contacts, self.op, route.node, result.is_ok());
             route.node = node.unwrap_or(NodeId::NONE);
         }
         self.router.config.tracker.record(route.node);

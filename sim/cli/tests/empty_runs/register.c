@@ -12,6 +12,8 @@ int main(int argc, char **argv) {
     int restarted = open("booted", O_CREAT | O_EXCL, 0644) < 0, writes = 0, on = 1;
     if (IS("hangs") || (IS("hangs-again") && restarted)) puts("waiting for a peer"), fflush(stdout), sleep(9999);
     if (IS("exits-again") && restarted) return 1;
+    while (IS("busy") && getpid())
+        for (volatile int i = 0; i < 1 << 22; i++) {}
     if (IS("slow")) sleep(3);
     if (IS("short-lived")) signal(SIGALRM, _exit), alarm(1);
     signal(SIGPIPE, SIG_IGN);
@@ -19,6 +21,14 @@ int main(int argc, char **argv) {
     int listener = socket(AF_INET, SOCK_STREAM, 0);
     setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
     if (bind(listener, (void *)&address, sizeof address) || listen(listener, 16)) return 1;
+    if (IS("mute") || (IS("mute-again") && restarted)) sleep(9999);
+    // A standby that receives heartbeats from n1, and ignores clients.
+    int peer = socket(AF_INET, SOCK_DGRAM, 0);
+    if (IS("follows") && !bind(peer, (void *)&address, sizeof address))
+        while (read(peer, &on, 1)) {}
+    address.sin_addr.s_addr = htonl(0x0a000002);
+    if (IS("leads") && !fork())
+        for (;; usleep(300000)) sendto(peer, "", 1, 0, (void *)&address, sizeof address);
     for (char value[32] = "";;) {
         char request[128] = "", line[128];
         FILE *in = fdopen(accept(listener, NULL, NULL), "r");

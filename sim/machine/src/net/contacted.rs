@@ -1,7 +1,11 @@
 //! Finds the nodes that a process has contacted.
 
-use crate::{contacts::Contact, ids::HostId, process::Process};
-use squall_history::NodeId;
+use crate::{
+    contacts::{Contact, Responses},
+    ids::HostId,
+    process::Process,
+};
+use squall_history::{NodeId, SimTime};
 use std::{collections::BTreeMap, net::IpAddr};
 
 impl Process {
@@ -11,13 +15,31 @@ impl Process {
         let mut contacts = Vec::from_iter(self.boot.contacts.take());
         // If a node was tried at both of its addresses, the one that responded counts.
         contacts.sort_by_key(|(_, contact)| contact.exchange);
+        let with_node = |(ip, contact)| Some((self.other_node_at(ip)?, contact));
+        contacts.into_iter().filter_map(with_node).collect()
+    }
+
+    /// Returns how other nodes have responded since the first call of [`Self::take_contacts`].
+    pub fn responses(&self) -> BTreeMap<NodeId, Responses> {
+        let mut nodes: BTreeMap<NodeId, Responses> = BTreeMap::new();
+        for (ip, responses) in self.boot.contacts.responses() {
+            if let Some(node) = self.other_node_at(ip) {
+                nodes.entry(node).or_default().merge(responses);
+            }
+        }
+        nodes
+    }
+
+    /// Returns whether this process has read data from another node after the time `since`.
+    pub fn has_read_from_peer(&self, since: SimTime) -> bool {
+        self.boot.contacts.last_peer_read() > since
+    }
+
+    pub(super) fn other_node_at(&self, ip: IpAddr) -> Option<NodeId> {
         let (_, state) = self.machine().lock();
         let nics = &state.net.nics;
-        contacts.retain(|(ip, _)| !nics[self.host].can_bind(*ip));
-        let with_node = |(ip, contact): (IpAddr, Contact)| {
-            let host = nics.iter().position(|nic| nic.can_bind(ip))?;
-            Some((self.machine().node_of(HostId(host))?, contact))
-        };
-        contacts.into_iter().filter_map(with_node).collect()
+        let host = nics.iter().position(|nic| nic.can_bind(ip))?;
+        let node = self.machine().node_of(HostId(host));
+        node.filter(|_| !nics[self.host].can_bind(ip))
     }
 }

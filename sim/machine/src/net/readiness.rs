@@ -65,7 +65,8 @@ impl SimStream {
     /// Returns and clears the connection's pending error, like `SO_ERROR`.
     pub fn take_error(&self) -> Option<io::ErrorKind> {
         let (_, mut state) = self.live()?;
-        state.net.conns.get_mut(self.id)?.ends[self.end].take_error()
+        let error = state.net.conns.get_mut(self.id)?.ends[self.end].take_error()?;
+        Some(self.failure(error).kind())
     }
 
     /// Shuts down the reading side. Once the writing side is shut down too, any data that arrives

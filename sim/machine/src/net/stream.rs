@@ -122,7 +122,7 @@ impl SimNet {
         bound: Option<SocketAddr>,
         remote: SocketAddr,
     ) -> impl Future<Output = io::Result<SimStream>> + Send + use<> {
-        self.process.boot.contacts.note_send(remote.ip());
+        self.process.boot.contacts.note_send(remote.ip(), &[]);
         ConnectFuture {
             process: self.process.clone(),
             bound,
@@ -144,6 +144,7 @@ impl SimNet {
         impl Future<Output = io::Result<SimStream>> + Send + use<>,
     ) {
         let process = self.process.clone();
+        process.boot.contacts.note_connect(remote.ip());
         let started = process.is_alive().then(|| {
             let (now, mut state) = process.machine().lock();
             let mut traffic = state.traffic();
@@ -242,7 +243,10 @@ impl Future for ConnectFuture {
                     peer,
                 }))
             }
-            Attempt::Failed(kind) => Poll::Ready(Err(kind.into())),
+            Attempt::Failed(kind) => {
+                let contacts = &this.process.boot.contacts;
+                Poll::Ready(Err(contacts.note_error(this.remote.ip(), kind)))
+            }
         }
     }
 }
@@ -494,6 +498,12 @@ impl SimStream {
             .then(|| self.process.machine().lock())
     }
 
+    /// Notes that a call fails with `kind`, and returns that error.
+    #[cold]
+    pub(super) fn failure(&self, kind: io::ErrorKind) -> io::Error {
+        self.process.boot.contacts.note_error(self.peer.ip(), kind)
+    }
+
     fn write(
         &self,
         cx: &mut Context<'_>,
@@ -505,7 +515,7 @@ impl SimStream {
         };
         state.assert_running(self.process.host, self.process.incarnation);
         let Some(conn) = state.net.conns.get_mut(self.id) else {
-            return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
+            return Poll::Ready(Err(self.failure(io::ErrorKind::ConnectionReset)));
         };
         let this = &mut conn.ends[self.end];
         // On Linux, a reset that follows the peer's FIN is reported as `BrokenPipe`.
@@ -513,21 +523,21 @@ impl SimStream {
             .take_error()
             .filter(|error| !(this.fin_received && *error == io::ErrorKind::ConnectionReset))
         {
-            return Poll::Ready(Err(error.into()));
+            return Poll::Ready(Err(self.failure(error)));
         }
         if this.error.is_some() || this.is_shut_down {
-            return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
+            return Poll::Ready(Err(self.failure(io::ErrorKind::BrokenPipe)));
         }
         let n = len.min(this.send_capacity());
         if n == 0 && len > 0 {
             this.writer = Some(cx.waker().clone());
             return Poll::Pending;
         }
-        if n > 0 {
-            self.process.boot.contacts.note_send(self.peer.ip());
-        }
         let mut bytes = Vec::with_capacity(n);
         copy(&mut bytes, n);
+        if n > 0 {
+            self.process.boot.contacts.note_send(self.peer.ip(), &bytes);
+        }
         if this.is_corked() || !this.corked.is_empty() {
             bytes = state.traffic().cork(now, self.id, self.end, &bytes);
         }
@@ -555,7 +565,7 @@ impl AsyncRead for SimStream {
         };
         state.assert_running(self.process.host, self.process.incarnation);
         let Some(conn) = state.net.conns.get_mut(self.id) else {
-            return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
+            return Poll::Ready(Err(self.failure(io::ErrorKind::ConnectionReset)));
         };
         let this = &mut conn.ends[self.end];
         let mut read = 0;
@@ -574,17 +584,41 @@ impl AsyncRead for SimStream {
         }
         if read > 0 {
             self.process.boot.contacts.note_read(self.peer.ip());
+            let peer = conn.ends[1 - self.end].host;
+            if peer != self.process.host
+                && self
+                    .process
+                    .machine()
+                    .node_of(crate::HostId(peer))
+                    .is_some()
+            {
+                self.process.boot.contacts.note_peer_read(now);
+            }
             state
                 .traffic()
                 .window_opens(now, self.id, 1 - self.end, read);
             return Poll::Ready(Ok(()));
         }
-        if buf.remaining() == 0 || this.fin_received {
+        if buf.remaining() == 0 {
+            return Poll::Ready(Ok(()));
+        }
+        if this.fin_received {
+            let peer = &conn.ends[1 - self.end];
+            let (host, boot) = (crate::HostId(peer.host), peer.incarnation);
+            drop(state);
+            let is_alive = self.process.machine().incarnation(host) == Some(boot);
+            self.process
+                .boot
+                .contacts
+                .note_close(self.peer.ip(), is_alive);
             return Poll::Ready(Ok(()));
         }
         // As on Linux, data that arrived before a reset can be read before the error is returned.
         if this.error.is_some() {
-            return Poll::Ready(this.take_error().map_or(Ok(()), |error| Err(error.into())));
+            return Poll::Ready(
+                this.take_error()
+                    .map_or(Ok(()), |error| Err(self.failure(error))),
+            );
         }
         if !this
             .reader

@@ -124,7 +124,7 @@ impl SimUdpSocket {
             return Err(io::ErrorKind::InvalidInput.into());
         }
         if self.process.is_alive() {
-            self.process.boot.contacts.note_send(to.ip());
+            self.process.boot.contacts.note_send(to.ip(), bytes);
             let bytes = bytes.to_vec();
             let hops = hops.unwrap_or(if to.ip().is_multicast() { 1 } else { HOPS });
             let datagram = Datagram {
@@ -163,7 +163,18 @@ impl SimUdpSocket {
             true => endpoint.inbox.front().cloned(),
             false => endpoint.pop(),
         });
-        Ok(datagram.inspect(|it| self.process.boot.contacts.note_read(it.from.ip())))
+        if let Some(Datagram { from, .. }) = &datagram {
+            let contacts = &self.process.boot.contacts;
+            contacts.note_read(from.ip());
+            if self
+                .process
+                .other_node_at(from.ip().to_canonical())
+                .is_some()
+            {
+                contacts.note_peer_read(self.process.machine().now());
+            }
+        }
+        Ok(datagram)
     }
 
     /// Returns the length of the oldest datagram in the receive buffer.
@@ -187,7 +198,15 @@ impl SimUdpSocket {
     /// `ConnectionRefused` if the peer has reported a closed port since the last call.
     pub fn take_error(&self) -> io::Result<()> {
         match self.with_endpoint(|endpoint| std::mem::take(&mut endpoint.is_refused)) {
-            true => Err(io::ErrorKind::ConnectionRefused.into()),
+            true => {
+                let (contacts, kind) = (
+                    &self.process.boot.contacts,
+                    io::ErrorKind::ConnectionRefused,
+                );
+                Err(self
+                    .peer_addr()
+                    .map_or(kind.into(), |peer| contacts.note_error(peer.ip(), kind)))
+            }
             false => Ok(()),
         }
     }

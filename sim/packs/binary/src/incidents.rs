@@ -4,6 +4,7 @@ use crate::{
     crash::{Crash, ErrorLog, Nature},
     disruption::Disruption,
     file::{ExpectedFailure, Restart},
+    outage::Period,
     sanitizer::{Reports, is_signal},
 };
 use squall_env::Env;
@@ -17,6 +18,7 @@ use std::{
         Arc, Mutex, MutexGuard,
         atomic::{AtomicU16, Ordering},
     },
+    time::Duration,
 };
 
 /// The number of expected incidents, and of unexpected ones, that one monitor records.
@@ -38,6 +40,8 @@ pub(crate) struct Monitor {
     disruption: Mutex<Disruption>,
     /// The port that the last `bind` without `SO_REUSEADDR` found in use, or 0.
     busy_port: AtomicU16,
+    /// The current operation of a client, or the time since its last one.
+    period: Mutex<Period>,
 }
 
 fn process() -> Arc<Process> {
@@ -53,6 +57,7 @@ impl Monitor {
             recorded: Mutex::default(),
             disruption: Mutex::default(),
             busy_port: AtomicU16::new(0),
+            period: Mutex::default(),
         })
     }
 
@@ -64,6 +69,20 @@ impl Monitor {
         self.disruption
             .lock()
             .expect("this mutex is never poisoned")
+    }
+
+    fn period(&self) -> MutexGuard<'_, Period> {
+        self.period.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Notes that a client has received an operation with this `timeout`.
+    pub(crate) fn begin_operation(&self, timeout: Duration) {
+        self.period().advance(&process(), Some(timeout));
+    }
+
+    /// Notes that a client has printed an outcome.
+    pub(crate) fn end_operation(&self) {
+        self.period().advance(&process(), None);
     }
 
     /// Returns whether an unexpected incident has been recorded.
@@ -140,7 +159,8 @@ impl Monitor {
         match (crash.nature, &self.host) {
             (Nature::Assertion | Nature::Bug, _) => false,
             (Nature::Unhandled, Host::Node(..)) => is_starting || self.disruption().has_occurred,
-            (Nature::Network | Nature::Unhandled | Nature::ErrorExit, _) => {
+            (_, Host::Client) => is_starting || self.period().explains(&process(), crash),
+            (Nature::Network | Nature::ErrorExit, Host::Node(..)) => {
                 // A node that has yet to start refuses connections even without faults.
                 is_starting
                     || crash.message.to_lowercase().contains("refused")

@@ -28,6 +28,7 @@ mod interpreter;
 mod needs;
 mod node;
 mod nodes;
+mod outage;
 mod output;
 mod pack;
 mod programs;

@@ -17,6 +17,9 @@ pub(super) type Attempted = Result<Response, AttemptError<String>>;
 
 /// A client for the requests of the generic workloads.
 pub(super) trait RequestClient: Send + 'static {
+    /// See [`Sender::ENDS_AT_SERVER`].
+    const ENDS_AT_SERVER: bool = false;
+
     /// Notes that the next attempt is the first of a new operation.
     fn begin_operation(&mut self) {}
 
@@ -71,6 +74,7 @@ impl<C: RequestClient> Sender for RequestSender<C> {
     const FIRST_NODE: usize = 0;
     const RESERVES_TIME: bool = true;
     const MAY_REROUTE: bool = true;
+    const ENDS_AT_SERVER: bool = C::ENDS_AT_SERVER;
 
     fn begin(&mut self, op: &Op) -> Result<Option<NodeId>, Failure> {
         if let Some(reason) = (self.why_unsupported)(request(op)) {

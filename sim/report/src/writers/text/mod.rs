@@ -15,7 +15,7 @@ use crate::{
     plain::{count, flat, printable},
     sweep::SEEDS_FOR_SOMETIMES,
 };
-use squall_history::Entry;
+use squall_history::{Entry, EntryKind, Incident, IncidentKind};
 use squall_judge::{NEVER_READY, Verdict, VerdictKind, failing_writes};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -40,6 +40,27 @@ pub(super) const FORMAT: Format = Format {
 
 fn run(r: &RunReport, history: &[Entry]) -> String {
     run_detailed(r, history, &BinaryDetails::default())
+}
+
+/// Returns a line for each of the first distinct failures of programs that are not violations.
+fn accepted_failures(history: &[Entry]) -> String {
+    const LINES_MAX: usize = 5;
+    let mut seen = BTreeSet::new();
+    let mut lines = history.iter().filter_map(|entry| {
+        let EntryKind::Node { node, saw } = &entry.what else {
+            return None;
+        };
+        let incident = Incident::of(saw)
+            .filter(|it| it.is_expected && it.kind != IncidentKind::RestartLoop)?;
+        let (host, text) = (Incident::host(*node, saw), incident.to_string());
+        let line = format!("accepted    at {}: {host} {}\n", entry.t, flat(&text));
+        seen.insert(text).then_some(line)
+    });
+    let shown: String = lines.by_ref().take(LINES_MAX).collect();
+    match lines.count() {
+        0 => shown,
+        more => format!("{shown}            and {more} more\n"),
+    }
 }
 
 pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDetails) -> String {
@@ -153,6 +174,7 @@ pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDet
         format!("; without effect: {}", flat(&missed.join(", ")))
     };
     writeln!(out, "faults      {} fired{idle}", r.facts.faults.len()).expect(infallible);
+    out += &accepted_failures(history);
     let events: Vec<String> = r
         .facts
         .events

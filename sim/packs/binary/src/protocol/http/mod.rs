@@ -214,6 +214,8 @@ impl HttpClient {
 }
 
 impl RequestClient for HttpClient {
+    const ENDS_AT_SERVER: bool = true;
+
     fn begin_operation(&mut self) {
         // A counter would start again when the client is restarted.
         let now = SimEnv::now().since(LocalInstant::default());

@@ -144,12 +144,14 @@ impl RequestClient for ProgramClient {
             None => (self.start().await, limit + GRACE + STARTUP),
         };
         self.last_id += 1;
+        self.monitor.begin_operation(limit);
         process.send(messages::operation(self.last_id, request, node, limit));
         let error = match timeout::<SimEnv, _>(allowed, process.next()).await {
             Ok(Event::Line(line)) => {
                 return match messages::outcome(self.last_id, request, &self.nodes, &line) {
                     Ok((outcome, contacted)) => {
                         self.contacted = contacted;
+                        self.monitor.end_operation();
                         if outcome.is_ok() {
                             self.monitor.ready.set();
                         }

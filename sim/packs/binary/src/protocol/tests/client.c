@@ -29,7 +29,10 @@ static void perform(const char *line) {
                  number(line, "\"amount\""));
     struct sockaddr_in address = {AF_INET, htons(80), {inet_addr(host)}, {0}};
     int fd = socket(AF_INET, SOCK_STREAM, 0), status = 0;
+    int is_fragile = !strcmp(mode, "fragile");
+    if (is_fragile) setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){0, 100000}, sizeof(struct timeval));
     if (connect(fd, (void *)&address, sizeof address)) {
+        if (is_fragile) exit(1);
         puts("{\"outcome\":\"fail\",\"error\":\"cannot connect\"}");
         close(fd);
         return;
@@ -44,6 +47,7 @@ static void perform(const char *line) {
         printf("{\"outcome\":\"ok\",\"value\":%s}\n", strstr(response, "\r\n\r\n") + 4);
     else
         puts("{\"outcome\":\"ok\",\"value\":null,\"node\":\"n1\"}");
+    if (is_fragile && !status) _exit(1);
     close(fd);
 }
 

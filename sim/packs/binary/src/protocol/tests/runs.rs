@@ -307,13 +307,19 @@ fn a_failed_child_is_a_violation_unless_it_is_explained_or_listed() {
 }
 
 #[test]
-fn a_failed_client_is_a_violation_unless_a_fault_may_explain_it() {
+fn a_failed_client_is_a_violation_unless_its_operation_met_an_outage() {
     let programs = Programs::build();
     for (mode, faults, expected) in [
         ("assert", PAUSE, "client-assertion: c"),
         ("segfault", PAUSE, "client-crash: c"),
         ("error", "", "client-crash: c"),
-        ("error", PAUSE, ""),
+        ("error", PAUSE, "client-crash: c"),
+        (
+            "fragile",
+            "faults: [{ at: 300ms, kill: { target: n1, restart_after: 200ms } }]",
+            "",
+        ),
+        ("fragile", &PAUSE.replace("50ms", "400ms"), ""),
     ] {
         expect_failure(
             programs.run("plain", &program(mode), &[ONE_NODE, LOAD, faults]),
