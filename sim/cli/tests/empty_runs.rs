@@ -172,7 +172,7 @@ fn a_limit_of_the_host_never_becomes_a_verdict() {
         ("-i 0", "leads", "ulimit -i"),
         ("-s 7000", "leads", "ulimit -H -s"),
         ("-v 2000000", "leads", "ulimit -v"),
-        ("-S -t 1", "busy", "ulimit -t"),
+        ("-t 1", "busy", "ulimit -t"),
     ] {
         project.system(&format!("nodes: {{ a: {{ count: 1, args: [{mode}] }} }}"));
         let mut shell = Command::new("bash");
