@@ -592,7 +592,10 @@ impl AsyncRead for SimStream {
                     .node_of(crate::HostId(peer))
                     .is_some()
             {
-                self.process.boot.contacts.note_peer_read(now);
+                self.process
+                    .boot
+                    .contacts
+                    .note_peer_read(state.net.since_epoch(now));
             }
             state
                 .traffic()
