@@ -3,7 +3,7 @@
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../binary-examples.sh"
 
-install_debian postgresql python3-psycopg2 zookeeper python3-kazoo python3-pymongo rabbitmq-server python3-pika
+install_debian postgresql python3-psycopg2 zookeeper python3-kazoo gcc python3-pymongo rabbitmq-server python3-pika
 install_conda mongodb 7.0
 PATH=$PATH:$tools/mongodb-7.0/bin
 enter_examples
@@ -26,7 +26,7 @@ squall sweep zookeeper/scenarios --system zookeeper/system.yaml --count 4
 finds linearizable/ squall sweep zookeeper/scenarios/stale-read.yaml --system zookeeper/system.yaml --set reads=local --max-fail 1
 
 squall sweep mongodb/scenarios --system mongodb/system.yaml --count 4
-finds durable/ squall sweep mongodb/scenarios/rollback.yaml --system mongodb/system.yaml --set write_concern=1 --max-fail 1
+finds linearizable/ squall sweep mongodb/scenarios/rollback.yaml --system mongodb/system.yaml --set write_concern=1 --max-fail 1
 
 squall sweep rabbitmq/scenarios --system rabbitmq/system.yaml --count 4
 finds durable/ squall sweep rabbitmq/scenarios/lost-message.yaml --system rabbitmq/system.yaml --set publisher_confirms=off --max-fail 1

@@ -28,10 +28,13 @@ def step_down(_hosts: list[str]) -> None:
     connect().admin.command("replSetStepDown", 2, secondaryCatchUpPeriodSecs=1)
 
 
-def compare(hosts: list[str]) -> None:
-    hashes = {host: connect(host).test.command("dbHash")["md5"] for host in hosts}
-    if len(set(hashes.values())) > 1:
-        sys.exit(f"the members have different data: {hashes}")
+def compare(_hosts: list[str]) -> None:
+    """Fails unless this member has the same data as the primary."""
+    local = connect()
+    primary = local.admin.command("ismaster").get("primary") or sys.exit("this member knows of no primary")
+    here, there = (member.test.command("dbHash")["md5"] for member in (local, connect(primary)))
+    if here != there:
+        sys.exit(f"the data has the hash {here} on this member, and {there} on {primary}")
 
 
 if __name__ == "__main__":

@@ -3,7 +3,7 @@ format: 1
 name: mongodb
 about: A MongoDB 7.0 replica set. Debian has no server package, so put conda-forge's `mongod` on PATH.
 binary: mongod
-install: { packages: [python3-pymongo] }
+install: { packages: [gcc, python3-pymongo] }
 args:
   - --replSet=rs
   - --bind_ip_all
@@ -18,7 +18,19 @@ params:
   write_concern: [majority, "1"]
 ports: { client: 27017 }
 peers: { each: "{name}" }
-files: { db/: "" }
+files:
+  db/: ""
+  # mongod shuffles its startup with C++'s random_device, which uses RDSEED or RDRAND if Squall cannot hide them (see `squall doctor`).
+  # This replaces std::random_device::_M_getval, so that runs repeat on such computers too.
+  random_device.c: |
+    int getentropy(void *, unsigned long);
+    unsigned _ZNSt13random_device9_M_getvalEv(void *self) {
+      unsigned value;
+      getentropy(&value, sizeof value);
+      return value;
+    }
+env: { LD_PRELOAD: /data/random_device.so }
+prepare: { run: [env, -u, LD_PRELOAD, gcc, -shared, -fPIC, -nostdlib, -o, random_device.so, random_device.c] }
 ready: Waiting for connections
 setup:
   - { on: n1, run: [./admin.py, initiate, "{peers}"] }
@@ -26,9 +38,9 @@ setup:
 actions:
   step-down: { on: leader, run: [./admin.py, step-down, "{peers}"], timeout: 5s }
 checks:
-  replicas-match: { until: [./admin.py, compare, "{peers}"] }
-leadership: { leader: Transition to primary complete, follower: '"newState":"SECONDARY"' }
-events: { rollback: '"newState":"ROLLBACK"' }
+  matches-primary: { on: all, until: [./admin.py, compare, "{peers}"] }
+leadership: { leader: Transition to primary complete, follower: '"newState":"SECONDARY","oldState"' }
+events: { rollback: '"newState":"ROLLBACK","oldState"' }
 fatal: ['"s":"F".*"msg":(.*)']
 failover: 2s
 unsupported_faults: [duplicate]

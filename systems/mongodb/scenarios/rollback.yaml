@@ -8,5 +8,5 @@ workloads:
   - set: { clients: 1, mix: { add: 1 }, think: 200ms }
 duration: 6s
 faults:
-  - { at: 1s, partition: { isolate: leader, for: 5s } }
+  - { at: 1s, partition: { isolate: leader, for: 3s } }
 sometimes: [rollback]
