@@ -95,7 +95,7 @@ fn a_restarted_node_must_rejoin() {
         "args: [exits-again], restart: on-exit",
     ] {
         replica(mode);
-        project.expect(RUN, 1, &["not-rejoined", "n2 and n3 restarted"]);
+        project.expect(RUN, 1, &["not-rejoined", "n2 and n3 worked earlier"]);
     }
     replica("args: [slow]");
     project.expect(RUN, 0, &[]);
@@ -109,7 +109,7 @@ fn an_open_port_is_not_enough_if_the_other_nodes_serve() {
     for (keys, code, expected) in [
         ("args: [slow]", 0, "VALID"),
         ("args: [rejects]", 4, "n3 never became ready"),
-        ("args: [rejects-again]", 1, "n3 restarted"),
+        ("args: [rejects-again]", 1, "n3 worked earlier"),
         ("args: [short-lived], restart: on-exit", 1, "restart-loop"),
     ] {
         project.system(&format!(
@@ -124,8 +124,8 @@ fn a_node_that_serves_nothing_is_reported_unless_it_may_be_a_standby() {
     let project = Project::new();
     for (clients, working, others, mode, code, expected) in [
         (3, 1, 2, "mute", 4, "n2 and n3 never became ready"),
-        (3, 1, 2, "mute-again", 1, "n2 and n3 restarted"),
-        (3, 1, 1, "rejects-again", 1, "n2 restarted"),
+        (3, 1, 2, "mute-again", 1, "n2 and n3 worked earlier"),
+        (3, 1, 1, "rejects-again", 1, "n2 worked earlier"),
         (1, 2, 1, "rejects", 4, "n3 never became ready"),
         (3, 1, 2, "rejects", 0, "VALID"),
         (3, 1, 1, "follows", 0, "VALID"),
@@ -145,6 +145,15 @@ fn a_node_that_serves_nothing_is_reported_unless_it_may_be_a_standby() {
         ));
         project.expect(RUN, code, &[expected]);
     }
+}
+
+#[test]
+fn a_node_that_hangs_without_a_restart_is_reported() {
+    let project = Project::new();
+    project.replicas("args: [tires]");
+    let load = LOAD.replace("clients: 1", "clients: 3");
+    project.scenario(2, &[&load, "checkers: [liveness, no-panic]"]);
+    project.expect(RUN, 1, &["not-rejoined", "n2 and n3"]);
 }
 
 #[test]

@@ -10,11 +10,11 @@ pub const NEVER_READY: Event = Event::custom(&EventKind {
     about: "a node never became ready",
 });
 
-/// The event recorded at the end of a run for a node that was ready only before its last restart.
+/// The event recorded at the end of a run for a node that was ready earlier, but no longer is.
 pub const NOT_REJOINED: Event = Event::custom(&EventKind {
     name: "node-not-rejoined",
     subject: Some(EventSubject::Node),
-    about: "a restarted node did not become ready again",
+    about: "a node did not become ready again",
 });
 
 /// The event recorded at the end of a run for a node that has served nothing, if its test failed.
@@ -29,7 +29,7 @@ pub const NOT_PROBED: Event = Event::custom(&EventKind {
 pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
     if let Some((at, nodes)) = nodes_with(view, NOT_REJOINED) {
         let summary = format!(
-            "{nodes} restarted, but did not become ready to serve after the faults ended. If recovery \
+            "{nodes} worked earlier, but did not become ready to serve after the faults ended. If recovery \
              is only slow, raise `liveness.within`"
         );
         return Verdict::invalid("not-rejoined", at, summary);

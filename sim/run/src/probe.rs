@@ -61,7 +61,7 @@ struct Probe<'a> {
     reactions: BTreeMap<NodeId, Reaction>,
 }
 
-/// Tests each ready node that has served nothing since its boot, and records those that should
+/// Tests each ready node that has served nothing since the heal, and records those that should
 /// serve but do not by `deadline`.
 pub(crate) async fn probe_nodes(
     context: &RunContext,
@@ -78,7 +78,7 @@ pub(crate) async fn probe_nodes(
     let nodes = ready_nodes(context, membership);
     let servers = context.recorder.inspect(Servers::of);
     let mut silent = nodes.clone();
-    silent.retain(|node| !servers.since_boot.contains(node));
+    silent.retain(|node| !servers.since_heal.contains(node));
     if silent.is_empty() || nodes.len() < 2 {
         return;
     }

@@ -15,7 +15,8 @@ const COMPARED_MAX: usize = 1000;
 #[derive(Default)]
 pub(crate) struct Servers {
     pub(crate) ever: BTreeSet<NodeId>,
-    pub(crate) since_boot: BTreeSet<NodeId>,
+    /// The nodes whose current process has served an operation after the faults ended.
+    pub(crate) since_heal: BTreeSet<NodeId>,
     /// The time at which the faults ended.
     pub(crate) healed: SimTime,
     /// True if nodes report their state, which an unrecorded write would change.
@@ -28,7 +29,7 @@ impl Servers {
         for entry in history {
             match &entry.what {
                 EntryKind::Node { node, saw } => match saw {
-                    Observation::Booted { .. } => _ = servers.since_boot.remove(node),
+                    Observation::Booted { .. } => _ = servers.since_heal.remove(node),
                     Observation::Apply { .. } | Observation::State { .. } => {
                         servers.report_state |= Incident::of(saw).is_none();
                     }
@@ -36,9 +37,12 @@ impl Servers {
                 },
                 EntryKind::Ok { op, .. } => {
                     servers.ever.extend(targets.get(op));
-                    servers.since_boot.extend(targets.get(op));
+                    servers.since_heal.extend(targets.get(op));
                 }
-                EntryKind::Healed { .. } => servers.healed = entry.t,
+                EntryKind::Healed { .. } => {
+                    servers.healed = entry.t;
+                    servers.since_heal.clear();
+                }
                 _ => {}
             }
         }

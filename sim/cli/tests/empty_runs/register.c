@@ -40,5 +40,6 @@ int main(int argc, char **argv) {
         else sscanf(request, "PUT /%*[^=]=%31s", value);
         dprintf(fileno(in), "HTTP/1.0 %d X\r\nConnection: close\r\n\r\n%s", status, value);
         fclose(in);
+        if (IS("tires")) sleep(9999);
     }
 }

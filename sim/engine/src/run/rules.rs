@@ -37,7 +37,7 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("liveness", "unstable-leader") => "After the faults end, leadership must settle.",
         ("liveness", "lagging-replica") => "After the faults end, every replica must catch up.",
         ("liveness", "not-rejoined") => {
-            "After the faults end, every restarted node must become ready again."
+            "Every node must be ready to serve again after the faults end."
         }
         ("liveness", "dead-replica") => "After the faults end, every healthy node must be running.",
         ("available", _) => {
