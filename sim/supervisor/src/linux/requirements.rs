@@ -20,6 +20,7 @@ fn try_supervision() -> Result<(), End> {
         env: Vec::new(),
         random: [0; 16],
         fixed_addresses: false,
+        will_run: false,
     };
     let (tracee, mut main) = launch.start()?;
     main.enter_vdso_call();
@@ -44,8 +45,8 @@ pub fn check_requirements() -> Vec<Requirement> {
     });
     let cpuid = (!can_intercept_cpuid()).then(|| {
         "this CPU, hypervisor or kernel cannot intercept `cpuid`, so programs see the real CPU. \
-         Runs repeat only on the same CPU model, and not at all if a program uses RDRAND. Use an \
-         Intel CPU, or a recent AMD CPU with Linux 6.17 or later"
+         Runs repeat only on the same CPU model, and not at all if generated code or a FIPS \
+         module uses RDRAND. Use an Intel CPU, or a recent AMD CPU with Linux 6.17 or later"
             .to_string()
     });
     let requirement = |name, is_essential, problem| Requirement {

@@ -338,6 +338,7 @@ impl Scheduler {
             clock,
             timing,
             cpu,
+            entropy,
             ..
         } = &mut self.kernel;
         let thread = &mut threads[*current];
@@ -375,6 +376,10 @@ impl Scheduler {
                     }
                 };
                 thread.traced.finish_instruction(instruction, values)?;
+            }
+            Trap::Random(instruction) => {
+                clock.spend(INSTRUCTION_NANOS);
+                thread.traced.finish_random(instruction, entropy.bits())?;
             }
             Trap::HandlerReturned => {}
             Trap::Spinning if thread.yields >= SPINS_MAX => {

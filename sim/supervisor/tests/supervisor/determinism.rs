@@ -95,13 +95,38 @@ fn cpuid_describes_the_chosen_cpu() {
     let portable = run_twice(1, &program).lines.concat();
     program.cpu = CpuModel::Host;
     let host = run_twice(1, &program).lines.concat();
-    let requirements = check_requirements();
-    let interception = requirements
-        .iter()
-        .find(|it| it.name == "cpuid interception");
-    if interception.unwrap().problem.is_some() {
+    if !intercepts_cpuid() {
         return assert_eq!(portable, host);
     }
     assert_eq!(portable, "Squall portable CPU, SSE 4.2 1, RDRAND 0");
     assert!(host != portable && host.ends_with("RDRAND 0"), "{host}");
+}
+
+fn intercepts_cpuid() -> bool {
+    let requirements = check_requirements();
+    let interception = requirements
+        .iter()
+        .find(|it| it.name == "cpuid interception");
+    interception.unwrap().problem.is_none()
+}
+
+#[test]
+fn seed_decides_rdrand_and_rdseed_unless_cpuid_hides_them() {
+    if intercepts_cpuid() {
+        return;
+    }
+    let program = program("hardware_random", "draw");
+    let [first, second] = [1, 2].map(|seed| run_twice(seed, &program).lines);
+    let shape = r"^(f{12}\w{4} 1,){2}(0{8}\w{8} 1,){2}(\w{16} 1,){2}(\w{16},?){3}$";
+    let shape = regex_lite::Regex::new(shape).unwrap();
+    assert!(shape.is_match(&first.join(",")), "{first:#?}");
+    for (first, second) in first.iter().zip(&second) {
+        assert_ne!(first, second);
+    }
+}
+
+#[test]
+fn bytes_that_look_like_rdrand_are_unchanged() {
+    let (output, _) = run(1, &program("hardware_random", "lookalikes"));
+    assert_eq!(output.lines, ["f f f0c70f"]);
 }

@@ -176,6 +176,7 @@ fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CS
         ignored_signals: k.own_process().signals.ignored(),
         random: k.random_bytes(16).as_chunks().0[0],
         fixed_addresses: true,
+        will_run: true,
     };
     let (tracee, mut traced) = launch.try_start()??;
     traced.set_signal_mask(k.thread().traced.signal_mask()?)?;

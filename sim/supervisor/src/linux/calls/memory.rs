@@ -48,7 +48,11 @@ pub(super) fn mmap(
     let (address, inode) = match &open.object {
         _ if !open.is_readable() => return Err(Errno::EACCES.into()),
         Object::ReadOnlyFile(file) => {
-            return Ok(tracee.map_file(thread, &file.file, false, args(0))?);
+            let address = tracee.map_file(thread, &file.file, false, args(0))?;
+            if address >= 0 && access.has(libc::PROT_EXEC) && !flags.has(libc::MAP_SHARED) {
+                thread.trap_random(&file.file, offset, address as u64, len)?;
+            }
+            return Ok(address);
         }
         Object::DataFile(file) => {
             let mut mappings = k.mappings.lock().expect("this mutex is never poisoned");

@@ -89,6 +89,7 @@ fn launch(
         ignored_signals: 0,
         random,
         fixed_addresses: true,
+        will_run: true,
     };
     let (tracee, main) = launch.start()?;
     Ok((tracee, main, entry.path))

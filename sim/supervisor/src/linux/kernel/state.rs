@@ -59,7 +59,7 @@ pub(crate) struct Kernel {
     pub(crate) clock: Clock,
     pub(crate) timing: Timing,
     /// The source of the program's own random numbers.
-    pub(super) entropy: SeededStream,
+    pub(crate) entropy: SeededStream,
     pub(super) streams: Streams,
     pub(crate) signal_board: SignalBoard,
     pub(crate) files: FileTable,

@@ -6,6 +6,7 @@
 
 pub(crate) mod cores;
 pub(crate) mod faulting;
+pub(crate) mod file_view;
 pub(crate) mod fork;
 pub(crate) mod limits;
 pub(crate) mod maps;

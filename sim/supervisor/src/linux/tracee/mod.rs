@@ -1,6 +1,7 @@
 //! A real process under `ptrace`. This module starts, stops and inspects it, and knows nothing of
 //! the simulation.
 
+mod code;
 mod copy;
 mod cpuid;
 mod filter;

@@ -1,6 +1,7 @@
 //! Lets one thread run until it needs the supervisor.
 
 use super::{
+    code::RandomInstruction,
     host_limits,
     process::Tracee,
     spin::{Probe, probe},
@@ -37,6 +38,8 @@ pub(crate) enum Trap {
     Call,
     /// The thread is about to execute an intercepted instruction.
     Instruction(Instruction),
+    /// The thread is about to execute `rdrand` or `rdseed`.
+    Random(RandomInstruction),
     /// The thread has returned from a signal handler.
     HandlerReturned,
     /// The thread is in a loop that only another thread can end.
@@ -122,7 +125,7 @@ impl Tracee {
                     let info =
                         trace::signal_info(thread.tid).map_err(End::failed("read a signal"))?;
                     match self.intercepted_instruction(thread, &info) {
-                        Some(instruction) => return Ok(Trap::Instruction(instruction)),
+                        Some(trap) => return Ok(trap),
                         None => signal = self.signal_to_deliver(thread, number, &info)?,
                     }
                 }
@@ -164,26 +167,23 @@ impl Tracee {
         Some(Duration::from_millis(10 * ticks?))
     }
 
-    fn intercepted_instruction(
-        &self,
-        thread: &TracedThread,
-        info: &SignalInfo,
-    ) -> Option<Instruction> {
+    fn intercepted_instruction(&self, thread: &TracedThread, info: &SignalInfo) -> Option<Trap> {
         if (info.number, info.code) != (libc::SIGSEGV, libc::SI_KERNEL) {
             return None;
         }
         let regs = &thread.regs;
-        match self.memory.read(regs.rip, 2).ok()?[..] {
-            [0x0f, 0xa2] => Some(Instruction::Cpuid {
+        let instruction = match self.memory.read(regs.rip, 2).ok()?[..] {
+            [0x0f, 0xa2] => Instruction::Cpuid {
                 leaf: regs.rax as u32,
                 subleaf: regs.rcx as u32,
-            }),
-            [0x0f, 0x31] => Some(Instruction::Rdtsc),
+            },
+            [0x0f, 0x31] => Instruction::Rdtsc,
             [0x0f, 0x01] if self.memory.read(regs.rip + 2, 1).ok()? == [0xf9] => {
-                Some(Instruction::Rdtscp)
+                Instruction::Rdtscp
             }
-            _ => None,
-        }
+            _ => return RandomInstruction::at(&self.memory, regs.rip).map(Trap::Random),
+        };
+        Some(Trap::Instruction(instruction))
     }
 
     /// Handles a signal that `thread` is about to receive. Returns the signal with which to resume

@@ -68,6 +68,8 @@ pub(crate) struct Launch<'a> {
     /// The bytes from which the C library and language runtimes seed themselves.
     pub(crate) random: [u8; 16],
     pub(crate) fixed_addresses: bool,
+    /// False if none of the program's code will run, so that it needs no traps.
+    pub(crate) will_run: bool,
 }
 
 /// Returns the message for a failed step of the child's set-up.
@@ -170,6 +172,9 @@ impl Launch<'_> {
                 ))
             })?;
         self.prepare(&mut main)?;
+        if self.will_run {
+            main.trap_random_at_start(&tracee.memory, self.executable)?;
+        }
         Ok(Ok((tracee, main)))
     }
 

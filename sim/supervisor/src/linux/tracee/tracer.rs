@@ -1,6 +1,6 @@
 //! Prepares the simulation's thread for tracing programs.
 
-use super::{filter::FILTER, host_limits};
+use super::{code::prepare_decoder, filter::FILTER, host_limits};
 use crate::linux::{
     end::End,
     sys::{
@@ -131,6 +131,7 @@ pub(crate) fn prepare_template() -> Result<(), End> {
     // A clone would wait forever for a value that another thread was initializing during the fork.
     prepare_thread()?;
     LazyLock::force(&FILTER);
+    prepare_decoder();
     host_limits::is_memory_limited();
     with_tracer(|tracer| tracer.claim = None);
     Ok(())
