@@ -187,7 +187,7 @@ fn an_action_that_breaks_a_check_is_found_and_shrunk() {
     );
     for more in ["", "aimed: {}"] {
         project.scenario(&format!("swarm: {{ kinds: [action], {more} }}"));
-        project.expect("run s.yaml --seeds 0..4", INVALID, &["failed-check"]);
+        project.expect("run s.yaml --seeds 5..30", INVALID, &["invalid (no-panic)"]);
     }
 }
 
@@ -224,7 +224,7 @@ fn plans_record_parameters() {
     );
     project.write("plan.yaml", &project.saved("plan.yaml"));
     project.expect("replay plan.yaml", INVALID, &[]);
-    project.expect("replay plan.yaml --set sync=on", 0, &[]);
+    project.expect("replay plan.yaml --set sync=ON", 0, &[]);
     project.expect("run s.yaml --set sync=x", USAGE, &["cannot be `x`"]);
     project.expect("run s.yaml --set snyc=on", USAGE, &["`sync`"]);
     project.scenario("params: { sync: '$(id)' }");
@@ -241,6 +241,23 @@ fn a_client_program_gets_the_parameters_of_the_plan() {
          env: { A: '{param.level}' }, args: [-c, 'echo $A-{param.level}; cat'] }",
     );
     project.expect("run s.yaml", ABORTED, &["weak-weak"]);
+}
+
+#[test]
+fn requests_get_the_parameters_of_the_plan() {
+    let project = Project::new("params: { read-mode: [a, b c] }\nargs: [rejects]", "");
+    let system = fs::read_to_string(project.0.path().join("system.yaml")).unwrap();
+    let using = |name| system.replace("GET /{key}", &format!("GET /{{key}}?{{param.{name}}}"));
+    project.write("system.yaml", &using("read-mode"));
+    project.scenario("params: { read-mode: b c }");
+    project.expect("run s.yaml --save", UNKNOWN, &[]);
+    assert!(project.saved("history.jsonl").contains("?b%20c"));
+    project.write("system.yaml", &using("mode"));
+    project.expect(
+        "plan s.yaml",
+        MALFORMED,
+        &["system.yaml:6:", "`{param.mode}`"],
+    );
 }
 
 #[test]

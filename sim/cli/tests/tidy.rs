@@ -656,6 +656,7 @@ fn registry_entries_are_documented_and_their_examples_parse() {
         for kind in faults::REGISTRY
             .iter()
             .filter(|_| pack.gives() == squall_run::Capabilities::EVERYTHING)
+            .filter(|kind| !kind.requires(faults::Requirement::Actions))
         {
             assert!(
                 kind.about().ends_with('.') && !kind.arguments().is_empty(),

@@ -898,6 +898,7 @@ faults:
                 format!("{:?}", alone.iter().collect::<Vec<_>>())
             );
         }
+        assert!(all.insert("action"), "only a system file has actions");
         assert_eq!(all.len(), crate::faults::REGISTRY.len(), "{all:?}");
     }
 

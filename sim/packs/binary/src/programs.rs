@@ -45,6 +45,8 @@ pub(crate) struct Launch {
     pub(crate) dir: PathBuf,
     /// The system file, if it has roles whose names must resolve.
     with_roles: Option<Arc<Document>>,
+    /// False for the program of a command, whose hash text reports do not show.
+    is_under_test: bool,
 }
 
 impl Launch {
@@ -69,6 +71,7 @@ impl Launch {
         program.date = file.document.date.as_ref().map(|date| date.time);
         Ok(Launch {
             program,
+            is_under_test: true,
             script: found.interpreter.map(|_| found.real),
             dir: file.dir.join(".").canonicalize().unwrap_or_default(),
             with_roles: (!file.document.nodes.0.is_empty())
@@ -177,7 +180,7 @@ impl Launch {
         let typed = |(part, value): (String, String)| {
             let (kind, prefix) = match part.as_str() {
                 "cpu" | "kernel" => (DependencyKind::Computer, ""),
-                "executable" => (DependencyKind::Executable, prefix),
+                "executable" if self.is_under_test => (DependencyKind::Executable, prefix),
                 _ => (DependencyKind::File, prefix),
             };
             Dependency::new(kind, format!("{prefix}{part}"), value)
@@ -221,6 +224,7 @@ fn command_programs(
             })?;
         launch.mount_system_dir();
         launch.place_on(file, kind)?;
+        launch.is_under_test = false;
         Ok((program, launch))
     };
     file.document

@@ -59,17 +59,17 @@ impl Value for ChosenParams {
         while let Some((name, place)) = fields.first_remaining() {
             let value = decoder.text(fields.peek(name)?, "one value of the parameter")?;
             let checked = match &decoder.scope.profile.binary {
-                Some(binary) => binary.params.check(name, value),
+                Some(binary) => binary.params.select(name, value),
                 // A plan can be read without its system file, but not run.
-                None if decoder.scope.is_plan => Ok(()),
-                None => AllowedParams::default().check(name, value),
+                None if decoder.scope.is_plan => Ok(value.to_string()),
+                None => AllowedParams::default().select(name, value),
             };
-            if let Err((message, help)) = checked {
-                decoder
-                    .mistakes
-                    .push(Diagnostic::new(place, message).help(help));
+            match checked {
+                Ok(value) => _ = params.insert(name.to_string(), value),
+                Err((message, help)) => {
+                    _ = decoder.error::<()>(Diagnostic::new(place, message).help(help))
+                }
             }
-            params.insert(name.to_string(), value.to_string());
             fields.discard(name);
         }
         Some(ChosenParams(params))

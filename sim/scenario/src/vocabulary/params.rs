@@ -25,11 +25,11 @@ impl AllowedParams {
             .collect()
     }
 
-    /// Checks that the parameter `name` exists and may have `value`.
+    /// Returns `value` as the system file spells it, which may differ in case.
     ///
     /// # Errors
-    /// Returns the message and the fix.
-    pub fn check(&self, name: &str, value: &str) -> Result<(), (String, String)> {
+    /// Returns a message and the fix if the parameter `name` is unknown or cannot have that value.
+    pub fn select(&self, name: &str, value: &str) -> Result<String, (String, String)> {
         let Some(allowed) = self.0.get(name) else {
             let help = match &Vec::from_iter(self.0.keys().map(String::as_str))[..] {
                 [] => "declare it under `params` in the system file given by `--system`".into(),
@@ -40,8 +40,13 @@ impl AllowedParams {
                 help,
             ));
         };
-        if allowed.iter().any(|it| it == value) {
-            return Ok(());
+        let mut matching =
+            Vec::from_iter(allowed.iter().filter(|it| it.eq_ignore_ascii_case(value)));
+        if matching.len() > 1 {
+            matching.retain(|it| *it == value);
+        }
+        if let Some(found) = matching.first() {
+            return Ok(found.to_string());
         }
         let listed = Vec::from_iter(allowed.iter().map(|it| format!("`{}`", excerpt(it))));
         Err((

@@ -43,6 +43,7 @@ fn example_faults(include: fn(&faults::FaultKind) -> bool) -> String {
     faults::REGISTRY
         .iter()
         .filter(|kind| include(kind))
+        .filter(|kind| !kind.requires(faults::Requirement::Actions))
         .map(|kind| format!("  - {}\n    {}\n", when(kind.example), kind.example))
         .collect()
 }

@@ -5,7 +5,7 @@ use super::{
     commands::{Command, CommandName, PlacedCommand, Step},
     expected::ExpectedFailure,
     files::{DataFile, DataPath},
-    http::Http,
+    http::{Http, params_in},
     nodes::{NodeKind, Role, RoleName},
     params::{Choices, ParamName},
     ports::Ports,
@@ -133,6 +133,12 @@ fn check(document: &Document, check: &mut Check<'_>) {
         check.error(key, message).help = Some(help.to_string());
     };
     let kinds = document.kinds();
+    for name in params_in(&document.http.write()) {
+        if document.params.0.iter().all(|it| it.0 != name) {
+            let message = format!("there is no placeholder `{{param.{name}}}`");
+            error("http", message, "declare the parameter under `params`");
+        }
+    }
     if let Some(time) = document.failover
         && !Profile::FAILOVER_RANGE.contains(&time)
     {

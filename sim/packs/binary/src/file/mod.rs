@@ -75,9 +75,9 @@ impl SystemFile {
     /// # Errors
     /// If the file does not allow the value, or the parameter has been set before.
     pub fn set_param(&mut self, name: &str, value: &str) -> Result<(), String> {
-        let checked = self.document.allowed_params().check(name, value);
-        checked.map_err(|(message, help)| format!("{message}: {help}"))?;
-        match self.param_overrides.insert(name.into(), value.into()) {
+        let checked = self.document.allowed_params().select(name, value);
+        let value = checked.map_err(|(message, help)| format!("{message}: {help}"))?;
+        match self.param_overrides.insert(name.into(), value) {
             Some(_) => Err(format!("the parameter `{name}` is set twice")),
             None => Ok(()),
         }

@@ -2,6 +2,7 @@
 
 use super::{
     document::Document,
+    http::params_in,
     nodes::NodeKind,
     params::with_params,
     topology::{Boot, NodeInfo, Topology},
@@ -9,6 +10,7 @@ use super::{
 use crate::template::{Template, Values};
 use squall_scenario::{
     Cluster, Placement,
+    language::Value,
     yaml::{Diagnostic, SourceLocation, suggest},
 };
 use std::path::Path;
@@ -95,7 +97,12 @@ fn unused_params(document: &Document, kinds: &[NodeKind]) -> Vec<Diagnostic> {
             || of_client.any(|it| it.uses(name))
             || document.has_command_with(name)
     };
-    let all = document.params.0.iter();
+    let in_requests = params_in(&document.http.write());
+    let all = document
+        .params
+        .0
+        .iter()
+        .filter(|it| !in_requests.contains(&it.0));
     let unused = all.filter(|(name, _)| !is_used(&format!("param.{name}")));
     let errors = unused.map(|(name, choices)| {
         let error = Diagnostic::new(
@@ -103,7 +110,7 @@ fn unused_params(document: &Document, kinds: &[NodeKind]) -> Vec<Diagnostic> {
             format!("the parameter `{name}` has no effect"),
         );
         error.help(format!(
-            "use `{{param.{name}}}` in `args`, `env`, `files` or a command"
+            "use `{{param.{name}}}` in `args`, `env`, `files`, a command or a request"
         ))
     });
     errors.collect()

@@ -101,7 +101,10 @@ impl Transport for GenericTransport {
     fn client_with_params(&self, context: ClientContext, params: &Params) -> Box<dyn Client> {
         if let Some(http) = &self.http {
             let roles = Topology::current(&self.document).role_addresses();
-            return self.router(&context, HttpClient::new(http.clone(), roles, &context));
+            return self.router(
+                &context,
+                HttpClient::new(http.clone(), roles, &context, params),
+            );
         }
         let (Some(launch), Some(client)) = (&self.program, &self.document.client) else {
             unreachable!("a system file with a generic protocol has `http` or `client`");

@@ -8,7 +8,7 @@ mod workload;
 
 pub(crate) use request::{Extractor, RequestTemplate};
 pub(crate) use responses::{Meaning, Responses};
-pub(crate) use text::{Escape, Fields, RequestText};
+pub(crate) use text::{Escape, Fields, RequestText, params_in};
 
 use super::values::{List, Map};
 use request::HeaderName;

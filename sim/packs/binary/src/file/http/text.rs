@@ -17,6 +17,9 @@ use squall_scenario::{
 /// The placeholders that every request has.
 pub(super) const GENERAL_FIELDS: [&str; 4] = ["key", "node", "client", "request_id"];
 
+/// The prefix of the placeholders for parameters.
+const PARAM: &str = "param.";
+
 /// Returns whether placeholders can express an operation. The steps of a transaction are not text.
 pub(super) fn has_template(op: &OpSpec) -> bool {
     op.returns != Returns::Steps
@@ -81,6 +84,8 @@ enum Modifier {
 enum Piece {
     Text(String),
     Field(&'static str, Modifier),
+    /// A parameter, with its prefix.
+    Param(String, Modifier),
 }
 
 /// Text with placeholders such as `{key}` and `{value:base64}`.
@@ -93,7 +98,12 @@ pub(crate) struct RequestText {
 /// Splits `text` after a leading `{name}` or `{name:modifier}`, and returns the part in braces.
 fn placeholder(text: &str) -> Option<(&str, &str)> {
     let inner = text.strip_prefix('{')?;
-    let end = inner.find(|c: char| !c.is_ascii_alphanumeric() && c != '_' && c != ':')?;
+    let marks = if inner.starts_with(PARAM) {
+        "_:.-"
+    } else {
+        "_:"
+    };
+    let end = inner.find(|c: char| !c.is_ascii_alphanumeric() && !marks.contains(c))?;
     let rest = inner[end..].strip_prefix('}')?;
     let is_name = inner.starts_with(|c: char| c.is_ascii_alphabetic());
     is_name.then_some((&inner[..end], rest))
@@ -101,20 +111,49 @@ fn placeholder(text: &str) -> Option<(&str, &str)> {
 
 fn field(written: &str) -> Result<Piece, (String, String)> {
     let (name, modifier) = written.split_once(':').unwrap_or((written, ""));
+    if name.starts_with(PARAM) {
+        return Ok(Piece::Param(name.to_string(), parse_modifier(modifier)?));
+    }
     let known = placeholders();
     let Some(name) = known.iter().find(|known| **known == name) else {
         let hint = suggest(name, &known);
         let help = format!("write `{{{{{written}}}}}` for literal text, or else: {hint}");
         return Err((format!("there is no placeholder `{{{name}}}` here"), help));
     };
+    Ok(Piece::Field(name, parse_modifier(modifier)?))
+}
+
+fn parse_modifier(modifier: &str) -> Result<Modifier, (String, String)> {
     match modifier {
-        "" => Ok(Piece::Field(name, Modifier::None)),
-        "base64" => Ok(Piece::Field(name, Modifier::Base64)),
-        "number" => Ok(Piece::Field(name, Modifier::Number)),
+        "" => Ok(Modifier::None),
+        "base64" => Ok(Modifier::Base64),
+        "number" => Ok(Modifier::Number),
         _ => Err((
             format!("there is no modifier `{modifier}`"),
             "use `base64` or `number`".to_string(),
         )),
+    }
+}
+
+/// Returns the names of the parameters that the texts in `section` use.
+pub(crate) fn params_in(section: &Yaml) -> Vec<String> {
+    let name = |piece| match piece {
+        Piece::Param(name, _) => Some(name[PARAM.len()..].to_string()),
+        Piece::Text(_) | Piece::Field(..) => None,
+    };
+    match section {
+        Yaml::String(text) => RequestText::parse(text)
+            .into_iter()
+            .flat_map(|it| it.pieces)
+            .filter_map(name)
+            .collect(),
+        Yaml::Sequence(items) => items.iter().flat_map(params_in).collect(),
+        Yaml::Mapping(entries) => entries
+            .keys()
+            .chain(entries.values())
+            .flat_map(params_in)
+            .collect(),
+        _ => vec![],
     }
 }
 
@@ -146,26 +185,31 @@ impl RequestText {
         &self.source
     }
 
-    /// Returns the names of the placeholders.
+    /// Returns the names of the placeholders, except for parameters.
     pub(super) fn fields(&self) -> impl Iterator<Item = &'static str> {
         self.pieces.iter().filter_map(|piece| match piece {
             Piece::Field(name, _) => Some(*name),
-            Piece::Text(_) => None,
+            Piece::Text(_) | Piece::Param(..) => None,
         })
     }
 
     /// Returns whether the text is a single placeholder with the modifier `number`.
     pub(super) fn is_number(&self) -> bool {
-        matches!(self.pieces[..], [Piece::Field(_, Modifier::Number)])
+        matches!(
+            self.pieces[..],
+            [Piece::Field(_, Modifier::Number) | Piece::Param(_, Modifier::Number)]
+        )
     }
 
     pub(crate) fn expand(&self, fields: &Fields, escape: Escape) -> String {
+        let value = |name: &str, modifier| match modifier {
+            Modifier::Base64 => escape.apply(&STANDARD.encode(fields.get(name))),
+            Modifier::None | Modifier::Number => escape.apply(&fields.get(name)),
+        };
         let expand = |piece: &Piece| match piece {
             Piece::Text(text) => text.clone(),
-            Piece::Field(name, Modifier::Base64) => {
-                escape.apply(&STANDARD.encode(fields.get(name)))
-            }
-            Piece::Field(name, _) => escape.apply(&fields.get(name)),
+            Piece::Field(name, modifier) => value(name, *modifier),
+            Piece::Param(name, modifier) => value(name, *modifier),
         };
         self.pieces.iter().map(expand).collect()
     }

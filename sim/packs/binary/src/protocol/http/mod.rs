@@ -18,6 +18,7 @@ use squall_run::{
     ClientContext, SimEnv, SimNet,
     retry::AttemptError::{self, Retryable, Unknown},
 };
+use squall_scenario::Params;
 use std::{
     collections::{BTreeMap, BTreeSet},
     net::{IpAddr, SocketAddr},
@@ -30,6 +31,7 @@ const REDIRECTS_MAX: usize = 5;
 
 pub(super) struct HttpClient {
     http: Arc<Http>,
+    params: Params,
     net: SimNet,
     /// The role and the address of each node, for redirects.
     roles: Vec<(String, IpAddr)>,
@@ -59,9 +61,11 @@ impl HttpClient {
         http: Arc<Http>,
         roles: Vec<(String, IpAddr)>,
         context: &ClientContext,
+        params: &Params,
     ) -> HttpClient {
         HttpClient {
             http,
+            params: params.clone(),
             net: context.net.clone(),
             roles,
             client: ClientId(context.ordinal).to_string(),
@@ -228,6 +232,9 @@ impl RequestClient for HttpClient {
         let mut fields = Fields(request.to_json());
         fields.0["node"] = node.id.to_string().into();
         fields.0["client"] = self.client.as_str().into();
+        for (name, value) in &self.params {
+            fields.0[format!("param.{name}")] = value.as_str().into();
+        }
         for (index, template) in http.general.setup.0.iter().enumerate() {
             let step = (
                 index,
