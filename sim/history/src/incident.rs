@@ -100,6 +100,18 @@ impl Incident {
         Incident::deserialize(state.get(KEY)?).ok()
     }
 
+    /// Returns the check's name if `summary` is a host's name followed by a displayed
+    /// [`IncidentKind::FailedCheck`]. The record of a run stores nothing else about it.
+    pub fn parse_failed_check(summary: &str) -> Option<&str> {
+        let (_, phrase) = summary.split_once(' ')?;
+        let message = phrase
+            .strip_prefix(IncidentKind::FailedCheck.words().1)?
+            .strip_prefix(": ")?;
+        message
+            .split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c))
+            .next()
+    }
+
     /// Returns the host that an observation of `node` is about.
     pub fn host(node: NodeId, observation: &Observation) -> Party {
         let client = Incident::of(observation).and_then(|incident| incident.client);

@@ -79,6 +79,10 @@ pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)])
 /// `CONTEXT: MESSAGE`. An underlying error is a further part, so that a fingerprint that was stored
 /// without it still [`covers`] the result.
 pub(crate) fn of_summary(summary: &str) -> String {
+    // A check is identified by its name, whatever it prints.
+    if let Some(name) = Incident::parse_failed_check(summary) {
+        return name.to_string();
+    }
     match summary.split_once(Incident::ROOT_CAUSE) {
         Some((exit, error)) => format!("{}/{}", of_exit(exit), cause(error, None)),
         None => of_exit(summary),
@@ -86,13 +90,10 @@ pub(crate) fn of_summary(summary: &str) -> String {
 }
 
 fn of_exit(summary: &str) -> String {
-    let (context, message) = summary.split_once(": ").unwrap_or(("", summary));
-    let message = message.trim();
-    // A check is identified by its name, whatever it prints.
-    if context.ends_with(" failed a check") {
-        let is_in_name = |c: &char| c.is_ascii_alphanumeric() || "-_".contains(*c);
-        return message.chars().take_while(is_in_name).collect();
-    }
+    let message = summary
+        .split_once(": ")
+        .map_or(summary, |(_, message)| message)
+        .trim();
     let location = message.split_whitespace().next_back().and_then(location);
     cause(message.lines().next().unwrap_or_default(), location)
 }

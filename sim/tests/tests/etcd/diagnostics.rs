@@ -1112,7 +1112,7 @@ fn binary_corpus() -> String {
     cases.map(render).concat()
 }
 
-/// Returns the diagnostics of scenarios that do not fit the roles of a system file.
+/// Returns the diagnostics of scenarios that do not fit the roles or parameters of a system file.
 fn role_corpus() -> String {
     let role = squall_scenario::NodeRole::new;
     let fixed = [role("store", Some(2), true), role("guard", Some(1), false)];
@@ -1131,10 +1131,16 @@ fn role_corpus() -> String {
         (&[], kill("{ role: store }")),
         (&fixed[..1], isolate.to_string()),
         (&[], single.to_string()),
+        (&[], "params: { sync: never, snyc: on }".to_string()),
+        (&[], "params: { sync: [on, off] }".to_string()),
+        (&[], "setup: during-faults".to_string()),
+        (&[], "faults: [{ at: 1s, action: { name: a } }]".to_string()),
     ];
     let render = |(roles, extra): (&[squall_scenario::NodeRole], String)| {
         let mut binary = squall_scenario::BinarySystem::new("server", "etcd");
         binary.roles = roles.to_vec();
+        let sync = ("sync".to_string(), vec!["on".into(), "off".into()]);
+        binary.params = [sync].into_iter().collect();
         let source = format!("format: 1\nname: x\nduration: 5s\nworkloads: [kv: {{}}]\n{extra}\n");
         let binary = Arc::new(binary);
         let parsed = squall_scenario::parse_for_binaries("x.yaml", &source, &vocabulary(), &binary);
