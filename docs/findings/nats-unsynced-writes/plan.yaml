@@ -1,24 +1,20 @@
-# Shrunk from `nats-power-loss`, seed 2: the violation is durable/lost-write.
-# Original failure: set1: 2001 was acknowledged before the final read was invoked, but that read does not contain it; 13 elements are lost in total
-# This plan fails with the timing seed in `world_seed` below; 6 of 20 other timing seeds fail too.
+# Shrunk from `nats-power-loss`, seed 0: the violation is durable/lost-write.
+# Original failure: set1: 9001 was acknowledged before the final read was invoked, but that read does not contain it; 5 elements are lost in total
+# This plan fails with the timing seed in `world_seed` below; 2 of 8 other timing seeds fail too.
 format: 1
 name: nats-power-loss
-seed: "2"
-world_seed: 6700849829789611550
+seed: "0"
+world_seed: 6015368778505196800
+setup_seed: 0
 system: generic
 system_file: nats
 params: { sync_interval: 2m }
 cluster: { nodes: 3 }
 workloads:
-  - script:
-      clients: 1
-      ops:
-        - client: 1
-          at: 1293.589ms
-          op: { guarantee: eventual, key: set1, op: add, settle_ms: 10000, value: "2001", workload: set }
-duration: 2.2s
+  - { set: { clients: 1, think: 100ms..200ms, mix: { add: 1 }, consistency: eventual, seed: 3741725339061874218 } }
+duration: 500ms
 faults:
   - id: kill-1
-    at: 2s
+    at: 300ms
     kill: { target: [n1, n2, n3], power_loss: true, restart_after: 200ms }
 liveness: { within: 30s }
