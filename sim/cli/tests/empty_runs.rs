@@ -126,6 +126,7 @@ fn a_node_that_serves_nothing_is_reported_unless_it_may_be_a_standby() {
         (3, 1, 2, "mute", 4, "n2 and n3 never became ready"),
         (3, 1, 2, "mute-again", 1, "n2 and n3 worked earlier"),
         (3, 1, 1, "rejects-again", 1, "n2 worked earlier"),
+        (3, 1, 2, "redirects-once", 1, "n2 and n3 worked earlier"),
         (1, 2, 1, "rejects", 4, "n3 never became ready"),
         (3, 1, 2, "rejects", 0, "VALID"),
         (3, 1, 1, "follows", 0, "VALID"),
@@ -336,10 +337,33 @@ fn writes_that_nearly_all_fail_are_a_coverage_gap() {
         &[LOAD, "checkers: [linearizable]\nliveness: { within: 1s }"],
     );
     for (flag, code) in [("", 0), (" --strict", 4)] {
-        let parts = ["nearly all writes failed in 2 of 2 runs", "500"];
+        let parts = ["writes kept failing in 2 of 2 runs", "500"];
         project.expect(&format!("{SWEEP}{flag}"), code, &parts);
     }
     project.expect("merge reports/latest --strict", 4, &["500"]);
+}
+
+#[test]
+fn a_key_that_accepts_no_write_is_a_coverage_gap() {
+    let project = Project::new();
+    project.system("nodes: { b: { count: 1, args: [read-only-k2] } }");
+    project.scenario(
+        8,
+        &[&LOAD.replace("keys: 1", "keys: 2"), "checkers: [no-panic]"],
+    );
+    project.expect(&format!("{SWEEP} --strict"), 4, &["to register/k2"]);
+}
+
+#[test]
+fn a_shard_without_keys_is_ready_and_loss_on_its_idle_links_is_a_gap() {
+    let project = Project::new();
+    let shards =
+        ["k1", "k2", "k3"].map(|key| format!("{key}: {{ count: 1, args: [shard, {key}] }}"));
+    project.system(&format!("nodes: {{ {} }}", shards.join(", ")));
+    let load = LOAD.replace("1, keys: 1", "3, keys: 2");
+    let loss = "faults: [{ at: 2s, loss: { target: n3, rate: 50%, for: 1s } }]\n";
+    project.scenario(4, &[&load, loss, "checkers: [liveness]"]);
+    project.expect(SWEEP, 0, &["nothing used the links"]);
 }
 
 #[test]

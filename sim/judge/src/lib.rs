@@ -60,6 +60,7 @@ mod renamed;
 mod replicas_equal;
 mod results;
 mod slack;
+mod unwritable;
 mod verdict;
 
 pub use collect::{collect_violations, set_aside};

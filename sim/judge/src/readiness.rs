@@ -44,8 +44,8 @@ pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
         Verdict::Unknown(format!(
             "{nodes} never became ready to serve, so only part of the cluster was tested. Check the node \
              logs and, in a system file, `ready` and `ports`; a role that serves no requests needs \
-             `clients: false`. Leave unused nodes out of the cluster. If startup is only slow, \
-             raise `liveness.within`"
+             `clients: false`. Leave unused nodes out of the cluster, and use enough keys for \
+             every shard. If startup is only slow, raise `liveness.within`"
         ))
     })
 }

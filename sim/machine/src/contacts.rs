@@ -22,6 +22,18 @@ pub struct Contact {
     pub exchange: Option<(u64, u64)>,
     /// The first bytes that were sent.
     pub data: Vec<u8>,
+    /// The offset in `data` of the last send that followed a read.
+    pub last_request: usize,
+}
+
+/// The way in which a node responded to a request that it did not serve, from worst to best.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[non_exhaustive]
+pub enum Declined {
+    /// The request failed.
+    Rejected,
+    /// Another node then served the request.
+    Redirected,
 }
 
 /// The responses of one host to a process.
@@ -113,6 +125,12 @@ impl ContactLog {
             log.request(to);
             log.position += 1;
             let contact = log.contacts.entry(to).or_default();
+            if contact
+                .exchange
+                .is_some_and(|(_, read)| read > contact.sent)
+            {
+                contact.last_request = contact.data.len();
+            }
             contact.sent = log.position;
             let len = data.len().min(DATA_MAX - contact.data.len());
             contact.data.extend_from_slice(&data[..len]);

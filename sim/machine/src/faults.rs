@@ -11,12 +11,12 @@ use squall_effect::{ClockChange, Damage, DiskChange, Http2Change, LinkChange};
 use std::collections::BTreeMap;
 
 impl Machine {
-    /// Returns whether a cut link or a disk fault may have affected anything. One of `nodes` that has
+    /// Returns whether a fault of a link or a disk may have affected anything. One of `nodes` that has
     /// restarted counts, since a failure may have been the reason.
     pub fn has_obstructed(&self, nodes: impl IntoIterator<Item = HostId>) -> bool {
         let (_, state) = self.lock();
         let mut hosts = nodes.into_iter().map(|id| &state.hosts[id.0]);
-        state.net.has_met_cut.get()
+        state.net.has_obstructed()
             || hosts.any(|host| {
                 host.saw_injected_error
                     || host.disk.ran_out_of_space

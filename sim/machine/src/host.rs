@@ -1,6 +1,8 @@
 //! A simulated host: its clocks, its disk and its process.
 
-use crate::{boot::Boot, clock::Clock, disk::DiskState, failpoint_state::FailpointState};
+use crate::{
+    boot::Boot, clock::Clock, contacts::Declined, disk::DiskState, failpoint_state::FailpointState,
+};
 use squall_env::Http2;
 use std::sync::Arc;
 
@@ -23,6 +25,8 @@ pub(crate) struct Host {
     pub(crate) saw_injected_error: bool,
     /// True once the disk has had a fault that shows in other ways than by errors.
     pub(crate) had_silent_disk_fault: bool,
+    /// The host's best response to a request that it did not serve.
+    pub(crate) declined: Option<Declined>,
     pub(crate) incarnations: u32,
     /// The number of times that the operating system has booted.
     pub(crate) boots: u32,

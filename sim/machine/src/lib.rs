@@ -94,7 +94,7 @@ pub use abort::{Abort, AbortKind, take_abort};
 pub use boot::HostEvent;
 pub use clock::{SimSleep, WALL_START};
 pub use compat::*;
-pub use contacts::{Contact, Responses};
+pub use contacts::{Contact, Declined, Responses};
 pub use disk::{
     BlockingSync, DiskGuarantees, DiskProfile, FileAttributes, FileStatus, SECTOR, SimDir, SimDisk,
     SimFile, Volume,

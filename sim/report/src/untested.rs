@@ -108,7 +108,7 @@ impl Sweep {
         let reason = with_seed(example, example.failing_writes()?);
         let runs = count(tally.len() as u64, "run");
         (self.has_enough_runs(selected) && affected * 2 > tally.count(RunStatus::Valid))
-            .then(|| format!("nearly all writes failed in {affected} of {runs}. {reason}"))
+            .then(|| format!("writes kept failing in {affected} of {runs}. {reason}"))
     }
 
     fn describe_unnoticed_faults(&self, selected: &SelectedScenario) -> Option<String> {

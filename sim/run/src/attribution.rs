@@ -18,12 +18,20 @@ pub(crate) fn retain_recipients(contacts: &mut Contacts, op: &impl ToString) {
         .split(|c: char| !c.is_alphanumeric())
         .map(str::as_bytes);
     let words = words.filter(|word| word.len() > 1 && word.iter().any(u8::is_ascii_digit));
-    let received = |contact: &Contact| {
-        let is_sent = |word: &&[u8]| contact.data.windows(word.len()).any(|part| part == *word);
+    let received = |data: &[u8]| {
+        let is_sent = |word: &&[u8]| data.windows(word.len()).any(|part| part == *word);
         words.clone().filter(is_sent).count()
     };
-    let most = contacts.values().map(received).fold(1, usize::max);
-    contacts.retain(|_, contact| received(contact) == most);
+    let most = contacts
+        .values()
+        .map(|it| received(&it.data))
+        .fold(1, usize::max);
+    contacts.retain(|_, contact| received(&contact.data) == most);
+    // A later exchange with one of them hides which received the operation last.
+    let has_continued = |it: &Contact| received(&it.data[it.last_request..]) < most;
+    if contacts.len() > 1 && contacts.values().any(has_continued) {
+        contacts.clear();
+    }
 }
 
 /// Returns the node that served a successful attempt: the last one that responded. Earlier exchanges
@@ -64,6 +72,7 @@ mod tests {
             (&["SET k1 17", "PING"][..], Some(1)),
             (&["WHERE k1", "SET k1 17", "GET k1"], Some(2)),
             (&["SET k1 17", "SET k1 17"], Some(2)),
+            (&["SET k1 17", "SET k1 17;PING"], None),
             (&["encrypted", "encrypted"], None),
             (&["encrypted"], Some(1)),
         ] {
@@ -71,6 +80,7 @@ mod tests {
             for (id, data) in (1..).zip(sent) {
                 let (contact, at) = (contacts.entry(NodeId(id)).or_default(), 2 * u64::from(id));
                 (contact.exchange, contact.data) = (Some((at, at + 1)), data.as_bytes().to_vec());
+                contact.last_request = data.find(';').unwrap_or(0);
             }
             retain_recipients(&mut contacts, &"write k1=17");
             assert_eq!(server(&contacts), expected.map(NodeId), "{sent:?}");

@@ -217,7 +217,7 @@ pub trait Pack: Send + Sync {
     }
 
     /// Freezes the nodes after [`flush_setup`](Self::flush_setup), so that they can be cloned. An
-    /// error says why that is impossible.
+    /// error explains why that is impossible.
     fn snapshot(&self) -> std::io::Result<CloneFn> {
         Err(std::io::ErrorKind::Unsupported.into())
     }

@@ -13,7 +13,7 @@ use crate::{
 };
 use squall_history::{EntryKind, Event, NodeId, Op, Outcome, SimTime};
 use squall_judge::{NEVER_READY, NOT_PROBED, NOT_REJOINED};
-use squall_machine::{Process, SimEnv, SimNet};
+use squall_machine::{Declined, Process, SimEnv, SimNet};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::sync::oneshot;
 
@@ -46,8 +46,8 @@ enum Reaction {
     Bypassed,
     /// The request succeeded, and the client did not even contact the node.
     Avoided,
-    /// The node responded, perhaps with a redirect, and the request succeeded.
-    Served,
+    /// The node responded, perhaps with a redirect, and the request with this index succeeded.
+    Served(usize),
 }
 
 struct Probe<'a> {
@@ -188,10 +188,15 @@ impl Probe<'_> {
         let may_be_witness = !self.pack.runs_binaries() && !self.servers.ever.contains(&node);
         let (others, reaction) = match self.reactions[&node] {
             Reaction::Unknown => return true,
-            Reaction::NotContacted | Reaction::Bypassed | Reaction::Avoided | Reaction::Served => {
+            Reaction::NotContacted
+            | Reaction::Bypassed
+            | Reaction::Avoided
+            | Reaction::Served(_) => {
                 return false;
             }
             Reaction::Mute if !follows_peer => (1, Reaction::Bypassed),
+            Reaction::Mute if self.standbys_respond() => (1, Reaction::Bypassed),
+            _ if machine.declined(node) == Some(Declined::Redirected) => (1, Reaction::Bypassed),
             _ if may_be_witness => return false,
             _ if self
                 .context
@@ -203,15 +208,36 @@ impl Probe<'_> {
             }
             // If standbys ignored clients by design, only the primary would respond.
             Reaction::Mute => (2, Reaction::Rejected),
-            Reaction::Closed | Reaction::Rejected => (2, Reaction::Served),
+            Reaction::Closed | Reaction::Rejected => (2, Reaction::Served(0)),
         };
         self.enough_react(others, reaction).await
+    }
+
+    /// Returns whether a node that has never served has responded to a client.
+    fn standbys_respond(&self) -> bool {
+        let mut standbys = self
+            .nodes
+            .iter()
+            .filter(|it| !self.servers.ever.contains(it));
+        standbys.any(|node| self.context.machine.declined(*node).is_some())
+    }
+
+    /// Counts the nodes that react at least as well as `wanted`. If they must serve, it must be the
+    /// same request, since they may otherwise be different shards.
+    fn count(&self, wanted: Reaction) -> usize {
+        let all = || self.reactions.values().filter(|it| **it >= wanted);
+        match wanted {
+            Reaction::Served(_) => all()
+                .map(|a| all().filter(|b| a == *b).count())
+                .fold(0, usize::max),
+            _ => all().count(),
+        }
     }
 
     /// Returns whether `count` nodes react at least as well as `wanted`. Tests as few as it can.
     async fn enough_react(&mut self, count: usize, wanted: Reaction) -> bool {
         loop {
-            let found = self.reactions.values().filter(|it| **it >= wanted).count();
+            let found = self.count(wanted);
             let mut untested = self.nodes.clone();
             untested.retain(|node| !self.reactions.contains_key(node));
             if found >= count || found + untested.len() < count {
@@ -222,9 +248,12 @@ impl Probe<'_> {
     }
 
     fn event(&self, node: NodeId) -> Event {
+        let declined = self.context.machine.declined(node);
         match self.reactions[&node] {
             Reaction::Unknown => NOT_PROBED,
             _ if self.servers.ever.contains(&node) => NOT_REJOINED,
+            Reaction::Mute if declined.is_some() => NOT_REJOINED,
+            _ if declined == Some(Declined::Redirected) => NOT_REJOINED,
             _ => NEVER_READY,
         }
     }
@@ -274,16 +303,19 @@ impl Probe<'_> {
 async fn reaction(mut client: Box<dyn Client>, node: NodeId, requests: Vec<Op>) -> Reaction {
     let process = Process::running().expect("a client runs in a simulated process");
     process.take_contacts();
-    let mut is_ok = false;
-    for request in &requests {
-        is_ok = is_ok || matches!(client.call(request).await, Outcome::Ok(_));
+    let mut served = None;
+    for (index, request) in requests.iter().enumerate() {
+        if let Outcome::Ok(_) = client.call(request).await {
+            served = Some(index);
+            break;
+        }
     }
     let responses = process.responses().remove(&node).unwrap_or_default();
-    match (is_ok, responses.reads > 0) {
-        (true, true) => Reaction::Served,
-        (true, false) if responses.requests == 0 => Reaction::Avoided,
-        (true, false) => Reaction::Bypassed,
-        (false, true) => Reaction::Rejected,
+    match (served, responses.reads > 0) {
+        (Some(index), true) => Reaction::Served(index),
+        (Some(_), false) if responses.requests == 0 => Reaction::Avoided,
+        (Some(_), false) => Reaction::Bypassed,
+        (None, true) => Reaction::Rejected,
         _ if responses.refusals + responses.breaks > 0 => Reaction::Closed,
         _ if responses.requests > 0 => Reaction::Mute,
         _ => Reaction::NotContacted,

@@ -9,7 +9,7 @@ use crate::{
 };
 use squall_env::{Env, LocalInstant};
 use squall_history::{Failure, NodeId, Op, OpResponse, Outcome};
-use squall_machine::Process;
+use squall_machine::{Declined, Process};
 use std::{marker::PhantomData, time::Duration};
 
 /// The result of one attempt.
@@ -143,13 +143,26 @@ impl<E: Env, S: Sender> Router<E, S> {
         chosen: NodeId,
         is_ok: bool,
     ) -> Option<NodeId> {
+        let has_responded = contacts
+            .get(&chosen)
+            .is_some_and(|it| it.exchange.is_some());
+        let note = |how| {
+            if has_responded && let Some(process) = Process::running() {
+                process.note_declined(chosen, how);
+            }
+        };
         if is_ok {
             self.ignores_routes |= !contacts.is_empty() && !contacts.contains_key(&chosen);
             if !S::ENDS_AT_SERVER {
                 attribution::retain_recipients(&mut contacts, op);
             }
-            return attribution::server(&contacts);
+            let server = attribution::server(&contacts);
+            if contacts.contains_key(&chosen) && server.is_some_and(|server| server != chosen) {
+                note(Declined::Redirected);
+            }
+            return server;
         }
+        note(Declined::Rejected);
         (!self.ignores_routes && attribution::ended_at(&contacts, chosen)).then_some(chosen)
     }
 

@@ -31,7 +31,7 @@ async fn await_stable_processes(context: &RunContext, membership: &Membership, d
     }
 }
 
-/// Records an event if the run's only faults cut links or made disks fail, and nothing used those.
+/// Records an event if the run's only faults changed links or disks, and nothing used those.
 pub(crate) fn note_unnoticed_faults(context: &RunContext, membership: &Membership) {
     let is_passive = |history: &[Entry]| {
         let mut changes = history.iter().filter_map(|entry| match &entry.what {
@@ -41,7 +41,12 @@ pub(crate) fn note_unnoticed_faults(context: &RunContext, membership: &Membershi
             _ => None,
         });
         changes.clone().next().is_some()
-            && changes.all(|it| matches!(it, Change::Cut { .. } | Change::Disk { .. }))
+            && changes.all(|it| {
+                matches!(
+                    it,
+                    Change::Cut { .. } | Change::Shape { .. } | Change::Disk { .. }
+                )
+            })
     };
     let nodes = Vec::from_iter(
         membership

@@ -309,7 +309,7 @@ impl Simulation {
     }
 }
 
-/// What a simulation has produced.
+/// The output of a finished simulation.
 struct Ending {
     recorded: Recorded,
     holdings: Option<ProbedState>,

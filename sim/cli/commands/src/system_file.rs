@@ -43,7 +43,7 @@ pub(crate) struct SystemOptions {
         help_heading = "Binaries"
     )]
     upgrade_binary: Vec<PathBuf>,
-    /// Choose the value of one of the system file's `params`, whatever the scenario or plan says
+    /// Choose the value of one of the system file's `params`, overriding the scenario or plan
     #[cfg(feature = "binary")]
     #[arg(
         long,

@@ -37,8 +37,11 @@ int main(int argc, char **argv) {
             while (fgets(line, sizeof line, in) && line[0] != '\r') {}
         int is_write = request[0] == 'P', status = is_write || value[0] ? 200 : 404;
         if (IS("rejects") || (IS("rejects-again") && restarted) || (IS("one-write") && is_write && writes++)) status = 500;
+        else if (IS("read-only-k2") && is_write && strstr(request, "k2")) status = 500;
+        else if (IS("shard") && !strstr(request, argv[2])) status = 500;
+        else if (IS("redirects-once")) status = restarted ? 500 : 307;
         else sscanf(request, "PUT /%*[^=]=%31s", value);
-        dprintf(fileno(in), "HTTP/1.0 %d X\r\nConnection: close\r\n\r\n%s", status, value);
+        dprintf(fileno(in), "HTTP/1.0 %d X\r\nLocation: http://10.0.0.1/k1\r\nConnection: close\r\n\r\n%s", status, value);
         fclose(in);
         if (IS("tires")) sleep(9999);
     }

@@ -53,7 +53,7 @@ enum Status {
 
 /// The handle to a template. Dropping it ends the simulation and waits for its programs to exit.
 pub(super) struct Template {
-    /// `None` asks the template to end.
+    /// `None` ends the template.
     requests: Sender<Option<Request>>,
     statuses: Receiver<Status>,
     thread: Option<JoinHandle<()>>,
@@ -120,7 +120,7 @@ impl Template {
         }
     }
 
-    /// Answers the messages of the clone `pid` until its run ends.
+    /// Handles the messages of the clone `pid` until its run ends.
     fn follow(
         &self,
         pid: u32,

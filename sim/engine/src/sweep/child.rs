@@ -178,7 +178,7 @@ fn execute(request: &RunRequest, charged_s: &mut f64, systems: &Systems) -> Resu
     Ok(is_cloned || record.verdict == RunStatus::Valid)
 }
 
-/// Runs the plan in a clone if that is possible, and tells the sweep whether it was.
+/// Runs the plan in a clone if that is possible, and prints whether it was.
 fn try_clone(plan: &Plan, systems: &Systems) -> Option<CheckedRun> {
     let checked = run_in_clone(plan, Default::default(), None, systems);
     let line = match &checked {

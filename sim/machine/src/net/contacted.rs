@@ -1,14 +1,29 @@
 //! Finds the nodes that a process has contacted.
 
 use crate::{
-    contacts::{Contact, Responses},
+    contacts::{Contact, Declined, Responses},
     ids::HostId,
+    machine::Machine,
     process::Process,
 };
 use squall_history::{NodeId, SimTime};
 use std::{collections::BTreeMap, net::IpAddr};
 
+impl Machine {
+    /// Returns the best response that [`Process::note_declined`] has reported for `node`.
+    pub fn declined(&self, node: NodeId) -> Option<Declined> {
+        self.lock().1.hosts[self.node(node).0].declined
+    }
+}
+
 impl Process {
+    /// Reports that `node` has responded to a request of this process without serving it.
+    pub fn note_declined(&self, node: NodeId, how: Declined) {
+        let (host, (_, mut state)) = (self.machine().node(node), self.machine().lock());
+        let best = &mut state.hosts[host.0].declined;
+        *best = Some(how).max(*best);
+    }
+
     /// Returns the other nodes that this process has contacted since the previous call. The first
     /// call starts the recording, which does not change the run.
     pub fn take_contacts(&self) -> BTreeMap<NodeId, Contact> {

@@ -39,6 +39,8 @@ pub(crate) struct Link {
     profile: LinkProfile,
     /// The changes made by active faults. Their effects are combined.
     changes: Vec<LinkChange>,
+    /// True once traffic has met one of those changes.
+    pub(super) has_shaped: bool,
     cuts: u32,
     /// If true, a corrupted segment is lost instead of being delivered.
     pub(super) verifies_checksums: bool,
@@ -53,6 +55,7 @@ impl Link {
         Link {
             profile,
             changes: Vec::new(),
+            has_shaped: false,
             cuts: 0,
             verifies_checksums: false,
             free_at: SimTime(0),
@@ -182,6 +185,7 @@ impl Link {
         bytes: usize,
         rng: &mut SeededStream,
     ) -> Vec<Result<SimTime, Loss>> {
+        self.has_shaped |= !self.changes.is_empty();
         let copies = 1 + usize::from(self.should_duplicate(rng));
         (0..copies)
             .map(|_| self.datagram_arrival(now, bytes, rng))
@@ -237,6 +241,7 @@ impl Link {
         if self.changes.is_empty() && self.profile.loss == Probability::NEVER {
             return (arrives, None);
         }
+        self.has_shaped |= !self.changes.is_empty();
         for change in &self.changes {
             if let LinkChange::Delay(by) = change {
                 let span = (by.max - by.min).as_nanos() + 1;

@@ -340,6 +340,11 @@ impl Network {
         self.nics.iter().position(|nic| nic.has_address(ip))
     }
 
+    /// Returns whether traffic has met a link that a fault had cut or changed.
+    pub(crate) fn has_obstructed(&self) -> bool {
+        self.has_met_cut.get() || self.links.iter().any(|link| link.has_shaped)
+    }
+
     /// Returns whether any link is cut.
     pub(crate) fn any_cut(&self) -> bool {
         self.cuts > 0
