@@ -199,7 +199,7 @@ fn a_swarm_draws_the_listed_processes_and_its_plans_load() {
         );
         store.expect("plan plan.yaml", 0)
     });
-    assert_has(&String::from_iter(plans), "matches: sleep, nth: ");
+    assert_has(&String::from_iter(plans), "process: sleep");
 }
 
 #[test]

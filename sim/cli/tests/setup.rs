@@ -167,7 +167,11 @@ fn an_action_that_breaks_a_check_is_found_and_shrunk() {
          - { at: 3s, action: { name: spoil } }",
     );
     let summary = "n2 failed a check: clean-2 exited with code 1 after printing: spoiled";
-    project.expect("run s.yaml", INVALID, &[summary]);
+    project.expect(
+        "run s.yaml",
+        INVALID,
+        &[summary, "action-1: exited with code 1"],
+    );
     assert!(
         project
             .saved("verdict.json")
@@ -201,6 +205,25 @@ fn a_check_that_did_not_pass_is_never_valid() {
     ] {
         project.system(&format!("checks: {{ c: {{ run: [{command}] }} }}"));
         project.expect("run s.yaml", UNKNOWN, &[message]);
+    }
+}
+
+#[test]
+fn a_missing_check_is_neither_a_violation_nor_a_fix() {
+    let project = Project::new("checks: { c: { run: [sh, '{system_dir}/gone.sh'] } }", "");
+    project.expect("run s.yaml", USAGE, &["gone.sh, which does not exist"]);
+    project.write("gone.sh", "true");
+    let plan = project.expect("plan s.yaml", 0, &[]);
+    for (cause, code, text) in [
+        ("c", 0, "FIXED"),
+        ("d", UNKNOWN, "no longer has the check `d`"),
+    ] {
+        let settings = "attempts: 5, failed: 8, timings: 8, violation: no-panic/failed-check";
+        project.write(
+            "plan.yaml",
+            &format!("{plan}regression: {{ {settings}, cause: {cause} }}"),
+        );
+        project.expect("verify plan.yaml --timings 5", code, &[text]);
     }
 }
 

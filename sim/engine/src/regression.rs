@@ -17,7 +17,7 @@ use crate::{
     scenario::LoadedScenario,
 };
 use squall_report::{KnownFailures, Record, RunStatus, TestResult};
-use squall_scenario::{Plan, Regression};
+use squall_scenario::{CommandPhase, Plan, Regression};
 use std::{path::Path, sync::atomic::AtomicBool, time::Duration};
 
 /// Returns the regression settings of the file at `path`, or `None` if it is not a regression.
@@ -48,7 +48,8 @@ pub(crate) fn is_weak(settings: &Regression) -> bool {
 pub(crate) const DIR: &str = "scenarios/regressions";
 
 /// Returns the reason why passing `attempts` prove nothing, if the plan's faults no longer take
-/// effect or every attempt is an empty run. The records must come from [`attempt_record`].
+/// effect, its check is gone, or every attempt is an empty run.
+/// The records must come from [`attempt_record`].
 pub fn ineffective_faults(
     plan: &Plan,
     regression: &Regression,
@@ -58,6 +59,12 @@ pub fn ineffective_faults(
         && attempts.iter().all(Record::is_empty_run)
     {
         return Some(first.main_reason().to_string());
+    }
+    if let Some(check) = missing_check(plan, regression) {
+        return Some(format!(
+            "the system file no longer has the check `{check}` that found this bug. Restore it, or \
+             put its new name in `regression.cause`"
+        ));
     }
     let is_idle = |id: &&str| !attempts.iter().any(|run| run.named.contains_key(*id));
     let all: Vec<&str> = plan.planned_faults().iter().map(|f| &*f.id).collect();
@@ -75,6 +82,21 @@ pub fn ineffective_faults(
             plural(attempts.len(), "timing")
         )
     })
+}
+
+/// Returns the name of the command that found the regression's bug, if it is no longer a check.
+fn missing_check<'r>(plan: &Plan, regression: &'r Regression) -> Option<&'r str> {
+    regression
+        .violation
+        .as_ref()
+        .filter(|it| *it == "no-panic/failed-check")?;
+    let mut checks = plan
+        .commands()
+        .iter()
+        .filter(|it| it.phase == CommandPhase::Check);
+    let name = regression.cause.as_deref();
+    let exists = checks.any(|check| name.is_none_or(|name| name == check.name));
+    (!exists).then(|| name.unwrap_or("?"))
 }
 
 /// Returns the record that stands for a regression's `attempts`, of which there is at least one: the

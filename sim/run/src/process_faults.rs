@@ -3,7 +3,7 @@
 
 use crate::{context::RunContext, overlap::Firing};
 use squall_effect::{Effect, Party};
-use squall_history::{EffectChange as Change, EffectResult, FaultRef};
+use squall_history::{EffectChange as Change, EffectResult, FaultRef, stream};
 use squall_machine::{Process, ProcessEntry};
 use squall_scenario::{ProcessScope, ProcessTarget};
 use std::{collections::BTreeMap, sync::Arc};
@@ -47,7 +47,10 @@ impl ProcessFaults {
     ) {
         let victims = self.victims.entry(firing).or_default();
         for host in hosts {
-            if let Some((boot, entry)) = find(context, host, &scope.target) {
+            // The attempts of a regression thus find its process even if the order has changed.
+            let label = format!("process of {} on {host}", fault.id);
+            let random = stream(context.plan.world_seed(), &label).bits();
+            if let Some((boot, entry)) = find(context, host, &scope.target, random) {
                 let kill_signal = scope.kill_signal;
                 victims.insert(
                     host,
@@ -88,7 +91,10 @@ impl ProcessFaults {
             return vec![];
         };
         let ProcessEntry {
-            pid, command_line, ..
+            pid,
+            name,
+            command_line,
+            ..
         } = &victim.entry;
         let pauses = self
             .pauses
@@ -125,7 +131,11 @@ impl ProcessFaults {
             // The process or its node has already ended.
             _ => return vec![],
         };
-        let text = format!("{action} process {pid} of {host} ({command_line:.COMMAND_SHOWN$})");
+        let shown = match command_line.contains(name) {
+            true => command_line.clone(),
+            false => format!("{name}: {command_line}"),
+        };
+        let text = format!("{action} process {pid} of {host} ({shown:.COMMAND_SHOWN$})");
         context.record_effect(fault, vec![host], Change::Said { text }, result);
         vec![]
     }
@@ -135,6 +145,7 @@ fn find(
     context: &RunContext,
     host: Party,
     target: &ProcessTarget,
+    random: u64,
 ) -> Option<(Arc<Process>, ProcessEntry)> {
     let boot = context.machine.process(context.host(host))?;
     let mut all = boot.process_table()?.list();
@@ -143,5 +154,5 @@ fn find(
         let matches = |text: &str| is_match(pattern, text) == Ok(true);
         all.retain(|it| matches(&it.name) || matches(&it.command_line));
     }
-    Some((boot, target.choose(&all)?.clone()))
+    Some((boot, target.choose(&all, random)?.clone()))
 }

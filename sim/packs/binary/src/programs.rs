@@ -216,6 +216,17 @@ fn command_programs(
     file: &SystemFile,
     kind: &NodeKind,
 ) -> Result<BTreeMap<String, Launch>, String> {
+    // An interpreter's failure to open its script would look like a failed check.
+    let scripts = file.document.commands_of(kind).flat_map(|it| it.args());
+    let mut paths = scripts.filter_map(|arg| arg.source().strip_prefix("{system_dir}/"));
+    let is_literal = |path: &str| !path.contains(['{', ' ', ':', '*', ';', '\n']);
+    if let Some(path) = paths.find(|path| is_literal(path) && !file.dir.join(path).exists()) {
+        let (name, path) = (&file.document.name.0, file.dir.join(path));
+        return Err(format!(
+            "a command of the system file `{name}` needs {}, which does not exist",
+            path.display()
+        ));
+    }
     let find = |program: String| {
         let mut launch =
             Launch::find(file, program.as_ref(), &file.dir, false).map_err(|problem| {

@@ -115,7 +115,8 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
         let message =
             format!("the system file's {command} runs on {node}, but the last node is n{size}");
         let error = Diagnostic::new(tree.get("cluster").unwrap_or(tree).place, message);
-        d.mistakes.push(error.help("raise `cluster.nodes`"));
+        d.mistakes
+            .push(error.help("change its `on` in the system file, or use more nodes"));
     }
 }
 

@@ -3,7 +3,7 @@
 use super::resolve::Target;
 use crate::{
     Decoder, Vocabulary,
-    language::{Check, PlanRng, Value, arguments, as_text, words},
+    language::{Check, Value, arguments, as_text, as_written, words},
     values::Number,
     yaml::{Diagnostic, Kind, Node},
 };
@@ -13,8 +13,8 @@ use serde_yaml::Value as Yaml;
 /// The pattern that matches every process.
 const ANY: &str = "any";
 
-/// The largest position that is drawn. Every count of processes up to 10 divides it.
-const POSITION_MAX: u64 = 2_520;
+/// The largest position that a scenario can name.
+const POSITION_MAX: u64 = 10_000;
 
 /// A regular expression for the name or the command line of a process.
 #[derive(Clone, Debug, PartialEq)]
@@ -49,7 +49,7 @@ arguments! {
     struct Choice, "`process`" {
         /// the pattern for the process's name or current command line
         matches: ProcessPattern,
-        /// the position among the matching processes, oldest first. It wraps around
+        /// the position among the matching processes, oldest first. It wraps around. If omitted, the timing seed decides
         nth: Option<Number<1, POSITION_MAX>>,
     }
 }
@@ -69,9 +69,10 @@ impl ProcessTarget {
         Some(self.0.matches.0.as_str()).filter(|text| *text != ANY)
     }
 
-    /// Returns the planned choice among the `matching` processes, of which the oldest is first.
-    pub fn choose<'p, P>(&self, matching: &'p [P]) -> Option<&'p P> {
-        let index = self.0.nth.map_or(0, |nth| nth.0 as usize - 1);
+    /// Chooses among the `matching` processes, of which the oldest is first. Without a position,
+    /// `random` decides.
+    pub fn choose<'p, P>(&self, matching: &'p [P], random: u64) -> Option<&'p P> {
+        let index = self.0.nth.map_or(random, |nth| nth.0 - 1) as usize;
         matching.get(index.checked_rem(matching.len())?)
     }
 
@@ -85,7 +86,7 @@ impl ProcessTarget {
 }
 
 impl Value for ProcessTarget {
-    type Planned = Self;
+    as_written!();
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         match node.kind {
@@ -109,21 +110,6 @@ impl Value for ProcessTarget {
 
     fn schema(vocabulary: &Vocabulary) -> Json {
         json!({ "anyOf": [ProcessPattern::schema(vocabulary), Choice::schema(vocabulary)] })
-    }
-
-    fn plan(&self, rng: &PlanRng) -> Self {
-        let mut planned = self.clone();
-        let draw = || Number(rng.stream().in_range(1..=POSITION_MAX));
-        planned.0.nth.get_or_insert_with(draw);
-        planned
-    }
-
-    fn planned(&self) -> Option<Self> {
-        self.0.nth.map(|_| self.clone())
-    }
-
-    fn unplanned(planned: &Self) -> Self {
-        planned.clone()
     }
 }
 

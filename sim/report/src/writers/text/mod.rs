@@ -15,7 +15,7 @@ use crate::{
     plain::{count, flat, printable},
     sweep::SEEDS_FOR_SOMETIMES,
 };
-use squall_history::{Entry, EntryKind, Incident, IncidentKind};
+use squall_history::{EffectChange, EffectResult, Entry, EntryKind, Incident, IncidentKind};
 use squall_judge::{NEVER_READY, Verdict, VerdictKind, failing_writes};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -40,6 +40,26 @@ pub(super) const FORMAT: Format = Format {
 
 fn run(r: &RunReport, history: &[Entry]) -> String {
     run_detailed(r, history, &BinaryDetails::default())
+}
+
+/// Returns a line for each of the first `missed` faults that was rejected or matched no process.
+fn reasons_for_no_effect(history: &[Entry], missed: &[&str]) -> String {
+    let reason = |id: &str, entry: &Entry| match &entry.what {
+        EntryKind::Effect(effect) if effect.fault.id == id => match (&effect.change, effect.result)
+        {
+            (EffectChange::Said { text }, EffectResult::NoTarget)
+            | (
+                EffectChange::Admin {
+                    said: Some(text), ..
+                },
+                EffectResult::Refused,
+            ) => Some(format!("            {}: {}\n", flat(id), flat(text))),
+            _ => None,
+        },
+        _ => None,
+    };
+    let first = |id: &&str| history.iter().find_map(|entry| reason(id, entry));
+    missed.iter().filter_map(first).take(3).collect()
 }
 
 /// Returns a line for each of the first distinct failures of programs that are not violations.
@@ -174,6 +194,7 @@ pub(super) fn run_detailed(r: &RunReport, history: &[Entry], details: &BinaryDet
         format!("; without effect: {}", flat(&missed.join(", ")))
     };
     writeln!(out, "faults      {} fired{idle}", r.facts.faults.len()).expect(infallible);
+    out += &reasons_for_no_effect(history, &missed);
     out += &accepted_failures(history);
     let events: Vec<String> = r
         .facts
