@@ -35,7 +35,17 @@ fn punch_hole(file: &File, range: Range<u64>) -> Result<(), Errno> {
 }
 
 /// Gives `to` the length, data and holes of `from`.
-fn copy(mut from: &File, mut to: &File) -> io::Result<()> {
+fn copy(from: &File, to: &File) -> io::Result<()> {
+    loop {
+        match try_copy(from, to) {
+            // The thread's tick timer can interrupt a copy within the kernel.
+            Err(error) if error.kind() == io::ErrorKind::Interrupted => {}
+            result => return result,
+        }
+    }
+}
+
+fn try_copy(mut from: &File, mut to: &File) -> io::Result<()> {
     let (len, mut done) = (from.metadata()?.len(), 0);
     to.set_len(len)?;
     for range in data_ranges(from)? {
