@@ -3,7 +3,7 @@
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../binary-examples.sh"
 
-install_debian postgresql python3-psycopg2 zookeeper python3-kazoo gcc python3-pymongo rabbitmq-server python3-pika
+install_debian postgresql python3-psycopg2 zookeeper python3-kazoo python3-pymongo rabbitmq-server python3-pika
 install_conda mongodb 7.0
 PATH=$PATH:$tools/mongodb-7.0/bin
 enter_examples

@@ -3,7 +3,7 @@ format: 1
 name: mongodb
 about: A MongoDB 7.0 replica set. Debian has no server package, so put conda-forge's `mongod` on PATH.
 binary: mongod
-install: { packages: [gcc, python3-pymongo] }
+install: { packages: [python3-pymongo] }
 args:
   - --replSet=rs
   - --bind_ip_all
@@ -18,19 +18,7 @@ params:
   write_concern: [majority, "1"]
 ports: { client: 27017 }
 peers: { each: "{name}" }
-files:
-  db/: ""
-  # mongod shuffles its startup with C++'s random_device, which uses RDSEED or RDRAND if Squall cannot hide them (see `squall doctor`).
-  # This replaces std::random_device::_M_getval, so that runs repeat on such computers too.
-  random_device.c: |
-    int getentropy(void *, unsigned long);
-    unsigned _ZNSt13random_device9_M_getvalEv(void *self) {
-      unsigned value;
-      getentropy(&value, sizeof value);
-      return value;
-    }
-env: { LD_PRELOAD: /data/random_device.so }
-prepare: { run: [env, -u, LD_PRELOAD, gcc, -shared, -fPIC, -nostdlib, -o, random_device.so, random_device.c] }
+files: { db/: "" }
 ready: Waiting for connections
 setup:
   - { on: n1, run: [./admin.py, initiate, "{peers}"] }
