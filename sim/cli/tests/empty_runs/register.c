@@ -43,6 +43,6 @@ int main(int argc, char **argv) {
         else sscanf(request, "PUT /%*[^=]=%31s", value);
         dprintf(fileno(in), "HTTP/1.0 %d X\r\nLocation: http://10.0.0.1/k1\r\nConnection: close\r\n\r\n%s", status, value);
         fclose(in);
-        if (IS("tires")) sleep(9999);
+        if (IS("tires") && request[0]) sleep(9999);
     }
 }

@@ -1133,6 +1133,10 @@ fn role_corpus() -> String {
         (&[], single.to_string()),
         (&[], "params: { sync: never, snyc: on }".to_string()),
         (&[], "params: { sync: [on, off] }".to_string()),
+        (&[], kill("n1, signal: quit")),
+        (&[], kill("n1, process: any, power_loss: true")),
+        (&[], kill("n1, process: [a]")),
+        (&[], kill("n1, process: '('")),
         (&[], "setup: during-faults".to_string()),
         (&[], "faults: [{ at: 1s, action: { name: a } }]".to_string()),
     ];
@@ -1140,6 +1144,10 @@ fn role_corpus() -> String {
         let mut binary = squall_scenario::BinarySystem::new("server", "etcd");
         binary.roles = roles.to_vec();
         let sync = ("sync".to_string(), vec!["on".into(), "off".into()]);
+        binary.is_match = |pattern, _| match pattern {
+            "(" => Err("unclosed group".to_string()),
+            _ => Ok(false),
+        };
         binary.params = [sync].into_iter().collect();
         let source = format!("format: 1\nname: x\nduration: 5s\nworkloads: [kv: {{}}]\n{extra}\n");
         let binary = Arc::new(binary);
@@ -1335,6 +1343,7 @@ fn corpus_covers_every_diagnostic_message() {
     missing.retain(|m| {
         !m.ends_with("a list, each") && !m.ends_with("weights of") && !m.ends_with("; formerly `")
     });
+    missing.retain(|m| !m.ends_with("`any` or"));
     // These need a system with fewer features. sim/scenario/src/reachability.rs tests them.
     missing.retain(|m| !m.contains("this system does not support `"));
     // The YAML parser reports an incomplete document before the tree can.
