@@ -15,6 +15,8 @@ env:
   RABBITMQ_ENABLED_PLUGINS_FILE: /data/enabled_plugins
   RABBITMQ_LOG_BASE: /var/log
   RABBITMQ_LOGS: "-"
+  # Otherwise the start script hides the exit code.
+  RUNNING_UNDER_SYSTEMD: "true"
   # The rest makes runs cheaper: the directories of link-modules.sh, few threads, no busy waiting and small tables.
   RABBITMQ_SERVER_CODE_PATH: /data/modules
   RABBITMQ_PLUGINS_DIR: /data/plugins
@@ -38,6 +40,8 @@ files:
 prepare: { run: [./link-modules.sh] }
 # Nodes that join at the same time compete for a lock.
 stagger: 2s
+# As in its systemd unit. A node exits if a peer fails while it boots.
+restart: on-exit
 ready: Server startup complete
 setup:
   # A queue gets replicas only on the nodes that have joined.
