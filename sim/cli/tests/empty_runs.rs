@@ -146,6 +146,7 @@ fn a_node_that_serves_nothing_is_reported_unless_it_may_be_a_standby() {
         ));
         project.expect(RUN, code, &[expected]);
     }
+    project.expect(&format!("{SWEEP} --strict"), 4, &["never responded"]);
 }
 
 #[test]

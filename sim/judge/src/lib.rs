@@ -74,7 +74,7 @@ pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use named_model::check_with_model;
 pub use quorum_writes::{QUICK_ERROR, QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
-pub use readiness::{NEVER_READY, NOT_PROBED, NOT_REJOINED};
+pub use readiness::{NEVER_READY, NEVER_RESPONDED, NOT_PROBED, NOT_REJOINED};
 pub use renamed::{
     RENAMED_KINDS, current_fingerprint, current_kind, former_fingerprint, former_kind,
 };

@@ -24,6 +24,13 @@ pub const NOT_PROBED: Event = Event::custom(&EventKind {
     about: "the client that should test a node returned no outcome",
 });
 
+/// The event recorded at the end of a run for a node that ignores clients, but may be a standby.
+pub const NEVER_RESPONDED: Event = Event::custom(&EventKind {
+    name: "node-never-responded",
+    subject: Some(EventSubject::Node),
+    about: "a node sent clients no byte, and no failover tested it",
+});
+
 /// Returns a violation for nodes that did not rejoin. Nodes that were never ready may only be
 /// misconfigured, so they make the verdict `unknown`.
 pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {

@@ -3,12 +3,14 @@
 use squall_history::{EffectResult, Entry, EntryKind, Observation, target_nodes};
 use std::collections::BTreeMap;
 
-/// The number of consecutive failed writes that is reported.
+/// The number of consecutive failed writes that is reported for an object. For a node, one is
+/// enough, because clients then avoid it.
 const FAILURES_MIN: usize = 3;
 
 /// The operations on one object or node since a fault last changed anything.
 #[derive(Default)]
 struct Recent<'h> {
+    is_node: bool,
     has_served: bool,
     /// The errors of the writes since the last successful one.
     errors: Vec<&'h str>,
@@ -55,8 +57,10 @@ pub(crate) fn unwritable_part(history: &[Entry]) -> Option<(String, Vec<&str>)> 
         let node = targets
             .get(op)
             .filter(|_| !matches!(entry.what, EntryKind::Fail { .. }));
-        for name in node.map(ToString::to_string).into_iter().chain([object]) {
+        let node = node.map(|id| (id.to_string(), true));
+        for (name, is_node) in node.into_iter().chain([(object, false)]) {
             let recent = parts.entry(name).or_default();
+            recent.is_node = is_node;
             recent.has_served |= error.is_none();
             match error {
                 _ if !request.is_plain_write() => {}
@@ -65,7 +69,9 @@ pub(crate) fn unwritable_part(history: &[Entry]) -> Option<(String, Vec<&str>)> 
             }
         }
     }
-    parts.retain(|_, recent| recent.has_served && recent.errors.len() >= FAILURES_MIN);
+    parts.retain(|_, recent| {
+        recent.has_served && recent.errors.len() >= if recent.is_node { 1 } else { FAILURES_MIN }
+    });
     parts
         .pop_first()
         .map(|(name, recent)| (name, recent.errors))

@@ -5,7 +5,7 @@ use crate::{
     plain::{count, flat},
     sweep::SEEDS_FOR_SOMETIMES,
 };
-use squall_judge::FAULTS_UNNOTICED;
+use squall_judge::{FAULTS_UNNOTICED, NEVER_RESPONDED};
 
 /// The number of empty runs, for each run that tested a fault, from which they are a coverage gap.
 const EMPTY_PER_TESTED: usize = 9;
@@ -86,6 +86,7 @@ impl Sweep {
             let found = [
                 empty.map(|(_, message)| message),
                 self.describe_failing_writes(selected),
+                self.describe_mute_nodes(selected),
                 self.describe_idle_faults(selected),
                 self.describe_unnoticed_faults(selected),
             ];
@@ -109,6 +110,18 @@ impl Sweep {
         let runs = count(tally.len() as u64, "run");
         (self.has_enough_runs(selected) && affected * 2 > tally.count(RunStatus::Valid))
             .then(|| format!("writes kept failing in {affected} of {runs}. {reason}"))
+    }
+
+    fn describe_mute_nodes(&self, selected: &SelectedScenario) -> Option<String> {
+        let tally = self.tally(&selected.scenario);
+        let runs = tally.events.get(NEVER_RESPONDED.name())?.runs;
+        (runs == tally.len() as u64 && self.has_enough_runs(selected)).then(|| {
+            format!(
+                "in {}, a node accepted connections but never responded. If it is a standby, add a \
+                 fault that causes a failover, or give its role `clients: false`",
+                count(runs, "run")
+            )
+        })
     }
 
     fn describe_unnoticed_faults(&self, selected: &SelectedScenario) -> Option<String> {

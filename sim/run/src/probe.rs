@@ -12,7 +12,7 @@ use crate::{
     timeouts,
 };
 use squall_history::{EntryKind, Event, NodeId, Op, Outcome, SimTime};
-use squall_judge::{NEVER_READY, NOT_PROBED, NOT_REJOINED};
+use squall_judge::{NEVER_READY, NEVER_RESPONDED, NOT_PROBED, NOT_REJOINED};
 use squall_machine::{Declined, Process, SimEnv, SimNet};
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 use tokio::sync::oneshot;
@@ -175,6 +175,9 @@ impl Probe<'_> {
         for node in suspects {
             if self.is_suspect(node).await {
                 remaining.push(node);
+            } else if self.reactions[&node] == Reaction::Mute && self.servers.ever.len() < 2 {
+                let (event, node) = (NEVER_RESPONDED, Some(node));
+                self.context.record(EntryKind::Event { event, node });
             }
         }
         remaining
