@@ -156,6 +156,7 @@ fn a_wiped_disk_is_prepared_again() {
 }
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
 fn an_action_that_breaks_a_check_is_found_and_shrunk() {
     let project = Project::new(
         "actions:\n  spoil: { on: b, run: [touch, spoiled] }\n  slow: { run: [sleep, 9] }\n  \
