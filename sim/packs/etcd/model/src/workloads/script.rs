@@ -1,8 +1,8 @@
 //! The YAML syntax of the operations in a `script` workload.
 
 use super::steps::{
-    Comparison, KeyRange, PastRead, RangeRead, RangeReads, Revision, Step, Swap, Text, Transaction,
-    Write,
+    Comparison, KeyRange, List, PastRead, RangeRead, RangeReads, Revision, Step, Swap, Text,
+    Transaction, Write,
 };
 use crate::ops::{Compare, Op, Put, Read, TxnStep};
 use serde_json::{Map, Value as Json, json};
@@ -10,7 +10,7 @@ use serde_yaml::{Mapping, Value as Yaml};
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, arguments, as_written, schema},
-    values::{AnyKey as Key, List, Number},
+    values::{AnyKey as Key, Number},
     workloads::ScriptSyntax,
     yaml::Node,
 };

@@ -6,8 +6,8 @@ use serde_yaml::Value as Yaml;
 use squall_collections::LookupSet;
 use squall_scenario::{
     Decoder, Vocabulary,
-    language::{Value, arguments, as_text, as_written, schema, single_entry},
-    values::{AnyKey as Key, List, Number},
+    language::{Value, arguments, as_text, as_written, read_all, schema, single_entry},
+    values::{AnyKey as Key, Number},
     yaml::Node,
 };
 
@@ -25,6 +25,31 @@ impl Value for Text {
         decoder
             .text(node, "text")
             .map(|text| Text(text.to_string()))
+    }
+}
+
+/// A YAML sequence of values of one type.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct List<V>(pub(super) Vec<V>);
+
+impl<V: Value<Planned = V>> Value for List<V> {
+    as_written!();
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let items = decoder.items(node)?;
+        read_all(decoder, items).map(List)
+    }
+
+    fn write(&self) -> Yaml {
+        self.0.iter().map(Value::write).collect()
+    }
+
+    fn form() -> String {
+        format!("[{}, ...]", V::form())
+    }
+
+    fn schema(vocabulary: &Vocabulary) -> Json {
+        schema::list(&V::schema(vocabulary))
     }
 }
 
