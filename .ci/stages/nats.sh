@@ -10,6 +10,6 @@ enter_examples
 /usr/bin/python3 -m pip install --target systems/nats/site-packages --requirement systems/nats/requirements.txt ||
   skip "cannot install nats-py"
 
-squall sweep systems/nats/scenarios/power-loss.yaml --system systems/nats/system.yaml --count 4
+squall sweep systems/nats/scenarios/power-loss.yaml --system systems/nats/sync-always.yaml --count 4
 check_finding durable nats-unsynced-writes/plan.yaml systems/nats/system.yaml \
   squall sweep systems/nats/scenarios/power-loss.yaml --system systems/nats/system.yaml --set sync_interval=2m --max-fail 1

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../schema.json
 format: 1
+# Both files in this directory have the same `name`, so a plan runs with either.
 name: nats
 about: NATS 2.10 or later with JetStream.
 binary: nats-server
@@ -9,7 +10,7 @@ install:
 args: [--config, nats.conf]
 params:
   # The server's own default is 2m.
-  sync_interval: [always, 2m]
+  sync_interval: [2m, always]
 ports: { client: 4222, peer: 6222 }
 peers: { each: '"nats://{ip}:{peer_port}"' }
 files:
