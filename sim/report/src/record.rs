@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// false for every canary run that found no violation.
 pub const FORMAT: u32 = 2;
 
-/// The key in [`Record::reasons`] of the note that nearly all writes failed.
+/// The key in [`Record::reasons`] of the note that writes kept failing.
 const FAILING_WRITES: &str = "failing-writes";
 
 /// The final status of a run: its verdict, or the reason why it has none.
@@ -377,7 +377,7 @@ impl Record {
         }
     }
 
-    /// Adds a note to a valid run if nearly all writes in its `history` failed.
+    /// Adds a note to a valid run if writes in its `history` kept failing.
     pub fn note_failing_writes(&mut self, history: &[Entry]) {
         if self.verdict == RunStatus::Valid
             && self.ops.fail + self.ops.info > 0

@@ -113,7 +113,7 @@ pub(crate) struct Tally {
     /// The number of runs that are not empty, and in which a fault took effect.
     pub(crate) runs_with_tested_faults: usize,
     pub(crate) runs_with_failing_writes: usize,
-    /// The run with the lowest seed among those in which nearly all writes failed.
+    /// The run with the lowest seed among those in which writes kept failing.
     pub(crate) writes_example: Option<Record>,
     pub(crate) ok: u64,
     /// The total virtual time of all runs, in milliseconds. This and the following sums are

@@ -1,4 +1,4 @@
-//! Runs commands in the current simulated process, alone or beside its program.
+//! Runs commands in the current simulated process, alone or alongside its program.
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 use crate::linux::run_with;
@@ -26,7 +26,7 @@ impl CommandRunner {
         CommandRunner(Some(sender))
     }
 
-    /// Runs a command, and returns how it ended, or `None` if the program beside it ended first.
+    /// Runs a command, and returns how it ended, or `None` if the program alongside it ended first.
     /// Dropping the future kills the command.
     ///
     /// # Panics

@@ -159,7 +159,7 @@ pub struct RunOptions {
     pub observer: Option<ProcessObserver>,
     /// True if faults on one process of the host choose among those of this program.
     pub is_fault_target: bool,
-    /// The commands to run beside the program.
+    /// The commands to run alongside the program.
     pub(crate) commands: Option<UnboundedReceiver<CommandRequest>>,
     /// True if the program is itself a command, and so ends with its first process.
     pub(crate) is_command: bool,
@@ -168,7 +168,7 @@ pub struct RunOptions {
 /// A function that receives each line of output.
 pub(crate) type OutputFn = Box<dyn FnMut(OutputStream, &str) + Send>;
 
-/// A request to run a command beside a program. Dropping the receiver of `exit` kills the command.
+/// A request to run a command alongside a program. Dropping the receiver of `exit` kills the command.
 #[cfg_attr(
     not(all(target_os = "linux", target_arch = "x86_64")),
     allow(dead_code)

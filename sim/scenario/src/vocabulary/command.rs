@@ -1,4 +1,4 @@
-//! When and where the commands of a system file run. Only its pack knows their programs.
+//! The timing and placement of the commands of a system file. Only its pack knows their programs.
 
 use squall_history::NodeId;
 use std::fmt;

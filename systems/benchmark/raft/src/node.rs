@@ -23,7 +23,7 @@ pub enum Role {
     Leader,
 }
 
-/// What a candidate or leader knows about a member in the current term.
+/// A candidate's or leader's view of a member in the current term.
 #[derive(Clone, Default)]
 pub struct Progress {
     pub vote: Option<bool>,

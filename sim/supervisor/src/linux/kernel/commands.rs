@@ -1,4 +1,4 @@
-//! The commands that run beside a program. Each is identified by the id of its first process.
+//! The commands that run alongside a program. Each is identified by the id of its first process.
 
 use super::output::Output;
 use crate::{
