@@ -5,16 +5,32 @@ use crate::linux::run_with;
 use crate::program::{CommandRequest, Exit, OutputStream, Program, RunOptions};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 use crate::unavailable::run_with;
+use std::sync::Arc;
 use tokio::sync::{mpsc, oneshot};
 
 /// Runs *commands*: programs that end with their first process, whose descendants are then killed.
 #[derive(Clone)]
-pub struct CommandRunner(Option<mpsc::UnboundedSender<CommandRequest>>);
+pub struct CommandRunner(Mode);
+
+#[derive(Clone)]
+enum Mode {
+    Alone(Arc<dyn Fn() -> RunOptions + Send + Sync>),
+    Beside(mpsc::UnboundedSender<CommandRequest>),
+}
+
+// A panic cannot leave a runner in an inconsistent state.
+impl std::panic::UnwindSafe for CommandRunner {}
+impl std::panic::RefUnwindSafe for CommandRunner {}
 
 impl CommandRunner {
     /// Returns the runner for a simulated process without a program. It runs one command at a time.
     pub fn alone() -> CommandRunner {
-        CommandRunner(None)
+        CommandRunner::alone_with(RunOptions::default)
+    }
+
+    /// Like [`CommandRunner::alone`], but runs each command with the result of `options`.
+    pub fn alone_with(options: impl Fn() -> RunOptions + Send + Sync + 'static) -> CommandRunner {
+        CommandRunner(Mode::Alone(Arc::new(options)))
     }
 
     /// Returns a runner whose commands join the program that will be started with `options`. They
@@ -23,7 +39,7 @@ impl CommandRunner {
     pub fn beside(options: &mut RunOptions) -> CommandRunner {
         let (sender, receiver) = mpsc::unbounded_channel();
         options.commands = Some(receiver);
-        CommandRunner(Some(sender))
+        CommandRunner(Mode::Beside(sender))
     }
 
     /// Runs a command, and returns how it ended, or `None` if the program alongside it ended first.
@@ -36,12 +52,15 @@ impl CommandRunner {
         program: Program,
         on_output: impl FnMut(OutputStream, &str) + Send + 'static,
     ) -> Option<Exit> {
-        let Some(requests) = &self.0 else {
-            let options = RunOptions {
-                is_command: true,
-                ..RunOptions::default()
-            };
-            return Some(run_with(program, options, on_output).await);
+        let requests = match &self.0 {
+            Mode::Beside(requests) => requests,
+            Mode::Alone(options) => {
+                let options = RunOptions {
+                    is_command: true,
+                    ..options()
+                };
+                return Some(run_with(program, options, on_output).await);
+            }
         };
         let (exit, ended) = oneshot::channel();
         let on_output = Box::new(on_output);

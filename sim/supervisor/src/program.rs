@@ -21,6 +21,9 @@ pub const DATA_DIR: &str = "/data";
 /// other directory, `bin` below this path is that directory.
 pub const INSTALL_DIR: &str = "/opt/service";
 
+/// The greatest length of a [`ProcessEvent::SdkMessage`] in bytes.
+pub const SDK_MESSAGE_MAX: usize = 1 << 20;
+
 /// A Linux x86-64 program, and the environment that it runs in.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -122,6 +125,11 @@ pub enum ProcessEvent<'a> {
     Signalled(i32),
     /// The process ended.
     Ended(ProcessEnd<'a>),
+    /// The process sent a message of the Antithesis SDKs' protocol. It is unparsed, and has no
+    /// final newline. The commands alongside a program report theirs to that program's observer.
+    SdkMessage(&'a [u8]),
+    /// The process sent a message of more than [`SDK_MESSAGE_MAX`] bytes, which was discarded.
+    SdkMessageTooLong,
 }
 
 /// The end of one process.
