@@ -134,6 +134,12 @@ pub fn top_level_text(source: &str, key: &str) -> Option<String> {
     value.as_text().map(str::to_string)
 }
 
+/// Returns whether a YAML file has a value for a top-level key, without checking the rest of the file.
+pub fn has_top_level_key(source: &str, key: &str) -> bool {
+    let tree = model::document_tree("", &squall_input::normalize(source));
+    tree.is_ok_and(|tree| tree.get(key).is_some_and(|value| !value.is_null()))
+}
+
 /// Decodes the contents of a scenario or plan file to text for [`parse`]: UTF-8, UTF-16 or UTF-32,
 /// with any line ends, plain or gzipped.
 ///

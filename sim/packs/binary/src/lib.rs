@@ -37,6 +37,7 @@ mod root_cause;
 mod sanitizer;
 mod startup;
 mod template;
+mod test_output;
 #[cfg(test)]
 mod tests;
 

@@ -39,6 +39,10 @@ fn check(client: &ClientProgram, check: &mut Check<'_>) {
 
 /// Reports a section that `protocol` needs but the file lacks, or one that it does not use.
 pub(super) fn check_sections(protocol: ProtocolName, check: &mut Check<'_>) {
+    let setting = match protocol {
+        ProtocolName::None => "without a `protocol`".to_string(),
+        _ => format!("with `protocol: {}`", protocol.name()),
+    };
     let (is_native, protocol) = (protocol.is_native(), protocol.name());
     for (key, needed_by, example) in [
         (
@@ -56,17 +60,17 @@ pub(super) fn check_sections(protocol: ProtocolName, check: &mut Check<'_>) {
             let message = format!("`protocol: {protocol}` needs the key `{key}`");
             check.error("protocol", message).help = Some(format!("for example `{example}`"));
         } else if protocol != needed_by && check.is_given(key) {
-            let message = format!("`{key}` has no effect with `protocol: {protocol}`");
+            let message = format!("`{key}` has no effect {setting}");
             check.error(key, message).help =
                 Some(format!("remove it, or write `protocol: {needed_by}`"));
         }
     }
     if !["json-lines", "http"].contains(&protocol) && check.is_given("workload_options") {
-        let message = format!("`workload_options` has no effect with `protocol: {protocol}`");
+        let message = format!("`workload_options` has no effect {setting}");
         check.error("workload_options", message).help = Some("remove it".to_string());
     }
     if !is_native && check.is_given("extensions") {
-        let message = format!("`extensions` has no effect with `protocol: {protocol}`");
+        let message = format!("`extensions` has no effect {setting}");
         check.error("extensions", message).help = Some("remove it".to_string());
     }
 }

@@ -60,7 +60,7 @@ arguments! {
         /// the program that nodes run after a `rolling-restart` with `upgrade: true`
         upgrade: Option<Upgrade>,
         /// the protocol that clients speak, which also selects the workloads and checkers
-        protocol: ProtocolName,
+        protocol: ProtocolName = ProtocolName::None,
         /// with `protocol: json-lines`, the program that performs each client's operations
         client: Option<ClientProgram>,
         /// with `protocol: http`, the request for each operation
@@ -233,6 +233,11 @@ fn with_original_keys(section: Yaml) -> Yaml {
 }
 
 impl Document {
+    /// Returns whether the file names a `protocol` for the built-in workloads.
+    pub(crate) fn has_protocol(&self) -> bool {
+        self.protocol != ProtocolName::None
+    }
+
     /// Returns the operations of `workload` that the file names, which may be none, or `None` if the
     /// client does not implement it.
     pub(crate) fn operations(&self, workload: &WorkloadSpec) -> Option<Vec<&'static str>> {

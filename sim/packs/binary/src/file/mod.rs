@@ -106,8 +106,9 @@ impl SystemFile {
 
     /// Returns whether YAML text is meant to be a system file rather than a scenario.
     pub fn is_system_file(source: &str) -> bool {
-        let has = |key| squall_scenario::top_level_text(source, key).is_some();
-        (has("binary") || has("protocol")) && !has("duration")
+        let has = |key| squall_scenario::has_top_level_key(source, key);
+        (has("binary") || has("protocol") || (has("nodes") && !has("workloads")))
+            && !has("duration")
     }
 
     /// Returns the JSON Schema (draft-07) of system files, for completion in editors.

@@ -22,6 +22,8 @@ words! {
         Http = "http",
         /// The protocol of the clients in a Rust harness.
         Custom = "custom",
+        /// No built-in client.
+        None = "none",
     }
 }
 
@@ -30,7 +32,10 @@ impl ProtocolName {
     pub(crate) fn is_native(self) -> bool {
         match self {
             ProtocolName::Etcd => true,
-            ProtocolName::JsonLines | ProtocolName::Http | ProtocolName::Custom => false,
+            ProtocolName::JsonLines
+            | ProtocolName::Http
+            | ProtocolName::Custom
+            | ProtocolName::None => false,
         }
     }
 

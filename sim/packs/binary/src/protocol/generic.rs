@@ -12,15 +12,17 @@ use crate::{
 };
 use serde_yaml::Mapping;
 use squall_generic::{Request, WorkloadSpec, is_placeholder};
-use squall_history::{Dependency, Op};
-use squall_run::{Client, ClientContext, SimEnv, Transport, router::Router};
+use squall_history::{Dependency, Failure, Op, Outcome};
+use squall_run::{BoxFuture, Client, ClientContext, SimEnv, Transport, router::Router};
 use squall_scenario::{BinarySystem, Params, language::single_entry, yaml::flow};
 use std::sync::Arc;
+
+const NO_PROTOCOL: &str = "the system file has no `protocol`";
 
 pub(crate) struct GenericTransport {
     document: Document,
     http: Option<Arc<Http>>,
-    /// The client program, or the reason why it cannot run. It is `None` for `protocol: http`.
+    /// The client program, or the reason why it cannot run. Only `json-lines` has one.
     program: Option<Result<Launch, String>>,
     /// The operations that the client cannot perform, by [`feature`], each with the reason.
     unsupported: Arc<[(&'static str, &'static str)]>,
@@ -120,7 +122,10 @@ fn unsupported_features(document: &Document) -> Vec<(&'static str, &'static str)
             let missing = optional.filter(|op| !named.is_empty() && !named.contains(&op.name));
             all.extend(missing.map(|op| (op.name, reason)));
         } else {
-            let reason = "it is not listed in `client.workloads`";
+            let reason = match document.has_protocol() {
+                true => "it is not listed in `client.workloads`",
+                false => NO_PROTOCOL,
+            };
             all.extend(workload.features().map(|name| (name, reason)));
         }
     }
@@ -153,7 +158,7 @@ impl Transport for GenericTransport {
             );
         }
         let (Some(launch), Some(client)) = (&self.program, &self.document.client) else {
-            unreachable!("a system file with a generic protocol has `http` or `client`");
+            return Box::new(NoClient);
         };
         let program = launch.as_ref().map_err(String::clone);
         let program = program
@@ -164,5 +169,15 @@ impl Transport for GenericTransport {
             &context,
             ProgramClient::new(program, &topology, expected, &context),
         )
+    }
+}
+
+/// The client of a system file without a `protocol`. It rejects every operation.
+struct NoClient;
+
+impl Client for NoClient {
+    fn call<'a>(&'a mut self, _op: &'a Op) -> BoxFuture<'a, Outcome> {
+        let (code, why) = ("unimplemented", NO_PROTOCOL.to_string());
+        Box::pin(async move { Outcome::Fail(Failure { code, why }) })
     }
 }
