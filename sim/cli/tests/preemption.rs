@@ -78,6 +78,30 @@ fn each_kind_of_place_exposes_its_race_and_names_the_function() {
 }
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
+fn coverage_callbacks_expose_a_lost_update_repeatably() {
+    let counter = Counter::new(&["-o server"]);
+    for (mode, function) in [
+        ("guards", "add_across_edge (server+0x"),
+        ("edges", "edge 2 (counter.sym.tsv"),
+    ] {
+        counter.run(mode, &preempt("at: [locks, atomics, calls]"), 0);
+        let [first, second] = [(); 2].map(|()| counter.run(mode, &preempt(""), 1));
+        assert!(first.contains(function), "{first}");
+        assert_eq!(line(&first, "digest"), line(&second, "digest"));
+    }
+    let table = "# language = C\nfile\tclass\tfunction\tbegin_line\taddress\n\
+                 a.py\t\tprepare\t3\t1\na.py\tCounter\tadd\t7\t2\n";
+    fs::write(counter.0.path().join("counter.sym.tsv"), table).unwrap();
+    counter.run("edges", &preempt("at: [coverage], functions: prepare"), 0);
+    let report = counter.run("edges", &preempt("at: [coverage], functions: Counter"), 1);
+    assert!(
+        line(&report, "stalls").contains("Counter.add (a.py:7"),
+        "{report}"
+    );
+}
+
+#[test]
 fn a_stripped_program_is_stalled_repeatably_after_a_restart() {
     let counter = Counter::new(&["-O2 -s -o server"]);
     let faults = preempt("") + ", { at: 1ms, kill: { target: all, restart_after: 1ms } }";

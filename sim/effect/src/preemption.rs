@@ -15,6 +15,8 @@ pub enum StallPoint {
     Stores,
     /// The start and the end of system calls.
     Calls,
+    /// The coverage callbacks of a program that is instrumented for the Antithesis SDKs.
+    Coverage,
 }
 
 impl StallPoint {
@@ -24,6 +26,7 @@ impl StallPoint {
         ("atomics", StallPoint::Atomics),
         ("stores", StallPoint::Stores),
         ("calls", StallPoint::Calls),
+        ("coverage", StallPoint::Coverage),
     ];
 }
 
@@ -50,12 +53,14 @@ impl Preemption {
     }
 }
 
-/// Describes the places, as in "at locks or atomics".
+/// Describes the places, as in "at locks or atomics". Histories contain this text and few programs
+/// have coverage callbacks, so those are named only if they are the sole kind.
 impl fmt::Display for Preemption {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let used = StallPoint::WORDS
             .iter()
-            .filter(|it| self.at.contains(&it.1));
+            .filter(|it| self.at.contains(&it.1))
+            .filter(|it| it.1 != StallPoint::Coverage || self.at.len() == 1);
         write!(f, "at {}", Vec::from_iter(used.map(|it| it.0)).join(" or "))?;
         match &self.functions {
             Some(pattern) => write!(f, " in functions that match `{pattern}`"),

@@ -2,7 +2,7 @@
 
 use crate::{
     cpu_profile, host,
-    layout::Layout,
+    layout::{Layout, SDK_LIBRARY},
     program::Program,
     script::{Entry, SCRIPT_PATH},
 };
@@ -34,7 +34,7 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
 /// | `executable` | `sha256:` and the file's hash |
 /// | `script interpreter` | the same for the program that runs a script, also through `env` |
 /// | `interpreter` | the same for the dynamic loader, if there is one |
-/// | `library NAME` | the same for each shared library, or `not found` |
+/// | `library NAME` | the same for each shared library that Squall does not supply, or `not found` |
 /// | `cpu` | the result of [`cpu_profile`] |
 /// | `kernel` | the kernel's release |
 ///
@@ -82,7 +82,10 @@ pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
         for needed in &object.needed {
             let name = file_name(Path::new(needed));
             let key = format!("library {name}");
-            if parts.contains_key(&key) || interpreter_name.as_ref() == Some(&name) {
+            if parts.contains_key(&key)
+                || name == SDK_LIBRARY
+                || interpreter_name.as_ref() == Some(&name)
+            {
                 continue;
             }
             let Some(mut library) = loader.find(needed, &object) else {

@@ -25,6 +25,14 @@ const TLS_FILES: [&str; 7] = [
     "/etc/ssl/openssl.cnf",
 ];
 
+/// The file name of the library that the Antithesis SDKs load. Squall supplies it in every directory.
+pub(crate) const SDK_LIBRARY: &str = "libvoidstar.so";
+
+pub(crate) fn is_sdk_library(path: &str) -> bool {
+    path.strip_suffix(SDK_LIBRARY)
+        .is_some_and(|dir| dir.is_empty() || dir.ends_with('/'))
+}
+
 pub(crate) struct Layout {
     /// The path at which the program sees its executable.
     pub(crate) executable: String,
@@ -128,6 +136,9 @@ impl Layout {
 
     /// Returns the host's path for a normalized, absolute `path`, unless no mount contains it.
     pub(crate) fn host_path(&self, path: &str) -> Option<PathBuf> {
+        if is_sdk_library(path) {
+            return None;
+        }
         // The longest mount point that contains the path is the last one in the map's order.
         let mut mounts = self.mounts.iter().rev();
         mounts.find_map(|(at, root)| match below(path, at)? {

@@ -33,8 +33,8 @@ pub struct Program {
     pub executable: PathBuf,
     /// The arguments that follow the program's name.
     pub args: Vec<String>,
-    /// Environment variables. They add to, or replace, fixed values of `HOME`, `PATH`, `TMPDIR` and
-    /// `TZ`. Nothing is inherited from the harness.
+    /// Environment variables. They add to, or replace, fixed values of `HOME`, `PATH`, `TMPDIR`,
+    /// `TZ` and the Antithesis SDKs' output paths. Nothing is inherited from the harness.
     pub env: Vec<(String, String)>,
     /// Further files or directories of the host that the program can read, each as the absolute
     /// path that the program sees and the path on the host.

@@ -43,12 +43,35 @@ static void add_under_spin_lock(void) {
     __atomic_store_n(&state->flag, 0, __ATOMIC_SEQ_CST);
 }
 
+static void (*pass_guard)(unsigned *);
+static _Bool (*pass_edge)(size_t);
+static unsigned guards[2];
+static size_t first_edge;
+
+static void load_coverage(void) {
+    void *library = dlopen("/usr/lib/libvoidstar.so", RTLD_NOW);
+    ((void (*)(unsigned *, unsigned *))dlsym(library, "__sanitizer_cov_trace_pc_guard_init"))(guards, guards + 2);
+    first_edge = ((size_t (*)(size_t, char *))dlsym(library, "init_coverage_module"))(2, "counter.sym.tsv");
+    pass_guard = dlsym(library, "__sanitizer_cov_trace_pc_guard");
+    pass_edge = dlsym(library, "notify_coverage");
+}
+
+// The edge within the race is one callback in 10,000.
+static void add_across_edge(void) {
+    int has_guards = IS("guards");
+    for (int i = 1; i < 10000; i++) has_guards ? pass_guard(guards) : (void)pass_edge(first_edge + 1);
+    long seen = state->count;
+    has_guards ? pass_guard(guards + 1) : (void)pass_edge(first_edge + 2);
+    state->count = seen + 1;
+}
+
 static void add(void) {
     if (IS("sections")) add_in_two_sections(state);
     else if (IS("library")) ((void (*)(void *))dlsym(dlopen("/opt/system/late.so", RTLD_NOW), "add_in_two_sections"))(state);
     else if (IS("plain") || IS("single")) add_without_lock();
     else if (IS("forks")) add_by_exchange();
     else if (IS("call")) add_around_call();
+    else if (pass_edge) add_across_edge();
     else add_under_spin_lock();
 }
 
@@ -74,6 +97,7 @@ int main(int argc, char **argv) {
     mode = argv[argc - 1];
     state = mmap(NULL, sizeof *state, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
     signal(SIGPIPE, SIG_IGN), signal(SIGCHLD, SIG_IGN);
+    if (IS("guards") || IS("edges")) load_coverage();
     if (IS("busy")) {
         dprintf(1, "starts to wait\n");
         state->flag = 1;

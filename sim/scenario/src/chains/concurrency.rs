@@ -6,10 +6,10 @@ use std::time::Duration;
 impl Timeline<'_> {
     pub(super) fn preempt(&mut self, start: &Start, length: Duration) {
         let places = self.pick(&[
-            "locks, atomics",
-            "locks, atomics",
+            "locks, atomics, coverage",
+            "locks, atomics, coverage",
             "locks",
-            "stores",
+            "stores, coverage",
             "stores",
             "calls",
         ]);

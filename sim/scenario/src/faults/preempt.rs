@@ -12,7 +12,7 @@ use crate::{
 use serde_json::json;
 use squall_effect::{
     Preemption,
-    StallPoint::{self, Atomics, Calls, Locks, Stores},
+    StallPoint::{self, Atomics, Calls, Coverage, Locks, Stores},
 };
 use squall_history::SeededStream;
 use std::time::Duration;
@@ -29,7 +29,7 @@ arguments! {
         /// the nodes whose threads are stalled
         target: NodeTarget,
         /// the kinds of place at which a thread may be stalled
-        at: Set<StallPoint> = Set(vec![Locks, Atomics]),
+        at: Set<StallPoint> = Set(vec![Locks, Atomics, Coverage]),
         /// the length of a stall, drawn for each one
         stall: SampledSpan = DEFAULT_STALL,
         /// limits the stalls to the functions whose names contain a match
@@ -40,7 +40,7 @@ arguments! {
     check |args, check| {
         if args.at.0.is_empty() {
             check.error("at", "`at` must list at least one kind of place").help =
-                Some("omit it for `[locks, atomics]`".to_string());
+                Some("omit it for `[locks, atomics, coverage]`".to_string());
         }
         if args.stall.0.min.is_zero() {
             check.error("stall", "`stall` must be greater than 0");
@@ -80,9 +80,9 @@ impl Kind for Preempt {
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         let kinds: [&[StallPoint]; 4] = [
             &[Locks],
-            &[Locks, Atomics],
+            &[Locks, Atomics, Coverage],
             &[Locks, Atomics, Calls],
-            &[Stores, Calls],
+            &[Stores, Calls, Coverage],
         ];
         Preempt {
             target: NodeTarget(Target::All),

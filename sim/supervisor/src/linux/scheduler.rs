@@ -193,7 +193,9 @@ impl Scheduler {
             if self.watchdog.found_endless_turn && self.kernel.threads.len() > 1 {
                 self.busy_waits.note_endless(turn);
             }
-            if !matches!(trap?, Trap::Breakpoint(_)) || !self.kernel.thread().is_runnable() {
+            if !matches!(trap?, Trap::Breakpoint(_) | Trap::Edge)
+                || !self.kernel.thread().is_runnable()
+            {
                 break;
             }
         }
@@ -421,6 +423,7 @@ impl Scheduler {
         while self.kernel.deliver_signal()?.is_some() {}
         // The return of a handler may unblock these signals.
         let has_pending = self.kernel.pending_signals() != 0;
+        self.kernel.publish_coverage();
         let owner = self.kernel.memory_owner();
         let Kernel {
             threads,
@@ -487,6 +490,7 @@ impl Scheduler {
             }
             Trap::HandlerReturned => {}
             Trap::Breakpoint(address) => self.kernel.pass_breakpoint(address)?,
+            Trap::Edge => self.kernel.pass_edge()?,
             Trap::Spinning if has_stall => self.kernel.wait_out_stalls(),
             Trap::Spinning if thread.yields >= SPINS_MAX => {
                 return Err(End::Stuck(format!(

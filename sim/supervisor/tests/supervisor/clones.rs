@@ -103,6 +103,13 @@ exact_clones!(
 );
 
 #[test]
+fn sdk_library_and_file() {
+    isolated("sdk_library_and_file", || {
+        assert_clones_are_exact(crate::sdk::sdk("random"))
+    });
+}
+
+#[test]
 fn other_simulations_are_unaffected() {
     isolated("other_simulations_are_unaffected", || {
         std::thread::scope(|scope| {

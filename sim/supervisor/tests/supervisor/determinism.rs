@@ -43,6 +43,8 @@ fn addresses_and_ids_are_fixed() {
         lines[8..],
         [
             "n1",
+            "ANTITHESIS_OUTPUT_DIR=/var/log",
+            "ANTITHESIS_SDK_LOCAL_OUTPUT=/var/log/sdk.jsonl",
             "HOME=/data",
             "PATH=/usr/bin:/bin",
             "TMPDIR=/data",

@@ -19,6 +19,7 @@ mod reexecute;
 mod reseeding;
 mod resources;
 mod safety;
+mod sdk;
 mod simulation;
 mod spinning;
 mod tcp;

@@ -1,6 +1,6 @@
 //! Describes system calls for error messages and for the call log.
 
-use super::table::parameters;
+use super::{sdk, table::parameters};
 use crate::linux::tracee::Accesses;
 use nix::errno::Errno;
 use std::{
@@ -11,10 +11,9 @@ use syscalls::Sysno;
 
 /// Returns the name of the system call `number`.
 pub(crate) fn name(number: u64) -> Cow<'static, str> {
-    Sysno::new(number as usize).map_or_else(
-        || format!("syscall_{number}").into(),
-        |call| call.name().into(),
-    )
+    let name = Sysno::new(number as usize).map(|call| call.name());
+    name.or_else(|| Some(sdk::find(number)?.0))
+        .map_or_else(|| format!("syscall_{number}").into(), Cow::from)
 }
 
 /// A completed system call. Its description is one line of the call log.

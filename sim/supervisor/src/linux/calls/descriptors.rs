@@ -20,6 +20,7 @@ pub(super) fn close_descriptor(k: &mut Kernel, fd: i32) -> Result<(), Errno> {
     let only_names = k.file(fd)?.has_flag(libc::O_PATH);
     if k.file(fd)?.is_writable() && k.files.is_last_reference(id) {
         report_descriptor(k, fd, libc::IN_CLOSE_WRITE);
+        k.finish_message(id);
     }
     k.fds().remove(fd);
     let was_last = k.files.release(id);

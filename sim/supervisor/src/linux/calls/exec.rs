@@ -174,6 +174,7 @@ pub(super) fn execveat(
 
 /// Replaces the current process's threads and memory with a new program.
 fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CString>) -> Reply {
+    k.fs.outside.sdk_paths.add(&env);
     let launch = Launch {
         name: &image.path,
         executable: &image.file,
@@ -203,7 +204,7 @@ fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CS
     let process = k.own_process();
     (process.tracee, process.executable) = (Arc::new(tracee), image.path);
     process.has_executed = true;
-    process.sites = None;
+    (process.sites, process.edge_names) = Default::default();
     process.signals.reset_handlers();
     process
         .timers

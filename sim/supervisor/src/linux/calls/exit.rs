@@ -24,13 +24,15 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     k.enter(pid);
     let command = k.own_process().command;
     let function = k.examine_exit(exit);
+    let ends_program = k.processes_of(None) == [pid]
+        || (is_main && k.commands.is_program_a_command)
+        || (is_main && exit != Exit::Code(0) && !k.is_stopping);
+    k.end_messages(exit, ends_program);
     let end = ProcessEnd {
         function: function.as_deref(),
         executable: &k.processes[&pid].executable,
         exit,
-        ends_program: k.processes_of(None) == [pid]
-            || (is_main && k.commands.is_program_a_command)
-            || (is_main && exit != Exit::Code(0) && !k.is_stopping),
+        ends_program,
         signals_from_others: k.processes[&pid].signals.from_others,
     };
     k.output.observe_end(pid, end);

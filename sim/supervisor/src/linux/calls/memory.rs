@@ -4,6 +4,7 @@ use super::files::{await_sync, start_sync};
 use crate::linux::{
     abi::{Flags, MapFlags, Protection, Ptr, Symbolic},
     end::End,
+    fs::SDK_FILE,
     kernel::{Kernel, Reply, unavailable, unsupported},
     objects::{Device, Object},
     sys::pages::PAGE,
@@ -67,6 +68,10 @@ pub(super) fn mmap(
                 }
             }
             return Ok(address);
+        }
+        // Stores would not be reported as messages.
+        Object::DataFile(_) if open.is_writable() && open.path.as_deref() == Some(SDK_FILE) => {
+            return Err(Errno::ENODEV.into());
         }
         Object::DataFile(file) => {
             let mut mappings = k.mappings.lock().expect("this mutex is never poisoned");

@@ -29,6 +29,7 @@ mod proc_process;
 mod processes;
 mod robust;
 mod scheduling;
+mod sdk;
 mod segments;
 mod signal_fd;
 mod signals;

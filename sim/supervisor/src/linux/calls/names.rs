@@ -12,7 +12,7 @@ use crate::linux::{
     abi::{AtFlags, Dir, Mode, Ptr, Symbolic, Text, pack},
     fs::{FileSystem, Location},
     kernel::{Kernel, Reply, unavailable},
-    objects::{DataFile, Object, Status},
+    objects::{DataFile, Object, Status, errno_of},
 };
 use libc::dirent64;
 use nix::errno::Errno;
@@ -59,6 +59,9 @@ pub(super) fn create_file(k: &mut Kernel, location: &Location, mode: u32) -> Rep
 fn locate_new_file(k: &mut Kernel, dir: Dir, path: Text) -> Reply<Location> {
     let path = read_path(k, path)?;
     let location = resolve_entry(k, dir.0, &path)?;
+    if location == Location::sdk_file() {
+        return Err(Errno::EPERM.into());
+    }
     if path.ends_with('/') {
         status_of(k, &location)?;
         return Err(Errno::EEXIST.into());
@@ -74,7 +77,15 @@ pub(super) fn mkdirat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Reply
     }
     let (disk, path) = prepare_change(k, &location)?;
     k.announce_entries(FileCall::Create, &[&location])?;
-    disk.mkdir(path)?;
+    match disk.mkdir(path).map_err(errno_of) {
+        // A disk fault must not stop a script's message, which needs no directory.
+        Err(Errno::ENOSPC | Errno::EIO | Errno::EROFS)
+            if k.fs.outside.sdk_paths.is_dir(&location.path()) =>
+        {
+            return Ok(0);
+        }
+        result => result?,
+    }
     let status = status_of(k, &location)?;
     initialize(k, status, mode.0 & 0o7777)?;
     entry_changed(k, &location, status, libc::IN_CREATE)?;
@@ -160,7 +171,8 @@ fn require_same_volume(k: &Kernel, from: &Location, to: &Location) -> Result<(),
         Location::Writable(volume, _) => Some(*volume),
         _ => None,
     };
-    if volume(from) != volume(to) {
+    // Tools then copy the contents, so that no message arrives without a write.
+    if volume(from) != volume(to) || [from, to].contains(&&Location::sdk_file()) {
         return Err(Errno::EXDEV);
     }
     writable(k, from).map(drop)

@@ -7,6 +7,7 @@ use super::{
     paths::{Last, host_error, open_dir, prepare_change, read_path, resolve, status_of, wait_for},
     proc_files::{self, ProcEntry},
 };
+use crate::layout::{SDK_LIBRARY, is_sdk_library};
 use crate::linux::{
     abi::{Dir, Mode, OpenFlags, Text},
     fs::Location,
@@ -138,7 +139,11 @@ pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mod
         true => Last::FollowedToCreate,
         false => Last::kept_if(is_kept),
     };
-    let location = resolve(k, dir.0, &path, last)?;
+    // A copy of the vendor's library on a writable file system is replaced too.
+    let location = match is_sdk_library(&path) && flags & (libc::O_ACCMODE | libc::O_CREAT) == 0 {
+        true => Location::Outside(format!("/usr/lib/{SDK_LIBRARY}")),
+        false => resolve(k, dir.0, &path, last)?,
+    };
     // The name of a pipe may be removed while this call waits for the other end.
     let object = match k.call().pipe.take_if(|pipe| pipe.has_had_partner()) {
         Some(pipe) => Object::Pipe(pipe),
@@ -148,6 +153,9 @@ pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mod
         Location::Descriptor(fd) => k.file(fd)?.path.clone(),
         _ => Some(location.path()),
     };
+    if let Some(path) = &path {
+        k.own_process().edge_names.note_open(path);
+    }
     let fd = k.open(object, flags & !ONLY_FOR_OPENING)?;
     k.file(fd)?.path = path;
     Ok(fd.into())

@@ -119,6 +119,9 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
             return require_dir(k, &location).and(Err(Errno::EISDIR));
         }
         let next = format!("{done}/{name}");
+        if names.is_empty() && is_sdk_file(k, path, &next, last) {
+            return Ok(Location::sdk_file());
+        }
         let is_kept = last == Last::Kept && names.is_empty() && !needs_dir;
         match step(k, &next, Last::kept_if(is_kept)) {
             Step::Found(found) => (done, location) = (next, found),
@@ -138,6 +141,12 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
         return Err(Errno::ENOTDIR);
     }
     Ok(location)
+}
+
+/// Returns whether a path leads to the SDKs' message file. A directory there stays usable.
+fn is_sdk_file(k: &mut Kernel, given: &str, resolved: &str, last: Last) -> bool {
+    k.fs.outside.sdk_paths.is_file(given, resolved)
+        && (last == Last::FollowedToCreate || require_dir(k, &k.fs.locate(resolved)).is_err())
 }
 
 fn require_dir(k: &mut Kernel, location: &Location) -> Result<(), Errno> {

@@ -5,7 +5,7 @@ use super::{
     descriptors, epoll, exec, exit, files, futex,
     handler::{Handler, IntoHandler},
     identity, inotify, locks, memory, messages, metadata, names, open, poll, processes, scheduling,
-    segments, signal_fd, signals, socket_options, sockets, threads, time, timerfd, timers,
+    sdk, segments, signal_fd, signals, socket_options, sockets, threads, time, timerfd, timers,
     transfer,
 };
 use crate::linux::{
@@ -365,9 +365,16 @@ fn classify(call: Sysno) -> Class {
     }
 }
 
+fn class_of(number: u64) -> Class {
+    match Sysno::new(number as usize) {
+        Some(call) => classify(call),
+        None => sdk::find(number).map_or(Class::Unsupported(UNKNOWN), |it| Class::Simulated(it.1)),
+    }
+}
+
 /// Returns the descriptions of the parameters of the system call `number`, if it has a handler.
 pub(super) fn parameters(number: u64) -> Option<&'static [Show]> {
-    match classify(Sysno::new(number as usize)?) {
+    match class_of(number) {
         Class::Simulated(handler) => Some(handler.parameters),
         Class::Native | Class::Constant(_) | Class::Unavailable(_) | Class::Unsupported(_) => None,
     }
@@ -390,8 +397,7 @@ fn handle(kernel: &mut Kernel, number: u64, args: [u64; 6]) -> Reply {
             transferred => Ok(transferred as i64),
         };
     }
-    let class = Sysno::new(number as usize).map_or(Class::Unsupported(UNKNOWN), classify);
-    match class {
+    match class_of(number) {
         Class::Native => kernel.forward(),
         Class::Simulated(handler) => (handler.run)(kernel, args),
         Class::Constant(value) => Ok(value.into()),

@@ -9,6 +9,7 @@ use super::{
 };
 use crate::linux::{
     abi::Ptr,
+    fs::SDK_FILE,
     kernel::{Kernel, Reply, Stop},
     objects::{Address, DataFile, Device, Incoming, Object, Outgoing, PassedFile, flags::ERR},
     tracee::Buffers,
@@ -240,6 +241,10 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
         let open = k.file(request.fd)?;
         if request.offset.is_none() {
             open.offset = offset + len as u64;
+        }
+        if open.path.as_deref() == Some(SDK_FILE) {
+            let bytes = k.memory().gather(&request.buffers, len)?;
+            k.write_messages(k.file_id(request.fd)?, &bytes);
         }
     }
     let written = k.call().written.clone();

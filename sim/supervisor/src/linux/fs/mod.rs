@@ -8,11 +8,13 @@ mod locks;
 mod mappings;
 mod namespace;
 mod outside;
+mod sdk_paths;
 
 pub(crate) use locks::{Lock, LockOwner, Locks};
 pub(crate) use mappings::Mappings;
 pub(crate) use namespace::{FileSystem, Location};
 pub(crate) use outside::Outside;
+pub(crate) use sdk_paths::SDK_FILE;
 
 /// The size in bytes of the memory that programs see.
 pub(crate) const MEMORY_SIZE: u64 = 8 << 30;

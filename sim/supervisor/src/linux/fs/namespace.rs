@@ -1,6 +1,9 @@
 //! The file systems that a program sees, and the one in which each path lies.
 
-use super::outside::{MEMORY_DIRS, Outside};
+use super::{
+    outside::{MEMORY_DIRS, Outside},
+    sdk_paths::SDK_FILE,
+};
 use crate::{
     layout::below,
     linux::objects::{NamedPipes, Notifier, Status, absolute_path, errno_of},
@@ -26,6 +29,11 @@ pub(crate) enum Location {
 }
 
 impl Location {
+    /// Returns the location of the file whose writes are messages of the SDKs' protocol.
+    pub(crate) fn sdk_file() -> Location {
+        Location::Writable(Volume::Memory, SDK_FILE[1..].to_string())
+    }
+
     /// Returns the absolute path.
     pub(crate) fn path(&self) -> String {
         match self {

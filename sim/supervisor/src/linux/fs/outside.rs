@@ -4,11 +4,15 @@
 //! A symbolic link on the host appears as its target if the program cannot see that. Times, owners
 //! and inode numbers are replaced, so that two copies of an installation give the same run.
 
-use super::{bytecode, generated, host_paths::HostPaths};
+use super::{bytecode, generated, host_paths::HostPaths, sdk_paths::SdkPaths};
 use crate::{
     host,
-    layout::{Layout, below},
-    linux::objects::{Device, Directory, Object, ReadOnlyFile, Status, errno_of},
+    layout::{Layout, SDK_LIBRARY, below, is_sdk_library},
+    linux::{
+        objects::{Device, Directory, Object, ReadOnlyFile, Status, errno_of},
+        sys::pages::PAGE,
+        tracee::sdk_library,
+    },
     program::{DATA_DIR, Program},
 };
 use nix::errno::Errno;
@@ -47,6 +51,7 @@ const DEVICES: [(&str, Device); 4] = [
 enum Entry {
     Device(Device),
     Generated(String),
+    SdkLibrary,
     Host(PathBuf, host::Metadata),
     /// A directory that exists only as the ancestor of other entries.
     Ancestor,
@@ -54,6 +59,7 @@ enum Entry {
 
 pub(crate) struct Outside {
     pub(crate) layout: Layout,
+    pub(crate) sdk_paths: SdkPaths,
     generated: BTreeMap<String, String>,
     /// The inode numbers given out so far, by canonical path.
     inodes: BTreeMap<OsString, u64>,
@@ -65,6 +71,7 @@ impl Outside {
         Outside {
             layout: Layout::new(program),
             generated: generated::files(process, ip, program),
+            sdk_paths: SdkPaths::default(),
             inodes: BTreeMap::new(),
             host_paths: HostPaths::default(),
         }
@@ -80,6 +87,7 @@ impl Outside {
             .chain(self.generated.keys().map(String::as_str));
         let paths = paths.chain(DEVICES.map(|(path, _)| path));
         let paths = paths.chain(LINKS.map(|(path, _)| path));
+        let paths = paths.chain(self.sdk_paths.dirs.iter().map(String::as_str));
         paths.chain(MEMORY_DIRS).chain([DATA_DIR])
     }
 
@@ -102,6 +110,9 @@ impl Outside {
         if let Some((_, device)) = DEVICES.iter().find(|(at, _)| *at == path) {
             return Ok(Entry::Device(*device));
         }
+        if is_sdk_library(path) {
+            return Ok(Entry::SdkLibrary);
+        }
         self.find_on_host(path)
             .or_else(|errno| match self.generated.get(path) {
                 Some(text) => Ok(Entry::Generated(text.clone())),
@@ -115,6 +126,7 @@ impl Outside {
     fn status_of(&mut self, path: &str, entry: &Entry) -> Status {
         let (key, mode, len) = match entry {
             Entry::Device(device) => return device.status(),
+            Entry::SdkLibrary => (Path::new(SDK_LIBRARY), libc::S_IFREG | 0o555, PAGE),
             Entry::Generated(text) => (Path::new(path), libc::S_IFREG | 0o444, text.len() as u64),
             Entry::Host(real, metadata) if metadata.is_file() => {
                 let permissions = if metadata.mode & 0o100 == 0 {
@@ -173,6 +185,10 @@ impl Outside {
                     return ReadOnlyFile::generated(&bytes, status).map(Object::ReadOnlyFile);
                 }
                 host::open(&real).map_err(errno_of)?
+            }
+            Entry::SdkLibrary => {
+                return ReadOnlyFile::named(SDK_LIBRARY, &sdk_library::image(), status)
+                    .map(Object::ReadOnlyFile);
             }
             Entry::Generated(text) => {
                 return ReadOnlyFile::generated(text.as_bytes(), status).map(Object::ReadOnlyFile);

@@ -42,6 +42,8 @@ pub(crate) struct Clock {
     now: u64,
     /// The host's monotonic time during this poll.
     host_now: u64,
+    /// The time that the host must reach before the program continues.
+    resumes_at: u64,
     /// The wall time minus the monotonic time.
     wall_offset: i64,
     /// The program's wall time minus its host's.
@@ -83,7 +85,13 @@ impl Clock {
 
     /// Returns whether the program must wait for its host's clock.
     pub(crate) fn is_too_far_ahead(&self) -> bool {
-        self.now > self.host_now + LEAD_MAX
+        self.now > self.host_now + LEAD_MAX || self.host_now < self.resumes_at
+    }
+
+    /// Stops the program until the rest of the simulation has done all that is due now.
+    pub(super) fn wait_for_host(&mut self) {
+        self.spend(1);
+        self.resumes_at = self.now;
     }
 
     /// Accounts for `nanos` of computing.

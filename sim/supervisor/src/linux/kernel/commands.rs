@@ -53,6 +53,12 @@ impl Commands {
         self.current = command;
     }
 
+    /// Returns the program's own output, given that of the current process.
+    pub(super) fn program_output<'o>(&'o mut self, current: &'o mut Output) -> &'o mut Output {
+        let command = self.current.and_then(|id| self.running.get_mut(&id));
+        command.map_or(current, |it| &mut it.output)
+    }
+
     pub(super) fn next_request(&mut self, cx: &mut Context<'_>) -> Option<CommandRequest> {
         match self.requests.as_mut()?.poll_recv(cx) {
             Poll::Ready(request) => request,

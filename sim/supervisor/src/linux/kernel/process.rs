@@ -1,6 +1,6 @@
 //! A live process of the program.
 
-use super::{actions::Signals, sampling::Sites, timers::Timer};
+use super::{actions::Signals, edge_names::EdgeNames, sampling::Sites, timers::Timer};
 use crate::linux::{
     objects::{Descriptors, Directory},
     sys::spawn::STACK_LIMIT,
@@ -33,6 +33,7 @@ pub(crate) struct UserProcess {
     pub(crate) parent_death_signal: i32,
     /// The sites at which a `preempt` fault may stall the process's threads.
     pub(crate) sites: Option<Sites>,
+    pub(crate) edge_names: EdgeNames,
     /// The last crash signal that the process has sent to itself, and the stack of the sender.
     pub(super) raised: Option<(i32, Sample)>,
 }
@@ -67,6 +68,7 @@ impl UserProcess {
             is_subreaper: false,
             parent_death_signal: 0,
             sites: None,
+            edge_names: EdgeNames::default(),
             raised: None,
         }
     }

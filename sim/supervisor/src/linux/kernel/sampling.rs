@@ -24,6 +24,10 @@ const DEBT_MAX: u64 = 12;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SiteId {
     Instruction(u64),
+    /// A coverage callback, with the address of its slot in the library.
+    Edge {
+        slot: u64,
+    },
     /// The depth of the stack distinguishes the callers of one wrapper in the C library.
     Call {
         number: u64,

@@ -67,8 +67,12 @@ impl Kernel {
             })?;
         }
         while let Some(site) = self.preemption.sampler.next_to_arm(sites, now) {
-            if let SiteId::Instruction(address) = site {
-                sites.breakpoints.set(&process.tracee, address, true)?;
+            match site {
+                SiteId::Instruction(address) => {
+                    sites.breakpoints.set(&process.tracee, address, true)?
+                }
+                SiteId::Edge { slot } => _ = process.tracee.memory.write(slot, &[0; 4]),
+                SiteId::Call { .. } => {}
             }
         }
         while has_stall && let Some(address) = sites.idle_pauses.pop() {
@@ -177,7 +181,7 @@ impl Kernel {
         Ok(())
     }
 
-    fn arrive(&mut self, site: SiteId, location: Location) {
+    pub(super) fn arrive(&mut self, site: SiteId, location: Location) {
         let (preemption, now) = (&mut self.preemption, self.clock.now());
         let process = self.processes.get_mut(&self.pid).expect(ALIVE);
         if let (Some((fault, _)), Some(sites)) = (&preemption.fault, &mut process.sites)

@@ -17,14 +17,13 @@ use super::{
 };
 use crate::{
     host,
-    layout::Layout,
     linux::{
         end::End,
         fs::{FileSystem, Locks, Outside},
         objects::{
             Device, Directory, Edges, FileTable, Network, Object, Pipe, SignalBoard, TimerFds,
         },
-        tracee::{Launch, PROCESS_ID, TracedThread, Tracee},
+        tracee::{Launch, PROCESS_ID, TracedThread, Tracee, sdk_environment},
     },
     program::{CommandRequest, DATA_DIR, OutputFn, OutputStream, Program},
     script::{Entry, SCRIPT_PATH},
@@ -56,11 +55,13 @@ fn cannot_start(program: &Program, reason: impl Display) -> End {
 /// Starts the real process. Also returns the path at which it sees its executable.
 fn launch(
     program: &Program,
-    layout: &Layout,
+    outside: &mut Outside,
     random: [u8; 16],
 ) -> Result<(Tracee, TracedThread, String), End> {
+    let layout = &outside.layout;
     let entry = Entry::find(program, layout).map_err(|reason| cannot_start(program, reason))?;
     let mut env = BTreeMap::from(DEFAULT_ENV);
+    env.extend(sdk_environment::DEFAULTS);
     if entry.is_interpreter() {
         env.insert("PATH", SCRIPT_PATH);
     }
@@ -92,6 +93,7 @@ fn launch(
         open_loader: &|name| layout.open_loader(name),
         will_run: true,
     };
+    outside.sdk_paths.add(&launch.env);
     let (tracee, main) = launch.start()?;
     Ok((tracee, main, entry.path))
 }
@@ -127,10 +129,10 @@ impl Kernel {
         disk.set_guarantees(program.disk).map_err(failed)?;
         disk.allocate_whole_blocks().map_err(failed)?;
         let net = Network::new(&process, &program.host_aliases);
-        let outside = Outside::new(program, &process, net.ip());
+        let mut outside = Outside::new(program, &process, net.ip());
         let mut entropy = streams.entropy(&process);
         let random = random_bytes(&mut entropy, 16).as_chunks().0[0];
-        let (tracee, main, executable) = launch(program, &outside.layout, random)?;
+        let (tracee, main, executable) = launch(program, &mut outside, random)?;
         let data_dir = Directory::Writable(Arc::new(disk.open_dir("").map_err(failed)?));
         let settings = Settings::first(&executable, program.cpus);
         let first = UserProcess::first(tracee, executable, data_dir);
@@ -160,6 +162,7 @@ impl Kernel {
             timer_fds: TimerFds::default(),
             output: Output::new(process.clone(), on_line, input.is_some()),
             input,
+            sdk_lines: BTreeMap::new(),
             commands: Commands::default(),
             wakeups,
             process,
@@ -200,11 +203,11 @@ impl Kernel {
 
     fn start_command(&mut self, request: CommandRequest) -> Result<(), End> {
         let program = &request.program;
-        let outside = Outside::new(program, &self.process, self.net.ip());
+        let mut outside = Outside::new(program, &self.process, self.net.ip());
         let data_dir = self.fs.volume(Volume::Disk).open_dir("");
         let data_dir = Arc::new(data_dir.map_err(|error| cannot_start(program, error))?);
         let random = self.random_bytes(16).as_chunks().0[0];
-        let (tracee, main, executable) = launch(program, &outside.layout, random)?;
+        let (tracee, main, executable) = launch(program, &mut outside, random)?;
         self.last_thread_id += 1;
         let (pid, settings) = (self.last_thread_id, Settings::first(&executable, self.cpus));
         let mut first = UserProcess::first(tracee, executable, Directory::Writable(data_dir));

@@ -9,6 +9,7 @@ use super::{
     preemption::Preemption,
     process::UserProcess,
     reply::Reply,
+    sdk_messages::SdkLine,
     segments::Segments,
     streams::Streams,
     thread::{Call, Thread, Wait},
@@ -74,6 +75,7 @@ pub(crate) struct Kernel {
     pub(crate) timer_fds: TimerFds,
     pub(crate) input: Option<Input>,
     pub(crate) output: Output,
+    pub(super) sdk_lines: BTreeMap<FileId, SdkLine>,
     pub(crate) commands: Commands,
     pub(crate) wakeups: Arc<Wakeups>,
 }

@@ -122,6 +122,7 @@ impl Kernel {
             is_main: false,
             command: parent.command,
             sites: parent.sites.clone(),
+            edge_names: parent.edge_names.clone(),
             ..UserProcess::first(tracee, executable, working_dir)
         };
         for id in child.descriptors.files() {

@@ -143,7 +143,12 @@ pub(crate) struct ReadOnlyFile {
 impl ReadOnlyFile {
     /// Returns a file that contains `bytes`.
     pub(crate) fn generated(bytes: &[u8], status: Status) -> Result<ReadOnlyFile, Errno> {
-        let file = File::from(memfd_create("squall-file", MFdFlags::MFD_CLOEXEC)?);
+        ReadOnlyFile::named("squall-file", bytes, status)
+    }
+
+    /// Like [`ReadOnlyFile::generated`], with the name that the file's real mappings have.
+    pub(crate) fn named(name: &str, bytes: &[u8], status: Status) -> Result<ReadOnlyFile, Errno> {
+        let file = File::from(memfd_create(name, MFdFlags::MFD_CLOEXEC)?);
         file.write_all_at(bytes, 0).map_err(errno_of)?;
         let status = Status {
             len: bytes.len() as u64,

@@ -26,6 +26,8 @@ pub(crate) enum Word {
     StartError,
     /// The virtual time that one reading of the clock takes, in nanoseconds.
     ReadingNanos,
+    /// The number of the fault that stalls threads at coverage callbacks, or 0.
+    CoverageFault,
 }
 
 impl Word {

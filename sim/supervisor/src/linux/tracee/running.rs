@@ -14,7 +14,10 @@ use crate::{
     linux::{
         abi::{Ptr, field},
         end::End,
-        sys::trace::{self, Event, Resume, SignalInfo},
+        sys::{
+            sdk_code::EDGE_CALL,
+            trace::{self, Event, Resume, SignalInfo},
+        },
     },
     program::Exit,
 };
@@ -48,6 +51,8 @@ pub(crate) enum Trap {
     Spinning,
     /// The thread has hit the breakpoint at this address.
     Breakpoint(u64),
+    /// The thread is in the coverage callback of an armed edge.
+    Edge,
 }
 
 /// A debugger, which can stop a thread within its turn.
@@ -63,6 +68,13 @@ pub(crate) trait Interposer {
 }
 
 impl TracedThread {
+    fn call_trap(&self) -> Trap {
+        match self.regs.orig_rax {
+            EDGE_CALL => Trap::Edge,
+            _ => Trap::Call,
+        }
+    }
+
     /// Completes an intercepted instruction with these values of `eax`, `ebx`, `ecx` and `edx`.
     /// The values of registers that the instruction does not write are ignored.
     pub(crate) fn finish_instruction(
@@ -137,7 +149,7 @@ impl Tracee {
                 Event::Seccomp => {
                     thread.load_call()?;
                     if !self.complete_untimed_call(thread)? {
-                        return Ok(Trap::Call);
+                        return Ok(thread.call_trap());
                     }
                 }
                 Event::SyscallBoundary if self.has_outer_filter => {
@@ -145,7 +157,9 @@ impl Tracee {
                         Some(libc::SYS_rt_sigreturn) if traps_returns => {
                             return Ok(Trap::HandlerReturned);
                         }
-                        None if !self.complete_untimed_call(thread)? => return Ok(Trap::Call),
+                        None if !self.complete_untimed_call(thread)? => {
+                            return Ok(thread.call_trap());
+                        }
                         _ => {}
                     }
                 }

@@ -5,6 +5,7 @@ use super::{
     leak_check,
     loader::{Arguments, ElfFile, Loader, is_native_executable, stub},
     process::Tracee,
+    sdk_environment,
     thread::{TracedThread, next_event},
     vdso,
 };
@@ -138,7 +139,8 @@ impl Launch<'_> {
             Err(errno) if REJECTIONS.contains(&errno) => return Ok(Err(errno)),
             result => result.map_err(End::failed("open a program"))?,
         };
-        let env = leak_check::environment(self.executable, &self.env);
+        let mut env = leak_check::environment(self.executable, &self.env);
+        sdk_environment::restore(self.executable, &mut env);
         let tracee = self.spawn(&executable, interpreter.as_ref(), &env);
         let tracee = tracee.map_err(|reason| self.error(reason))?;
         let mut main = self.wait_for_stub(&tracee)?;

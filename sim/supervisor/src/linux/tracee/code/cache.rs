@@ -5,7 +5,7 @@ use once_cell::race::OnceBox;
 use std::{fs::File, io, os::unix::fs::MetadataExt};
 
 /// A list that only grows. It has no lock, which a fork could copy while another thread holds it.
-pub(super) struct FileCache<T>(OnceBox<Entry<T>>);
+pub(crate) struct FileCache<T>(OnceBox<Entry<T>>);
 
 struct Entry<T> {
     /// The file's device, inode, size and time of change.
@@ -15,12 +15,12 @@ struct Entry<T> {
 }
 
 impl<T: Clone> FileCache<T> {
-    pub(super) const fn new() -> FileCache<T> {
+    pub(crate) const fn new() -> FileCache<T> {
         FileCache(OnceBox::new())
     }
 
     /// Returns the result of `scan` for the contents of `file`.
-    pub(super) fn get(&self, file: &File, scan: fn(&[u8]) -> T) -> io::Result<T> {
+    pub(crate) fn get(&self, file: &File, scan: fn(&[u8]) -> T) -> io::Result<T> {
         let scan = || map_code_file(file).map(|bytes| scan(&bytes));
         let it = file.metadata()?;
         if it.nlink() == 0 {

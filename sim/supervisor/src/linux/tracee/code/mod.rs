@@ -14,6 +14,7 @@ mod source;
 mod stall_sites;
 mod symbols;
 
+pub(super) use cache::FileCache;
 pub(super) use frame_rules::{Callee, Registers};
 pub(super) use instructions::prepare_decoder;
 pub(super) use module::Module;

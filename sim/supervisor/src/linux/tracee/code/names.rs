@@ -8,8 +8,8 @@ const GO_LIBRARIES: &str = "bufio bytes compress container context crypto encodi
     strconv strings sync syscall text time type unicode vendor";
 
 /// The namespaces of the standard libraries and common frameworks of C++ and Rust.
-const NATIVE_LIBRARIES: &str = "__gnu_cxx absl alloc boost bytes core h2 hashbrown http hyper mio \
-    parking_lot parking_lot_core std tcmalloc tokio tracing_core";
+const NATIVE_LIBRARIES: &str = "__gnu_cxx absl alloc antithesis_sdk boost bytes core h2 hashbrown \
+    http hyper mio parking_lot parking_lot_core std tcmalloc tokio tracing_core";
 
 /// The shared libraries whose instructions are left alone. Their callers identify a place better.
 const RUNTIME_FILES: &str = "ld libasan libc libc++ libc++abi libcrypto libdl libgcc_s libjemalloc \

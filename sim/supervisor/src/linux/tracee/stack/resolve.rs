@@ -32,6 +32,7 @@ fn address(code: &Code) -> String {
     match code {
         Code::File(file, address) => format!("{}+{address:#x}", file.name),
         Code::Vdso => "<vdso>".to_string(),
+        Code::SdkLibrary => "<libvoidstar>".to_string(),
         Code::SignalReturn => "<signal handler called>".to_string(),
         Code::Unknown(address) => format!("{address:#x}"),
     }

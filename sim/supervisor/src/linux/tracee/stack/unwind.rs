@@ -1,5 +1,6 @@
 //! Follows a stopped thread's calls from the innermost to the outermost.
 
+use crate::layout::SDK_LIBRARY;
 use crate::linux::{
     sys::pages::{CODE_ADDRESS, DATA_ADDRESS},
     tracee::{
@@ -37,6 +38,7 @@ pub(super) enum Code {
     /// A module and an address in its file.
     File(Arc<Loaded>, u64),
     Vdso,
+    SdkLibrary,
     SignalReturn,
     /// An address in generated code, or an invalid one.
     Unknown(u64),
@@ -129,6 +131,7 @@ impl<'a> Unwinder<'a> {
         let (region, file) = regions.find(|(it, _)| (it.start..it.end).contains(&address))?;
         Some(match file.get_or_init(|| self.load(region)) {
             Some(file) => Code::File(file.clone(), address.wrapping_sub(file.bias)),
+            None if region.name.strip_prefix("/memfd:") == Some(SDK_LIBRARY) => Code::SdkLibrary,
             None => Code::Unknown(address),
         })
     }
@@ -176,7 +179,7 @@ impl<'a> Unwinder<'a> {
                 registers,
                 read,
             }),
-            Code::Vdso => registers.pop(0, read),
+            Code::Vdso | Code::SdkLibrary => registers.pop(0, read),
             Code::SignalReturn | Code::Unknown(_) => None,
         };
         let has_frame_pointer = registers.0[Registers::BP] >= registers.0[Registers::SP];

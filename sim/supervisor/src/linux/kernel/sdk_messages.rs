@@ -1,0 +1,101 @@
+//! Finds the bounds of the messages of the Antithesis SDKs' protocol, and passes them to the observer.
+
+use super::state::Kernel;
+use crate::{
+    linux::objects::FileId,
+    program::{Exit, ProcessEvent, SDK_MESSAGE_MAX},
+};
+
+/// Tracks the braces of JSON text, without validating it.
+#[derive(Default)]
+pub(crate) struct Nesting {
+    depth: i64,
+    is_in_string: bool,
+    is_escaped: bool,
+}
+
+impl Nesting {
+    pub(crate) fn feed(&mut self, bytes: &[u8]) {
+        for byte in bytes {
+            match (byte, self.is_in_string) {
+                _ if std::mem::take(&mut self.is_escaped) => {}
+                (b'"', _) => self.is_in_string ^= true,
+                (b'\\', true) => self.is_escaped = true,
+                (b'{', false) => self.depth += 1,
+                (b'}', false) => self.depth -= 1,
+                _ => {}
+            }
+        }
+    }
+
+    /// Returns whether the text so far ends inside an object.
+    pub(crate) fn is_open(&self) -> bool {
+        self.depth > 0
+    }
+}
+
+/// The unfinished line of an open message file.
+#[derive(Default)]
+pub(crate) struct SdkLine {
+    bytes: Vec<u8>,
+    nesting: Nesting,
+    /// The process that wrote last.
+    writer: u32,
+    /// True if the line has been reported as too long, so that the rest of it is discarded.
+    is_too_long: bool,
+}
+
+impl Kernel {
+    /// Reports a message. No system call takes effect until the faults that it triggers have fired.
+    pub(crate) fn report_message(&mut self, pid: u32, event: ProcessEvent<'_>) {
+        if let Some(observer) = &mut self.commands.program_output(&mut self.output).observer {
+            observer(pid, event);
+        }
+        self.clock.wait_for_host();
+    }
+
+    /// Reports the messages that a write to the open message file `id` completes.
+    pub(crate) fn write_messages(&mut self, id: FileId, bytes: &[u8]) {
+        for piece in bytes.split_inclusive(|byte| *byte == b'\n') {
+            let text = piece.strip_suffix(b"\n").unwrap_or(piece);
+            let line = self.sdk_lines.entry(id).or_default();
+            line.writer = self.pid;
+            let overflows = !line.is_too_long && line.bytes.len() + text.len() > SDK_MESSAGE_MAX;
+            if overflows {
+                (line.bytes, line.is_too_long) = (Vec::new(), true);
+            } else if !line.is_too_long {
+                line.bytes.extend_from_slice(text);
+                line.nesting.feed(text);
+            }
+            // A kill may prevent the separate write of a whole object's newline.
+            let is_whole = line.bytes.starts_with(b"{") && !line.nesting.is_open();
+            if overflows {
+                self.report_message(self.pid, ProcessEvent::SdkMessageTooLong);
+            }
+            if is_whole || text.len() < piece.len() {
+                self.finish_message(id);
+            }
+        }
+    }
+
+    /// Reports the unfinished line of the open file `id`, unless it is blank.
+    pub(crate) fn finish_message(&mut self, id: FileId) {
+        if let Some(line) = self.sdk_lines.remove(&id)
+            && !line.bytes.trim_ascii().is_empty()
+        {
+            self.report_message(line.writer, ProcessEvent::SdkMessage(&line.bytes));
+        }
+    }
+
+    /// Handles the unfinished lines when the current process ends. Those of killed writers are dropped.
+    pub(crate) fn end_messages(&mut self, exit: Exit, ends_program: bool) {
+        let (pid, live) = (self.pid, &self.processes);
+        self.sdk_lines.retain(|_, line| match line.writer == pid {
+            true => matches!(exit, Exit::Code(_)),
+            false => !ends_program || !live.contains_key(&line.writer),
+        });
+        while ends_program && let Some(&id) = self.sdk_lines.keys().next() {
+            self.finish_message(id);
+        }
+    }
+}
