@@ -15,18 +15,25 @@ pub const EARLY_FAULTS_ALLOWED: Event = Event::custom(&EventKind {
 
 /// Returns the cause and the fix if faults took effect, but none began after the service's first
 /// work and no operation succeeded during one. Work is an acknowledged write or, if clients only
-/// read, any success.
+/// read, any success. Without clients, a node works once it is ready.
 pub fn check_fault_times(history: &[Entry]) -> Option<String> {
     let (mut writes, mut active) = (BTreeSet::new(), Vec::new());
     let (mut first_work, mut last_fault) = (None, None);
     let has_writes = history
         .iter()
         .any(|entry| matches!(&entry.what, EntryKind::Invoke { ask, .. } if ask.may_write()));
+    let has_no_clients = !has_writes && history.iter().any(crate::no_workload::is_declaration);
     for entry in history {
         match &entry.what {
             EntryKind::Event { event, .. } if *event == EARLY_FAULTS_ALLOWED => return None,
             EntryKind::Invoke { op, ask, .. } if first_work.is_none() && ask.may_write() => {
                 writes.insert(*op);
+            }
+            EntryKind::Event { event, .. } if has_no_clients && event.name() == "node-ready" => {
+                if !active.is_empty() {
+                    return None;
+                }
+                first_work.get_or_insert(entry.t);
             }
             EntryKind::Ok { .. } if !active.is_empty() => return None,
             EntryKind::Ok { op, .. } if !has_writes || writes.contains(op) => {
@@ -51,6 +58,13 @@ pub fn check_fault_times(history: &[Entry]) -> Option<String> {
             }),
             _ => {}
         }
+    }
+    if has_no_clients {
+        return Some(format!(
+            "every fault fired before a node was ready: the last at {}. Start the faults later, or \
+             set `allow_early_faults: true`",
+            last_fault?
+        ));
     }
     Some(describe(last_fault?, first_work, has_writes))
 }

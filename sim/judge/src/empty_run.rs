@@ -4,7 +4,8 @@
 //! an effect never excuses a violation.
 
 use crate::{
-    Verdict, early_faults::check_fault_times, no_panic, readiness::check_readiness, replicas_equal,
+    Verdict, early_faults::check_fault_times, no_panic, no_workload, readiness::check_readiness,
+    replicas_equal,
 };
 use squall_history::{
     Entry, EntryKind, Event, EventKind, Incident, IncidentKind, NodeId, Observation, View,
@@ -84,6 +85,7 @@ fn no_success(history: &[Entry]) -> Option<String> {
     for entry in history {
         match &entry.what {
             EntryKind::Ok { .. } => return None,
+            _ if no_workload::is_declaration(entry) => return no_workload::nothing_tested(history),
             EntryKind::Fail { why, .. } | EntryKind::Info { why, .. } => error = why,
             _ => {}
         }

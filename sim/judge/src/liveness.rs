@@ -4,7 +4,7 @@
 
 use crate::{
     Checker, Verdict, disk_errors::DiskErrors, leaderless::no_leader_hint,
-    leadership::check_leadership, readiness::check_readiness,
+    leadership::check_leadership, no_workload, readiness::check_readiness,
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::{
@@ -50,7 +50,11 @@ fn check(view: &View<'_>) -> Verdict {
     let deadline = last + within;
     let ops = view.ops();
     let clients: BTreeSet<ClientId> = ops.iter().map(|op| op.client).collect();
-    if clients.is_empty() {
+    if clients.is_empty()
+        && !view
+            .entries()
+            .any(|(_, it)| no_workload::is_declaration(it))
+    {
         return Verdict::Unknown("no client invoked an operation".to_string());
     }
     let invoked = |client: &ClientId| {

@@ -159,6 +159,10 @@ impl Commands<'_> {
     async fn check(self, check: &CommandSpec, nodes: Vec<NodeId>) {
         for node in nodes {
             match self.run(check, node).await {
+                Ok(()) if self.context.plan.workloads.is_empty() => {
+                    let (event, node) = (squall_judge::CHECK_PASSED, Some(node));
+                    self.context.record(EntryKind::Event { event, node });
+                }
                 Ok(()) => {}
                 Err(failure) if failure.is_conclusive => {
                     let message = format!("{} {}", check.name, failure.summary());

@@ -18,6 +18,7 @@ use crate::{
     leadership::await_stable_leaders,
     load_factor::LoadFactor,
     membership::Membership,
+    no_workload,
     pack::{ClientContext, Connect, NewClient, Pack},
     probe::probe_nodes,
     quorum::QuorumMonitor,
@@ -81,6 +82,10 @@ impl Director {
         }
         if self.context.plan.allow_early_faults {
             let event = squall_judge::EARLY_FAULTS_ALLOWED;
+            self.context.record(EntryKind::Event { event, node: None });
+        }
+        if self.context.plan.workloads.is_empty() {
+            let event = squall_judge::NO_WORKLOAD;
             self.context.record(EntryKind::Event { event, node: None });
         }
         let membership = &self.interpreter.membership;
@@ -244,6 +249,11 @@ impl Director {
 
     async fn after_the_heal(&self, healer: &Healer<'_>, driver: Driver<SimEnv>, healed: SimTime) {
         let context = &self.context;
+        if context.plan.workloads.is_empty() {
+            let membership = &self.interpreter.membership;
+            return no_workload::finish(context, membership, || healer.recovery_deadline(healed))
+                .await;
+        }
         let mut deadline = healed + context.plan.liveness.within;
         driver.begin_recovery(healed);
         loop {

@@ -118,6 +118,7 @@ mod leadership;
 mod lifecycle;
 mod load_factor;
 mod membership;
+mod no_workload;
 mod node_output;
 mod op_queue;
 mod overlap;

@@ -589,7 +589,7 @@ fn draw_swarm(
     let pick = |label: &str, mut kinds: Vec<&'static FaultKind>, (least, most): (u32, u32)| {
         let mut rng = stream(seed, label);
         kinds.retain(|kind| scenario.why_not_drawn(kind).is_none());
-        if size.nodes == 1 {
+        if size.nodes == 1 || size.clients == 0 {
             let probe = PlanRng::new(0, String::new(), size);
             kinds.retain(|kind| swarm_fit::draw(kind, scenario, &probe).is_some());
         }

@@ -290,6 +290,7 @@ impl Scenario {
 fn why_inapplicable(family: Family, scenario: &Scenario) -> Option<&'static str> {
     let (service, gives) = (&scenario.service, scenario.profile.capabilities);
     match family {
+        Family::Load if scenario.workloads.is_empty() => Some("there is no workload"),
         Family::Shards if !gives.shards => Some("this system has no shards"),
         Family::Shards if !is_sharded(scenario) => {
             Some("there is only one replica group; set `cluster.shards` to 2 or more")

@@ -45,7 +45,14 @@ fn draw_for_nodes(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Optio
         let mut stream = rng.stream();
         let drawn = (0..ATTEMPTS)
             .map(move |_| (kind.draw)(&mut stream, &scenario.service, &scenario.profile));
-        drawn.filter(|fault| fault.least_nodes() <= rng.size.nodes)
+        drawn
+            .filter(|fault| fault.least_nodes() <= rng.size.nodes)
+            .filter(|fault| {
+                !scenario.workloads.is_empty()
+                    || !faults::targets(&**fault)
+                        .iter()
+                        .any(Target::includes_clients)
+            })
     };
     let Some(binary) = &scenario.profile.binary else {
         return candidates().next();

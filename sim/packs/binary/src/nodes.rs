@@ -229,6 +229,7 @@ fn limits(
         ))
     });
     limits.roles = roles.collect();
+    limits.allows_no_workload = !document.has_protocol();
     limits.params = document.allowed_params();
     limits.commands = document.commands().map(|(spec, _)| spec).collect();
     limits.setup_wait = document

@@ -94,7 +94,7 @@ arguments! {
         /// the cluster's size, consensus settings, network and disks
         cluster: ClusterSection = ClusterSection::default(),
         /// the workloads, which run concurrently. `all` selects one of each kind that the system
-        /// file's client implements
+        /// file's client implements. A system file without `protocol` needs none
         workloads: Workloads,
         /// the settings that clients use from the start of the run until all faults end
         clients: ClientOptions = ClientOptions::default(),
@@ -485,6 +485,10 @@ pub(super) fn with_standard_keys(tree: &Node) -> Node {
 pub(crate) fn scenario_schema(vocabulary: &Vocabulary) -> Json {
     let mut schema = Document::schema(vocabulary);
     widen(&mut schema);
+    // Whether `workloads` is required depends on the system file.
+    if let Some(keys) = schema["required"].as_array_mut() {
+        keys.retain(|key| key != "workloads");
+    }
     let not_null = json!({ "not": { "type": "null" } });
     let given = |key: &str| json!({ "required": [key], "properties": { key: not_null } });
     schema["oneOf"] = json!([given("duration"), given("phases")]);

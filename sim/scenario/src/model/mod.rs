@@ -15,6 +15,7 @@ mod limits;
 mod names;
 mod never;
 mod never_checks;
+mod no_workload;
 mod pace;
 mod phases;
 mod properties;

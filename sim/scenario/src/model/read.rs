@@ -94,6 +94,8 @@ fn read(d: &mut Decoder, tree: &Node) -> Option<Scenario> {
     let binary = d.scope.profile.binary.as_ref();
     let sized = binary.and_then(|it| super::roles::with_default_size(tree, it));
     let tree = sized.as_ref().unwrap_or(tree);
+    let completed = binary.and_then(|it| super::no_workload::with_empty_list(tree, it));
+    let tree = completed.as_ref().unwrap_or(tree);
     let Some(document) = Document::read(d, tree) else {
         check_faults(d, tree);
         return None;
@@ -306,6 +308,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     };
     binary::fit(d, &mut scenario, tree);
     setup::check(d, &scenario, tree);
+    super::no_workload::check(d, &scenario, tree);
     super::crash_states::check(d, &scenario, tree);
     check_zones(d, &scenario, tree);
     super::short_runs::check(d, &scenario, swarm_place, &fault_places);

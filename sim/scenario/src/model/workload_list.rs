@@ -1,5 +1,6 @@
 //! The `workloads` list. Each item is a mapping with one key, the workload's kind.
 
+use super::no_workload;
 use crate::{
     Decoder, Service, Vocabulary,
     language::{Value, as_written, read_all, schema, single_entry},
@@ -75,7 +76,7 @@ impl Value for Box<dyn Workload> {
     }
 }
 
-/// A non-empty list of workloads.
+/// A list of workloads. Only a system file without `protocol` allows an empty one.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Workloads(pub(super) Vec<Box<dyn Workload>>);
 
@@ -87,11 +88,9 @@ impl Value for Workloads {
             return all_supported(decoder, node).map(Workloads);
         }
         let items = decoder.list(node, "`workloads`")?;
-        if items.is_empty() {
-            return decoder.error(Diagnostic::new(
-                node.place,
-                "`workloads` must have at least one workload",
-            ));
+        let may_be_empty = decoder.scope.is_plan || no_workload::is_allowed(&decoder.scope.profile);
+        if items.is_empty() && !may_be_empty {
+            return decoder.error(Diagnostic::new(node.place, no_workload::NOT_ALLOWED));
         }
         read_all(decoder, items).map(Workloads)
     }
@@ -109,7 +108,6 @@ impl Value for Workloads {
         json!({
             "type": ["array", "string"],
             "pattern": "^[Aa][Ll][Ll]$",
-            "minItems": 1,
             "items": Box::<dyn Workload>::schema(vocabulary),
         })
     }

@@ -52,6 +52,8 @@ pub struct BinarySystem {
     pub params: AllowedParams,
     /// The values that replace the choices of all scenarios and plans.
     pub param_overrides: Params,
+    /// Whether a scenario may have no workload.
+    pub allows_no_workload: bool,
 }
 
 impl BinarySystem {
@@ -77,6 +79,7 @@ impl BinarySystem {
             commands: Vec::new(),
             params: AllowedParams::default(),
             param_overrides: Params::new(),
+            allows_no_workload: false,
         }
     }
 

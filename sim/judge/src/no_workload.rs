@@ -1,0 +1,46 @@
+//! The evidence that a run without clients has tested something.
+
+use squall_history::{Entry, EntryKind, Event, EventKind, EventSubject};
+
+/// The event recorded at the start of a run whose scenario has no workload.
+pub const NO_WORKLOAD: Event = Event::custom(&EventKind {
+    name: "no-workload",
+    subject: None,
+    about: "the run has no clients",
+});
+
+/// The event recorded in a run without workloads when one of the system file's checks passes.
+pub const CHECK_PASSED: Event = Event::custom(&EventKind {
+    name: "check-passed",
+    subject: Some(EventSubject::Node),
+    about: "one of the system file's checks passed",
+});
+
+/// The event of a node whose program is a test, and has succeeded.
+pub const TEST_PASSED: Event = Event::custom(&EventKind {
+    name: "test-passed",
+    subject: Some(EventSubject::Node),
+    about: "the test program exited with code 0",
+});
+
+fn is_event(entry: &Entry, wanted: Event) -> bool {
+    matches!(entry.what, EntryKind::Event { event, .. } if event == wanted)
+}
+
+/// Returns whether `entry` declares that the run has no clients.
+pub(crate) fn is_declaration(entry: &Entry) -> bool {
+    is_event(entry, NO_WORKLOAD)
+}
+
+fn is_evidence(entry: &Entry) -> bool {
+    is_event(entry, CHECK_PASSED) || is_event(entry, TEST_PASSED)
+}
+
+/// Describes a run without clients that has tested nothing.
+pub(crate) fn nothing_tested(history: &[Entry]) -> Option<String> {
+    (!history.iter().any(is_evidence)).then(|| {
+        "there is no workload, and no test or check passed. Add `workloads` to the scenario, or \
+         `checks` to the system file"
+            .to_string()
+    })
+}

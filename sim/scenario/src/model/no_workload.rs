@@ -1,0 +1,67 @@
+//! Scenarios without workloads, whose programs generate their own load.
+
+use super::scenario::Scenario;
+use crate::{
+    BinarySystem, Decoder, Profile,
+    yaml::{Diagnostic, Kind, Node},
+};
+
+pub(super) const NOT_ALLOWED: &str = "`workloads` must have at least one workload";
+
+pub(super) fn is_allowed(profile: &Profile) -> bool {
+    profile
+        .binary
+        .as_ref()
+        .is_some_and(|it| it.allows_no_workload)
+}
+
+/// Returns the scenario's tree with an empty `workloads`, if it lacks that key and the system file
+/// offers no workload.
+pub(super) fn with_empty_list(tree: &Node, binary: &BinarySystem) -> Option<Node> {
+    let may_omit = binary.allows_no_workload && binary.all_workloads.is_empty();
+    let Kind::Map(entries) = &tree.kind else {
+        return None;
+    };
+    (may_omit && tree.get("workloads").is_none()).then(|| {
+        let node = |kind| Node {
+            place: tree.place,
+            kind,
+        };
+        let mut entries = entries.clone();
+        entries.push((
+            node(Kind::Scalar("workloads".to_string())),
+            node(Kind::List(vec![])),
+        ));
+        node(Kind::Map(entries))
+    })
+}
+
+/// Reports the keys that need clients, if the scenario has none.
+pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+    if !scenario.workloads.is_empty() {
+        return;
+    }
+    let place = |key| tree.get(key).unwrap_or(tree).place;
+    // A plan can be read without its system file, but not run.
+    let lacks_file = scenario.profile.binary.is_none() && scenario.system_file.is_some();
+    if !lacks_file && !is_allowed(&scenario.profile) {
+        d.mistakes
+            .push(Diagnostic::new(place("workloads"), NOT_ALLOWED));
+    }
+    let shape = &scenario.swarm_shape;
+    for (path, is_used) in [
+        ("available", scenario.available.is_some()),
+        ("quorum_writes", scenario.quorum_writes.is_some()),
+        ("latency_bound", scenario.prompt.is_some()),
+        ("calibration", scenario.calibration.is_some()),
+        ("swarm.chains", shape.chains.is_some()),
+        ("swarm.aimed", shape.aimed.is_some()),
+        ("swarm.conditions", !shape.conditions.0.is_empty()),
+    ] {
+        if is_used {
+            let key = path.split('.').next().unwrap_or(path);
+            let error = Diagnostic::new(place(key), format!("`{path}` needs a workload"));
+            d.mistakes.push(error.help("remove it, or add `workloads`"));
+        }
+    }
+}
