@@ -82,6 +82,7 @@ mod spawn;
 mod supervise;
 pub mod sweep;
 mod systems;
+pub mod test_command;
 mod tool;
 pub mod tune;
 pub mod verify;

@@ -95,6 +95,8 @@ pub enum NodeCall {
     Send(Option<NodeId>),
     /// Sends to a client.
     Reply(crate::ClientId),
+    /// Ends a line of standard output. Only test programs report this.
+    Print,
 }
 
 impl NodeCall {
@@ -112,6 +114,7 @@ impl NodeCall {
                 paths => format!("{} {}", call.words().1, paths.escape_debug()),
             },
             NodeCall::Send(Some(node)) => format!("sending to {node}"),
+            NodeCall::Print => "printing a line".to_string(),
             NodeCall::Send(None) => "sending to all nodes".to_string(),
             NodeCall::Reply(client) => format!("replying to {client}"),
         };

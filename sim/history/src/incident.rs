@@ -30,6 +30,10 @@ pub enum IncidentKind {
     FailedCheck,
     /// A setup step or a check could not be completed. The run is then neither valid nor invalid.
     Unfinished,
+    /// A test program exited with an error, or crashed.
+    FailedTest,
+    /// A test program did not finish in time.
+    HungTest,
 }
 
 impl IncidentKind {
@@ -45,6 +49,8 @@ impl IncidentKind {
             IncidentKind::ClientAssertion => ("client-assertion", "failed an assertion"),
             IncidentKind::RestartLoop => ("restart-loop", "exited soon after its start"),
             IncidentKind::UnexpectedExit => ("unexpected-exit", "stopped for no reason"),
+            IncidentKind::FailedTest => ("failed-test", "failed its test"),
+            IncidentKind::HungTest => ("hung-test", "did not finish its test"),
             IncidentKind::DataRace => ("data-race", "has a data race"),
             IncidentKind::FailedCheck => ("failed-check", "failed a check"),
             IncidentKind::Unfinished => ("unfinished", "did not finish a command"),

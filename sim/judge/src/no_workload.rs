@@ -23,6 +23,13 @@ pub const TEST_PASSED: Event = Event::custom(&EventKind {
     about: "the test program exited with code 0",
 });
 
+/// The event of a node whose test program has succeeded without selecting any test.
+pub const TEST_EMPTY: Event = Event::custom(&EventKind {
+    name: "test-empty",
+    subject: Some(EventSubject::Node),
+    about: "the test program reported that it had no test to run",
+});
+
 fn is_event(entry: &Entry, wanted: Event) -> bool {
     matches!(entry.what, EntryKind::Event { event, .. } if event == wanted)
 }
@@ -38,6 +45,9 @@ fn is_evidence(entry: &Entry) -> bool {
 
 /// Describes a run without clients that has tested nothing.
 pub(crate) fn nothing_tested(history: &[Entry]) -> Option<String> {
+    if history.iter().any(|it| is_event(it, TEST_EMPTY)) {
+        return Some("the program ran no tests. Check the arguments that select them".to_string());
+    }
     (!history.iter().any(is_evidence)).then(|| {
         "there is no workload, and no test or check passed. Add `workloads` to the scenario, or \
          `checks` to the system file"

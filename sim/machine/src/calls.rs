@@ -34,6 +34,20 @@ impl Machine {
         }
     }
 
+    /// Makes all creations, renames and removals on a host's disk durable.
+    pub fn commit_names(&self, host: HostId) {
+        self.finish_blocking_syncs(host);
+        self.lock().1.hosts[host.0].disk.commit_names();
+    }
+
+    /// Makes all further random choices of a host's disk depend on `label`.
+    pub fn reseed_disk(&self, host: HostId, label: &str) {
+        let streams = ["disk", "disk faults"].map(|it| {
+            squall_history::stream(self.config.world_seed, &format!("{it} after {label}"))
+        });
+        self.lock().1.hosts[host.0].disk.reseed(streams);
+    }
+
     /// Returns the paths of a host's files whose contents a power loss could change.
     pub fn files_at_risk(&self, host: HostId) -> Vec<String> {
         self.lock().1.hosts[host.0].disk.files_at_risk()

@@ -66,6 +66,13 @@ impl Sweep {
         })
     }
 
+    /// Returns the number of crash points of `scenario` that had a crash with every state, and the number
+    /// of all of them.
+    pub fn covered_crash_points(&self, scenario: &str) -> Option<(usize, usize)> {
+        self.crash_coverage(scenario)
+            .map(|it| (it.covered, it.total))
+    }
+
     /// Returns the selected scenarios that have crash points, and their coverage.
     pub(crate) fn crash_coverages(&self) -> impl Iterator<Item = (&str, CrashCoverage<'_>)> {
         let names = self

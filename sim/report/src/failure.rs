@@ -163,6 +163,7 @@ impl FailureSummary {
     /// Returns the stacks that may explain the failure with this fingerprint.
     pub(crate) fn stacks(&self, fingerprint: &str) -> Vec<StackDump> {
         let reason = match fingerprint.split('/').next() {
+            _ if fingerprint.starts_with("no-panic/hung-test") => DumpReason::Stuck,
             Some("no-panic") => DumpReason::Crash,
             Some("harness") => DumpReason::Aborted,
             Some("liveness" | "available" | "quorum-writes" | "unknown") => DumpReason::Stuck,

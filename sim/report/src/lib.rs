@@ -64,6 +64,7 @@ mod states;
 mod suspects;
 mod sweep;
 mod tally;
+mod test_failure;
 #[cfg(test)]
 mod testing;
 mod trace;
@@ -91,8 +92,8 @@ pub use parse_error::ParseError;
 pub use plain::{escape_line, escape_markdown, wrap_text};
 pub use problems::Problem;
 pub use program::{
-    CommandLine, RUN_PROGRAMS, command, program, set_program_path, set_system_options,
-    system_options,
+    CommandLine, RUN_PROGRAMS, clear_system_options, command, program, set_program_path,
+    set_system_options, system_options,
 };
 pub use record::{
     CanaryResult, FORMAT as RECORD_FORMAT, Provenance, Record, RunStatus, TestResult, fingerprint,
@@ -105,6 +106,6 @@ pub use traffic::format_client_traffic;
 pub use unreached::Goal;
 pub use writers::nightly_page;
 pub use writers::{
-    Format, REGISTRY, ReportKind, RunsWriter, UnsupportedReport, node_log_files, run_page,
-    saved_run_files, saved_run_files_detailed, saved_run_files_with, with_replay_command,
+    Format, REGISTRY, ReportKind, RunsWriter, UnsupportedReport, combined_junit, node_log_files,
+    run_page, saved_run_files, saved_run_files_detailed, saved_run_files_with, with_replay_command,
 };

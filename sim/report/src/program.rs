@@ -4,14 +4,14 @@ use std::{
     ffi::{OsStr, OsString},
     fmt::{self, Write as _},
     path::{Path, PathBuf},
-    sync::OnceLock,
+    sync::{Mutex, OnceLock},
 };
 
 /// The path that this program was started with (`argv[0]`).
 static STARTED_AS: OnceLock<String> = OnceLock::new();
 
 /// The options with which the user selected a system file.
-static SYSTEM_OPTIONS: OnceLock<Vec<(&str, PathBuf)>> = OnceLock::new();
+static SYSTEM_OPTIONS: Mutex<Option<&[(&str, PathBuf)]>> = Mutex::new(None);
 
 /// The option that selects the programs of an archive. Its value follows a `=`, and is omitted if
 /// the command's own argument is that archive.
@@ -25,12 +25,23 @@ fn run_programs_of(archive: &Path) -> OsString {
 /// path. Every [`CommandLine`] and every worker process then gets them. Only the first call has an
 /// effect.
 pub fn set_system_options(options: Vec<(&'static str, PathBuf)>) {
-    _ = SYSTEM_OPTIONS.set(options);
+    SYSTEM_OPTIONS
+        .lock()
+        .expect("this mutex is never poisoned")
+        .get_or_insert_with(|| options.leak());
+}
+
+/// Undoes [`set_system_options`], for a program that tests several systems in turn.
+pub fn clear_system_options() {
+    *SYSTEM_OPTIONS.lock().expect("this mutex is never poisoned") = None;
 }
 
 /// Returns the options that were passed to [`set_system_options`].
 pub fn system_options() -> &'static [(&'static str, PathBuf)] {
-    SYSTEM_OPTIONS.get().map_or(&[], Vec::as_slice)
+    SYSTEM_OPTIONS
+        .lock()
+        .expect("this mutex is never poisoned")
+        .unwrap_or_default()
 }
 
 /// Returns `squall` if this program is Squall itself, wherever it is installed. If this program is

@@ -16,6 +16,12 @@ impl Sweep {
         self.tallies().map(|tally| tally.empty_runs()).sum()
     }
 
+    /// Returns one of the runs that tested nothing.
+    pub fn empty_example(&self) -> Option<&Record> {
+        self.tallies()
+            .find_map(|tally| tally.empty_example.as_ref())
+    }
+
     /// Returns a problem for each scenario that has only empty runs, unless chance can explain that.
     pub fn untested_scenarios(&self) -> Vec<Problem> {
         let untested = self.selected.iter().filter(|it| self.is_untested(it));

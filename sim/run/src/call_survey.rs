@@ -13,6 +13,7 @@ pub struct CallSurvey(Mutex<Collected>);
 #[derive(Debug, Default)]
 struct Collected {
     records: Vec<CallRecord>,
+    prints: Vec<usize>,
     samples: Vec<(SimTime, u64)>,
     latest: Option<(SimTime, u64)>,
 }
@@ -33,6 +34,18 @@ impl CallSurvey {
             .copied()
             .chain(collected.latest)
             .collect()
+    }
+
+    /// Returns, for each write that ended a line of a test program's output, the number of earlier
+    /// [records](Self::records).
+    pub fn prints(&self) -> Vec<usize> {
+        self.lock().prints.clone()
+    }
+
+    pub(crate) fn record_print(&self) {
+        let mut collected = self.lock();
+        let earlier = collected.records.len();
+        collected.prints.push(earlier);
     }
 
     pub(crate) fn clear(&self) {

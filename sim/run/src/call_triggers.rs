@@ -223,6 +223,9 @@ impl CallObserver for CallTriggers {
                 in_recovery,
             });
         }
+        if let (Some(survey), Side::After, NodeCall::Print) = (&self.survey, side, call) {
+            survey.record_print();
+        }
         let period = if in_recovery {
             Period::Recovery
         } else {

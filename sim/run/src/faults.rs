@@ -7,8 +7,9 @@ use crate::{
     overlap::{FaultHolds, Firing, stopped_party},
     preemptions::PreemptedNode,
     process_faults::ProcessFaults,
+    test_program::TEST_ENDED,
 };
-use squall_effect::{Effect, FailpointAction, Party, Preemption};
+use squall_effect::{Effect, Exemption, FailpointAction, Party, Preemption};
 use squall_history::{
     ClientId, EffectChange as Change, EffectResult, Event, FaultRef, NodeId, SimTime,
 };
@@ -61,6 +62,9 @@ impl<'r> Faults<'r> {
             let next = self.agenda.next().map_or(end, |at| at.min(end));
             if let Some(awaited) = context.recorder.next_event(&context.machine, next).await {
                 self.handle_calls(calls.take_held());
+                if awaited.event == TEST_ENDED {
+                    break;
+                }
                 if awaited.event == Event::FailpointHit {
                     self.handle_failpoint_hits();
                 }
@@ -276,6 +280,7 @@ impl<'r> Faults<'r> {
         if effects.is_empty() {
             context.record_effect(&named, vec![], Change::Nothing, EffectResult::NoTarget);
         }
+        self.prepare_disks(fault, &view);
         let (now, firing) = (context.now(), self.next_firing());
         if squall_scenario::faults::find(&named.kind).is_some_and(|kind| kind.is_rolling) {
             self.rolling
@@ -298,6 +303,23 @@ impl<'r> Faults<'r> {
         at_once
             .into_iter()
             .for_each(|(_, effect)| self.perform(firing, &named, effect));
+    }
+
+    /// Influences what survives if `fault` is a power loss.
+    fn prepare_disks(&self, fault: &PlannedFault, view: &ClusterView) {
+        let context = &self.interpreter.context;
+        if fault.fault.keeps_names() {
+            let targets = fault.fault.resolve_target(view).into_iter();
+            for party in targets.filter(|it| context.spared.get() != Some(&Exemption::Party(*it))) {
+                context.machine.commit_names(context.host(party));
+            }
+        }
+        // The runs of a test's crash points are identical so far, and would all make the same choices.
+        if context.plan.runs_test() {
+            context
+                .machine
+                .reseed_disk(context.machine.node(NodeId(1)), &fault.id);
+        }
     }
 
     fn view(&self, subject: Option<Party>) -> ClusterView {

@@ -38,6 +38,10 @@ pub(crate) struct NodeState {
     pub(crate) awaits_restart: bool,
     /// True once the node has exited by itself and asked to be restarted.
     pub(crate) has_exited: bool,
+    /// Set once a test program has ended. It is true if the checks should follow.
+    pub(crate) test_end: Option<bool>,
+    /// The standard output of a test program.
+    pub(crate) test_output: String,
     requested_restarts: u32,
     /// True while a fault makes the disk return errors or, for a binary, makes it full.
     is_failing: bool,

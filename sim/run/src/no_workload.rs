@@ -5,7 +5,7 @@ use crate::{
     context::RunContext,
     membership::Membership,
     settle::{note_unnoticed_faults, settle},
-    timeouts,
+    test_program, timeouts,
 };
 use squall_history::SimTime;
 use std::time::Duration;
@@ -22,6 +22,9 @@ pub(crate) async fn finish(
     membership: &Membership,
     deadline: impl Fn() -> SimTime,
 ) {
+    if context.plan.runs_test() {
+        return test_program::finish(context, membership).await;
+    }
     commands::await_commands(context, membership).await;
     let is_starting = || {
         membership

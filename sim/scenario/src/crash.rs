@@ -70,6 +70,19 @@ pub(crate) fn add_faults(plan: &mut Scenario, list: &PointList, seed: u64) -> Op
     let (round, number) = (visit.checked_div(list.states)?, visit % list.states);
     let moment = &point.occurrences[round.checked_rem(count)? as usize];
     let state = *plan.crash_states().get(number as usize)?;
+    plan.about = format!(
+        "Crash point {} of {}: {}",
+        index + 1,
+        list.total,
+        point.name
+    );
+    if plan.runs_test() {
+        // The id seeds the choice of what survives.
+        let mut id = PointList::fault_id(index, number);
+        id.extend((round > 0).then(|| format!("-round{}", round + 1)));
+        add_crash(plan, &id, moment, state, DOWN);
+        return Some(());
+    }
     // Once the occurrences are used up, runs differ in the length of the outage.
     let down = DOWN * (1 + (round / count % 200) as u32);
     let needs_whole_run = !plan.faults.is_empty()
@@ -83,12 +96,6 @@ pub(crate) fn add_faults(plan: &mut Scenario, list: &PointList, seed: u64) -> Op
     } else {
         end
     };
-    plan.about = format!(
-        "Crash point {} of {}: {}",
-        index + 1,
-        list.total,
-        point.name
-    );
     if let Some(first) = &moment.after {
         add_first_crash(plan, "first-crash", first);
     }

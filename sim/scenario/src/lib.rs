@@ -30,6 +30,7 @@ pub mod shrink;
 mod snippet;
 mod swarm_fit;
 mod target;
+mod test_schedule;
 #[doc(hidden)]
 pub mod testing;
 pub mod values;

@@ -18,6 +18,7 @@ use crate::{
     },
     swarm_fit,
     target::{PlannedTarget, Target},
+    test_schedule,
     values::Span,
     vary,
     workloads::PlannedWorkload,
@@ -244,6 +245,7 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     if scenario.swarm.is_some() {
         vary::draw_settings(&mut plan, &mut nodes, seed);
         conditions::draw_wan(&mut plan, seed);
+        test_schedule::draw_cpus(&mut plan, seed);
         plan.adapt_deadline(&scenario.cluster);
     }
     plan.cluster.nodes = Nodes(vec![nodes]);
@@ -599,6 +601,19 @@ fn draw_swarm(
     };
     let mut kinds = pick("swarm", swarm.candidates(), (swarm.pick.0, swarm.pick.1));
     kinds.extend(pick("swarm also", swarm.additions(), (0, 2)));
+    if let Some(index) = kinds
+        .iter()
+        .position(|kind| kind.requires(faults::Requirement::MachineCode))
+        && let Some(fault) = test_schedule::draw_preemption(scenario, seed)
+    {
+        kinds.remove(index);
+        into.push(Occurrence {
+            id: None,
+            bind: None,
+            start: PlannedStart::At(Duration::ZERO),
+            fault: fault.plan(&PlanRng::new(seed, "test preempt".to_string(), size)),
+        });
+    }
     let first = into.len();
     for kind in kinds {
         let mut times = stream(seed, &format!("swarm times of {}", kind.name));

@@ -9,6 +9,7 @@ mod draft;
 mod observed;
 mod sites;
 mod summary;
+mod test_points;
 
 pub use observed::{Observed, Runner, Stop};
 
@@ -95,7 +96,10 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> Vec<String> {
         );
     }
     if scenario.crash_points.is_some() && scenario.crash_list.is_none() {
-        let (list, notes) = crash_points::list(scenario, run);
+        let (list, notes) = match scenario.runs_test() {
+            true => test_points::list(scenario, run),
+            false => crash_points::list(scenario, run),
+        };
         lines.push(format!(
             "{} crash points with {} states each, which the seeds 0..{} cover",
             list.total,

@@ -166,6 +166,10 @@ impl Reachability {
             CallPoint::File(..) | CallPoint::Change(_) if is_in_process && !is_sync => {
                 Some("an in-process system reports only its syncs and sends")
             }
+            CallPoint::Print if filter.path.is_some() => Some("output has no `path`"),
+            CallPoint::Print if !scenario.runs_test() && scenario.world_seed.is_none() => {
+                Some("only a system file with `test` reports its output")
+            }
             // The plans of swarms must load, whatever they have drawn.
             _ if scenario.world_seed.is_some() => None,
             _ if needs_disk && !self.profile.capabilities.durable => {

@@ -2,7 +2,7 @@
 
 use crate::{
     host,
-    program::{INSTALL_DIR, Program},
+    program::{INSTALL_DIR, PROJECT_DIR, Program},
 };
 use std::{
     collections::BTreeMap,
@@ -62,7 +62,11 @@ impl Layout {
         let system = system.map(|path| (path.to_string(), Path::new(path)));
         let own = program.mounts.iter();
         let own = own.map(|(at, path)| (at.trim_end_matches('/').to_string(), path.as_path()));
-        let mounts = system.chain([installation]).chain(own);
+        let project = program.project.iter().flat_map(|it| {
+            let places = it.original_path().into_iter().chain([PROJECT_DIR]);
+            places.map(|at| (at.to_string(), it.root.as_path()))
+        });
+        let mounts = system.chain([installation]).chain(own).chain(project);
         let name = real.file_name().unwrap_or_default().to_string_lossy();
         let executable = format!("{INSTALL_DIR}/{bin}/{name}");
         let mut layout = Layout {

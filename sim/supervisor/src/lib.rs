@@ -54,7 +54,7 @@ pub use linux::{
 };
 pub use program::{
     CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver,
-    Program, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,
+    Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,
 };
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unavailable::{

@@ -51,6 +51,8 @@ pub struct Program {
     pub date: Option<SystemTime>,
     /// Further names of simulated hosts, for `/etc/hosts` and DNS. A name may have several addresses.
     pub host_aliases: Vec<(String, IpAddr)>,
+    /// The host's directory whose files the disk starts with, if any.
+    pub project: Option<Project>,
 }
 
 impl Program {
@@ -67,7 +69,43 @@ impl Program {
             disk: DiskGuarantees::default(),
             date: None,
             host_aliases: Vec::new(),
+            project: None,
         }
+    }
+}
+
+/// The read-only mount point of a [`Project`].
+pub(crate) const PROJECT_DIR: &str = "/opt/project";
+
+/// A directory of the host, of which the program finds a private copy in [`DATA_DIR`] and at its
+/// original path. `/tmp` and `/var/tmp` are then on the disk too.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Project {
+    /// The canonical path on the host.
+    pub root: PathBuf,
+    /// The working directory, relative to `root`.
+    pub workdir: String,
+    /// The paths to leave out, relative to `root`.
+    pub excluded: Vec<String>,
+}
+
+impl Project {
+    /// Returns the original path, unless a copy there would hide files that programs need.
+    pub(crate) fn original_path(&self) -> Option<&str> {
+        let needed = [
+            "/etc",
+            "/tmp",
+            "/usr/bin",
+            "/usr/lib",
+            "/var/tmp",
+            INSTALL_DIR,
+            PROJECT_DIR,
+        ];
+        let hides = |dir: &&str| std::path::Path::new(dir).starts_with(&self.root);
+        self.root
+            .to_str()
+            .filter(|_| !self.root.starts_with(DATA_DIR) && !needed.iter().any(hides))
     }
 }
 
@@ -169,6 +207,9 @@ pub struct RunOptions {
     pub observer: Option<ProcessObserver>,
     /// True if faults on one process of the host choose among those of this program.
     pub is_fault_target: bool,
+    /// True if the program is a test. It then ends with its first process, faults can fire at its
+    /// output, and stalls are chosen for a short run.
+    pub is_test: bool,
     /// The commands to run alongside the program.
     pub(crate) commands: Option<UnboundedReceiver<CommandRequest>>,
     /// True if the program is itself a command, and so ends with its first process.

@@ -9,7 +9,7 @@ const GROUPS: &[(&str, &[&str])] = &[
         "Write scenarios",
         &["new", "lint", "plan", "list", "schema"],
     ),
-    ("Run", &["run", "sweep", "merge", "night"]),
+    ("Run", &["test", "run", "sweep", "merge", "night"]),
     (
         "Debug a failure",
         &["replay", "debug", "shrink", "explain", "bisect", "export"],

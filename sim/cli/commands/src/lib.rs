@@ -34,6 +34,9 @@ struct Cli {
 
 #[derive(Subcommand)]
 enum Command {
+    /// Run one command under many thread schedules and, with --check, power losses
+    #[cfg(feature = "binary")]
+    Test(commands::test::Args),
     /// Run a scenario or plan with one seed or a range of seeds, and check the result
     Run(WithSystem<commands::run::Args>),
     /// Run many seeds of many scenarios, with time and memory limits
@@ -202,6 +205,8 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         systems.on_measured(|text| eprintln!("{text}"));
     }
     let result = match cli.command {
+        #[cfg(feature = "binary")]
+        Command::Test(args) => commands::test::run(&args, &systems),
         Command::Run(with) => commands::run::run(&with.args, &systems),
         Command::Sweep(with) => commands::sweep::run(&with.args, &systems),
         Command::Replay(with) => commands::replay::run(&with.args, &systems),

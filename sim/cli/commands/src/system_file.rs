@@ -97,6 +97,13 @@ impl SystemOptions {
 
 #[cfg(feature = "binary")]
 impl SystemOptions {
+    pub(crate) fn of_file(path: PathBuf) -> SystemOptions {
+        SystemOptions {
+            system: Some(path),
+            ..SystemOptions::default()
+        }
+    }
+
     fn overrides(&self) -> Result<Overrides, Error> {
         let mut overrides = Overrides::default();
         (overrides.binary, overrides.role_binaries) = by_role("--node-binary", &self.node_binary)?;
@@ -206,10 +213,7 @@ pub(crate) fn name_or_file<'a>(
     if let Some(path) = given.filter(|name| builtin.get(name).is_err())
         && (path.contains(['/', '.']) || PathBuf::from(path).is_file())
     {
-        let options = SystemOptions {
-            system: Some(path.into()),
-            ..SystemOptions::default()
-        };
+        let options = SystemOptions::of_file(path.into());
         let systems = options.apply(builtin, false)?;
         return Ok((Some(systems.all()[0].name()), systems));
     }

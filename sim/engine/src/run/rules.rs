@@ -59,6 +59,8 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("no-panic", "restart-loop") => "Without faults, a restarted node must keep running.",
         ("no-panic", "unexpected-exit") => "A node must run until it is stopped.",
         ("no-panic", "failed-check") => "The system file's checks must pass after recovery.",
+        ("no-panic", "failed-test") => "A test program must exit with code 0.",
+        ("no-panic", "hung-test") => "A test program must finish within its time limit.",
         ("no-panic", "data-race") => "A program must not have a data race.",
         ("no-panic", "sanitizer") => "A program must pass the checks of its sanitizers.",
         _ => return None,

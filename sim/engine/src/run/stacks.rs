@@ -1,7 +1,7 @@
 //! Selects the captured stacks that explain a run's verdict.
 
 use squall_history::{
-    Incident, SimTime,
+    Incident, IncidentKind, SimTime,
     stacks::{DumpReason, StackDump},
 };
 use squall_judge::{Verdict, Witness};
@@ -12,6 +12,9 @@ pub(super) fn explaining(report: &RunReport, log: &StackLog) -> Vec<StackDump> {
     let mut dumps = Vec::new();
     for (checker, verdict) in &report.verdicts {
         match (*checker, verdict) {
+            ("no-panic", Verdict::Invalid(it)) if it.kind == IncidentKind::HungTest.name() => {
+                dumps.extend(stuck(log, it.at, &it.summary))
+            }
             ("no-panic", Verdict::Invalid(witness)) => dumps.extend(crash(log, witness)),
             ("liveness", Verdict::Invalid(it)) => dumps.extend(stuck(log, it.at, &it.summary)),
             ("liveness", Verdict::Unknown(why)) => dumps.extend(stuck(log, SimTime::MAX, why)),

@@ -167,6 +167,7 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     let mut observed = Observed::default();
     observed.add(&run.history, &survey.system_calls());
     observed.add_calls(&survey.records());
+    observed.prints = survey.prints();
     if is_checked {
         let view = squall_history::View::new(&run.history);
         let verdicts = without_minimization(|| check_all(&view, &plan.checkers, pack.checkers()));

@@ -22,6 +22,8 @@ pub enum CallPoint {
     Reply(Side),
     /// The end of any send while a file has unsynced data.
     UnsyncedSend,
+    /// The end of a write that completes a line of a test program's standard output.
+    Print,
 }
 
 impl CallPoint {
@@ -36,7 +38,7 @@ impl CallPoint {
         };
         of_side(Side::Before)
             .chain(of_side(Side::After))
-            .chain([UnsyncedSend])
+            .chain([UnsyncedSend, Print])
     }
 
     /// Returns whether this side of `call` is of the point's kind, whatever the state of the disk.
@@ -46,9 +48,8 @@ impl CallPoint {
             (CallPoint::Change(own), NodeCall::File(..))
             | (CallPoint::Send(own), NodeCall::Send(_))
             | (CallPoint::Reply(own), NodeCall::Reply(_)) => own == side,
-            (CallPoint::UnsyncedSend, NodeCall::Send(_) | NodeCall::Reply(_)) => {
-                side == Side::After
-            }
+            (CallPoint::UnsyncedSend, NodeCall::Send(_) | NodeCall::Reply(_))
+            | (CallPoint::Print, NodeCall::Print) => side == Side::After,
             _ => false,
         }
     }
@@ -62,6 +63,7 @@ impl fmt::Display for CallPoint {
             CallPoint::Send(side) => (side, "send"),
             CallPoint::Reply(side) => (side, "reply"),
             CallPoint::UnsyncedSend => (Side::After, "unsynced-send"),
+            CallPoint::Print => (Side::After, "print"),
         };
         write!(f, "{}-{call}", side.name())
     }

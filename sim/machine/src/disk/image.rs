@@ -62,7 +62,13 @@ impl DiskState {
                 contents,
             }
         };
-        tree.paths().into_iter().map(copy).collect()
+        let is_filled =
+            |(_, node): &(String, Node)| !matches!(self.origins.get(node), Some(Some(_)));
+        tree.paths()
+            .into_iter()
+            .filter(is_filled)
+            .map(copy)
+            .collect()
     }
 
     fn contents(&self, inode: u64, view: FileView) -> FileContents {

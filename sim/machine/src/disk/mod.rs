@@ -24,6 +24,7 @@ mod injected_errors;
 mod inode;
 mod loss_report;
 mod names;
+mod placeholders;
 mod posix;
 mod sync_errors;
 mod tree;
@@ -181,6 +182,8 @@ pub(crate) struct DiskState {
     access_times: BTreeMap<Node, WallTime>,
     /// The targets of the files that are symbolic links.
     link_targets: BTreeMap<Node, String>,
+    /// The origin of each placeholder, or `None` once it has been filled.
+    origins: BTreeMap<Node, Option<String>>,
     blocking: VecDeque<Blocking>,
     next_inode: u64,
     free_at: SimTime,
@@ -225,6 +228,7 @@ impl DiskState {
             change_times: BTreeMap::new(),
             access_times: BTreeMap::new(),
             link_targets: BTreeMap::new(),
+            origins: BTreeMap::new(),
             blocking: VecDeque::new(),
             next_inode: 1,
             free_at: SimTime(0),
@@ -510,6 +514,11 @@ impl DiskState {
         self.link_targets.remove(&Node::File(id));
     }
 
+    /// Makes all creations, renames and removals durable.
+    pub(crate) fn commit_names(&mut self) {
+        self.names.commit_journal(self.names.changes);
+    }
+
     /// Decides how many of the pending changes to names survive a power loss.
     fn draw_surviving_names(&mut self, mode: PowerLoss) -> usize {
         let drawn = self.rng.below(self.names.pending() as u64 + 1) as usize;
@@ -591,6 +600,7 @@ impl DiskState {
         self.access_times.clear();
         self.dirty.clear();
         self.link_targets.clear();
+        self.origins.clear();
         self.wiped = true;
     }
 }

@@ -89,6 +89,16 @@ impl Names {
         Ok(())
     }
 
+    /// Adds an entry for a new file, or for a new directory if `inode` is `None`, as if it had always
+    /// existed. No other change becomes durable.
+    pub(super) fn preinstall(&mut self, entry: &Entry, inode: Option<u64>) -> Node {
+        self.last_dir += u64::from(inode.is_none());
+        let node = inode.map_or(Node::Dir(self.last_dir), Node::File);
+        self.current.insert(entry, node);
+        self.durable.insert(entry, node);
+        node
+    }
+
     /// Creates one directory, like `mkdir`.
     pub(super) fn create_dir(&mut self, path: &str) -> io::Result<()> {
         self.last_dir += 1;

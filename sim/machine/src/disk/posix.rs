@@ -76,7 +76,10 @@ impl DiskState {
 }
 
 impl SimDisk {
-    fn with_state<T>(&self, act: impl FnOnce(&mut DiskState) -> io::Result<T>) -> io::Result<T> {
+    pub(super) fn with_state<T>(
+        &self,
+        act: impl FnOnce(&mut DiskState) -> io::Result<T>,
+    ) -> io::Result<T> {
         on_disk(&self.process, |_, state, host| {
             act(state.hosts[host].volume(self.volume))
         })

@@ -29,7 +29,7 @@ const LINES_MAX: usize = 20;
 pub(crate) struct Invocation {
     /// The name of the command in logs.
     label: String,
-    program: Program,
+    pub(crate) program: Program,
     repeats: bool,
     timeout: Duration,
 }

@@ -38,6 +38,7 @@ mod sanitizer;
 mod startup;
 mod template;
 mod test_output;
+mod test_program;
 #[cfg(test)]
 mod tests;
 

@@ -10,6 +10,7 @@ use crate::{
     programs::RolePrograms,
     startup,
     template::Values,
+    test_program::{TestRun, with_output_variable},
 };
 use squall_env::{Env, Net};
 use squall_history::{Incident, IncidentKind, Observation, Role};
@@ -229,6 +230,24 @@ impl Launcher {
                 return abandon_boot(prepared, lifecycle).await;
             }
             progress.set_starting(kind);
+        }
+        if let Some(test) = &self.document.test {
+            let checks = self.document.commands().map(|(spec, it)| {
+                let check = invoke(spec.to_string(), it);
+                (spec, check.map(with_output_variable))
+            });
+            let run = TestRun {
+                node: &node,
+                kind,
+                monitor: &progress.monitor,
+                timeout: test.timeout,
+                has_checks: !self.document.checks.0.is_empty(),
+            };
+            progress.set_ready();
+            let needs_checks = run.run(program, progress.options()).await;
+            accept_commands(&node, checks.collect(), run.check_runner());
+            lifecycle.end_test(needs_checks);
+            return std::future::pending().await;
         }
         let mut options = progress.options();
         if self.document.setup.is_some() || self.document.commands().next().is_some() {

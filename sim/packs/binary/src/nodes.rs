@@ -42,6 +42,9 @@ impl BinaryNodes {
         let kinds = file.document.kinds();
         let programs = node_programs(&file, &kinds, overrides);
         let mut events = vec![events::NODE_READY];
+        if file.document.test.is_some() {
+            events.extend([squall_run::TEST_PASSED, squall_run::TEST_EMPTY]);
+        }
         if kinds.iter().any(|kind| kind.upgrade.is_some()) {
             events.push(events::NODE_UPGRADED);
         }
@@ -230,6 +233,7 @@ fn limits(
     });
     limits.roles = roles.collect();
     limits.allows_no_workload = !document.has_protocol();
+    limits.test_stall = document.test.as_ref().map(|test| test.max_stall);
     limits.params = document.allowed_params();
     limits.commands = document.commands().map(|(spec, _)| spec).collect();
     limits.setup_wait = document

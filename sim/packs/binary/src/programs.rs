@@ -4,7 +4,7 @@ use crate::{
     executable,
     file::{
         CpuModelName, Document, HostPath, Map, MountPoint, NodeKind, SYSTEM_DIR, SystemFile,
-        Topology, with_params,
+        TestProgram, Topology, with_params,
     },
     interpreter,
     template::{Template, Values},
@@ -13,7 +13,7 @@ use sha2::{Digest, Sha256};
 use squall_history::{Dependency, DependencyKind};
 use squall_machine::{DiskGuarantees, Process};
 use squall_scenario::{Params, yaml::suggest};
-use squall_supervisor::{CpuModel, Program, host};
+use squall_supervisor::{CpuModel, Program, Project, host};
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
@@ -97,6 +97,12 @@ impl Launch {
     fn place_on(&mut self, file: &SystemFile, kind: &NodeKind) -> Result<(), String> {
         self.mount(file, &kind.mounts)?;
         let program = &mut self.program;
+        program.project = file
+            .document
+            .test
+            .as_ref()
+            .map(|test| project(file, test))
+            .transpose()?;
         program.cpus = kind.cpus;
         program.cpu = match kind.cpu_model {
             CpuModelName::Portable => CpuModel::Portable,
@@ -194,6 +200,25 @@ impl Launch {
         };
         all.into_iter().map(typed).collect()
     }
+}
+
+/// Finds the directory of a test program. An error names the problem.
+fn project(file: &SystemFile, test: &TestProgram) -> Result<Project, String> {
+    let (mut project, root) = (Project::default(), file.dir.join(&test.project.0));
+    project
+        .workdir
+        .extend(test.workdir.iter().map(|it| it.0.as_str()));
+    project
+        .excluded
+        .extend(test.exclude.0.iter().map(|it| it.0.clone()));
+    let workdir = root.join(&project.workdir).join(".");
+    project.root = host::canonicalize(&workdir)
+        .and_then(|_| host::canonicalize(&root))
+        .map_err(|error| {
+            let (name, path) = (&file.document.name.0, workdir.display());
+            format!("the test of the system file `{name}` cannot run in {path}: {error}")
+        })?;
+    Ok(project)
 }
 
 /// Finds a client program. An error names the problem.

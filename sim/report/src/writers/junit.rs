@@ -150,7 +150,19 @@ fn problem_case(suite: &str, problem: &Problem) -> TestCase {
 /// Writes a sweep as JUnit XML. The XML contains a failure or an error if and only if the sweep did
 /// not pass.
 fn sweep(sweep: &Sweep) -> String {
+    combined_junit(std::slice::from_ref(sweep))
+}
+
+/// Formats several sweeps as one JUnit report.
+pub fn combined_junit(sweeps: &[Sweep]) -> String {
     let mut report = Report::new("squall");
+    sweeps
+        .iter()
+        .for_each(|sweep| add_suites(&mut report, sweep));
+    text(&report)
+}
+
+fn add_suites(report: &mut Report, sweep: &Sweep) {
     let (problems, lists_passes) = (sweep.problems(), sweep.runs() <= LISTED_RUNS_MAX);
     let mut failures_left = LISTED_FAILURES_MAX;
     // A merged shard can have records of a scenario that was not selected.
@@ -243,7 +255,6 @@ fn sweep(sweep: &Sweep) -> String {
         suite.add_test_cases(general);
         report.add_test_suite(suite);
     }
-    text(&report)
 }
 
 /// Writes the result of checking a history file as JUnit XML, with a suite for the file and a case

@@ -23,6 +23,8 @@ arguments! {
     pub(crate) struct LoseUnsynced => PlannedLoseUnsynced, "a disk fault" {
         /// the nodes that lose power
         target: NodeTarget,
+/// whether creations, renames and removals survive, so that only the data of files is lost
+keep_names: bool = false,
         /// the delay before the nodes restart. If omitted, they stay down until the heal
         restart_after: Option<Span>,
     }
@@ -118,6 +120,7 @@ impl Kind for LoseUnsynced {
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         LoseUnsynced {
             target: NodeTarget(rng.pick(&POWER_LOSS_TARGETS).clone()),
+            keep_names: false,
             restart_after: RESTART_AFTER,
         }
     }
@@ -229,6 +232,10 @@ fn damage(node: NodeId, restart_after: Option<Duration>, damage: Damage) -> Vec<
 }
 
 impl PlannedEffects for PlannedLoseUnsynced {
+    fn keeps_names(&self) -> bool {
+        self.keep_names
+    }
+
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
         let lost = |node| {
             vec![Effect::Kill {

@@ -147,6 +147,11 @@ pub trait PlannedAction: Debug + Send + Sync {
         self.target().map_or(vec![], |target| target.resolve(view))
     }
 
+    /// Returns whether the names on the target's disk become durable just before the effects.
+    fn keeps_names(&self) -> bool {
+        false
+    }
+
     /// Returns the policy by which the fault stalls the threads of its target, if it does.
     fn preemption(&self) -> Option<Preemption> {
         None

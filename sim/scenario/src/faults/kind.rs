@@ -125,6 +125,11 @@ pub(crate) trait PlannedEffects {
         0
     }
 
+    /// Returns whether the names on the target's disk become durable just before the effects.
+    fn keeps_names(&self) -> bool {
+        false
+    }
+
     /// Returns the policy by which the fault stalls the threads of its target, if it does.
     fn preemption(&self) -> Option<Preemption> {
         None
@@ -312,6 +317,10 @@ impl<K: Kind> PlannedAction for Planned<K> {
 
     fn preemption(&self) -> Option<Preemption> {
         self.0.preemption()
+    }
+
+    fn keeps_names(&self) -> bool {
+        self.0.keeps_names()
     }
 
     fn destroys(&self) -> bool {

@@ -184,6 +184,14 @@ impl Scenario {
         self.system_file.as_deref()
     }
 
+    /// Returns whether the system file's program is a test that runs to completion.
+    pub fn runs_test(&self) -> bool {
+        self.profile
+            .binary
+            .as_ref()
+            .is_some_and(|it| it.test_stall.is_some())
+    }
+
     /// Returns the number of CPUs of each node, if the scenario overrides the system file's.
     pub fn cpus(&self) -> Option<u32> {
         self.cpus

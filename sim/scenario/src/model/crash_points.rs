@@ -9,7 +9,7 @@ arguments! {
     /// The `crash_points` section.
     pub(crate) struct CrashPoints, "`crash_points`" {
         /// the number of surviving disk states to try at each point. One node has up to 4, and a
-        /// cluster up to 8. If omitted, up to 4 are tried
+        /// cluster or a test program up to 8. If omitted, up to 4 are tried
         states: Option<Number<1, 8>>,
     }
 }

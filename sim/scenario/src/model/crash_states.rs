@@ -23,6 +23,22 @@ const STATES: [(&str, &str, bool); 4] = [
     ("kill", "power_loss: true,", true),
 ];
 
+/// The states of a test program. Each crash of such a program makes its own random choices.
+const TEST_STATES: [(&str, &str, bool); 8] = {
+    let [killed, lost, torn, random] = STATES;
+    let without_data = ("disk-lose-unsynced", "keep_names: true,", true);
+    [
+        lost,
+        without_data,
+        killed,
+        torn,
+        random,
+        random,
+        random,
+        random,
+    ]
+};
+
 impl Scenario {
     /// Returns whether the system supports this kind of fault, and the kinds that it includes.
     pub(crate) fn can_inject(&self, kind: &str) -> bool {
@@ -35,7 +51,12 @@ impl Scenario {
     pub(crate) fn crash_states(&self) -> Vec<CrashState> {
         let mirrored = STATES.map(|(kind, arguments, hits_all)| (kind, arguments, !hits_all));
         let mirrored = mirrored.into_iter().filter(|_| self.cluster.smallest() > 1);
-        let all = STATES.into_iter().chain(mirrored);
+        let own: &[_] = if self.runs_test() {
+            &TEST_STATES
+        } else {
+            &STATES
+        };
+        let all = own.iter().copied().chain(mirrored);
         all.filter(|(kind, ..)| self.can_inject(kind))
             .map(|(kind, arguments, hits_all)| CrashState {
                 kind,

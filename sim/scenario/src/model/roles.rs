@@ -45,6 +45,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, binary: &BinarySystem,
     if let Some(size) = sizes.find(|size| !binary.accepts_size(**size)) {
         let (name, needed) = (&binary.name, binary.smallest_size());
         let (bound, help) = match binary.has_fixed_size() {
+            true if binary.roles.is_empty() => ("", "remove it: a test runs on one node"),
             true => (
                 "",
                 "remove `cluster.nodes`, or omit the `count` of one role",

@@ -72,6 +72,9 @@ pub struct Observed {
     /// The end of each successful operation.
     pub(super) successes: Vec<Duration>,
     pub(super) changes: Vec<Change>,
+    /// For each output of a test program, the number of file calls that began before it.
+    #[serde(default)]
+    pub prints: Vec<usize>,
     pub(super) end: Duration,
     /// The first checker whose verdict is not `valid`, if the run was checked.
     pub failed_checker: Option<String>,

@@ -54,6 +54,9 @@ pub struct BinarySystem {
     pub param_overrides: Params,
     /// Whether a scenario may have no workload.
     pub allows_no_workload: bool,
+    /// If the program is a test that runs to completion on one node, the longest stall that a swarm
+    /// draws for it.
+    pub test_stall: Option<Duration>,
 }
 
 impl BinarySystem {
@@ -80,6 +83,7 @@ impl BinarySystem {
             params: AllowedParams::default(),
             param_overrides: Params::new(),
             allows_no_workload: false,
+            test_stall: None,
         }
     }
 
@@ -99,12 +103,14 @@ impl BinarySystem {
 
     /// Returns the size of the smallest cluster that has a node of every role.
     pub(crate) fn smallest_size(&self) -> u32 {
-        self.roles.iter().map(|role| role.count.unwrap_or(1)).sum()
+        let of_roles: u32 = self.roles.iter().map(|role| role.count.unwrap_or(1)).sum();
+        of_roles.max(self.test_stall.is_some().into())
     }
 
     /// Returns whether the roles determine the size of the cluster.
     pub(crate) fn has_fixed_size(&self) -> bool {
-        !self.roles.is_empty() && self.roles.iter().all(|role| role.count.is_some())
+        self.test_stall.is_some()
+            || (!self.roles.is_empty() && self.roles.iter().all(|role| role.count.is_some()))
     }
 
     /// Returns whether the roles fit a cluster of `size` nodes.

@@ -198,6 +198,9 @@ impl Scheduler {
             {
                 break;
             }
+            if self.kernel.commands.is_program_a_test {
+                self.kernel.update_breakpoints()?;
+            }
         }
         Ok(())
     }

@@ -26,5 +26,7 @@ pub(crate) mod schema;
 pub(crate) mod score;
 pub(crate) mod shrink;
 pub(crate) mod sweep;
+#[cfg(feature = "binary")]
+pub(crate) mod test;
 pub(crate) mod tune;
 pub(crate) mod verify;

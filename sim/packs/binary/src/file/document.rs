@@ -11,6 +11,7 @@ use super::{
     ports::Ports,
     protocols::{Extension, ProtocolName},
     sections::{CpuModelName, Disk, FaultName, Peers, Restart, Roles, Upgrade},
+    test_program::{TestProgram, reject_server_keys},
     values::{Date, EventName, HostPath, List, Map, MountPoint, Name, Pattern, Text, VariableName},
     workloads::WorkloadOptions,
 };
@@ -44,7 +45,9 @@ arguments! {
         /// the files that a node finds in `/data` at its first boot, by path. A path that ends
         /// with `/` is an empty directory
         files: Map<DataPath, DataFile>,
-        /// the allowed values of each `{param.NAME}`, with the default first
+        /// makes the program a test, which runs once on one node and must exit with 0
+test: Option<TestProgram>,
+/// the allowed values of each `{param.NAME}`, with the default first
         params: Map<ParamName, Choices>,
         /// the command that each node runs before it starts with a new or wiped disk
         prepare: Option<Command>,
@@ -145,6 +148,9 @@ fn check(document: &Document, check: &mut Check<'_>) {
     check_sections(document.protocol, check);
     check_event_names(document, check);
     check_workload_options(document, check);
+    if document.test.is_some() {
+        reject_server_keys(check);
+    }
     let mut error = |key, message: String, help: &str| {
         check.error(key, message).help = Some(help.to_string());
     };
@@ -342,6 +348,9 @@ impl Document {
         let mut document = self.clone();
         (document.about, document.install) = (None, None);
         document.ports.remove_defaults();
+        if let Some(test) = &mut document.test {
+            test.project.0.clear();
+        }
         let roles = document.nodes.0.iter_mut();
         let roles = roles.map(|(_, role)| (&mut role.binary, &mut role.upgrade, &mut role.mounts));
         let top = (

@@ -11,6 +11,7 @@ mod params;
 mod ports;
 mod protocols;
 mod sections;
+mod test_program;
 mod topology;
 mod validate;
 mod values;
@@ -23,6 +24,7 @@ pub(crate) use http::{Escape, Extractor, Fields, Http, Meaning, RequestTemplate}
 pub(crate) use nodes::NodeKind;
 pub(crate) use params::with_params;
 pub(crate) use sections::{CpuModelName, Restart};
+pub(crate) use test_program::TestProgram;
 pub(crate) use topology::{Boot, NodeInfo, SYSTEM_DIR, Topology};
 pub(crate) use values::{HostPath, Map, MountPoint, Pattern};
 

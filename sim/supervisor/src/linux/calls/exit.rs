@@ -25,7 +25,7 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     let command = k.own_process().command;
     let function = k.examine_exit(exit);
     let ends_program = k.processes_of(None) == [pid]
-        || (is_main && k.commands.is_program_a_command)
+        || (is_main && (k.commands.is_program_a_command || k.commands.is_program_a_test))
         || (is_main && exit != Exit::Code(0) && !k.is_stopping);
     k.end_messages(exit, ends_program);
     let end = ProcessEnd {

@@ -66,6 +66,7 @@ enum Step {
 /// Looks up an absolute path whose ancestors are not symbolic links, other than the host's.
 fn step(k: &mut Kernel, path: &str, last: Last) -> Step {
     let location = k.fs.locate(path);
+    k.fs.import(&location);
     let target = match (&location, proc_files::find(k, path), last) {
         (Location::Writable(volume, path), _, Last::Followed) => {
             k.fs.volume(*volume).link_target(path)
@@ -291,7 +292,10 @@ pub(super) fn open_dir(k: &mut Kernel, location: &Location) -> Result<Directory,
 /// Returns `.`, `..` and then the entries of the directory `fd`.
 pub(super) fn list(k: &mut Kernel, fd: i32) -> Result<Vec<DirEntry>, Errno> {
     let mut names = vec![".".to_string(), "..".to_string()];
-    match resolve(k, fd, ".", Last::Followed)? {
+    let dir = resolve(k, fd, ".", Last::Followed)?;
+    // Resolving the names would read each of the project's files.
+    let is_copy = k.fs.has_project() && matches!(dir, Location::Writable(Volume::Disk, _));
+    match dir.clone() {
         Location::Writable(volume, path) => {
             names.extend(
                 k.fs.volume(volume)
@@ -312,7 +316,10 @@ pub(super) fn list(k: &mut Kernel, fd: i32) -> Result<Vec<DirEntry>, Errno> {
         },
     }
     let entry = |name: String| {
-        let location = resolve(k, fd, &name, Last::Kept).ok()?;
+        let location = match is_copy && name != ".." {
+            true => k.fs.locate(&format!("{}/{name}", dir.path())),
+            false => resolve(k, fd, &name, Last::Kept).ok()?,
+        };
         let status = status_of(k, &location).ok()?;
         Some(DirEntry { name, status })
     };

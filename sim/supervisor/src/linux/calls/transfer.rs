@@ -325,6 +325,7 @@ fn chunk_len(k: &mut Kernel, fd: i32, len: usize) -> Result<usize, Errno> {
 /// Writes as many of `bytes` as fit to a stream, or one datagram, and returns their number.
 fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize> {
     k.announce_send(request.fd, request.to.as_ref(), bytes.len())?;
+    k.announce_print(request.fd, bytes)?;
     let message = Outgoing {
         bytes,
         to: request.to.as_ref(),

@@ -9,6 +9,7 @@ mod mappings;
 mod namespace;
 mod outside;
 mod sdk_paths;
+mod project;
 
 pub(crate) use locks::{Lock, LockOwner, Locks};
 pub(crate) use mappings::Mappings;

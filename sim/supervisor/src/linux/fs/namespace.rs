@@ -7,7 +7,7 @@ use super::{
 use crate::{
     layout::below,
     linux::objects::{NamedPipes, Notifier, Status, absolute_path, errno_of},
-    program::DATA_DIR,
+    program::{DATA_DIR, Project},
 };
 use futures_util::FutureExt;
 use nix::errno::Errno;
@@ -49,7 +49,10 @@ pub(crate) struct FileSystem {
     memory: SimDisk,
     pub(crate) outside: Outside,
     /// The mount points below the directories in memory.
-    nested_mounts: Vec<String>,
+    pub(super) nested_mounts: Vec<String>,
+    pub(super) project: Option<Project>,
+    /// The further places of directories on the disk, each with its path there.
+    pub(super) aliases: Vec<(String, String)>,
     pub(crate) named_pipes: NamedPipes,
     pub(crate) notifier: Notifier,
 }
@@ -62,6 +65,8 @@ impl FileSystem {
             memory: disk.volume(Volume::Memory),
             disk,
             nested_mounts: mounts.cloned().collect(),
+            project: None,
+            aliases: Vec::new(),
             outside,
             named_pipes: NamedPipes::default(),
             notifier: Notifier::default(),
@@ -92,6 +97,15 @@ impl FileSystem {
     /// Returns the location of a normalized, absolute path. No link is followed.
     pub(crate) fn locate(&self, path: &str) -> Location {
         let contains = |dir: &str| below(path, dir).is_some();
+        for (at, dir) in &self.aliases {
+            let covers = |mount: &String| mount.len() > at.len() && contains(mount);
+            if let Some(rest) = below(path, at)
+                && !self.nested_mounts.iter().any(covers)
+            {
+                let path = format!("{dir}/{rest}");
+                return Location::Writable(Volume::Disk, path.trim_matches('/').to_string());
+            }
+        }
         let is_in_memory = MEMORY_DIRS.into_iter().any(contains)
             && !self.nested_mounts.iter().any(|at| contains(at));
         match below(path, DATA_DIR) {

@@ -26,6 +26,8 @@ pub(crate) struct Commands {
     pub(crate) requests: Option<UnboundedReceiver<CommandRequest>>,
     /// True if the program ends with its first process.
     pub(crate) is_program_a_command: bool,
+    /// The value of `RunOptions::is_test`.
+    pub(crate) is_program_a_test: bool,
     pub(super) running: BTreeMap<u32, Command>,
     /// The command that has exchanged its files and its output for those of the program.
     current: Option<u32>,

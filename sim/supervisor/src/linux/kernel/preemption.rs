@@ -22,7 +22,11 @@ impl Preemption {
             fault: None,
             number: 0,
             end: 0,
-            sampler: Sampler { rng, repaid_at: 0 },
+            sampler: Sampler {
+                rng,
+                repaid_at: 0,
+                short_run: None,
+            },
         }
     }
 

@@ -4,6 +4,8 @@
 //! whenever as much time has passed as all stalls have taken. A site in a hot loop
 //! therefore gets no more stalls, and costs no more, than any other.
 
+pub(super) mod short_run;
+
 use crate::linux::tracee::{Breakpoints, Location};
 use squall_effect::Span;
 use squall_history::SeededStream;
@@ -68,6 +70,7 @@ pub(crate) struct Sites {
     has_own: bool,
     /// The sites that wait to be armed, by [`Tier`].
     disarmed: [Vec<SiteId>; 3],
+    visits: short_run::Visits,
 }
 
 impl Sites {
@@ -84,6 +87,7 @@ impl Sites {
 
     /// Disarms a site for the rest of the fault.
     pub(super) fn retire(&mut self, site: SiteId) {
+        self.visits.forget(site);
         self.reached.insert(site, None);
         self.disarmed
             .iter_mut()
@@ -96,11 +100,17 @@ pub(super) struct Sampler {
     pub(super) rng: SeededStream,
     /// The time by which the program will have made up for its stalls.
     pub(super) repaid_at: u64,
+    /// The state of the choices for a test program, from its first arrival on.
+    pub(super) short_run: Option<short_run::ShortRun>,
 }
 
 impl Sampler {
     /// Returns a site to arm, if one is due.
     pub(super) fn next_to_arm(&mut self, sites: &mut Sites, now: u64) -> Option<SiteId> {
+        if let Some(site) = sites.visits.next_due(now) {
+            sites.reached.insert(site, Some(now));
+            return Some(site);
+        }
         if self.repaid_at > now || sites.disarmed.iter().all(Vec::is_empty) {
             return None;
         }

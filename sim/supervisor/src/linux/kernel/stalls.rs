@@ -2,7 +2,7 @@
 
 use super::{
     clock::Deadline,
-    sampling::{SiteId, Sites},
+    sampling::{Sampler, SiteId, Sites},
     state::Kernel,
     thread::Wait,
 };
@@ -183,15 +183,24 @@ impl Kernel {
 
     pub(super) fn arrive(&mut self, site: SiteId, location: Location) {
         let (preemption, now) = (&mut self.preemption, self.clock.now());
+        let is_test = self.commands.is_program_a_test;
+        let choose = if is_test {
+            Sampler::arrive_in_test
+        } else {
+            Sampler::arrive
+        };
         let process = self.processes.get_mut(&self.pid).expect(ALIVE);
         if let (Some((fault, _)), Some(sites)) = (&preemption.fault, &mut process.sites)
             && now < preemption.end
-            && let Some(drawn) =
-                preemption
-                    .sampler
-                    .arrive(sites, (site, &location), fault.policy.stall, now)
+            && let Some(drawn) = choose(
+                &mut preemption.sampler,
+                sites,
+                (site, &location),
+                fault.policy.stall,
+                now,
+            )
         {
-            let least = if location.is_go && self.cpus == 1 {
+            let least = if location.is_go && self.cpus == 1 && !is_test {
                 GO_TIME_SLICE
             } else {
                 0

@@ -133,7 +133,12 @@ impl Kernel {
         let mut entropy = streams.entropy(&process);
         let random = random_bytes(&mut entropy, 16).as_chunks().0[0];
         let (tracee, main, executable) = launch(program, &mut outside, random)?;
-        let data_dir = Directory::Writable(Arc::new(disk.open_dir("").map_err(failed)?));
+        let mut fs = FileSystem::new(disk.clone(), outside).map_err(failed)?;
+        if let Some(project) = &program.project {
+            fs.attach(project).map_err(failed)?;
+        }
+        let workdir = program.project.as_ref().map_or("", |it| &it.workdir);
+        let data_dir = Directory::Writable(Arc::new(disk.open_dir(workdir).map_err(failed)?));
         let settings = Settings::first(&executable, program.cpus);
         let first = UserProcess::first(tracee, executable, data_dir);
         let mut kernel = Kernel {
@@ -154,7 +159,7 @@ impl Kernel {
             streams,
             signal_board: SignalBoard::new(Edges::new(&wakeups)),
             files: FileTable::default(),
-            fs: FileSystem::new(disk, outside).map_err(failed)?,
+            fs,
             locks: Locks::default(),
             segments: Segments::default(),
             mappings: Arc::default(),

@@ -12,6 +12,7 @@ use crate::linux::{
     fs::Location,
     objects::{Address, DataFile, Object},
 };
+use crate::program::OutputStream;
 use squall_history::calls::{FileCall, NodeCall, Side};
 use squall_machine::Volume;
 
@@ -71,6 +72,19 @@ impl Kernel {
                 .stream()
                 .is_none_or(|it| len > 0 && it.can_send());
             k.process.send_call(to.ip()).filter(|_| sends)
+        })
+    }
+
+    /// Announces a write of `bytes` to `fd`, if that ends a line of a test's standard output.
+    pub(crate) fn announce_print(&mut self, fd: i32, bytes: &[u8]) -> Reply<()> {
+        self.announce(|k| {
+            let prints = k.commands.is_program_a_test
+                && matches!(
+                    k.file(fd).ok()?.object,
+                    Object::Output(OutputStream::Stdout)
+                )
+                && bytes.contains(&b'\n');
+            prints.then_some(NodeCall::Print)
         })
     }
 

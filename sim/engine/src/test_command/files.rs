@@ -1,0 +1,297 @@
+//! Writes the system file and the scenarios of a test command.
+
+use super::{
+    options::TestCommand,
+    toolchain::{self, Program},
+};
+use crate::{Error, sweep::seed_from_text};
+use serde_json::{Map, Value, json};
+use squall_scenario::format_duration;
+use std::{
+    fs,
+    path::{Path, PathBuf},
+};
+
+pub(super) const UNDISTURBED: &str = "undisturbed";
+pub(super) const SCHEDULES: &str = "schedules";
+pub(super) const CRASHES: &str = "crashes";
+
+const DEFAULT_ENV: [(&str, &str); 3] = [
+    ("PATH", "/usr/local/bin:/usr/bin:/bin"),
+    ("PYTHONDONTWRITEBYTECODE", "1"),
+    ("TMPDIR", "/tmp"),
+];
+
+/// The files that describe one program of a [`TestCommand`].
+#[derive(Clone, Debug)]
+pub struct TestFiles {
+    pub(super) command: TestCommand,
+    pub(super) label: String,
+    name: String,
+    dir: PathBuf,
+}
+
+impl TestCommand {
+    /// Builds the command's programs if it is `go test` or `cargo test`, and writes the files of each
+    /// below `reports`.
+    pub fn write_files(&self, reports: &Path) -> Result<Vec<TestFiles>, Error> {
+        let current = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
+        let scratch = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;
+        let mut all: Vec<TestFiles> = Vec::new();
+        for program in toolchain::programs(&self.words, &current, scratch.path())? {
+            let mut name = self.system_name(&program);
+            // A crate's library and its binary have the same name.
+            let twins = all.iter().filter(|it| it.name.starts_with(&name)).count();
+            name.extend((twins > 0).then(|| format!("-{}", twins + 1)));
+            let files = TestFiles {
+                command: self.clone(),
+                label: program.label().to_string(),
+                dir: reports.join("tests").join(&name),
+                name,
+            };
+            files.write(&program, reports)?;
+            all.push(files);
+        }
+        Ok(all)
+    }
+
+    /// Returns a name that is the same in every checkout and build, so that regressions keep applying.
+    /// Other settings give another name, so that earlier runs keep their system file.
+    fn system_name(&self, program: &Program) -> String {
+        let workdir = relative(&program.dir, project_root(&program.dir));
+        let times = [self.timeout, self.max_stall].map(format_duration);
+        let binary = self.words[0]
+            .rsplit_once('/')
+            .map(|it| it.0)
+            .filter(|it| !it.starts_with('/'));
+        let key = json!([
+            binary,
+            self.words[1..],
+            workdir,
+            self.check,
+            self.prepare,
+            self.env,
+            self.is_like_ext4,
+            times
+        ]);
+        let label = program
+            .label()
+            .replace(|c: char| !c.is_ascii_alphanumeric(), "-");
+        format!(
+            "{:.32}-{:06x}",
+            label.trim_start_matches('-'),
+            seed_from_text(&key.to_string()) >> 16
+        )
+        .trim_start_matches('-')
+        .to_string()
+    }
+}
+
+/// Returns the repository or the module that contains `dir`, or else `dir` itself.
+fn project_root(dir: &Path) -> &Path {
+    let is_module = |it: &&Path| {
+        ["go.mod", "Cargo.toml", "pyproject.toml"]
+            .iter()
+            .any(|name| it.join(name).exists())
+    };
+    let repository = dir.ancestors().find(|it| it.join(".git").exists());
+    repository
+        .or_else(|| dir.ancestors().filter(is_module).last())
+        .unwrap_or(dir)
+}
+
+/// Returns the part of `path` below `root`, if there is one.
+fn relative(path: &Path, root: &Path) -> Option<String> {
+    let path = std::path::absolute(path).ok()?;
+    let real = path.parent()?.canonicalize().ok()?.join(path.file_name()?);
+    Some(real.strip_prefix(root).ok()?.to_str()?.to_string()).filter(|it| !it.is_empty())
+}
+
+fn absolute_text(path: &Path) -> Result<String, Error> {
+    let absolute = std::path::absolute(path)
+        .map_err(Error::io(path))?
+        .into_os_string();
+    absolute
+        .into_string()
+        .map_err(|_| Error::invalid_file(path, "this path must be UTF-8; rename it"))
+}
+
+/// Escapes text in which a system file would replace placeholders.
+fn literal(text: &str) -> String {
+    text.replace('{', "{{").replace('}', "}}")
+}
+
+/// Returns a program's name as a system file in any directory must give it.
+fn locate(binary: &str, dir: &Path) -> Result<String, Error> {
+    let problem = match (
+        which::which_in(binary, std::env::var_os("PATH"), dir),
+        binary.contains('/'),
+    ) {
+        (Ok(_), true) => return absolute_text(&dir.join(binary)),
+        (Ok(_), false) => return Ok(binary.to_string()),
+        (Err(_), true) => "it is not an executable file",
+        (Err(_), false) => {
+            "it is not in PATH. For a file in this directory, put `./` before its name"
+        }
+    };
+    Err(Error::Usage(format!(
+        "cannot run `{}`: {problem}",
+        binary.escape_debug()
+    )))
+}
+
+/// Returns the words that run a shell command. A simple one needs no shell, and so finds its program
+/// even in a home directory or a virtual environment.
+fn shell_words(text: &str, dir: &Path) -> Vec<String> {
+    let is_simple = text
+        .chars()
+        .all(|c| c.is_alphanumeric() || " _-./=:,+".contains(c));
+    let mut words = text.split_whitespace();
+    match words
+        .next()
+        .filter(|_| is_simple)
+        .and_then(|it| locate(it, dir).ok())
+    {
+        Some(program) => [program]
+            .into_iter()
+            .chain(words.map(String::from))
+            .collect(),
+        None => vec!["/bin/sh".to_string(), "-c".to_string(), literal(text)],
+    }
+}
+
+/// Formats a mapping as YAML, which allows fewer characters in its strings than JSON does.
+fn to_yaml(document: &Value) -> String {
+    let entries = document
+        .as_object()
+        .into_iter()
+        .flatten()
+        .filter(|it| !it.1.is_null());
+    let text = String::from_iter(entries.map(|(key, value)| format!("{key}: {value}\n")));
+    let escape = |c: char| match c {
+        '\x7f'..='\u{ffff}' if !c.is_alphanumeric() => format!("\\u{:04x}", u32::from(c)),
+        _ => c.to_string(),
+    };
+    text.chars().map(escape).collect()
+}
+
+impl TestFiles {
+    /// Returns the name of the program, with control characters escaped.
+    pub fn label(&self) -> String {
+        squall_report::escape_line(&self.label)
+    }
+
+    /// Returns the path of the system file.
+    pub fn system_file(&self) -> PathBuf {
+        self.path("system")
+    }
+
+    pub(super) fn path(&self, part: &str) -> PathBuf {
+        self.dir.join(format!("{part}.yaml"))
+    }
+
+    pub(super) fn scenario_name(&self, part: &str) -> String {
+        format!("{}-{part}", self.name)
+    }
+
+    fn write(&self, program: &Program, reports: &Path) -> Result<(), Error> {
+        let binary = match program.copy {
+            Some(_) => format!("./{}", self.label),
+            None => locate(&program.binary, &program.dir)?,
+        };
+        fs::create_dir_all(&self.dir).map_err(Error::io(&self.dir))?;
+        if let Some(copy) = &program.copy {
+            self.replace(&self.dir.join(&self.label), |draft| {
+                fs::copy(copy, draft).map(drop)
+            })?;
+        }
+        self.write_yaml("system", &to_yaml(&self.system(program, &binary, reports)?))?;
+        let crashes = self.command.check.iter().map(|_| {
+            (
+                CRASHES,
+                format!("crash_points: {{ states: {} }}\n", self.command.states),
+            )
+        });
+        let always = [
+            (UNDISTURBED, String::new()),
+            (
+                SCHEDULES,
+                "swarm: { kinds: [preempt], pick: 1 }\n".to_string(),
+            ),
+        ];
+        for (part, keys) in always.into_iter().chain(crashes) {
+            // `prepare` has a time limit of its own.
+            let (name, duration) = (
+                self.scenario_name(part),
+                format_duration(self.command.timeout * 2),
+            );
+            self.write_yaml(
+                part,
+                &format!("format: 1\nname: {name}\nduration: {duration}\n{keys}"),
+            )?;
+        }
+        Ok(())
+    }
+
+    fn write_yaml(&self, part: &str, text: &str) -> Result<(), Error> {
+        let text =
+            format!("# Written by `squall test`. Copy this file before you change it.\n{text}");
+        self.replace(&self.path(part), |draft| fs::write(draft, text))
+    }
+
+    /// Replaces a file atomically, because another process may be testing the same command.
+    fn replace(
+        &self,
+        path: &Path,
+        write: impl FnOnce(&Path) -> std::io::Result<()>,
+    ) -> Result<(), Error> {
+        let draft = self.dir.join(format!(".{}", std::process::id()));
+        write(&draft)
+            .and_then(|()| fs::rename(&draft, path))
+            .map_err(Error::io(path))
+    }
+
+    fn system(&self, program: &Program, binary: &str, reports: &Path) -> Result<Value, Error> {
+        let (command, root) = (&self.command, project_root(&program.dir));
+        let timeout = format_duration(command.timeout);
+        let run =
+            |text: &String| json!({ "run": shell_words(text, &program.dir), "timeout": timeout });
+        let given = program
+            .env
+            .iter()
+            .chain(&command.env)
+            .map(|(name, value)| (name.as_str(), value.as_str()));
+        let env = DEFAULT_ENV
+            .into_iter()
+            .chain(given)
+            .map(|(name, value)| (name.to_string(), literal(value).into()));
+        let outputs = ["runs", "tests", "latest"].map(|it| reports.join(it));
+        let excluded = outputs.iter().filter_map(|it| relative(it, root));
+        let mut mounts = Map::new();
+        for path in &command.mounts {
+            let real = absolute_text(&path.canonicalize().map_err(Error::io(path))?)?;
+            mounts.insert(real.clone(), real.into());
+        }
+        Ok(json!({
+            "format": 1,
+            "name": self.name,
+            "binary": binary,
+            "args": Vec::from_iter(program.args.iter().map(|it| literal(it))),
+            "env": Map::from_iter(env),
+            "mounts": mounts,
+            "cpus": 4,
+            "disk": { "atomic_sectors": command.is_like_ext4, "journaled_names": command.is_like_ext4 },
+            "test": {
+                "project": absolute_text(root)?,
+                "workdir": relative(&program.dir, root),
+                "exclude": Vec::from_iter(excluded),
+                "timeout": timeout,
+                "max_stall": format_duration(command.max_stall),
+            },
+            "prepare": command.prepare.as_ref().map(run),
+            "checks": command.check.as_ref().map(|it| json!({ "check": run(it) })),
+            // Tests crash their children on purpose, and report the result in their exit code.
+            "expected_failures": [{ "kind": "child-crash" }],
+        }))
+    }
+}

@@ -1,0 +1,229 @@
+//! Sweeps the scenarios of a test command, and decides what the runs have shown.
+
+use super::files::{CRASHES, SCHEDULES, TestFiles, UNDISTURBED};
+use crate::{
+    Error, Exit, Systems,
+    artifacts::SavedRun,
+    plural::plural,
+    sweep::{PreparedSweep, Selection, SweepEvent, SweepOptions, SweepOutcome},
+};
+use squall_judge::TEST_EMPTY;
+use squall_report::{FailureGroup, Sweep, escape_line};
+use std::sync::atomic::AtomicBool;
+
+/// The number of runs without faults, which tell a broken command from a flaky one.
+const UNDISTURBED_RUNS: u64 = 3;
+
+const NO_STALLS: &str = "no thread was stalled, probably because the command has only one. \
+    To test power losses, add --check";
+
+/// The result of testing one program.
+#[non_exhaustive]
+pub struct TestOutcome {
+    /// The exit code.
+    pub exit: Exit,
+    /// True if the result is inconclusive only because the program has no tests or no threads.
+    pub is_idle: bool,
+    /// The report for a terminal. Its last line states the result.
+    pub text: String,
+    /// The runs, for other formats.
+    pub sweep: Sweep,
+}
+
+impl TestFiles {
+    /// Runs the program undisturbed and, if that passes, under its schedules and crashes. `systems`
+    /// must have been loaded from the [system file](Self::system_file).
+    pub fn run(
+        &self,
+        options: &SweepOptions,
+        systems: &Systems,
+        cancel: &AtomicBool,
+        on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
+    ) -> Result<TestOutcome, Error> {
+        let sweep = |selection: Selection, options: &SweepOptions| {
+            let prepared = PreparedSweep::new(&selection, options, systems, on_event)?;
+            prepared
+                .with_all_crash_points()
+                .run(systems, cancel, on_event)
+        };
+        let selection = Selection {
+            paths: vec![self.path(UNDISTURBED)],
+            seeds: 0..UNDISTURBED_RUNS,
+            regressions: false,
+            ..Selection::default()
+        };
+        let first = sweep(
+            selection,
+            &SweepOptions {
+                max_fail: None,
+                ..options.clone()
+            },
+        )?;
+        if first.exit() != Exit::Ok {
+            let summary = describe_undisturbed(&first);
+            return self.conclude(first, summary, systems);
+        }
+        let parts = self
+            .command
+            .check
+            .iter()
+            .map(|_| CRASHES)
+            .chain([SCHEDULES]);
+        let selection = Selection {
+            paths: parts.map(|it| self.path(it)).collect(),
+            seeds: self.command.seeds.clone(),
+            ..Selection::default()
+        };
+        let mut second = sweep(selection, options)?;
+        if second.sweep.failures().is_empty() && second.sweep.context.incomplete.is_none() {
+            second.sweep.context.incomplete = self.gap(&second.sweep);
+        }
+        let summary = self.describe_search(&second.sweep);
+        self.conclude(second, summary, systems)
+    }
+
+    /// Returns the reason why a sweep without failures is not a pass.
+    fn gap(&self, sweep: &Sweep) -> Option<String> {
+        let reason = match sweep.covered_crash_points(&self.scenario_name(CRASHES)) {
+            _ if sweep.empty_runs() > 0 => return None,
+            Some((_, 0)) => {
+                "no crash was tested. The command must write below the project's directory or /tmp"
+            }
+            Some((covered, total)) if covered < total => {
+                "the other crash points were not tested. Raise --time-budget, or give the command less work"
+            }
+            None if stalled_runs(sweep) == 0 => NO_STALLS,
+            _ => return None,
+        };
+        Some(reason.to_string())
+    }
+
+    fn describe_search(&self, sweep: &Sweep) -> String {
+        let [schedules, crashes] =
+            [SCHEDULES, CRASHES].map(|it| sweep.runs_of(&self.scenario_name(it)));
+        let mut parts = Vec::new();
+        if let Some((covered, total)) = sweep.covered_crash_points(&self.scenario_name(CRASHES)) {
+            let (points, states) = (
+                plural(total, "crash point"),
+                plural(self.command.states as usize, "disk state"),
+            );
+            parts.push(match sweep.failures().is_empty() {
+                true => format!("covered {covered} of {points}, {states} each"),
+                false => format!("{} at {points}", plural(crashes, "run")),
+            });
+        }
+        parts.push(format!(
+            "{} ({} with stalled threads)",
+            plural(schedules, "schedule"),
+            stalled_runs(sweep).min(schedules)
+        ));
+        for (count, noun) in [
+            (sweep.runs() - schedules - crashes, "regression"),
+            (sweep.known_runs(), "known failure"),
+        ] {
+            parts.extend((count > 0).then(|| plural(count, noun)));
+        }
+        parts.extend(
+            sweep
+                .cut_short
+                .clone()
+                .filter(|_| sweep.failures().is_empty()),
+        );
+        parts.join("; ")
+    }
+
+    fn conclude(
+        &self,
+        mut outcome: SweepOutcome,
+        summary: String,
+        systems: &Systems,
+    ) -> Result<TestOutcome, Error> {
+        let sweep = &mut outcome.sweep;
+        let empty = sweep
+            .empty_example()
+            .cloned()
+            .filter(|_| sweep.failures().is_empty());
+        if let Some(record) = &empty {
+            sweep.context.incomplete = Some(record.main_reason().to_string());
+        }
+        outcome.write_html()?;
+        let sweep = outcome.sweep.clone();
+        let exit = match outcome.into_result()? {
+            Exit::Ok if sweep.context.incomplete.is_some() => Exit::Inconclusive,
+            exit => exit,
+        };
+        let has_no_tests = exit == Exit::Inconclusive && sweep.happened(TEST_EMPTY.name());
+        let mut text = String::from_iter(
+            sweep
+                .groups()
+                .iter()
+                .map(|it| describe_failure(&sweep, it, systems) + "\n"),
+        );
+        let rerun = empty
+            .filter(|_| !has_no_tests)
+            .and_then(|it| sweep.rerun_command(&it));
+        text.extend(rerun.map(|it| format!("A run has no result. To repeat it:\n  {it}\n")));
+        let word = match exit {
+            Exit::Ok => "PASS",
+            Exit::Violation => "FAIL",
+            _ => "UNKNOWN",
+        };
+        let reason = String::from_iter(
+            sweep
+                .context
+                .incomplete
+                .iter()
+                .map(|it| format!("; {}", escape_line(it))),
+        );
+        text += &format!("{word}  {}: {summary}{reason}\n", self.label());
+        let is_idle = has_no_tests
+            || (exit == Exit::Inconclusive
+                && sweep.context.incomplete.as_deref() == Some(NO_STALLS));
+        Ok(TestOutcome {
+            exit,
+            is_idle,
+            text,
+            sweep,
+        })
+    }
+}
+
+fn stalled_runs(sweep: &Sweep) -> usize {
+    let [(_, faults), _] = sweep.coverage();
+    faults.get("preempt").copied().unwrap_or(0)
+}
+
+fn describe_undisturbed(outcome: &SweepOutcome) -> String {
+    let (failed, runs) = (outcome.sweep.failures().len(), outcome.sweep.runs());
+    let summary = format!(
+        "{failed} of {} failed even without stalls or crashes",
+        plural(runs, "run")
+    );
+    match outcome.exit() {
+        Exit::Violation if failed == runs => {
+            format!("{summary}. If the command passes outside Squall, it may need --env or --mount")
+        }
+        Exit::Violation => summary,
+        _ => "nothing was explored".to_string(),
+    }
+}
+
+fn describe_failure(sweep: &Sweep, group: &FailureGroup<'_>, systems: &Systems) -> String {
+    let load = |dir: &String| {
+        let saved = SavedRun::new(dir);
+        let plan = saved.load_plan(systems).ok()?;
+        let history = saved.load_history(&*systems.get(&plan.system).ok()?).ok()?;
+        let point = plan
+            .about
+            .strip_prefix("Crash ")
+            .and_then(|it| it.split(':').next());
+        Some((history, point.map(String::from)))
+    };
+    let (history, point) = group
+        .cheapest
+        .kept
+        .as_ref()
+        .and_then(load)
+        .unwrap_or_default();
+    sweep.describe_test_failure(group, &history, point.as_deref())
+}

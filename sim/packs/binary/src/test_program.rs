@@ -1,0 +1,241 @@
+//! Runs a node's program as a test, and records its result.
+
+use crate::{
+    command::Invocation,
+    events,
+    file::NodeKind,
+    incidents::Monitor,
+    output::{generalize, observations},
+    test_output::summarize,
+};
+use squall_env::{Env, timeout_at};
+use squall_history::{Incident, IncidentKind, stacks::DumpReason};
+use squall_machine::{Process, StackLog, Volume};
+use squall_run::{NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED};
+use squall_scenario::format_duration;
+use squall_supervisor::{CommandRunner, Exit, OutputStream, Program, RunOptions};
+use std::{
+    collections::VecDeque,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
+
+/// The file in memory in which checks find the program's standard output, and its limit in bytes.
+const OUTPUT_FILE: &str = "run/squall-output";
+const OUTPUT_MAX: usize = 64 << 20;
+/// The number of lines that are searched for the failure, and of those that a report shows.
+const LINES_KEPT: usize = 5_000;
+const LINES_SHOWN: usize = 40;
+/// The most characters that a report shows of one line.
+const LINE_MAX: usize = 400;
+/// The time after the exit within which a fault can still fire.
+const LINGER: Duration = Duration::from_millis(1);
+
+pub(crate) fn with_output_variable(mut check: Invocation) -> Invocation {
+    check
+        .program
+        .env
+        .push(("SQUALL_OUTPUT".to_string(), format!("/{OUTPUT_FILE}")));
+    check
+}
+
+/// The last lines that a test has printed, and the totals of Go's and Rust's test runners.
+#[derive(Default)]
+struct Transcript {
+    lines: VecDeque<String>,
+    suites: u64,
+    empty_suites: u64,
+}
+
+impl Transcript {
+    fn push(&mut self, line: &str) {
+        self.suites += u64::from(line == "PASS" || line.starts_with("test result: "));
+        self.empty_suites += u64::from(
+            line == "testing: warning: no tests to run"
+                || line.starts_with("test result: ok. 0 passed;"),
+        );
+        if !line.trim().is_empty() {
+            self.lines
+                .push_back(line.replace('\t', "    ").chars().take(LINE_MAX).collect());
+        }
+        if self.lines.len() > LINES_KEPT {
+            self.lines.pop_front();
+        }
+    }
+
+    fn ran_no_tests(&self) -> bool {
+        self.empty_suites >= self.suites.max(1)
+    }
+
+    /// Returns the lines from the first sign of a failure, and the last ones.
+    fn excerpt(&self) -> Vec<String> {
+        let signs = [
+            "--- FAIL",
+            "panic: ",
+            "fatal error: ",
+            " panicked at ",
+            "= FAILURES =",
+        ];
+        let first = self
+            .lines
+            .iter()
+            .position(|line| signs.iter().any(|it| line.contains(it)));
+        let latest = self.lines.len().saturating_sub(LINES_SHOWN);
+        let start = first.map_or(latest, |at| at.saturating_sub(3).min(latest));
+        let mut lines = Vec::from_iter(self.lines.iter().skip(start).cloned());
+        if lines.len() > LINES_SHOWN {
+            lines.splice(
+                LINES_SHOWN * 3 / 4..lines.len() - LINES_SHOWN / 4,
+                ["[...]".to_string()],
+            );
+        }
+        lines.splice(..0, (start > 0).then(|| "[...]".to_string()));
+        lines
+    }
+}
+
+/// One boot of a node whose program is a test.
+pub(crate) struct TestRun<'n> {
+    pub(crate) node: &'n NodeContext,
+    pub(crate) kind: &'n NodeKind,
+    pub(crate) monitor: &'n Arc<Monitor>,
+    pub(crate) timeout: Duration,
+    pub(crate) has_checks: bool,
+}
+
+impl TestRun<'_> {
+    /// Runs the program, unless a crash has already ended it. Returns whether the checks should follow.
+    pub(crate) async fn run(&self, program: Program, options: RunOptions) -> bool {
+        if self.node.lifecycle.is_first_boot() && !self.run_program(program, options).await {
+            return false;
+        }
+        SimEnv::sleep(LINGER).await;
+        let published = self.publish_output();
+        if let Err(reason) = &published {
+            let message = format!("the checks cannot get the program's output: {reason}");
+            self.monitor
+                .record(Incident::new(IncidentKind::Unfinished, message, vec![]));
+        }
+        published.is_ok()
+    }
+
+    pub(crate) fn check_runner(&self) -> CommandRunner {
+        let monitor = self.monitor.clone();
+        CommandRunner::alone_with(move || {
+            let mut options = RunOptions::default();
+            options.observer = Some(monitor.observer());
+            options
+        })
+    }
+
+    fn publish_output(&self) -> Result<(), String> {
+        let output = self.node.lifecycle.with_test_output(|it| it.clone());
+        if output.len() > OUTPUT_MAX {
+            return Err("it is longer than 64 MiB".to_string());
+        }
+        let memory = self.node.disk.volume(Volume::Memory);
+        match memory.status(OUTPUT_FILE) {
+            Ok(_) => Ok(()),
+            Err(_) => memory
+                .install_file(OUTPUT_FILE, output.as_bytes())
+                .map_err(|it| it.to_string()),
+        }
+    }
+
+    fn follower(
+        &self,
+        transcript: Arc<Mutex<Transcript>>,
+    ) -> impl FnMut(OutputStream, &str) + use<> {
+        let (lifecycle, reporter) = (self.node.lifecycle.clone(), self.node.reporter.clone());
+        let (kind, has_checks) = (self.kind.clone(), self.has_checks);
+        move |stream, line| {
+            transcript
+                .lock()
+                .expect("this mutex is never poisoned")
+                .push(line);
+            observations(&kind, line)
+                .into_iter()
+                .for_each(|it| reporter.report(it));
+            lifecycle.with_test_output(|output| {
+                if has_checks && stream == OutputStream::Stdout && output.len() <= OUTPUT_MAX {
+                    output.extend([line, "\n"]);
+                }
+            });
+        }
+    }
+
+    /// Returns false if the test has failed.
+    async fn run_program(&self, program: Program, mut options: RunOptions) -> bool {
+        options.is_test = true;
+        let (transcript, unavailable) = (
+            Arc::<Mutex<Transcript>>::default(),
+            options.unavailable.clone(),
+        );
+        let mut running = Box::pin(squall_supervisor::run_with(
+            program,
+            options,
+            self.follower(transcript.clone()),
+        ));
+        let exit = timeout_at::<SimEnv, _>(SimEnv::now() + self.timeout, &mut running)
+            .await
+            .ok();
+        if exit.is_none() {
+            StackLog::capture(DumpReason::Stuck, &|_| true);
+        }
+        drop(running);
+        let mut transcript = transcript.lock().expect("this mutex is never poisoned");
+        let mut incident = match exit {
+            Some(Exit::Code(0)) => {
+                let event = if transcript.ran_no_tests() {
+                    TEST_EMPTY
+                } else {
+                    TEST_PASSED
+                };
+                self.node.reporter.report(events::observation(event.name()));
+                return true;
+            }
+            Some(_) if self.was_disturbed() => return true,
+            Some(exit) => self.failure(exit, &mut transcript),
+            None => {
+                let message = format!(
+                    "it was still running after {} of simulated time",
+                    format_duration(self.timeout)
+                );
+                Incident::new(IncidentKind::HungTest, message, transcript.excerpt())
+            }
+        };
+        incident.output.extend(
+            unavailable
+                .summary()
+                .map(|it| format!("[calls that Squall does not provide: {it}]")),
+        );
+        self.monitor.record(incident);
+        false
+    }
+
+    /// Returns whether a signal or a disk error from a fault explains an exit.
+    fn was_disturbed(&self) -> bool {
+        let lifecycle = &self.node.lifecycle;
+        lifecycle.was_signalled()
+            || lifecycle.is_disk_damaged()
+            || (lifecycle.has_disk_failed()
+                && Process::running().is_some_and(|it| it.saw_disk_error()))
+    }
+
+    fn failure(&self, exit: Exit, transcript: &mut Transcript) -> Incident {
+        let mut message = match (summarize(transcript.lines.make_contiguous()), exit) {
+            (Some(line), Exit::Code(_)) => generalize(&line),
+            (Some(line), Exit::Signal(_)) => {
+                format!("it {exit} after printing: {}", generalize(&line))
+            }
+            (None, _) => format!("it {exit}"),
+        };
+        if let (Exit::Signal(_), Some(function)) = (exit, self.monitor.take_failing_function(true))
+        {
+            message.extend([Incident::FUNCTION, &function]);
+        }
+        let mut output = transcript.excerpt();
+        output.push(format!("[{exit}]"));
+        Incident::new(IncidentKind::FailedTest, message, output)
+    }
+}

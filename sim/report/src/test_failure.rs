@@ -1,0 +1,94 @@
+//! Describes a failure of `squall test`, without the terms of clusters and scenarios.
+
+use crate::{
+    FailureGroup, Sweep,
+    lost_operations::{action, fate},
+    plain::flat,
+    stacks::{StackLimits, format_stacks},
+    stalls::suspect_stalls,
+};
+use squall_history::{Entry, Incident, IncidentKind, SimTime, View, calls::parse_trigger};
+use squall_judge::Verdict;
+
+fn field(label: &str, lines: impl IntoIterator<Item = String>) -> String {
+    let labels = std::iter::once(label).chain(std::iter::repeat(""));
+    labels
+        .zip(lines)
+        .map(|(label, line)| format!("  {label:<8}{}\n", flat(&line)))
+        .collect()
+}
+
+fn headline(incident: &Incident) -> String {
+    let message = &incident.message;
+    match incident.kind {
+        IncidentKind::FailedTest => message.clone(),
+        IncidentKind::HungTest => format!("deadlock or hang: {message} (see --timeout)"),
+        IncidentKind::FailedCheck => format!("the {message}"),
+        _ => format!("the program {incident}"),
+    }
+}
+
+fn stalls(history: &[Entry], at: SimTime) -> Vec<String> {
+    let Verdict::Invalid(witness) = Verdict::invalid("", at, String::new()) else {
+        return vec![];
+    };
+    suspect_stalls(history, &witness)
+        .iter()
+        .map(|(.., stall)| stall.to_string())
+        .collect()
+}
+
+impl Sweep {
+    /// Describes the example of `group`, which is a run of a test program with this `history`. `crash`
+    /// names its crash point, if it has one.
+    pub fn describe_test_failure(
+        &self,
+        group: &FailureGroup<'_>,
+        history: &[Entry],
+        crash: Option<&str>,
+    ) -> String {
+        let (record, diagnosis, view) = (group.cheapest, self.diagnosis(group), View::new(history));
+        let incident = view
+            .observations()
+            .find_map(|(at, _, it)| Some((at, Incident::of(it).filter(|it| !it.is_expected)?)));
+        let reason = incident
+            .as_ref()
+            .map_or(record.main_reason().to_string(), |it| headline(&it.1));
+        let mut out = format!("seed {}: {}\n", flat(&record.seed), flat(&reason));
+        if let Some((at, incident)) = incident {
+            out += &field(
+                "output",
+                incident.output.iter().map(|line| format!("| {line}")),
+            );
+            out += &field("stalls", stalls(history, at));
+        }
+        out += &field(
+            "stacks",
+            format_stacks(&diagnosis.stacks, StackLimits::RUN)
+                .lines()
+                .map(String::from),
+        );
+        let call = view.observations().find_map(|(.., it)| parse_trigger(it));
+        out += &field(
+            "crash",
+            crash.map(|it| format!("{it}, {}", call.map_or("after the exit", |it| it.1))),
+        );
+        let lost = diagnosis
+            .violation
+            .and_then(|it| it.lost_file_operations.as_ref());
+        let listed = lost
+            .iter()
+            .flat_map(|it| &it.listed)
+            .map(|it| format!("{}: {}", action(it), fate(it)));
+        let more = lost
+            .filter(|it| it.omitted > 0)
+            .map(|it| format!("and {} more", it.omitted));
+        out += &field("lost", listed.chain(more));
+        out += &field(
+            "page",
+            record.kept.iter().map(|dir| format!("{dir}/report.html")),
+        );
+        out.extend(self.commands(record).first().map(|it| format!("  {it}\n")));
+        out
+    }
+}

@@ -1,0 +1,90 @@
+//! Lists the crash points of a test program: one before every file call, one after every later line of
+//! output, and one after the exit.
+
+use super::observed::{Observed, Runner, Stop};
+use crate::{
+    Scenario,
+    crash::{Occurrence, Point, PointList},
+    plan::{plan, shared_run},
+};
+use squall_history::NodeId;
+use std::time::Duration;
+
+const POINTS_MAX: usize = 100_000;
+
+/// Returns the scenario's crash points, and notes about what they cannot test.
+pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> (PointList, Vec<String>) {
+    let mut list = PointList {
+        states: scenario.crash_state_count(),
+        ..PointList::default()
+    };
+    let observed = match run(&plan(&shared_run(scenario), 0), &Stop::default()) {
+        Ok(observed) => observed,
+        Err(reason) => return (list, vec![format!("the probe was aborted: {reason}")]),
+    };
+    let all = points(&observed);
+    if all.len() > POINTS_MAX {
+        let note = format!(
+            "the program has {} crash points, but the limit is {POINTS_MAX}. Give it less work",
+            all.len()
+        );
+        return (list, vec![note]);
+    }
+    list.total = all.len() as u64;
+    list.points = (0..).zip(all).collect();
+    let may_be_buffered =
+        list.total > 0 && observed.prints.first() == Some(&observed.changes.len());
+    let note = "the program printed nothing until its last file call. If its lines acknowledge \
+                earlier writes, flush each one, or the check cannot know of them";
+    (
+        list,
+        Vec::from_iter(may_be_buffered.then(|| note.to_string())),
+    )
+}
+
+fn point(name: String, at: Duration, trigger: String) -> Point {
+    let only = Occurrence {
+        at,
+        node: NodeId(1),
+        trigger: Some(trigger),
+        after: None,
+    };
+    Point {
+        name,
+        occurrences: vec![only],
+    }
+}
+
+fn points(run: &Observed) -> Vec<Point> {
+    let (mut all, mut prints) = (
+        Vec::new(),
+        (1..)
+            .zip(&run.prints)
+            .skip_while(|it| *it.1 == 0)
+            .peekable(),
+    );
+    for (number, change) in (1..).zip(&run.changes) {
+        let (call, path) = &change.site;
+        let name = format!("before file call {number}, {} `{path}`", call.name());
+        all.push(point(
+            name,
+            change.at,
+            format!("event: before-change, count: {number}"),
+        ));
+        while let Some((count, _)) = prints.next_if(|it| *it.1 == number) {
+            all.push(point(
+                format!("after output {count}"),
+                change.at,
+                format!("event: after-print, count: {count}"),
+            ));
+        }
+    }
+    if !all.is_empty() {
+        all.push(point(
+            "after the exit".to_string(),
+            run.end,
+            "event: test-passed".to_string(),
+        ));
+    }
+    all
+}
