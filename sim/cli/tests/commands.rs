@@ -52,6 +52,7 @@ mod support;
 mod sweep;
 mod system_files;
 mod targets;
+mod test_command;
 mod tidy;
 mod traffic;
 mod verdicts;

@@ -8,8 +8,8 @@ mod locks;
 mod mappings;
 mod namespace;
 mod outside;
-mod sdk_paths;
 mod project;
+mod sdk_paths;
 
 pub(crate) use locks::{Lock, LockOwner, Locks};
 pub(crate) use mappings::Mappings;
