@@ -7,7 +7,7 @@ use crate::{
     settle::{note_unnoticed_faults, settle},
     test_program, timeouts,
 };
-use squall_history::SimTime;
+use squall_history::{EntryKind, SimTime};
 use std::time::Duration;
 
 /// The interval at which a wait tests its condition.
@@ -22,6 +22,8 @@ pub(crate) async fn finish(
     membership: &Membership,
     deadline: impl Fn() -> SimTime,
 ) {
+    // Every history has this phase, even if there is nothing to read.
+    context.record(EntryKind::FinalReads);
     if context.plan.runs_test() {
         return test_program::finish(context, membership).await;
     }
