@@ -11,11 +11,11 @@ use std::time::Duration;
 
 const PLACES: [&str; 6] = [
     "locks",
-    "locks, atomics",
-    "locks, atomics",
+    "locks, atomics, coverage",
+    "locks, atomics, coverage",
     "locks, atomics, calls",
     "stores",
-    "locks, atomics, stores, calls",
+    "locks, atomics, stores, calls, coverage",
 ];
 /// The ratios between the system file's `max_stall` and a run's longest stall. A run can afford more
 /// stalls if they are short.

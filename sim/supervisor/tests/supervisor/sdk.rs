@@ -117,6 +117,13 @@ fn scripts_can_treat_the_file_like_any_other() {
 }
 
 #[test]
+fn empty_directory_removes_the_variables_except_for_an_sdk() {
+    let mut program = shell("if env | grep ANTITHESIS; then exit; fi; /sdk file");
+    program.env = vec![("ANTITHESIS_OUTPUT_DIR".into(), String::new())];
+    assert_eq!(messages(program), FROM_FILE);
+}
+
+#[test]
 fn kill_discards_a_fragment_but_not_a_whole_object() {
     assert_eq!(messages(sdk("killed")), [r#"{"whole":1}"#; 2]);
 }

@@ -61,7 +61,6 @@ fn launch(
     let layout = &outside.layout;
     let entry = Entry::find(program, layout).map_err(|reason| cannot_start(program, reason))?;
     let mut env = BTreeMap::from(DEFAULT_ENV);
-    env.extend(sdk_environment::DEFAULTS);
     if entry.is_interpreter() {
         env.insert("PATH", SCRIPT_PATH);
     }
@@ -71,6 +70,7 @@ fn launch(
             .iter()
             .map(|(name, value)| (name.as_str(), value.as_str())),
     );
+    sdk_environment::add_defaults(&mut env);
     let c_string = |text: &str| {
         CString::new(text)
             .map_err(|_| cannot_start(program, format_args!("{text:?} contains a zero byte")))

@@ -2,15 +2,27 @@
 
 use super::code::FileCache;
 use memchr::memmem;
-use std::{ffi::CString, fs::File};
+use std::{collections::BTreeMap, ffi::CString, fs::File};
 
 pub(crate) const FILE_VARIABLE: &str = "ANTITHESIS_SDK_LOCAL_OUTPUT";
 pub(crate) const DIR_VARIABLE: &str = "ANTITHESIS_OUTPUT_DIR";
 
-pub(crate) const DEFAULTS: [(&str, &str); 2] = [
+const DEFAULTS: [(&str, &str); 2] = [
     (DIR_VARIABLE, "/var/log"),
     (FILE_VARIABLE, "/var/log/sdk.jsonl"),
 ];
+
+/// Adds the variables that `env` lacks. An empty [`DIR_VARIABLE`] is removed and prevents this, for
+/// programs that behave differently if they are set.
+pub(crate) fn add_defaults(env: &mut BTreeMap<&str, &str>) {
+    if env.get(DIR_VARIABLE) == Some(&"") {
+        env.remove(DIR_VARIABLE);
+        return;
+    }
+    for (name, default) in DEFAULTS {
+        env.entry(name).or_insert(default);
+    }
+}
 
 fn value_in<'e>(entry: &'e CString, name: &str) -> Option<&'e str> {
     entry.to_str().ok()?.strip_prefix(name)?.strip_prefix('=')
