@@ -11,6 +11,8 @@ mod call_triggers;
 mod check;
 mod cli;
 mod clones;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod command_workloads;
 mod compat;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod debugger;

@@ -66,6 +66,12 @@ pub fn ineffective_faults(
              put its new name in `regression.cause`"
         ));
     }
+    if let Some(command) = missing_command(plan, regression) {
+        return Some(format!(
+            "the plan no longer runs the command `{command}` that found this bug. Restore it, or \
+             put its new name in `regression.cause`"
+        ));
+    }
     let is_idle = |id: &&str| !attempts.iter().any(|run| run.named.contains_key(*id));
     let all: Vec<&str> = plan.planned_faults().iter().map(|f| &*f.id).collect();
     let idle = match &regression.faults {
@@ -97,6 +103,19 @@ fn missing_check<'r>(plan: &Plan, regression: &'r Regression) -> Option<&'r str>
     let name = regression.cause.as_deref();
     let exists = checks.any(|check| name.is_none_or(|name| name == check.name));
     (!exists).then(|| name.unwrap_or("?"))
+}
+
+/// Returns the name of the command that found the regression's bug, if the plan does not run it.
+fn missing_command<'r>(plan: &Plan, regression: &'r Regression) -> Option<&'r str> {
+    regression
+        .violation
+        .as_ref()
+        .filter(|it| *it == "no-panic/failed-command")?;
+    let name = regression.cause.as_deref()?;
+    plan.chosen_commands()
+        .iter()
+        .all(|it| it.name != name)
+        .then_some(name)
 }
 
 /// Returns the record that stands for a regression's `attempts`, of which there is at least one: the

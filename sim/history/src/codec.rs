@@ -157,7 +157,10 @@ fn read_lines(input: &mut dyn BufRead, codec: Codec) -> Result<History, ReadErro
             version = Some(header.squall_history);
             continue;
         };
-        let entry = (codec.parse_entry)(&line).map_err(at)?;
+        let entry = match crate::command::parse_entry(&line) {
+            Some(entry) => entry,
+            None => (codec.parse_entry)(&line).map_err(at)?,
+        };
         let repeated = match &entry.what {
             EntryKind::Invoke { op, .. } => {
                 completed.insert(*op, false).map(|_| (*op, "was invoked"))

@@ -311,6 +311,13 @@ impl fmt::Display for Effect {
         let stopped = self.result == EffectResult::Stopped;
         match &self.change {
             Change::Said { text } => return f.write_str(text),
+            Change::Nothing if self.result == EffectResult::Spared => {
+                return write!(
+                    f,
+                    "{}: skipped, a command had stopped the faults",
+                    self.fault.kind
+                );
+            }
             Change::Nothing => {
                 return write!(f, "{}: skipped, it matched no target", self.fault.kind);
             }

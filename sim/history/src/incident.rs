@@ -34,6 +34,8 @@ pub enum IncidentKind {
     FailedTest,
     /// A test program did not finish in time.
     HungTest,
+    /// One of a system file's `commands` failed. The message starts with its name.
+    FailedCommand,
 }
 
 impl IncidentKind {
@@ -51,6 +53,7 @@ impl IncidentKind {
             IncidentKind::UnexpectedExit => ("unexpected-exit", "stopped for no reason"),
             IncidentKind::FailedTest => ("failed-test", "failed its test"),
             IncidentKind::HungTest => ("hung-test", "did not finish its test"),
+            IncidentKind::FailedCommand => ("failed-command", "ran a failing command"),
             IncidentKind::DataRace => ("data-race", "has a data race"),
             IncidentKind::FailedCheck => ("failed-check", "failed a check"),
             IncidentKind::Unfinished => ("unfinished", "did not finish a command"),
@@ -125,6 +128,17 @@ impl Incident {
             .strip_prefix(": ")?;
         message
             .split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c))
+            .next()
+    }
+
+    /// Like [`Incident::parse_failed_check`], for an [`IncidentKind::FailedCommand`].
+    pub fn parse_failed_command(summary: &str) -> Option<&str> {
+        let (_, phrase) = summary.split_once(' ')?;
+        let message = phrase
+            .strip_prefix(IncidentKind::FailedCommand.words().1)?
+            .strip_prefix(": ")?;
+        message
+            .split(|c: char| !c.is_ascii_alphanumeric() && !"-_./".contains(c))
             .next()
     }
 

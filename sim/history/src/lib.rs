@@ -30,6 +30,7 @@
 
 pub mod calls;
 mod codec;
+mod command;
 mod compat;
 mod dependency;
 mod digest;
@@ -54,6 +55,7 @@ mod time;
 mod view;
 
 pub use codec::{Codec, FORMAT, ReadError, read_jsonl, to_line, write_jsonl};
+pub use command::{CommandExit, CommandOp, Schedule};
 pub use compat::*;
 pub use dependency::{Dependency, DependencyKind};
 pub use digest::digest_of;

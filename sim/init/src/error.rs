@@ -53,6 +53,9 @@ pub enum Error {
     #[error("--binary: {:?} is not executable. Run `chmod +x` on it, or pass its interpreter, as \
         in `--binary python3 -- app.py`", .0)]
     NotExecutable(PathBuf),
+    /// The value of `--test` is not a usable command.
+    #[error("--test: {0}. Expected a command such as 'URL=http://localhost:8080 pytest tests'")]
+    InvalidTest(String),
     /// A path that a system file must contain is not valid UTF-8.
     #[error("{} is not valid UTF-8, so a system file cannot name it. Rename it", .0.display())]
     NotUnicode(PathBuf),

@@ -1,7 +1,7 @@
 //! Finds runs in which no fault reached a working service.
 
 use squall_history::{
-    Effect, EffectChange as Change, EffectResult, Entry, EntryKind, Event, EventKind, Party,
+    Effect, EffectChange as Change, EffectResult, Entry, EntryKind, Event, EventKind, Op, Party,
     SimTime,
 };
 use std::collections::BTreeSet;
@@ -17,6 +17,14 @@ pub const EARLY_FAULTS_ALLOWED: Event = Event::custom(&EventKind {
 /// work and no operation succeeded during one. Work is an acknowledged write or, if clients only
 /// read, any success. Without clients, a node works once it is ready.
 pub fn check_fault_times(history: &[Entry]) -> Option<String> {
+    let mut requests = history.iter().filter_map(|entry| match &entry.what {
+        EntryKind::Invoke { ask, .. } => Some(ask),
+        _ => None,
+    });
+    // Commands follow a setup phase, and do their work long before they succeed.
+    if requests.next().is_some_and(Op::is_command) && requests.all(Op::is_command) {
+        return None;
+    }
     let (mut writes, mut active) = (BTreeSet::new(), Vec::new());
     let (mut first_work, mut last_fault) = (None, None);
     let has_writes = history

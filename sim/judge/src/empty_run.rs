@@ -72,7 +72,9 @@ fn unfinished_command(view: &View<'_>, verdicts: &[(&'static str, Verdict)]) -> 
         let incident = Incident::of(observation)?;
         match incident.kind {
             IncidentKind::Unfinished => Some(incident.message),
-            IncidentKind::FailedCheck if !reports_checks => {
+            IncidentKind::FailedCheck | IncidentKind::FailedCommand
+                if !reports_checks && !incident.is_expected =>
+            {
                 Some(format!("{node} {incident}. Add `no-panic` to `checkers`"))
             }
             _ => None,
@@ -84,7 +86,7 @@ fn no_success(history: &[Entry]) -> Option<String> {
     let mut error = "none completed";
     for entry in history {
         match &entry.what {
-            EntryKind::Ok { .. } => return None,
+            _ if no_workload::is_success(entry) => return None,
             _ if no_workload::is_declaration(entry) => return no_workload::nothing_tested(history),
             EntryKind::Fail { why, .. } | EntryKind::Info { why, .. } => error = why,
             _ => {}
@@ -121,6 +123,7 @@ fn single_reader(history: &[Entry]) -> Option<String> {
     let targets = target_nodes(history);
     let servers = history[start..]
         .iter()
+        .filter(squall_history::CommandOp::excluded())
         .filter_map(|entry| match &entry.what {
             EntryKind::Ok { op, .. } => Some(targets.get(op).copied()),
             _ => None,

@@ -3,13 +3,13 @@
 //! is ready and catches up.
 
 use crate::{
-    Checker, Verdict, disk_errors::DiskErrors, leaderless::no_leader_hint,
+    Checker, Verdict, Witness, disk_errors::DiskErrors, leaderless::no_leader_hint,
     leadership::check_leadership, no_workload, readiness::check_readiness,
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::{
-    ClientId, CompletedOp, DiskHealth, EntryKind, Event, EventKind, NodeId, Observation, OpEnd,
-    OpId, SimTime, View, format_duration,
+    ClientId, CommandOp, CompletedOp, DiskHealth, EntryKind, Event, EventKind, NodeId, Observation,
+    OpEnd, OpId, SimTime, View, format_duration,
 };
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -49,8 +49,13 @@ fn check(view: &View<'_>) -> Verdict {
     let last = last_disturbance(view, healed);
     let deadline = last + within;
     let ops = view.ops();
-    let clients: BTreeSet<ClientId> = ops.iter().map(|op| op.client).collect();
-    if clients.is_empty()
+    if let Some(verdict) = unserved_command(view, last, within) {
+        return verdict;
+    }
+    // A command may outlast the deadline by design.
+    let requests = ops.iter().filter(|op| !op.ask.is_command());
+    let clients: BTreeSet<ClientId> = requests.map(|op| op.client).collect();
+    if ops.is_empty()
         && !view
             .entries()
             .any(|(_, it)| no_workload::is_declaration(it))
@@ -107,6 +112,20 @@ fn check(view: &View<'_>) -> Verdict {
     all.filter_map(Verdict::unless_set_aside)
         .max_by_key(Verdict::kind)
         .unwrap_or(Verdict::Valid)
+}
+
+/// Finds a command that still met an outage when the time for the recovery had passed.
+fn unserved_command(view: &View<'_>, since: SimTime, within: Duration) -> Option<Verdict> {
+    view.entries().find_map(|(_, entry)| match &entry.what {
+        EntryKind::Fail { op, code, why } if **code == *CommandOp::NOT_SERVED => {
+            let text = format!(
+                "a command was not served within {} of the end of the faults at {since}: {why}",
+                format_duration(within)
+            );
+            Verdict::from(Witness::new("not-served", entry.t, vec![*op], text)).unless_set_aside()
+        }
+        _ => None,
+    })
 }
 
 /// Checks that `nodes`, which were running after the faults were healed, are still running and have

@@ -1,6 +1,6 @@
 //! The evidence that a run without clients has tested something.
 
-use squall_history::{Entry, EntryKind, Event, EventKind, EventSubject};
+use squall_history::{CommandExit, Entry, EntryKind, Event, EventKind, EventSubject};
 
 /// The event recorded at the start of a run whose scenario has no workload.
 pub const NO_WORKLOAD: Event = Event::custom(&EventKind {
@@ -39,8 +39,13 @@ pub(crate) fn is_declaration(entry: &Entry) -> bool {
     is_event(entry, NO_WORKLOAD)
 }
 
+/// Returns whether an operation succeeded, other than a command that precedes the scenario.
+pub(crate) fn is_success(entry: &Entry) -> bool {
+    matches!(&entry.what, EntryKind::Ok { output, .. } if entry.t.0 > 0 || output.get::<CommandExit>().is_none())
+}
+
 fn is_evidence(entry: &Entry) -> bool {
-    is_event(entry, CHECK_PASSED) || is_event(entry, TEST_PASSED)
+    is_success(entry) || is_event(entry, CHECK_PASSED) || is_event(entry, TEST_PASSED)
 }
 
 /// Describes a run without clients that has tested nothing.

@@ -47,6 +47,17 @@ impl Machine {
             (config.drawn_anew).map(|(at, seed)| (now + at.since(SimTime(0)), seed));
     }
 
+    /// Runs `work` before time 0, as in the setup phase, but with the client hosts. Call it directly
+    /// after [`end_setup`](Self::end_setup).
+    pub async fn extend_setup(&self, work: impl Future<Output = ()>) {
+        let (start, reseed) = (self.elapsed(), self.lock().1.pending_reseed.take());
+        self.set_epoch(SimTime::MAX);
+        work.await;
+        let end = self.elapsed();
+        self.set_epoch(end);
+        self.lock().1.pending_reseed = reseed.map(|(at, seed)| (at + end.since(start), seed));
+    }
+
     fn set_epoch(&self, epoch: SimTime) {
         self.progress.epoch.store(epoch.0, Relaxed);
         self.lock().1.net.epoch = epoch;

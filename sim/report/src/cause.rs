@@ -79,8 +79,10 @@ pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)])
 /// `CONTEXT: MESSAGE`. An underlying error and a failing function are further parts, so that a
 /// fingerprint that was stored without them still [`covers`] the result.
 pub(crate) fn of_summary(summary: &str) -> String {
-    // A check is identified by its name, whatever it prints.
-    if let Some(name) = Incident::parse_failed_check(summary) {
+    // A check or a command is identified by its name, whatever it prints.
+    if let Some(name) =
+        Incident::parse_failed_check(summary).or_else(|| Incident::parse_failed_command(summary))
+    {
         return name.to_string();
     }
     let (summary, function) = Incident::split_function(summary);

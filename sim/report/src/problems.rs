@@ -108,6 +108,18 @@ impl Sweep {
         for (scenario, fault) in faults.filter(|(name, fault)| !self.may_miss_fault(name, fault)) {
             gaps.push((scenario, format!("the fault `{fault}` never fired")));
         }
+        for it in self
+            .unreached()
+            .filter(|it| !self.context.is_shard && self.runs_of(it.scenario) >= SEEDS_FOR_SOMETIMES)
+        {
+            let describe = |name| {
+                (
+                    it.scenario,
+                    format!("the command `{name}` never exited with 0"),
+                )
+            };
+            gaps.extend(it.commands.iter().map(describe));
+        }
         for (scenario, verb, count) in self.verbs_without_success() {
             gaps.push((
                 scenario,

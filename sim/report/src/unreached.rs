@@ -20,12 +20,15 @@ pub enum Goal {
     Site,
     /// A general situation arises, such as a change of leader.
     Situation,
+    /// One of a system file's `commands` exits with 0.
+    Command,
 }
 
 impl Goal {
     fn prefix(self) -> &'static str {
         match self {
             Goal::Trigger => "trigger: ",
+            Goal::Command => "command: ",
             Goal::Site => "site: ",
             Goal::Situation => "situation: ",
         }
@@ -49,6 +52,8 @@ pub(crate) struct Unreached<'s> {
     triggers: Vec<&'s str>,
     sites: Vec<&'s str>,
     faults: Vec<&'s str>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) commands: Vec<&'s str>,
     operations: Vec<&'s str>,
     situations: Vec<&'s str>,
 }
@@ -65,6 +70,7 @@ impl Unreached<'_> {
             ("triggers that never fired", &self.triggers),
             ("file sites without a fault", &self.sites),
             ("faults that never had an effect", &self.faults),
+            ("commands that never exited with 0", &self.commands),
             ("operations that never succeeded", &self.operations),
             ("never observed", &self.situations),
         ] {
@@ -104,13 +110,17 @@ impl Sweep {
             .chain(&tally.missed)
             .map(String::as_str);
         let faults = BTreeSet::from_iter(faults.filter(|name| !tally.fault_took_effect(name)));
-        let operations = tally.kinds.iter().filter(|(_, ops)| ops.ok == 0);
+        let operations = tally
+            .kinds
+            .iter()
+            .filter(|(verb, ops)| ops.ok == 0 && !verb.starts_with("run "));
         Some(Unreached {
             scenario: &selected.scenario,
             median_writes: median(&reach.writes)?,
             median_faults: median(&reach.faults)?,
             triggers: missed(Goal::Trigger),
             sites: missed(Goal::Site),
+            commands: missed(Goal::Command),
             faults: Vec::from_iter(faults),
             operations: operations.map(|(verb, _)| verb.as_str()).collect(),
             situations: missed(Goal::Situation),

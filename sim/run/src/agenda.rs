@@ -99,6 +99,15 @@ impl Agenda {
         }
     }
 
+    /// Removes and returns the remaining effects of the faults that have started, in order.
+    pub(crate) fn take_follow_ups(&mut self) -> Vec<Action> {
+        let is_started = |it: &Action| matches!(it, Action::FollowUp(..) | Action::AwaitReady(..));
+        self.actions
+            .extract_if(.., |_, it| is_started(it))
+            .map(|(_, it)| it)
+            .collect()
+    }
+
     /// Returns the time of the next action.
     pub(crate) fn next(&self) -> Option<SimTime> {
         self.actions.first_key_value().map(|((at, _), _)| *at)

@@ -1,6 +1,6 @@
 //! The processes of clients, which may be killed and started again.
 
-use crate::{context::RunContext, driver::Driver};
+use crate::{command_clients::CommandClients, context::RunContext, driver::Driver};
 use squall_effect::PowerLoss;
 use squall_history::ClientId;
 use squall_machine::SimEnv;
@@ -9,17 +9,19 @@ use std::{
     sync::{Arc, OnceLock},
 };
 
-/// The clients of a run. Each client runs on its own host.
+/// The clients of a run. Each has its own host, except for those that run commands.
 pub(crate) struct Clients {
     context: Arc<RunContext>,
     driver: OnceLock<Driver<SimEnv>>,
+    pub(crate) commands: Option<CommandClients>,
 }
 
 impl Clients {
-    pub(crate) fn new(context: Arc<RunContext>) -> Clients {
+    pub(crate) fn new(context: Arc<RunContext>, commands: Option<CommandClients>) -> Clients {
         Clients {
             context,
             driver: OnceLock::new(),
+            commands,
         }
     }
 
@@ -29,6 +31,12 @@ impl Clients {
             self.boot(ClientId(ordinal), task)
         });
         self.driver.get_or_init(|| driver);
+    }
+
+    fn commands_of(&self, client: ClientId) -> Option<&CommandClients> {
+        self.commands
+            .as_ref()
+            .filter(|_| self.context.plan.command_clients().contains(&client.0))
     }
 
     fn boot(&self, client: ClientId, task: impl Future<Output = ()> + Send + 'static) {
@@ -41,6 +49,9 @@ impl Clients {
 
     /// Kills a client. Returns false if it was not running.
     pub(crate) fn end(&self, client: ClientId, power_loss: bool) -> bool {
+        if let Some(commands) = self.commands_of(client) {
+            return commands.set_down(client, true);
+        }
         let machine = &self.context.machine;
         let ran = machine.end(
             machine.client_host(client.0),
@@ -54,6 +65,7 @@ impl Clients {
 
     /// Kills all clients permanently.
     pub(crate) fn kill_all(&self) {
+        self.commands.iter().for_each(CommandClients::leave);
         let Some(driver) = self.driver.get().filter(|driver| !driver.has_ended()) else {
             return;
         };
@@ -64,6 +76,9 @@ impl Clients {
     /// Restarts a client with its remaining operations. Returns false if it is already running or
     /// was removed.
     pub(crate) fn start(&self, client: ClientId) -> bool {
+        if let Some(commands) = self.commands_of(client) {
+            return commands.set_down(client, false);
+        }
         let runs = self
             .context
             .machine

@@ -12,6 +12,10 @@ pub struct CommandFailure {
     pub output: Vec<String>,
     /// True if the command itself reported the failure, and false if it could not run to its end.
     pub is_conclusive: bool,
+    /// True if the command was killed at its timeout, and no attempt had ended.
+    pub has_hung: bool,
+    /// The sign of an outage that the command met, such as `a refused connection`.
+    pub outage: Option<&'static str>,
 }
 
 impl CommandFailure {
@@ -21,6 +25,8 @@ impl CommandFailure {
             reason: reason.into(),
             output: Vec::new(),
             is_conclusive: false,
+            has_hung: false,
+            outage: None,
         }
     }
 

@@ -92,10 +92,13 @@ impl RunContext {
         })));
     }
 
-    /// Returns the host of a node or a client.
+    /// Returns the host of a node or a client. The clients that run commands share one.
     pub(crate) fn host(&self, party: Party) -> HostId {
         match party {
             Party::Node(id) => self.machine.node(id),
+            Party::Client(id) if self.plan.command_clients().contains(&id.0) => {
+                self.machine.client_host(self.plan.client_hosts())
+            }
             Party::Client(id) => self.machine.client_host(id.0),
         }
     }

@@ -8,6 +8,7 @@ use crate::{
     call_survey::CallSurvey,
     call_triggers::CallTriggers,
     clients::Clients,
+    command_clients::CommandClients,
     commands,
     context::RunContext,
     damage::Damage,
@@ -50,10 +51,11 @@ impl Director {
         membership: Arc<Membership>,
         pack: Arc<dyn Pack>,
         survey: Option<Arc<CallSurvey>>,
+        commands: Option<CommandClients>,
     ) -> Director {
         let calls = CallTriggers::install(&context, &membership, survey, pack.runs_binaries());
         let damage = Arc::new(Damage::new(context.clone(), membership.clone()));
-        let clients = Clients::new(context.clone());
+        let clients = Clients::new(context.clone(), commands);
         let interpreter = Interpreter {
             context: context.clone(),
             membership,
@@ -113,6 +115,7 @@ impl Director {
                 .await;
         };
         let play = with_background(play, membership.restart_on_request());
+        let play = with_background(play, self.run_commands());
         let setup = commands::run_setup_during_faults(&self.context, membership);
         let play = with_background(play, setup);
         let context = &*self.context;
@@ -134,6 +137,16 @@ impl Director {
             .flat_map(|io| io.findings())
             .for_each(|event| self.context.record(event));
         self.context.record(EntryKind::End);
+    }
+
+    fn commands(&self) -> Option<&CommandClients> {
+        self.interpreter.clients.commands.as_ref()
+    }
+
+    async fn run_commands(&self) {
+        if let Some(commands) = self.commands() {
+            commands.run_load(&self.interpreter.load_factor).await;
+        }
     }
 
     async fn clients_leave(&self, at: SimTime) {
@@ -243,6 +256,9 @@ impl Director {
         if self.context.plan.available.is_some() {
             driver.probe_after_waits();
         }
+        if let Some(commands) = self.commands() {
+            commands.join(driver.clone());
+        }
         self.interpreter.clients.begin(driver.clone());
         driver
     }
@@ -251,11 +267,14 @@ impl Director {
         let context = &self.context;
         if context.plan.workloads.is_empty() {
             let membership = &self.interpreter.membership;
-            return no_workload::finish(context, membership, || healer.recovery_deadline(healed))
-                .await;
+            return no_workload::finish(context, membership, self.commands(), || {
+                healer.recovery_deadline(healed)
+            })
+            .await;
         }
         let mut deadline = healed + context.plan.liveness.within;
         driver.begin_recovery(healed);
+        self.commands().into_iter().for_each(CommandClients::stop);
         loop {
             self.wait(&driver, deadline, || driver.has_recovered())
                 .await;
@@ -273,6 +292,9 @@ impl Director {
         if !driver.has_recovered() {
             self.interpreter.membership.require_readiness().await;
         }
+        if let Some(commands) = self.commands() {
+            commands.recover(&|| healer.recovery_deadline(healed)).await;
+        }
         if let Some(prompt) = context
             .plan
             .prompt
@@ -282,7 +304,10 @@ impl Director {
             context.record(EntryKind::Calm {
                 within: prompt.within.as_nanos() as u64,
             });
-            context.sleep(prompt.lasts).await;
+            match self.commands() {
+                Some(commands) => commands.resume_for(prompt.lasts).await,
+                None => context.sleep(prompt.lasts).await,
+            }
         }
         driver.stop();
         self.wait(
@@ -314,6 +339,10 @@ impl Director {
         note_unnoticed_faults(context, &self.interpreter.membership);
         let membership = &self.interpreter.membership;
         let deadline = healer.recovery_deadline(healed);
+        // Probes may write, which a final command must not observe.
+        if let Some(commands) = self.commands() {
+            commands.finish(&|| healer.recovery_deadline(healed)).await;
+        }
         probe_nodes(context, membership, &self.pack, &driver, deadline).await;
         commands::run_checks(context, membership, driver.has_recovered()).await;
     }
@@ -344,7 +373,10 @@ impl Director {
         deadline: SimTime,
     ) {
         let machine = &self.context.machine;
-        let host = machine.client_host(1);
+        if self.context.plan.clients() as usize == self.context.plan.command_clients().len() {
+            return;
+        }
+        let host = machine.client_host(driver.first_client().0);
         machine.end_process(host, false);
         let nodes_total = self.interpreter.membership.hosts().len() as u32;
         let (poll_timeout, count) = (reads_plan.poll_timeout, reads_plan.count());

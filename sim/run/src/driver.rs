@@ -11,8 +11,11 @@ use crate::{
     write_recovery::WriteRecovery,
 };
 use squall_env::Env;
-use squall_history::{ClientId, EntryKind, Op, OpResponse, SimTime};
-use squall_scenario::{ClientOptions, workloads::PlannedWorkload};
+use squall_history::{ClientId, EntryKind, Op, OpId, OpResponse, SimTime};
+use squall_scenario::{
+    ClientOptions,
+    workloads::{COMMANDS, PlannedWorkload},
+};
 use std::{
     collections::BTreeMap,
     future::Future,
@@ -84,7 +87,8 @@ impl<E: Env> Driver<E> {
         }
     }
 
-    /// Creates the clients of `workloads`. `start` receives each client's number and main future,
+    /// Creates the clients of `workloads`, except those that run commands.
+    /// `start` receives each client's number and main future,
     /// and must spawn that future.
     pub fn start(
         &self,
@@ -93,6 +97,10 @@ impl<E: Env> Driver<E> {
     ) {
         let mut ordinal = 0;
         for workload in workloads {
+            if workload.written().kind() == COMMANDS.name {
+                ordinal += workload.clients();
+                continue;
+            }
             let names = (1..=workload.clients()).map(|i| ClientId(ordinal + i).to_string());
             for source in workload.sources(&Vec::from_iter(names)) {
                 ordinal += 1;
@@ -192,6 +200,19 @@ impl<E: Env> Driver<E> {
         self.shared.lock().running == 0
     }
 
+    /// Returns the client that performs the final reads.
+    pub(crate) fn first_client(&self) -> ClientId {
+        let first = self.shared.lock().sources.keys().next().copied();
+        first.unwrap_or(ClientId(1))
+    }
+
+    /// Reserves the ids of `count` operations that others perform, and returns the last one.
+    pub(crate) fn reserve_ops(&self, count: u64) -> OpId {
+        let mut progress = self.shared.lock();
+        progress.next_op += count;
+        OpId(progress.next_op)
+    }
+
     /// Returns the number of operations that have been invoked.
     pub(crate) fn invocations(&self) -> u64 {
         self.shared.lock().next_op
@@ -220,7 +241,7 @@ impl<E: Env> Driver<E> {
         deadline: SimTime,
         nodes_total: u32,
     ) -> impl Future<Output = ()> + Send + use<E> {
-        let session = Session::<E>::new(&self.shared, ClientId(1));
+        let session = Session::<E>::new(&self.shared, self.first_client());
         let grace = self.read_grace();
         async move {
             let history = session.shared.history.clone();

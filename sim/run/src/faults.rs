@@ -3,7 +3,9 @@
 use crate::{
     agenda::{Action, Agenda},
     call_triggers::{CallTriggers, HeldCall},
+    command_clients::STOP_FAULTS,
     interpreter::Interpreter,
+    lasting_faults::LastingFaults,
     overlap::{FaultHolds, Firing, stopped_party},
     preemptions::PreemptedNode,
     process_faults::ProcessFaults,
@@ -30,6 +32,7 @@ pub(crate) struct Faults<'r> {
     /// key.
     bound: BTreeMap<String, Vec<Party>>,
     holds: FaultHolds,
+    lasting: LastingFaults,
     processes: ProcessFaults,
     firings: u64,
     /// The rolling restarts that have started. The value is true if one upgrades the nodes.
@@ -43,6 +46,7 @@ impl<'r> Faults<'r> {
             agenda: Agenda::new(interpreter.context.plan.planned_faults()),
             bound: BTreeMap::new(),
             holds: FaultHolds::default(),
+            lasting: LastingFaults::default(),
             processes: ProcessFaults::default(),
             firings: 0,
             rolling: BTreeMap::new(),
@@ -67,6 +71,8 @@ impl<'r> Faults<'r> {
                 }
                 if awaited.event == Event::FailpointHit {
                     self.handle_failpoint_hits();
+                } else if awaited.event == STOP_FAULTS {
+                    self.stop_faults();
                 }
                 self.agenda
                     .on_event(awaited.at, awaited.event, awaited.subject);
@@ -98,6 +104,37 @@ impl<'r> Faults<'r> {
                 }
                 Action::EndPreemption(preempted) => preempted.finish(&self.interpreter.context),
                 Action::Fire(..) | Action::FollowUp(..) | Action::AwaitReady(..) => {}
+            }
+        }
+    }
+
+    /// Ends the active faults at the request of a command.
+    fn stop_faults(&mut self) {
+        for action in self.agenda.take_follow_ups() {
+            if let Action::FollowUp(firing, fault, effect) = action
+                && self.processes.includes(firing)
+            {
+                self.perform(firing, &fault, effect);
+            }
+        }
+        self.holds = FaultHolds::default();
+        for (fault, effect) in self.lasting.take() {
+            self.interpreter.perform(&fault, effect);
+        }
+        let (machine, heal) = (&self.interpreter.context.machine, FaultRef::heal());
+        for node in self.interpreter.membership.members() {
+            // A node that is still shutting down would stay down.
+            if machine.was_signalled(machine.node(node)) {
+                self.interpreter.perform(
+                    &heal,
+                    Effect::Kill {
+                        node,
+                        power_loss: None,
+                    },
+                );
+            }
+            if !machine.is_running(machine.node(node)) {
+                self.interpreter.perform(&heal, Effect::Boot { node });
             }
         }
     }
@@ -163,6 +200,9 @@ impl<'r> Faults<'r> {
         if let Some(result) = self.interpreter.perform(fault, effect.clone()) {
             self.holds
                 .record(firing, &effect, result, incarnation, boots);
+            if self.interpreter.clients.commands.is_some() {
+                self.lasting.record(fault, &effect, result);
+            }
         }
         if let (Some(_), Effect::Boot { node }) = (rolling, effect) {
             self.await_ready(firing, node);
@@ -257,6 +297,16 @@ impl<'r> Faults<'r> {
             id: fault.id.clone(),
             kind: fault.fault.kind().to_string(),
         };
+        let Interpreter {
+            context, clients, ..
+        } = self.interpreter;
+        if clients
+            .commands
+            .as_ref()
+            .is_some_and(|it| context.now() < it.quiet_until())
+        {
+            return context.record_effect(&named, vec![], Change::Nothing, EffectResult::Spared);
+        }
         let effects = fault.fault.effects(&view);
         if let Some(name) = &fault.bind {
             // If the target resolves to nothing, the name keeps its previous binding.
@@ -265,7 +315,6 @@ impl<'r> Faults<'r> {
                 self.bound.insert(name.clone(), target_party);
             }
         }
-        let context = &self.interpreter.context;
         if let Some(name) = fault.fault.action() {
             return self
                 .interpreter

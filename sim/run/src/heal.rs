@@ -46,7 +46,7 @@ impl<'r> Healer<'r> {
         machine.heal_http2();
         machine.disarm_all();
         load_factor.reset();
-        let clients = 1..=context.plan.clients();
+        let clients = 1..=context.plan.client_hosts();
         clients
             .clone()
             .for_each(|id| machine.change_clock(machine.client_host(id), ClockChange::Reset));
@@ -134,7 +134,7 @@ impl<'r> Healer<'r> {
         );
         let machine = &context.machine;
         let nodes = membership.started().into_iter().map(|id| machine.node(id));
-        let clients = (1..=context.plan.clients()).map(|id| machine.client_host(id));
+        let clients = (1..=context.plan.client_hosts()).map(|id| machine.client_host(id));
         nodes
             .chain(clients)
             .for_each(|host| machine.assert_no_faults(host));

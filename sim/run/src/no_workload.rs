@@ -1,6 +1,7 @@
 //! The end of a run that has no clients.
 
 use crate::{
+    command_clients::CommandClients,
     commands,
     context::RunContext,
     membership::Membership,
@@ -16,11 +17,12 @@ const POLL: Duration = Duration::from_millis(10);
 /// The time for which recovered nodes keep running, so that their own load can test them.
 const WORKING_TIME: Duration = Duration::from_secs(2);
 
-/// Waits for the nodes to recover by `deadline`, and runs the checks.
+/// Waits for the nodes to recover by `deadline`, and runs the final commands and the checks.
 pub(crate) async fn finish(
     context: &RunContext,
     membership: &Membership,
-    deadline: impl Fn() -> SimTime,
+    clients: Option<&CommandClients>,
+    deadline: impl Fn() -> SimTime + Sync,
 ) {
     // Every history has this phase, even if there is nothing to read.
     context.record(EntryKind::FinalReads);
@@ -46,5 +48,8 @@ pub(crate) async fn finish(
     settle(context, membership, deadline().max(settled)).await;
     membership.require_readiness().await;
     note_unnoticed_faults(context, membership);
+    if let Some(clients) = clients {
+        clients.finish(&deadline).await;
+    }
     commands::run_checks(context, membership, !is_starting()).await;
 }

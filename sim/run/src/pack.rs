@@ -3,6 +3,7 @@
 
 use crate::{
     command_failure::CommandFailure,
+    command_host::{CommandHost, CommandHostContext},
     context::RunContext,
     history_sink::HistorySink,
     lifecycle::Lifecycle,
@@ -269,6 +270,11 @@ pub trait Pack: Send + Sync {
     /// Like [`client`](Pack::client), for a pack whose clients depend on the plan's parameters.
     fn client_with_params(&self, client: ClientContext, _params: &Params) -> Box<dyn Client> {
         self.client(client)
+    }
+
+    /// Prepares to run the `commands` of a system file, inside the process of their host.
+    fn command_host(&self, _context: CommandHostContext) -> Option<Box<dyn CommandHost>> {
+        None
     }
 
     /// Creates a client of a real cluster, for `squall record`. Returns `None` if the system does

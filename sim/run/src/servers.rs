@@ -70,7 +70,7 @@ pub(crate) fn repeated_operations(history: &[Entry]) -> Vec<Op> {
     let second = successes(history).filter(|(op, _)| {
         let count = counts.entry(op.to_string()).or_insert(0);
         *count += 1;
-        *count == 2
+        *count == 2 && !op.is_command()
     });
     second.map(|(op, _)| op.clone()).collect()
 }

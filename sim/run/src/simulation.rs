@@ -4,6 +4,7 @@ use crate::{
     attempts::{NewEvents, share_monitor},
     audit,
     call_survey::CallSurvey,
+    command_clients::CommandClients,
     context::{CurrentPlan, RunContext, changes_members},
     delivery_tap::DeliveryTap,
     director::Director,
@@ -146,7 +147,7 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
     Ok(MachineConfig {
         world_seed: plan.world_seed(),
         nodes: node_hosts(plan),
-        clients: plan.clients(),
+        clients: plan.client_hosts(),
         link: LinkProfile {
             latency_min: network.latency.0.min,
             latency_max: network.latency.0.max,
@@ -235,6 +236,7 @@ fn attempt(
     let first = match &setup {
         Some(setup) => MachineConfig {
             nodes: whole.nodes,
+            clients: 0,
             ..config(setup, &*pack)?
         },
         None => whole,
@@ -346,11 +348,13 @@ impl Simulation {
         if let Some(exemption) = branch.overrides.spared {
             _ = spared.set(exemption);
         }
+        let commands = CommandClients::start(&self.context, &*self.pack).await;
         let director = Director::new(
             self.context.clone(),
             self.membership.clone(),
             self.pack.clone(),
             self.survey.clone(),
+            commands,
         );
         director.apply_zones(&config.link);
         if let Some(should_continue) = branch.should_continue {

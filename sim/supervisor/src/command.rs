@@ -3,6 +3,7 @@
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 use crate::linux::run_with;
 use crate::program::{CommandRequest, Exit, OutputStream, Program, RunOptions};
+use crate::traffic::Traffic;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 use crate::unavailable::run_with;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ pub struct CommandRunner(Mode);
 #[derive(Clone)]
 enum Mode {
     Alone(Arc<dyn Fn() -> RunOptions + Send + Sync>),
-    Beside(mpsc::UnboundedSender<CommandRequest>),
+    Beside(mpsc::UnboundedSender<CommandRequest>, Option<Traffic>),
 }
 
 // A panic cannot leave a runner in an inconsistent state.
@@ -39,7 +40,18 @@ impl CommandRunner {
     pub fn beside(options: &mut RunOptions) -> CommandRunner {
         let (sender, receiver) = mpsc::unbounded_channel();
         options.commands = Some(receiver);
-        CommandRunner(Mode::Beside(sender))
+        CommandRunner(Mode::Beside(sender, None))
+    }
+
+    /// Returns a runner that records in `traffic` the outages that its commands meet.
+    ///
+    /// # Panics
+    /// Unless this runner is from [`CommandRunner::beside`].
+    pub fn watching(&self, traffic: &Traffic) -> CommandRunner {
+        let Mode::Beside(requests, _) = &self.0 else {
+            panic!("only a command that runs alongside a program can be watched");
+        };
+        CommandRunner(Mode::Beside(requests.clone(), Some(traffic.clone())))
     }
 
     /// Runs a command, and returns how it ended, or `None` if the program alongside it ended first.
@@ -52,8 +64,8 @@ impl CommandRunner {
         program: Program,
         on_output: impl FnMut(OutputStream, &str) + Send + 'static,
     ) -> Option<Exit> {
-        let requests = match &self.0 {
-            Mode::Beside(requests) => requests,
+        let (requests, traffic) = match &self.0 {
+            Mode::Beside(requests, traffic) => (requests, traffic.clone()),
             Mode::Alone(options) => {
                 let options = RunOptions {
                     is_command: true,
@@ -68,6 +80,7 @@ impl CommandRunner {
             .send(CommandRequest {
                 program,
                 on_output,
+                traffic,
                 exit,
             })
             .ok()?;

@@ -40,6 +40,7 @@ mod layout;
 mod linux;
 mod program;
 mod script;
+mod traffic;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unavailable;
 
@@ -56,6 +57,7 @@ pub use program::{
     CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver,
     Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,
 };
+pub use traffic::{Outage, Traffic};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unavailable::{
     Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,

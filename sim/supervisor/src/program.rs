@@ -1,5 +1,6 @@
 //! The description of a program to run, and of how it ended.
 
+use crate::traffic::Traffic;
 use squall_machine::DiskGuarantees;
 use std::{
     collections::BTreeMap,
@@ -227,6 +228,7 @@ pub(crate) type OutputFn = Box<dyn FnMut(OutputStream, &str) + Send>;
 pub(crate) struct CommandRequest {
     pub(crate) program: Program,
     pub(crate) on_output: OutputFn,
+    pub(crate) traffic: Option<Traffic>,
     pub(crate) exit: oneshot::Sender<Exit>,
 }
 

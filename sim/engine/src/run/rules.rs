@@ -58,6 +58,9 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("no-panic", "client-assertion") => "The assertions of a client program must hold.",
         ("no-panic", "restart-loop") => "Without faults, a restarted node must keep running.",
         ("no-panic", "unexpected-exit") => "A node must run until it is stopped.",
+        ("no-panic", "failed-command") => {
+            "A command must exit with 0, unless it meets an outage that a fault caused."
+        }
         ("no-panic", "failed-check") => "The system file's checks must pass after recovery.",
         ("no-panic", "failed-test") => "A test program must exit with code 0.",
         ("no-panic", "hung-test") => "A test program must finish within its time limit.",

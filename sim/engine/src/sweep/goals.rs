@@ -8,8 +8,15 @@ use squall_report::{Goal, Record};
 use squall_scenario::{Plan, Scenario, Site, SiteCause};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Adds the goals of a run to its record, if the scenario is a search.
+/// Adds the goals of a run to its record, if the scenario is a search or has commands.
 pub(super) fn note_goals(record: &mut Record, scenario: &Scenario, plan: &Plan, history: &[Entry]) {
+    for command in plan.possible_commands() {
+        let has_passed = record
+            .kinds
+            .get(&command.to_string())
+            .is_some_and(|it| it.ok > 0);
+        record.note_goal(Goal::Command, &command.name, has_passed);
+    }
     let triggers = triggers(plan, history);
     if let Some(calibration) = scenario.calibration() {
         note_sites(record, &calibration.sites, history);

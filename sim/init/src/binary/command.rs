@@ -125,7 +125,7 @@ impl Command {
     }
 
     /// Returns the path at which nodes can read the host's `path`, and adds a mount if necessary.
-    fn expose(&mut self, path: &Path) -> Result<String, Error> {
+    pub(super) fn expose(&mut self, path: &Path) -> Result<String, Error> {
         let is_dir = path.is_dir();
         let path = if is_dir {
             resolve(path)?
@@ -160,6 +160,13 @@ impl Command {
             self.mounts.len() - 1
         });
         format!("/mnt/{}", index + 1)
+    }
+
+    /// Returns the `mounts` key as a line of YAML, if the command needs one.
+    pub(super) fn mounts_line(&self) -> Option<String> {
+        let all = self.mounts.iter().zip(1..);
+        let all = Vec::from_iter(all.map(|(dir, n)| format!("/mnt/{n}: {}", super::quote(dir))));
+        (!all.is_empty()).then(|| format!("mounts: {{ {} }}\n", all.join(", ")))
     }
 
     /// Returns a name for the system, which consists of lowercase letters, digits and hyphens.

@@ -1,6 +1,7 @@
 //! Writes the files for testing an unmodified program: a system file, a client and two scenarios.
 
 mod command;
+mod existing_test;
 #[cfg(test)]
 mod tests;
 
@@ -44,6 +45,8 @@ pub struct Service {
     pub nodes: u32,
     /// The date on which runs start, as `YYYY-MM-DD`.
     pub date: String,
+    /// The command line of an existing test, which then replaces the client.
+    pub test: Option<String>,
 }
 
 impl Service {
@@ -56,6 +59,7 @@ impl Service {
             port: 8080,
             nodes: 1,
             date: date.into(),
+            test: None,
         }
     }
 }
@@ -69,43 +73,63 @@ impl Service {
 pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error> {
     let root = resolve(dir)?;
     let command = Command::new(&root, &service.working_dir, &service.binary, &service.args)?;
-    let files = render(&root, service, &command);
+    let clients = match &service.test {
+        Some(line) => existing_test::section(&root, &service.working_dir, line)?,
+        None => include_str!("../../template/binary/client.yaml").to_string(),
+    };
+    let files = render(&root, service, &command, &clients);
     reject_existing(&files)?;
     write_files(&root, &files)?;
-    let client = root.join("client.py");
-    fs::set_permissions(&client, fs::Permissions::from_mode(0o755)).map_err(Error::io(&client))?;
-
-    let names = FILES.map(|(name, _)| name).join(", ");
+    let advice = if service.test.is_some() {
+        "The test runs on another host than the service. Check that `commands` in system.yaml \
+         gives it the service's address"
+            .to_string()
+    } else {
+        let client = root.join("client.py");
+        fs::set_permissions(&client, fs::Permissions::from_mode(0o755))
+            .map_err(Error::io(&client))?;
+        format!(
+            "client.py sends GET and PUT requests for /kv/KEY to port {}. Edit it to match your \
+             service, or use the faster request templates at the end of system.yaml",
+            service.port
+        )
+    };
+    let names = Vec::from_iter(templates(service).map(|it| it.0)).join(", ");
     let notes: String = command
         .notes
         .iter()
         .map(|note| format!("Note: {note}\n"))
         .collect();
     Ok(format!(
-        "Wrote {names} to {}\n{notes}client.py sends GET and PUT requests for /kv/KEY to port {}. \
-         Edit it to match your service, or use the faster request templates at the end of \
-         system.yaml. Then:\n{}    squall run scenarios/faults.yaml --system \
+        "Wrote {names} to {}\n{notes}{advice}. Then:\n{}    squall run scenarios/faults.yaml --system \
          system.yaml\n    squall sweep scenarios --system system.yaml --count 10",
         root.display(),
-        service.port,
         change_dir(dir)
     ))
 }
 
-fn render(root: &Path, service: &Service, command: &Command) -> Vec<File> {
+fn templates(service: &Service) -> impl Iterator<Item = &(&str, &str)> {
+    FILES
+        .iter()
+        .filter(|(name, _)| service.test.is_none() || *name != "client.py")
+}
+
+fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> Vec<File> {
     let args: Vec<String> = command.args.iter().map(|arg| quote(arg)).collect();
-    let mounts = command.mounts.iter().zip(1..);
-    let mounts: Vec<String> = mounts
-        .map(|(dir, n)| format!("/mnt/{n}: {}", quote(dir)))
-        .collect();
     let is_cluster = service.nodes > 1;
     let value = |placeholder: &str| {
         Some(match placeholder {
             "NAME" => quote(&command.name()),
             "BINARY" => quote(&command.binary),
             "ARGS" => format!("[{}]", args.join(", ")),
-            "MOUNTS" if mounts.is_empty() => String::new(),
-            "MOUNTS" => format!("mounts: {{ {} }}\n", mounts.join(", ")),
+            "MOUNTS" => command.mounts_line().unwrap_or_default(),
+            "CLIENTS" => clients.trim_end().to_string(),
+            "WORKLOAD" if service.test.is_some() => {
+                "commands: { clients: 1, think: 500ms }".to_string()
+            }
+            "WORKLOAD" => "register: { clients: 2, keys: 5, think: 100ms }".to_string(),
+            "ENDING" if service.test.is_some() => "one more test".to_string(),
+            "ENDING" => "a read of every key".to_string(),
             "ENV" => match &command.python_path {
                 Some(dir) => format!("env: {{ PYTHONPATH: {} }}", quote(dir)),
                 None => "# env: { PORT: \"{client_port}\" }".to_string(),
@@ -136,7 +160,7 @@ fn render(root: &Path, service: &Service, command: &Command) -> Vec<File> {
             template.to_string()
         },
     };
-    FILES.iter().map(file).collect()
+    templates(service).map(file).collect()
 }
 
 /// Returns `text` as a double-quoted YAML string.

@@ -508,6 +508,15 @@ impl SimStream {
         self.process.boot.contacts.note_error(self.peer.ip(), kind)
     }
 
+    /// Returns whether the process at the other end has exited or been killed.
+    pub fn has_peer_ended(&self) -> bool {
+        let peer = self.live().and_then(|(_, state)| {
+            let peer = &state.net.conns.get(self.id)?.ends[1 - self.end];
+            Some((crate::HostId(peer.host), peer.incarnation))
+        });
+        peer.is_some_and(|(host, boot)| self.process.machine().incarnation(host) != Some(boot))
+    }
+
     /// Returns whether a write would accept at least one byte now.
     pub fn can_send(&self) -> bool {
         let (_, state) = self.process.machine().lock();

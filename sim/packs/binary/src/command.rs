@@ -5,8 +5,10 @@ use crate::{
     output::shorten,
     programs::Launch,
     template::{Template, Values},
+    transcript::Transcript,
 };
 use squall_env::{Env, timeout_at};
+use squall_history::OpId;
 use squall_machine::Process;
 use squall_run::{CommandFailure, SimEnv};
 use squall_scenario::format_duration;
@@ -27,6 +29,8 @@ const LINES_MAX: usize = 20;
 /// A command whose placeholders have been replaced.
 #[derive(Clone)]
 pub(crate) struct Invocation {
+    /// The record of each attempt, for a command of a client.
+    transcript: Option<Transcript>,
     /// The name of the command in logs.
     label: String,
     pub(crate) program: Program,
@@ -53,11 +57,25 @@ impl Invocation {
             )));
         }
         Ok(Invocation {
+            transcript: None,
             label,
             program: launch.with(command.args(), env, values),
             repeats: command.until.is_some(),
             timeout: command.timeout,
         })
+    }
+
+    /// Prepares one execution on a client's host. The command's own variables override `env`.
+    pub(crate) fn for_execution(
+        &self,
+        op: OpId,
+        env: Vec<(String, String)>,
+        transcript: Transcript,
+    ) -> Invocation {
+        let mut own = self.clone();
+        own.program.env.splice(..0, env);
+        (own.label, own.transcript) = (format!("{} ({op})", self.label), Some(transcript));
+        own
     }
 
     /// Runs the command until it succeeds, fails or times out.
@@ -85,12 +103,23 @@ impl Invocation {
 
     async fn attempt(&self, runner: &CommandRunner, output: Output) -> Exit {
         self.log("starts");
-        let running = runner.run(self.program.clone(), move |_, line| output.push(line));
+        let transcript = self.transcript.clone();
+        let runner = transcript
+            .as_ref()
+            .map_or_else(|| runner.clone(), |it| runner.watching(&it.begin()));
+        let running = runner.run(
+            self.program.clone(),
+            move |stream, line| match &transcript {
+                Some(transcript) => transcript.push(stream, line),
+                None => output.push(line),
+            },
+        );
         // This task is about to end with the node's program.
         let Some(exit) = running.await else {
             return std::future::pending().await;
         };
         self.log(&exit.to_string());
+        self.transcript.iter().for_each(|it| it.end(exit));
         exit
     }
 
@@ -101,6 +130,7 @@ impl Invocation {
         let Some(mut failure) = last else {
             let mut failure = CommandFailure::new(reason);
             failure.output = output.lines().clone();
+            failure.has_hung = true;
             return failure;
         };
         failure.reason = format!("{reason}, and last {}", failure.reason);

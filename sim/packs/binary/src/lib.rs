@@ -14,6 +14,7 @@
 //! ```
 
 mod command;
+mod command_host;
 mod compat;
 mod crash;
 mod disruption;
@@ -41,6 +42,7 @@ mod test_output;
 mod test_program;
 #[cfg(test)]
 mod tests;
+mod transcript;
 
 pub use error::Error;
 pub use file::SystemFile;

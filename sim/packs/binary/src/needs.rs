@@ -55,6 +55,11 @@ impl HostNeeds {
             needs.add_named(client.args.0.iter(), dir);
             needs.add_named(client.env.0.iter().map(|(_, value)| value), dir);
         }
+        for (_, it) in file.document.client_commands() {
+            needs.add_program(it.command.program().as_ref(), dir);
+            needs.add_paths(it.options.mounts.0.iter().map(|(_, path)| path), dir);
+            needs.add_named(it.templates(), dir);
+        }
         if let Some(install) = &file.document.install {
             needs.packages = install
                 .packages

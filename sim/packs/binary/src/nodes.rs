@@ -1,6 +1,7 @@
 //! The nodes of a system file, apart from their clients.
 
 use crate::{
+    command_host::{self, CommandPrograms},
     error::Error,
     events,
     file::{Document, NODES_MAX, NodeKind, Restart, SystemFile, Topology},
@@ -8,7 +9,10 @@ use crate::{
     programs::{Overrides, node_programs},
 };
 use squall_history::{Dependency, DependencyKind, Event, NodeId};
-use squall_run::{BoxFuture, Capabilities, NodeContext, Nodes, Profile, protocol::Protocol};
+use squall_run::{
+    BoxFuture, Capabilities, CommandHost, CommandHostContext, NodeContext, Nodes, Profile,
+    protocol::Protocol,
+};
 use squall_scenario::{BinarySystem, NodeRole, faults::Requirement};
 use squall_supervisor::{Forked, Snapshot};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
@@ -19,6 +23,7 @@ const START_TIME: Duration = Duration::from_secs(120);
 /// The [`Nodes`] that run the binaries of a system file.
 pub struct BinaryNodes {
     launcher: Arc<Launcher>,
+    commands: Option<CommandPrograms>,
     pub(crate) limits: BinarySystem,
     /// The events that nodes report by name.
     events: Vec<Event>,
@@ -40,7 +45,10 @@ impl BinaryNodes {
         protocol: Option<&'static dyn Protocol>,
     ) -> BinaryNodes {
         let kinds = file.document.kinds();
-        let programs = node_programs(&file, &kinds, overrides);
+        let (programs, commands) = match CommandPrograms::find(&file) {
+            Ok(commands) => (node_programs(&file, &kinds, overrides), commands),
+            Err(problem) => (Err(problem), None),
+        };
         let mut events = vec![events::NODE_READY];
         if file.document.test.is_some() {
             events.extend([squall_run::TEST_PASSED, squall_run::TEST_EMPTY]);
@@ -69,7 +77,9 @@ impl BinaryNodes {
             let extensions = file.document.extensions.0.iter().map(|it| it.name());
             protocol.restrict(&Vec::from_iter(extensions), &mut limits);
         }
+        command_host::declare(&file.document, &mut limits);
         BinaryNodes {
+            commands,
             launcher: Arc::new(Launcher {
                 document: file.document,
                 kinds,
@@ -135,6 +145,7 @@ impl Nodes for BinaryNodes {
         let name = "system file".to_string();
         let mut all = vec![Dependency::new(DependencyKind::File, name, document.hash())];
         all.extend(command_dependencies(&self.launcher));
+        all.extend(self.commands.iter().flat_map(CommandPrograms::dependencies));
         for (kind, programs) in kinds.iter().zip(self.launcher.programs.iter().flatten()) {
             let role = match kind.role.as_deref() {
                 // The client program's entries have the prefix `client`.
@@ -153,7 +164,16 @@ impl Nodes for BinaryNodes {
     fn file_hashes(&self, path: &str) -> Vec<String> {
         let roles = self.launcher.programs.iter().flatten();
         let all = roles.flat_map(|it| it.commands.values().chain(&it.upgrade).chain([&it.first]));
-        squall_supervisor::file_hashes(all.map(|it| &it.program), path)
+        let commands = self.commands.iter().flat_map(CommandPrograms::programs);
+        squall_supervisor::file_hashes(all.map(|it| &it.program).chain(commands), path)
+    }
+
+    fn command_host(&self, context: CommandHostContext) -> Option<Box<dyn CommandHost>> {
+        Some(
+            self.commands
+                .as_ref()?
+                .start(&self.launcher.document, context),
+        )
     }
 
     fn use_client_ports(&self, members: &mut BTreeMap<NodeId, SocketAddr>) {

@@ -244,36 +244,53 @@ pub(crate) struct RolePrograms {
     pub(crate) commands: BTreeMap<String, Launch>,
 }
 
+/// Finds the program of a command with these arguments. An error names the problem.
+fn command_program(file: &SystemFile, program: &str, args: &[Template]) -> Result<Launch, String> {
+    let name = &file.document.name.0;
+    // An interpreter's failure to open its script would look like a failed check.
+    let mut paths = args
+        .iter()
+        .filter_map(|arg| arg.source().strip_prefix("{system_dir}/"));
+    let is_literal = |path: &str| !path.contains(['{', ' ', ':', '*', ';', '\n']);
+    if let Some(path) = paths.find(|path| is_literal(path) && !host::exists(&file.dir.join(path))) {
+        return Err(format!(
+            "a command of the system file `{name}` needs {}, which does not exist",
+            file.dir.join(path).display()
+        ));
+    }
+    let mut launch = Launch::find(file, program.as_ref(), &file.dir, false).map_err(|problem| {
+        format!("the system file `{name}` needs a program for a command, but {problem}")
+    })?;
+    launch.mount_system_dir();
+    launch.is_under_test = false;
+    Ok(launch)
+}
+
+/// Like [`command_program`], for a command on a client's host.
+pub(crate) fn client_command_program(
+    file: &SystemFile,
+    program: &str,
+    args: &[Template],
+    mounts: &[(String, HostPath)],
+) -> Result<Launch, String> {
+    let mut launch = command_program(file, program, args)?;
+    launch.mount(file, mounts)?;
+    if file.document.cpu_model == CpuModelName::Host {
+        launch.program.cpu = CpuModel::Host;
+    }
+    Ok(launch)
+}
+
 fn command_programs(
     file: &SystemFile,
     kind: &NodeKind,
 ) -> Result<BTreeMap<String, Launch>, String> {
-    // An interpreter's failure to open its script would look like a failed check.
-    let scripts = file.document.commands_of(kind).flat_map(|it| it.args());
-    let mut paths = scripts.filter_map(|arg| arg.source().strip_prefix("{system_dir}/"));
-    let is_literal = |path: &str| !path.contains(['{', ' ', ':', '*', ';', '\n']);
-    if let Some(path) = paths.find(|path| is_literal(path) && !host::exists(&file.dir.join(path))) {
-        let (name, path) = (&file.document.name.0, file.dir.join(path));
-        return Err(format!(
-            "a command of the system file `{name}` needs {}, which does not exist",
-            path.display()
-        ));
-    }
-    let find = |program: String| {
-        let mut launch =
-            Launch::find(file, program.as_ref(), &file.dir, false).map_err(|problem| {
-                let name = &file.document.name.0;
-                format!("the system file `{name}` needs a program for a command, but {problem}")
-            })?;
-        launch.mount_system_dir();
+    let programs = file.document.commands_of(kind).map(|command| {
+        let mut launch = command_program(file, &command.program(), command.args())?;
         launch.place_on(file, kind)?;
-        launch.is_under_test = false;
-        Ok((program, launch))
-    };
-    file.document
-        .commands_of(kind)
-        .map(|it| find(it.program()))
-        .collect()
+        Ok((command.program(), launch))
+    });
+    programs.collect()
 }
 
 /// The replacements that one command-line option gives.

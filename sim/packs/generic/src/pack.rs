@@ -12,13 +12,13 @@ use squall_run::{
     AsSystem, BoxFuture, Capabilities, Checker, Client, ClientContext, EventInfo, FinalReads,
     HolderTarget, NodeContext, Nodes, Profile, ServiceEvents, Suite, System, Transport,
 };
-use squall_scenario::workloads::WorkloadKind;
+use squall_scenario::workloads::{COMMANDS, WorkloadKind};
 use std::sync::{Arc, LazyLock};
 
 static KINDS: LazyLock<Vec<WorkloadKind>> = LazyLock::new(|| {
     let script = WorkloadKind::script(&script::SYNTAX);
     let generated = crate::WORKLOADS.iter().map(|workload| workload.kind);
-    generated.chain([script]).collect()
+    generated.chain([COMMANDS, script]).collect()
 });
 
 const NO_SYSTEM_FILE: &str = "the system `generic` needs a system file: pass `--system FILE`";

@@ -5,6 +5,7 @@ mod parts;
 pub use parts::{Nodes, Suite, Transport};
 
 use crate::{
+    command_host::{CommandHost, CommandHostContext},
     pack::{BoxFuture, Client, ClientContext, CloneFn, NodeContext, Pack, PackModel, RealContext},
     service_events::{FinalReads, ServiceEvents, with_reported_events},
 };
@@ -110,6 +111,7 @@ impl<T: AsSystem> Pack for T {
         fn bugs() -> Vec<NamedItem> = nodes.bugs;
         fn bug_settings() -> Vec<&'static str> = nodes.bug_settings;
         fn failpoints() -> &'static [Failpoint] = nodes.failpoints;
+        fn command_host(context: CommandHostContext) -> Option<Box<dyn CommandHost>> = nodes.command_host;
         fn prepare() = nodes.prepare;
         fn boot(node: NodeContext) -> BoxFuture<'static, Result<(), String>> = nodes.boot;
         fn workloads() -> &'static [WorkloadKind] = suite.workloads;

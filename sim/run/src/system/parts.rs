@@ -2,6 +2,7 @@
 //! [`Pack`](crate::Pack) method also have its contract.
 
 use crate::{
+    command_host::{CommandHost, CommandHostContext},
     pack::{BoxFuture, Client, ClientContext, CloneFn, NodeContext, PackModel, RealContext},
     service_events::{FinalReads, NoOp, ServiceEvents},
 };
@@ -55,6 +56,11 @@ pub trait Nodes: Send + Sync {
     /// Returns the hash of each file of the host that a node's program sees at `path`.
     fn file_hashes(&self, _path: &str) -> Vec<String> {
         vec![]
+    }
+
+    /// Prepares to run the `commands` of a system file, inside the process of their host.
+    fn command_host(&self, _context: CommandHostContext) -> Option<Box<dyn CommandHost>> {
+        None
     }
 
     /// Changes each address to the port on which its node serves clients, if that differs.

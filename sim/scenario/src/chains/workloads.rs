@@ -10,7 +10,7 @@ use crate::{
     snippet::with_key,
     values::Span,
     vary::load::{may_write, weights, with_weights},
-    workloads::Workload,
+    workloads::{Commands, Workload},
 };
 use squall_history::{Op, SeededStream};
 
@@ -49,7 +49,11 @@ pub(super) fn draw(
             plan.workloads = all;
         }
         let first = plan.workloads.iter().position(|it| writes(&**it));
-        plan.workloads.truncate(first.unwrap_or(0) + 1);
+        let count = plan.workloads.len().min(first.unwrap_or(0) + 1);
+        let rest = plan.workloads.split_off(count).into_iter();
+        // A final command may need the files of the others.
+        plan.workloads
+            .extend(rest.filter(|it| Commands::of(&**it).is_some()));
     }
     let mut load = Load::draw(plan, chain, pace, nodes, rng);
     if let Some(most) = plan.calibration().and_then(|it| it.max_keys) {

@@ -68,6 +68,11 @@ impl FaultKind {
         self.family.requirement() == Some(requirement) || self.requires.contains(&requirement)
     }
 
+    /// Returns whether faults of this kind can end a process.
+    pub fn may_kill(&self) -> bool {
+        self.ends_processes || self.includes.contains(&"kill")
+    }
+
     /// Returns a short description of the fault kind.
     pub fn about(&self) -> String {
         join_doc_lines(self.about)

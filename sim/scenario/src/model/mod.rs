@@ -6,6 +6,7 @@ mod call_filter;
 mod chains;
 mod clients;
 mod cluster;
+mod commands;
 mod crash_points;
 mod crash_states;
 mod document;

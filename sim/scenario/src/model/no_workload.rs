@@ -18,7 +18,8 @@ pub(super) fn is_allowed(profile: &Profile) -> bool {
 /// Returns the scenario's tree with an empty `workloads`, if it lacks that key and the system file
 /// offers no workload.
 pub(super) fn with_empty_list(tree: &Node, binary: &BinarySystem) -> Option<Node> {
-    let may_omit = binary.allows_no_workload && binary.all_workloads.is_empty();
+    let may_omit =
+        binary.allows_no_workload && !binary.client_commands.iter().any(|it| it.phase.is_load());
     let Kind::Map(entries) = &tree.kind else {
         return None;
     };

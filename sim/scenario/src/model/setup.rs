@@ -115,6 +115,7 @@ fn check_planned_params(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
 /// Reports a `setup` key without effect, and a cluster that lacks the node of a command.
 pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     check_planned_params(d, scenario, tree);
+    super::commands::check(d, scenario, tree);
     if let Some(node) = tree.get("setup").filter(|node| !node.is_explicit_null())
         && scenario.setup_wait().is_none()
         && scenario.world_seed.is_none()

@@ -4,7 +4,7 @@ use super::no_workload;
 use crate::{
     Decoder, Service, Vocabulary,
     language::{Value, as_written, read_all, schema, single_entry},
-    workloads::{Workload, WorkloadKind},
+    workloads::{COMMANDS, Workload, WorkloadKind},
     yaml::{Diagnostic, Node, is_same_word, parse_tree},
 };
 use serde_json::{Map, Value as Json, json};
@@ -19,6 +19,10 @@ impl Value for Box<dyn Workload> {
             .services()
             .iter()
             .flat_map(|service| service.workloads)
+            // A plan can be read without its system file.
+            .chain(
+                (decoder.is_plan() || decoder.scope.profile.binary.is_some()).then_some(&COMMANDS),
+            )
             .collect();
         let mut names: Vec<&'static str> = kinds.iter().map(|kind| kind.name).collect();
         names.sort_unstable();

@@ -6,7 +6,7 @@ use crate::{
     language::Part,
     model::{Scenario, ScheduledFault, Sticky, When},
     target::{PlannedTarget, Target},
-    workloads::with_number,
+    workloads::{Commands, with_number},
 };
 use squall_history::{ClientId, NodeId};
 
@@ -16,7 +16,7 @@ pub(super) fn client_counts(plan: &Scenario) -> Vec<u32> {
 }
 
 /// Returns the plan with at most `counts[i]` clients in workload `i`. A workload with a count of 0
-/// is removed.
+/// is removed, except for `commands`: a final command could fail for lack of their files.
 ///
 /// A fault that targets a removed client is redirected to another client of the same workload, and
 /// is dropped if that leaves it without a target.
@@ -25,7 +25,7 @@ pub(super) fn with_client_counts(plan: &Scenario, counts: &[u32]) -> Scenario {
     candidate.workloads.clear();
     let mut new_ids: Vec<Option<ClientId>> = Vec::new();
     for (workload, count) in plan.workloads.iter().zip(counts) {
-        if *count == 0 {
+        if *count == 0 && Commands::of(&**workload).is_none() {
             new_ids.extend((0..workload.clients()).map(|_| None));
             continue;
         }

@@ -212,16 +212,18 @@ impl Shrinker<'_> {
     /// `history`. Returns `None` if a script cannot express those operations.
     fn as_script(&self, history: &[Entry]) -> Option<Scenario> {
         let lines = self.best.service.script_syntax()?;
+        self.best.command_clients().is_empty().then_some(())?;
+        let requests = || history.iter().filter(squall_history::CommandOp::excluded());
         // A script cannot express operations with values that are specific to this run.
         let is_inexpressible = |entry: &Entry| match &entry.what {
             EntryKind::Invoke { ask: request, .. } => (lines.write)(request).is_none(),
             _ => false,
         };
-        if history.iter().any(is_inexpressible) {
+        if requests().any(is_inexpressible) {
             return None;
         }
         let mut ops = Vec::new();
-        for entry in history {
+        for entry in requests() {
             match &entry.what {
                 EntryKind::Invoke {
                     client: ClientId(client),

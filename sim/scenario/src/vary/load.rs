@@ -1,6 +1,9 @@
 //! Varies the clients' load: the workloads that run, and their pace, operations and values.
 
-use crate::{language::Part, workloads::Workload};
+use crate::{
+    language::Part,
+    workloads::{Commands, Workload},
+};
 use squall_history::{Op, SeededStream};
 
 /// Returns whether the workload has a write that a healthy service completes promptly.
@@ -9,7 +12,7 @@ fn writes(workload: &dyn Workload) -> bool {
 }
 
 /// Keeps a random subset of the workloads, so that each gets more of the run's time and faults. The
-/// subset includes a workload that writes, if there is one.
+/// subset includes a workload that writes, if there is one, and any commands.
 pub(super) fn keep_subset(workloads: &mut Vec<Box<dyn Workload>>, rng: &mut SeededStream) {
     let mut order: Vec<usize> = (0..workloads.len()).collect();
     rng.shuffle(&mut order);
@@ -17,7 +20,7 @@ pub(super) fn keep_subset(workloads: &mut Vec<Box<dyn Workload>>, rng: &mut Seed
     let mut kept = order[..count as usize].to_vec();
     kept.extend(order.iter().find(|i| writes(&*workloads[**i])));
     *workloads = (0..workloads.len())
-        .filter(|i| kept.contains(i))
+        .filter(|i| kept.contains(i) || Commands::of(&*workloads[*i]).is_some())
         .map(|i| workloads[i].clone())
         .collect();
 }

@@ -5,7 +5,7 @@ use super::{
     params::{AllowedParams, Params},
     role::{NodeRole, assign_roles},
 };
-use squall_history::{Event, NodeId, Op};
+use squall_history::{CommandOp, Event, NodeId, Op};
 use std::time::Duration;
 
 /// The facts about a system file that the parser and the planner need, in addition to the
@@ -48,6 +48,8 @@ pub struct BinarySystem {
     pub setup_wait: Option<Duration>,
     /// The setup steps, actions and checks, each in their order.
     pub commands: Vec<CommandSpec>,
+    /// The `commands`, and those of all test templates.
+    pub client_commands: Vec<CommandOp>,
     /// The parameters that scenarios can choose.
     pub params: AllowedParams,
     /// The values that replace the choices of all scenarios and plans.
@@ -80,11 +82,19 @@ impl BinarySystem {
             roles: Vec::new(),
             setup_wait: None,
             commands: Vec::new(),
+            client_commands: Vec::new(),
             params: AllowedParams::default(),
             param_overrides: Params::new(),
             allows_no_workload: false,
             test_stall: None,
         }
+    }
+
+    /// Returns the names of the test templates.
+    pub fn templates(&self) -> Vec<&str> {
+        let mut names = Vec::from_iter(self.client_commands.iter().filter_map(CommandOp::template));
+        names.dedup();
+        names
     }
 
     pub(crate) fn actions(&self) -> impl Iterator<Item = &CommandSpec> {

@@ -1,6 +1,7 @@
 //! The workload traits, the arguments that workloads share, and the `script` workload. Other kinds
 //! of workload are defined by packs, the crates that adapt a system under test to Squall.
 
+mod commands;
 mod common;
 mod custom;
 mod kind;
@@ -10,6 +11,8 @@ mod workload;
 
 pub use crate::compat::workloads::*;
 pub use crate::vocabulary::{Probe, Rename, ScriptSyntax, WorkloadKind};
+pub use commands::COMMANDS;
+pub(crate) use commands::Commands;
 pub use common::{Clients, DEFAULT_PACING, Keys, Mix, MixOperations, Pacing};
 pub use custom::{CustomArguments, CustomSourceFn, CustomWorkload, PlannedCustomArguments};
 pub use kind::{Kind, PlannedKind};

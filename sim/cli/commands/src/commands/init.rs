@@ -19,6 +19,9 @@ pub(crate) struct Args {
     /// Write a system file, a Python client and two scenarios for this executable or script
     #[arg(long, value_name = "PATH", help_heading = BINARY, conflicts_with_all = ["git", "rev", "path"])]
     binary: Option<PathBuf>,
+    /// Run this existing test as the workload, instead of writing a client
+    #[arg(long, value_name = "COMMAND", help_heading = BINARY, requires = "binary")]
+    test: Option<String>,
     /// The port on which the program serves clients [default: 8080]
     #[arg(long, help_heading = BINARY, requires = "binary", value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
@@ -63,6 +66,7 @@ fn service(binary: &Path, args: &Args) -> Service {
     let date = chrono::DateTime::<chrono::Utc>::from(tomorrow).date_naive();
     let mut service = Service::new(binary, date.to_string());
     service.args.clone_from(&args.args);
+    service.test.clone_from(&args.test);
     service.port = args.port.unwrap_or(service.port);
     service.nodes = args.nodes.unwrap_or(service.nodes);
     service

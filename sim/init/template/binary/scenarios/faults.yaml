@@ -3,11 +3,11 @@ name: faults
 about: Clients read and write while a node is stopped, killed and paused, and then all nodes lose power.
 cluster: { nodes: @NODES@ }
 workloads:
-  - register: { clients: 2, keys: 5, think: 100ms }
+  - @WORKLOAD@
 duration: 15s
 faults:
   - { at: 2s, stop: { target: one, grace: 1s, restart_after: 1s } }
   - { at: 6s, kill: { target: one, restart_after: 1s } }
   - { at: 9s, pause: { target: one, for: 1s } }
-@PARTITION@  # The run ends with a restart, and a read of every key.
+@PARTITION@  # The run ends with a restart, and @ENDING@.
   - { at: 14s, kill: { target: all, power_loss: true } }

@@ -52,12 +52,14 @@ fn check(command: &Command, check: &mut Check<'_>) {
             "write a path relative to this file, or use `[sh, -c, COMMAND]`",
         );
     }
-    if command.timeout.is_zero() || command.timeout > TIMEOUT_MAX {
-        error(
-            "timeout",
-            "`timeout` must be greater than 0 and at most 1h",
-            "write a time such as `60s`",
-        );
+    check_timeout(command.timeout, check);
+}
+
+pub(super) fn check_timeout(timeout: Duration, check: &mut Check<'_>) {
+    if timeout.is_zero() || timeout > TIMEOUT_MAX {
+        check
+            .error("timeout", "`timeout` must be greater than 0 and at most 1h")
+            .help = Some("write a time such as `60s`".into());
     }
 }
 

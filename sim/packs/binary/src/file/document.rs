@@ -2,6 +2,7 @@
 
 use super::{
     client::{ClientProgram, check_sections},
+    client_commands::{ClientCommand, TemplateOptions},
     commands::{Command, CommandName, PlacedCommand, Step},
     expected::ExpectedFailure,
     files::{DataFile, DataPath},
@@ -12,6 +13,7 @@ use super::{
     protocols::{Extension, ProtocolName},
     sections::{CpuModelName, Disk, FaultName, Peers, Restart, Roles, Upgrade},
     test_program::{TestProgram, reject_server_keys},
+    test_templates::Templates,
     values::{Date, EventName, HostPath, List, Map, MountPoint, Name, Pattern, Text, VariableName},
     workloads::WorkloadOptions,
 };
@@ -62,6 +64,12 @@ test: Option<TestProgram>,
         nodes: Map<RoleName, Role>,
         /// the program that nodes run after a `rolling-restart` with `upgrade: true`
         upgrade: Option<Upgrade>,
+        /// the commands that test the service from a client's host, by name
+        commands: Map<CommandName, ClientCommand>,
+        /// a directory of test templates, or one template, relative to this file
+        templates: Option<Templates>,
+        /// the settings of the templates' commands
+        template_options: TemplateOptions = default_arguments(),
         /// the protocol that clients speak, which also selects the workloads and checkers
         protocol: ProtocolName = ProtocolName::None,
         /// with `protocol: json-lines`, the program that performs each client's operations
@@ -150,6 +158,10 @@ fn check(document: &Document, check: &mut Check<'_>) {
     check_workload_options(document, check);
     if document.test.is_some() {
         reject_server_keys(check);
+    }
+    if document.templates.is_none() && check.is_given("template_options") {
+        let message = "`template_options` has no effect without `templates`";
+        check.error("template_options", message).help = Some("remove it".to_string());
     }
     let mut error = |key, message: String, help: &str| {
         check.error(key, message).help = Some(help.to_string());
@@ -294,6 +306,15 @@ impl Document {
         kinds.collect()
     }
 
+    /// Returns the `commands` and those of the templates, with their names.
+    pub(crate) fn client_commands(&self) -> Vec<(String, ClientCommand)> {
+        let templates = self
+            .templates
+            .iter()
+            .flat_map(|it| it.commands(&self.template_options));
+        self.commands.0.iter().cloned().chain(templates).collect()
+    }
+
     pub(crate) fn allowed_params(&self) -> AllowedParams {
         let all = self.params.0.iter();
         all.map(|(name, it)| (name.clone(), it.values.clone()))
@@ -371,6 +392,15 @@ impl Document {
             let paths = mounts.chain([&mut client.binary]);
             paths.for_each(|path| path.0.clear());
         }
+        let options = document.commands.0.iter_mut().map(|it| &mut it.1.options);
+        let mounts = options
+            .chain([&mut document.template_options.options])
+            .flat_map(|it| &mut it.mounts.0);
+        let templates = document.templates.iter_mut().map(|it| &mut it.0);
+        mounts
+            .map(|it| &mut it.1)
+            .chain(templates)
+            .for_each(|path| path.0.clear());
         hex::encode(Sha256::digest(canonical(&with_original_keys(
             document.write(),
         ))))

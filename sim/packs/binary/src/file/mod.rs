@@ -1,6 +1,7 @@
 //! Reads and validates system files.
 
 mod client;
+mod client_commands;
 mod commands;
 mod document;
 mod expected;
@@ -12,11 +13,13 @@ mod ports;
 mod protocols;
 mod sections;
 mod test_program;
+mod test_templates;
 mod topology;
 mod validate;
 mod values;
 mod workloads;
 
+pub(crate) use client_commands::ClientCommand;
 pub(crate) use commands::Command;
 pub(crate) use document::{Document, NODES_MAX};
 pub(crate) use expected::ExpectedFailure;

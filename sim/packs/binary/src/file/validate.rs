@@ -6,6 +6,7 @@ use super::{
     nodes::NodeKind,
     params::with_params,
     topology::{Boot, NodeInfo, Topology},
+    values::List,
 };
 use crate::template::{Template, Values};
 use squall_scenario::{
@@ -24,6 +25,16 @@ pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
     let files = roles.flat_map(|(_, role)| &mut role.files.0);
     let files = files.chain(&mut document.files.0);
     let mut errors: Vec<_> = files.filter_map(|(_, file)| file.load(dir).err()).collect();
+    errors.extend(
+        document
+            .templates
+            .as_mut()
+            .and_then(|it| it.load(dir).err()),
+    );
+    if !document.client_commands().is_empty() {
+        // Commands expect a service that is ready.
+        document.setup.get_or_insert(List(Vec::new()));
+    }
     let kinds = document.kinds();
     let topology = Topology::smallest(&kinds);
     let mut of_any_node = Values::new();
@@ -36,13 +47,8 @@ pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
         return errors;
     }
     let params = document.allowed_params().defaults();
-    if let Some(client) = &document.client {
-        let values = with_params(topology.client_values(&document.peers), &params);
-        let env = client.env.0.iter().map(|(_, value)| value);
-        for template in client.args.0.iter().chain(env) {
-            errors.extend(check_argument(template, &values, None));
-        }
-    }
+    let values = with_params(topology.client_values(&document.peers), &params);
+    errors.extend(client_templates(document).flat_map(|it| check_argument(it, &values, None)));
     let boot = Boot {
         cluster: &Cluster::default(),
         joins: false,
@@ -86,15 +92,26 @@ fn command_args<'d>(
         .flat_map(|it| it.args())
 }
 
+/// Returns the arguments and variables of the programs that run on clients' hosts.
+fn client_templates(document: &Document) -> impl Iterator<Item = &Template> {
+    let client = document.client.iter();
+    let env = client
+        .clone()
+        .flat_map(|it| &it.env.0)
+        .chain(&document.template_options.options.env.0);
+    let commands = document.commands.0.iter().flat_map(|it| it.1.templates());
+    client
+        .flat_map(|it| &it.args.0)
+        .chain(env.map(|it| &it.1))
+        .chain(commands)
+}
+
 fn unused_params(document: &Document, kinds: &[NodeKind]) -> Vec<Diagnostic> {
     let is_used = |name: &str| {
-        let clients = document.client.iter();
-        let mut of_client =
-            clients.flat_map(|it| it.env.0.iter().map(|it| &it.1).chain(&it.args.0));
         kinds
             .iter()
             .any(|it| it.uses(name, false) || it.uses(name, true))
-            || of_client.any(|it| it.uses(name))
+            || client_templates(document).any(|it| it.uses(name))
             || document.has_command_with(name)
     };
     let in_requests = params_in(&document.http.write());

@@ -44,9 +44,8 @@ impl GenericTransport {
     pub(crate) fn restrict(&self, limits: &mut BinarySystem) {
         limits.unsupported_workloads.extend(self.unsupported.iter());
         limits.workload_of = feature;
-        limits.all_workloads = WorkloadSpec::all()
-            .filter_map(|it| self.full_workload(it))
-            .collect();
+        let all = WorkloadSpec::all().filter_map(|it| self.full_workload(it));
+        limits.all_workloads.splice(..0, all);
     }
 
     /// Returns `workload` in YAML, with every operation that the client implements and that its

@@ -8,3 +8,4 @@ mod sender;
 mod tests;
 
 pub(crate) use generic::GenericTransport;
+pub(crate) use json_lines::nodes_variable;

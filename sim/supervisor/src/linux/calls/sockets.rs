@@ -73,7 +73,11 @@ pub(super) fn socket(k: &mut Kernel, domain: Domain, kind: SocketKind, protocol:
     let edges = k.new_edges();
     let socket = k.net.socket(socket_type(domain, kind, protocol), edges);
     let lacking = |errno| unavailable(errno, format!("{domain}, {kind}, {protocol}"));
-    open_socket(k, socket.map_err(lacking)?, kind.0)
+    let mut socket = socket.map_err(lacking)?;
+    if let Some(traffic) = k.commands.traffic() {
+        socket.transport.watch(traffic);
+    }
+    open_socket(k, socket, kind.0)
 }
 
 pub(super) fn socketpair(

@@ -4,6 +4,7 @@ use super::output::Output;
 use crate::{
     linux::fs::Outside,
     program::{CommandRequest, Exit},
+    traffic::Traffic,
 };
 use std::{
     collections::BTreeMap,
@@ -18,6 +19,7 @@ pub(super) struct Command {
     pub(super) output: Output,
     /// The way in which the first process ended.
     pub(super) exit: Option<Exit>,
+    pub(super) traffic: Option<Traffic>,
     pub(super) caller: oneshot::Sender<Exit>,
 }
 
@@ -59,6 +61,11 @@ impl Commands {
     pub(super) fn program_output<'o>(&'o mut self, current: &'o mut Output) -> &'o mut Output {
         let command = self.current.and_then(|id| self.running.get_mut(&id));
         command.map_or(current, |it| &mut it.output)
+    }
+
+    /// Returns the record of the current command's traffic, if it has one.
+    pub(crate) fn traffic(&self) -> Option<Traffic> {
+        self.running.get(&self.current?)?.traffic.clone()
     }
 
     pub(super) fn next_request(&mut self, cx: &mut Context<'_>) -> Option<CommandRequest> {

@@ -224,6 +224,7 @@ impl Kernel {
             outside,
             output: Output::new(self.process.clone(), request.on_output, false),
             exit: None,
+            traffic: request.traffic,
             caller: request.exit,
         };
         self.commands.running.insert(pid, command);

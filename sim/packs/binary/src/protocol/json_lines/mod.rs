@@ -35,6 +35,11 @@ const FLUSH_WAIT: Duration = Duration::from_millis(100);
 /// The number of exits in a row, without an outcome between them, that ends the run.
 const EXITS_MAX: u32 = 5;
 
+/// Returns the value of `SQUALL_NODES`.
+pub(crate) fn nodes_variable(topology: &Topology) -> String {
+    Json::from_iter(topology.nodes.iter().map(messages::node)).to_string()
+}
+
 pub(super) struct ProgramClient {
     /// The program, or the reason why it cannot run.
     program: Result<Program, String>,
@@ -63,9 +68,8 @@ impl ProgramClient {
         context: &ClientContext,
     ) -> ProgramClient {
         if let Ok(program) = &mut program {
-            let nodes: Json = topology.nodes.iter().map(messages::node).collect();
             for (name, value) in [
-                ("SQUALL_NODES", nodes.to_string()),
+                ("SQUALL_NODES", nodes_variable(topology)),
                 ("SQUALL_CLIENT", ClientId(context.ordinal).to_string()),
             ] {
                 if program.env.iter().all(|(known, _)| known != name) {

@@ -3,7 +3,7 @@
 use super::{
     CompletedOp, Entry, KeyValue, Op, OpEnd, OpId, Output, SimTime, StreamEvent, expansion, shard,
 };
-use squall_history::EntryKind;
+use squall_history::{CommandOp, EntryKind};
 use std::{
     collections::BTreeMap,
     ops::Deref,
@@ -37,6 +37,8 @@ struct TypedHistory {
     /// The typed entries, or `None` if the history is from another service.
     entries: Option<Vec<Entry>>,
     ops: Arc<OnceLock<Operations>>,
+    /// True if commands ran, whose writes consume revisions as those of other shards do.
+    has_commands: bool,
     /// The history of each shard, or `None` if the cluster is not sharded.
     shards: OnceLock<Option<BTreeMap<u64, Shard>>>,
 }
@@ -51,6 +53,7 @@ impl TypedHistory {
         view.get_or_init(|| TypedHistory {
             entries: TypedHistory::typed(view),
             ops: Arc::default(),
+            has_commands: view.requests().any(|it| it.is_command()),
             shards: OnceLock::new(),
         })
     }
@@ -60,7 +63,12 @@ impl TypedHistory {
             !matches!(&entry.what, EntryKind::Node { saw: observation, .. }
                 if shard::is_log_observation(observation))
         };
-        let entries = || view.entries().map(|(_, entry)| entry).filter(is_relevant);
+        let entries = || {
+            view.entries()
+                .map(|(_, entry)| entry)
+                .filter(is_relevant)
+                .filter(CommandOp::excluded())
+        };
         // Count first, because a growing vector needs twice its memory while it is reallocated.
         let mut typed = Vec::with_capacity(entries().count());
         for entry in entries() {
@@ -136,7 +144,7 @@ impl<'h> View<'h> {
         Some(f(&View {
             base: BaseView::new(history.entries.as_deref()?),
             ops: history.ops.clone(),
-            is_shard: false,
+            is_shard: history.has_commands,
         }))
     }
 
@@ -167,7 +175,7 @@ impl<'h> View<'h> {
                 &View {
                     base: BaseView::new(entries),
                     ops: history.ops.clone(),
-                    is_shard: false,
+                    is_shard: history.has_commands,
                 },
                 None,
             ));

@@ -13,6 +13,7 @@ mod transport;
 mod udp;
 mod unix;
 mod unix_table;
+mod watch;
 
 pub(crate) use address::{Address, UnixName};
 pub(crate) use dns::NAME_SERVER;

@@ -5,6 +5,7 @@ use super::{
     options::Options,
     tcp_ports::{AcceptQueue, Reservation, TcpPorts},
     transport::{Incoming, Outgoing, Transport},
+    watch::Watch,
 };
 use crate::linux::objects::{
     errors::errno_of,
@@ -13,6 +14,7 @@ use crate::linux::objects::{
         flags::{ERR, HUP, IN, OUT, RDHUP, when},
     },
 };
+use crate::traffic::{Outage, Traffic};
 use futures_util::{FutureExt, future::BoxFuture};
 use nix::errno::Errno;
 use squall_machine::{SimStream, TcpInfo, TcpOptions, TcpState};
@@ -49,6 +51,7 @@ pub(super) struct TcpSocket {
     is_read_shut_down: bool,
     options: Options,
     edges: Edges,
+    watch: Watch,
 }
 
 fn ready<T>(poll: Poll<io::Result<T>>) -> Result<T, Errno> {
@@ -77,6 +80,7 @@ impl TcpSocket {
             is_connect_pending: false,
             is_read_shut_down: false,
             options: Options::default(),
+            watch: Watch::default(),
             edges,
         }
     }
@@ -88,9 +92,10 @@ impl TcpSocket {
         };
         match ready(attempt.poll_unpin(&mut Context::from_waker(self.edges.waker()))) {
             Err(Errno::EAGAIN) => {}
-            Err(errno) => self.state = State::Failed(Some(errno)),
+            Err(errno) => self.state = State::Failed(Some(self.watch.on_error(errno))),
             Ok(stream) => {
                 self.state = State::Connected(stream);
+                self.watch.on_connected();
                 self.apply_options();
             }
         }
@@ -123,6 +128,7 @@ impl TcpSocket {
             _ => {}
         }
         let (local, attempt) = self.ports.net.start_connect(bound, remote, self.settings());
+        self.watch.on_request();
         let local = local.unwrap_or(self.family.wildcard());
         self.state = State::Connecting(attempt.boxed(), [local, remote]);
         (self.is_connect_pending, self.is_read_shut_down) = (true, false);
@@ -156,12 +162,17 @@ impl TcpSocket {
         ];
         let mut buffer = ReadBuf::new(&mut bytes);
         let context = &mut Context::from_waker(self.edges.waker());
-        match ready(Pin::new(stream).poll_read(context, &mut buffer)) {
+        match ready(Pin::new(&mut *stream).poll_read(context, &mut buffer)) {
             Err(Errno::EAGAIN) if self.is_read_shut_down => {}
-            result => result?,
+            result => result.map_err(|errno| self.watch.on_error(errno))?,
         }
         let len = buffer.filled().len();
         bytes.truncate(len);
+        if available == 0 && self.watch.traffic.is_some() && stream.has_peer_ended() {
+            self.watch.note(Outage::Broken);
+        } else if available == 0 || len > 0 {
+            self.watch.on_response(&bytes);
+        }
         Ok(bytes)
     }
 
@@ -208,6 +219,10 @@ impl Transport for TcpSocket {
                     | when(status.has_error, ERR)
             }
         }
+    }
+
+    fn watch(&mut self, traffic: Traffic) {
+        self.watch.traffic = Some(traffic);
     }
 
     fn options(&self) -> &Options {
@@ -324,7 +339,7 @@ impl Transport for TcpSocket {
     fn take_error(&mut self) -> Option<Errno> {
         self.advance();
         match &mut self.state {
-            State::Connected(stream) => match errno_of(stream.take_error()?) {
+            State::Connected(stream) => match self.watch.on_error(errno_of(stream.take_error()?)) {
                 Errno::ECONNRESET if stream.status(self.edges.waker()).peer_closed => {
                     Some(Errno::EPIPE)
                 }
@@ -396,7 +411,9 @@ impl Transport for TcpSocket {
         };
         let context = &mut Context::from_waker(self.edges.waker());
         stream.set_has_more(message.has_more);
-        let written = ready(Pin::new(&mut *stream).poll_write(context, message.bytes))?;
+        let written = ready(Pin::new(&mut *stream).poll_write(context, message.bytes));
+        let written = written.map_err(|errno| self.watch.on_error(errno))?;
+        self.watch.on_request();
         // If the send buffer is full now, this requests an event for when it has space again.
         stream.status(self.edges.waker());
         Ok(written)

@@ -2,6 +2,7 @@
 
 use super::{address::Address, options::Options};
 use crate::linux::objects::events::Edges;
+use crate::traffic::Traffic;
 use nix::errno::Errno;
 use squall_machine::{SimStream, TcpInfo};
 use std::{
@@ -69,6 +70,9 @@ pub(crate) trait Transport: Send {
     fn edges(&self) -> &Edges;
 
     fn readiness(&mut self) -> u32;
+
+    /// Records in `traffic` the outages that an IP socket meets.
+    fn watch(&mut self, _traffic: Traffic) {}
 
     fn options(&self) -> &Options;
 

@@ -5,6 +5,7 @@ use super::{
     dns::{NAME_SERVER, NameServer},
     options::Options,
     transport::{Header, Incoming, Outgoing, Transport},
+    watch::Watch,
 };
 use crate::linux::objects::{
     errors::errno_of,
@@ -13,6 +14,7 @@ use crate::linux::objects::{
         flags::{ERR, HUP, IN, OUT, RDHUP, when},
     },
 };
+use crate::traffic::Traffic;
 use libc::{IPPROTO_IP, IPPROTO_IPV6, SOL_SOCKET};
 use nix::errno::Errno;
 use squall_machine::{SimNet, SimUdpSocket, UdpOptions, is_broadcast};
@@ -35,6 +37,7 @@ pub(super) struct UdpSocket {
     is_write_shut_down: bool,
     options: Options,
     edges: Edges,
+    watch: Watch,
 }
 
 impl UdpSocket {
@@ -52,6 +55,7 @@ impl UdpSocket {
             is_read_shut_down: false,
             is_write_shut_down: false,
             options: Options::default(),
+            watch: Watch::default(),
             edges,
         }
     }
@@ -147,6 +151,10 @@ impl Transport for UdpSocket {
             | when(self.is_read_shut_down && self.is_write_shut_down, HUP)
     }
 
+    fn watch(&mut self, traffic: Traffic) {
+        self.watch.traffic = Some(traffic);
+    }
+
     fn options(&self) -> &Options {
         &self.options
     }
@@ -208,7 +216,13 @@ impl Transport for UdpSocket {
 
     fn receive(&mut self, _: usize, peek: bool) -> Result<Incoming, Errno> {
         let received = self.bound.as_ref().map(|socket| socket.receive(peek));
-        match received.transpose().map_err(errno_of)?.flatten() {
+        let received = received
+            .transpose()
+            .map_err(|it| self.watch.on_error(errno_of(it)));
+        match received?
+            .flatten()
+            .inspect(|it| self.watch.on_response(&it.bytes))
+        {
             Some(datagram) => Ok(Incoming {
                 bytes: datagram.bytes,
                 from: Some(self.family.present(datagram.from)),
@@ -251,7 +265,8 @@ impl Transport for UdpSocket {
                 hops
             };
             let sent = socket.send_with_header(bytes, to, hops, class.unwrap_or(0));
-            sent.map_err(errno_of)?;
+            sent.map_err(|it| self.watch.on_error(errno_of(it)))?;
+            self.watch.on_request();
         } else if let Some(response) = self.name_server.respond(bytes) {
             socket.inject(NAME_SERVER, response);
         }

@@ -1,0 +1,14 @@
+# Each client is a copy of client.py. Edit it to match your service's API.
+protocol: json-lines
+client:
+  binary: ./client.py
+  workloads: [register]
+
+# For a plain HTTP service, request templates are faster and need no Python. To use them,
+# replace `protocol` and `client` with the following (see docs/reference/http-clients.md):
+#
+# protocol: http
+# http:
+#   register:
+#     read: GET /kv/{key}
+#     write: PUT /kv/{key}

@@ -1,0 +1,9 @@
+# The test runs again and again during the faults, on a host of its own, so it must not assume
+# localhost or an empty service. $SQUALL_EXECUTION is a new number each time. A failure is a
+# violation unless the test met an outage (see docs/reference/command-workloads.md).
+commands:
+  test:
+@KEYS@    # With `during`, several copies run at once.
+    phase: serial
+  # A final check can read the files that the test left in its working directory.
+  # verify: { phase: after, run: [./verify.sh] }

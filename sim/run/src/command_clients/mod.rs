@@ -1,0 +1,300 @@
+//! Decides when the `commands` of a system file run.
+//!
+//! ```text
+//! before, first │ time 0 │ load │ heal │ each repeated command passes │ after, then the last one
+//! ```
+
+mod disturbance;
+mod executor;
+
+use crate::{
+    context::RunContext, driver::Driver, due_time::faster, load_factor::LoadFactor, pack::Pack,
+};
+use executor::{Ending, Executor};
+use futures_util::{StreamExt, stream::FuturesUnordered};
+use squall_history::{ClientId, CommandOp, Schedule, SimTime, stream};
+use squall_machine::SimEnv;
+use squall_scenario::workloads::{COMMANDS, OpSource, OpTiming};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    future::pending,
+    sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
+};
+use tokio::sync::{Notify, RwLock};
+
+pub(crate) use executor::STOP_FAULTS;
+
+/// The first pause before a command that met an outage is repeated. It doubles four times.
+const RETRY_PAUSE: Duration = Duration::from_millis(250);
+
+/// The attempts that a command gets even after the deadline. The first may find a stale connection.
+const ATTEMPTS_MIN: u32 = 3;
+
+/// Returns the time by which the service must have recovered.
+type Deadline<'d> = &'d (dyn Fn() -> SimTime + Sync);
+
+#[derive(Default)]
+struct State {
+    /// True while the clients must not start commands.
+    is_stopped: bool,
+    /// True if the load has ended permanently.
+    has_left: bool,
+    /// True if a command failed before time 0, so that the results of others would mean nothing.
+    is_unprepared: bool,
+    was_any_killed: bool,
+    down: BTreeSet<ClientId>,
+    /// The clients that are running a command, each with the signal that kills it.
+    running: BTreeMap<ClientId, Arc<Notify>>,
+}
+
+/// The clients that run commands.
+pub(crate) struct CommandClients {
+    context: Arc<RunContext>,
+    executor: Executor,
+    chosen: Vec<CommandOp>,
+    /// A serial driver holds this exclusively, and parallel drivers share it.
+    drivers: RwLock<()>,
+    state: Mutex<State>,
+    changed: Notify,
+}
+
+fn is_repeated(phase: Schedule) -> bool {
+    phase.is_load() && phase != Schedule::Singleton
+}
+
+impl CommandClients {
+    /// Boots the commands' host, and runs those that precede time 0. Returns `None` if the system
+    /// has no commands.
+    pub(crate) async fn start(
+        context: &Arc<RunContext>,
+        pack: &dyn Pack,
+    ) -> Option<CommandClients> {
+        let clients = CommandClients {
+            executor: Executor::boot(context, pack)?,
+            context: context.clone(),
+            chosen: context
+                .plan
+                .chosen_commands()
+                .into_iter()
+                .cloned()
+                .collect(),
+            drivers: RwLock::default(),
+            state: Mutex::default(),
+            changed: Notify::new(),
+        };
+        context.machine.extend_setup(clients.prepare()).await;
+        Some(clients)
+    }
+
+    async fn prepare(&self) {
+        for command in self.commands(Schedule::is_initial) {
+            if self
+                .executor
+                .run(self.executor.id, command, false, pending())
+                .await
+                != Ending::Passed
+            {
+                return self.update(|it| (it.is_unprepared, it.has_left) = (true, true));
+            }
+        }
+    }
+
+    /// Numbers further operations together with those of `driver`.
+    pub(crate) fn join(&self, driver: Driver<SimEnv>) {
+        self.executor.join(driver);
+    }
+
+    /// Returns the time until which a command has stopped all faults.
+    pub(crate) fn quiet_until(&self) -> SimTime {
+        self.executor.quiet_until()
+    }
+
+    fn commands(&self, selects: fn(Schedule) -> bool) -> Vec<&CommandOp> {
+        self.chosen.iter().filter(|it| selects(it.phase)).collect()
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("this mutex is never poisoned")
+    }
+
+    fn update<T>(&self, change: impl FnOnce(&mut State) -> T) -> T {
+        let result = change(&mut self.state());
+        self.changed.notify_waiters();
+        result
+    }
+
+    async fn wait(&self, is_done: impl Fn(&State) -> bool) {
+        while !is_done(&self.state()) {
+            self.changed.notified().await;
+        }
+    }
+
+    /// Kills a client with its command, or restarts it. Returns whether that changed anything.
+    pub(crate) fn set_down(&self, client: ClientId, is_down: bool) -> bool {
+        self.update(|state| match is_down {
+            true => {
+                state
+                    .running
+                    .get(&client)
+                    .into_iter()
+                    .for_each(|it| it.notify_one());
+                state.down.insert(client)
+            }
+            false => state.down.remove(&client),
+        })
+    }
+
+    /// Kills the running commands, and ends the load permanently.
+    pub(crate) fn leave(&self) {
+        self.update(|state| {
+            state.has_left = true;
+            state.running.values().for_each(|it| it.notify_one());
+        });
+    }
+
+    /// Ends the load at the heal.
+    pub(crate) fn stop(&self) {
+        self.update(|it| it.is_stopped = true);
+        if !self.commands(|it| it == Schedule::Eventually).is_empty() {
+            self.leave();
+        }
+    }
+
+    /// Runs the load for some more time after the recovery.
+    pub(crate) async fn resume_for(&self, time: Duration) {
+        self.update(|it| it.is_stopped = false);
+        self.context.sleep(time).await;
+        self.stop();
+        self.wait(|it| it.running.is_empty()).await;
+    }
+
+    /// Runs the clients of the `commands` workload. The future may never complete.
+    pub(crate) async fn run_load(&self, load: &LoadFactor) {
+        let plan = &self.context.plan;
+        let mut workloads = plan.planned_workloads().iter();
+        if let Some(workload) = workloads.find(|it| it.written().kind() == COMMANDS.name) {
+            let clients = (1..).zip(plan.command_clients().map(ClientId));
+            let all = clients.map(|(n, id)| self.run_client(id, n, workload.source(n, ""), load));
+            FuturesUnordered::from_iter(all).collect().await
+        }
+    }
+
+    /// Runs the workload's client with this `number`. `source` determines its pauses.
+    async fn run_client(
+        &self,
+        id: ClientId,
+        number: u32,
+        mut source: Box<dyn OpSource>,
+        load: &LoadFactor,
+    ) {
+        if let (1, [singleton]) = (number, &self.commands(|it| it == Schedule::Singleton)[..]) {
+            self.take_turn(id, singleton).await;
+        }
+        let repeated = self.commands(is_repeated);
+        let mut rng = stream(
+            self.context.plan.command_seed(),
+            &format!("commands {number}"),
+        );
+        let mut started = self.context.now();
+        while let Some((pace, _)) = source.next().filter(|_| !repeated.is_empty()) {
+            self.pause(pace, started, load).await;
+            started = self.context.now();
+            let command = *rng.pick(&repeated);
+            self.take_turn(id, command).await;
+        }
+    }
+
+    /// Waits until the command that follows one that `started` is due.
+    async fn pause(&self, pace: OpTiming, started: SimTime, load: &LoadFactor) {
+        let ended = self.context.now();
+        loop {
+            let (times, load_changed) = load.current();
+            let due = match faster(pace, times) {
+                OpTiming::AfterLast(pause) => ended + pause,
+                OpTiming::AfterStart(interval) => started + interval,
+                OpTiming::At(time) => SimTime(0) + time,
+            };
+            tokio::select! {
+                biased;
+                () = load_changed.notified() => {}
+                () = self.context.machine.sleep_until(due.max(self.context.now())), if times > 0 => return,
+            }
+        }
+    }
+
+    /// Runs a command of the load as soon as its schedule allows.
+    async fn take_turn(&self, id: ClientId, command: &CommandOp) {
+        let may_start = |it: &State| !it.is_stopped && !it.has_left && !it.down.contains(&id);
+        self.wait(may_start).await;
+        let _permit = match command.phase {
+            Schedule::Serial => (Some(self.drivers.write().await), None),
+            Schedule::During => (None, Some(self.drivers.read().await)),
+            _ => (None, None),
+        };
+        if !may_start(&self.state()) {
+            return;
+        }
+        let kill = Arc::new(Notify::new());
+        self.state().running.insert(id, kill.clone());
+        let ending = self.executor.run(id, command, false, kill.notified()).await;
+        self.update(|state| {
+            state.running.remove(&id);
+            state.was_any_killed |= ending == Ending::Killed;
+        });
+    }
+
+    /// Waits for the running commands. Each repeated command must then pass once more.
+    pub(crate) async fn recover(&self, deadline: Deadline<'_>) {
+        self.wait(|it| it.running.is_empty()).await;
+        let client = ClientId(self.context.plan.command_clients().start);
+        for command in self.commands(is_repeated) {
+            if !self.state().has_left {
+                self.run_until_served(client, command, deadline).await;
+            }
+        }
+    }
+
+    async fn run_until_served(
+        &self,
+        client: ClientId,
+        command: &CommandOp,
+        deadline: Deadline<'_>,
+    ) {
+        for attempt in 1.. {
+            let is_last = attempt >= ATTEMPTS_MIN && self.context.now() >= deadline();
+            match self.executor.run(client, command, is_last, pending()).await {
+                Ending::Excused => {
+                    self.context
+                        .sleep(RETRY_PAUSE * (1 << (attempt - 1).min(4)))
+                        .await
+                }
+                Ending::Killed => return self.update(|it| it.was_any_killed = true),
+                Ending::Passed | Ending::Failed => return,
+            }
+        }
+    }
+
+    /// Runs the final commands, and records what keeps the run from being valid.
+    pub(crate) async fn finish(&self, deadline: Deadline<'_>) {
+        if self.state().is_unprepared {
+            return;
+        }
+        let mut last = self.commands(Schedule::is_final);
+        last.sort_by_key(|it| it.phase != Schedule::After);
+        for command in last {
+            if command.phase == Schedule::Finally && self.state().was_any_killed {
+                self.executor
+                    .note_unfinished(command, "did not run, because a command was killed");
+            } else {
+                self.run_until_served(self.executor.id, command, deadline)
+                    .await;
+            }
+        }
+        if !self.state().has_left {
+            self.commands(Schedule::is_load)
+                .into_iter()
+                .for_each(|it| self.executor.require_success(it));
+        }
+    }
+}

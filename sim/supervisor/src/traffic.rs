@@ -1,0 +1,32 @@
+//! Evidence of outages in the traffic of one command.
+
+use std::sync::{Arc, Mutex, MutexGuard};
+
+/// A sign that a service was unavailable.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Outage {
+    /// A connection or a datagram was refused.
+    Refused,
+    /// A connection failed, or was closed before a response.
+    Broken,
+    /// The command stopped waiting for a response.
+    Unanswered,
+    /// An HTTP/1 response had a status from 500 to 599.
+    ServerError,
+}
+
+/// The outages that a command has met. Clones share them. Recording does not change the run.
+#[derive(Clone, Debug, Default)]
+pub struct Traffic(Arc<Mutex<Option<(Outage, bool)>>>);
+
+impl Traffic {
+    pub(crate) fn state(&self) -> MutexGuard<'_, Option<(Outage, bool)>> {
+        self.0.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Returns the last outage, and whether a request has had a response since.
+    pub fn last_outage(&self) -> Option<(Outage, bool)> {
+        *self.state()
+    }
+}
