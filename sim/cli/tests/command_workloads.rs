@@ -212,7 +212,7 @@ fn commands_run_with_built_in_workloads() {
 #[ignore = "exhaustive; CI runs it"]
 fn a_failed_command_is_swept_replayed_and_shrunk() {
     let project = Project::new(KILL);
-    project.commands(&[("", &format!("n=$({COUNT}); mkdir $n"))]);
+    project.commands(&[("", &format!("n=$({COUNT}); mkdir $n 2>&1"))]);
     project.expect(
         "sweep s.yaml --count 3 --recheck 100%",
         INVALID,
@@ -281,7 +281,7 @@ fn templates_follow_their_schedules() {
 #[ignore = "exhaustive; CI runs it"]
 fn a_command_can_stop_the_faults() {
     let project = Project::new(
-        "faults: [{ at: 200ms, kill: { target: n1 } }, { at: 300ms, partition: { isolate: clients, for: 2s } },\n  \
+        "faults: [{ at: 200ms, kill: { target: n1 } }, { at: 300ms, refuse: { target: n1, for: 2s } },\n  \
          { at: 1s, kill: { target: n1 } }, { at: 2s, kill: { target: n1 } }]",
     );
     let script =

@@ -133,6 +133,7 @@ fn run_checker(checker: &Checker, view: &View<'_>, own: &[Checker]) -> Verdict {
     if matches!(verdict, Verdict::Invalid(_))
         && checker.name != no_panic::CHECKER.name
         && let Some(precondition) = own.iter().find(|own| own.name == PRECONDITION)
+        && (precondition.applies)(view)
         && matches!((precondition.check)(view), Verdict::Unknown(_))
     {
         return Verdict::Unknown(format!("the checker `{PRECONDITION}` must pass first"));
@@ -206,7 +207,10 @@ pub fn check_each<'a>(
     };
     let wanted = move |checker: &&'static Checker| match only {
         [] => (checker.applies)(view),
-        only => checker.name == PRECONDITION || only.iter().any(|name| name == checker.name),
+        only => {
+            (checker.name == PRECONDITION && (checker.applies)(view))
+                || only.iter().any(|name| name == checker.name)
+        }
     };
     all_checkers(own)
         .filter(wanted)

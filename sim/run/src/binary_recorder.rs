@@ -112,6 +112,7 @@ pub(crate) struct BinaryTap {
     pub(crate) recorder: Arc<BinaryRecorder>,
     /// The number of node hosts. The other hosts are clients.
     pub(crate) nodes: u32,
+    pub(crate) command_host: Option<ClientId>,
     pub(crate) next: Option<Arc<dyn Tap>>,
 }
 
@@ -144,9 +145,10 @@ impl Tap for BinaryTap {
     }
 
     fn log(&self, at: SimTime, host: HostId, level: &'static str, text: String) {
-        // A client's standard output holds its outcomes, which are in the history.
+        // A client program's standard output holds its outcomes, which are in the history.
         let party = self.party(host);
-        if let ("stderr" | "squall", _) | ("stdout", Party::Node(_)) = (level, party) {
+        let has_outcomes = matches!(party, Party::Client(id) if Some(id) != self.command_host);
+        if let ("stderr" | "squall", _) | ("stdout", false) = (level, has_outcomes) {
             let mut state = self.recorder.state();
             state
                 .output

@@ -104,6 +104,7 @@ pub fn run_with(
         tap = Some(Arc::new(BinaryTap {
             recorder,
             nodes,
+            command_host: plan.command_host(),
             next,
         }));
     }
