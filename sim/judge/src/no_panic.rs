@@ -10,7 +10,7 @@ use crate::{
     disk_errors::DiskErrors,
     exit_details::{exit_violation, lost_files},
 };
-use squall_history::{Incident, IncidentKind, NodeId, Observation, Party, SimTime, View};
+use squall_history::{Incident, IncidentKind, NodeId, Observation, OpEnd, Party, SimTime, View};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of early exits in a row that make a restart loop.
@@ -93,6 +93,14 @@ fn incident(
         }
         _ => format!("{} {incident}", Incident::host(node, observation)),
     };
+    let ops = if incident.kind == IncidentKind::FailedCommand {
+        view.ops()
+    } else {
+        &[]
+    };
+    let failed = ops
+        .iter()
+        .filter(|op| Some(op.client) == incident.client && op.end == OpEnd::Fail(at));
     let mut details = incident.output;
     if incident.client.is_none()
         && matches!(
@@ -107,7 +115,7 @@ fn incident(
         summary,
         details,
         at,
-        ops: vec![],
+        ops: failed.map(|op| op.id).collect(),
         surviving: vec![],
     })
 }

@@ -15,6 +15,8 @@ const LINES_MAX: usize = 4000;
 /// The number of last lines that a violation shows.
 const LINES_SHOWN: usize = 30;
 
+const INDENT_MAX: usize = 40;
+
 /// `EX_TEMPFAIL`, with which a command reports an outage.
 const TEMPORARY_FAILURE: Exit = Exit::Code(75);
 
@@ -87,10 +89,13 @@ impl Transcript {
         if stream == OutputStream::Stderr {
             observer(0, ProcessEvent::ErrorLine(line));
         }
+        let indent = (line.len() - line.trim_start().len()).min(INDENT_MAX);
         current.has_outage_line |= outages.iter().any(|it| it.0.is_match(line));
-        current
-            .lines
-            .extend(Some(shorten(line)).filter(|it| !it.is_empty()));
+        current.lines.extend(
+            Some(shorten(line))
+                .filter(|it| !it.is_empty())
+                .map(|it| " ".repeat(indent) + &it),
+        );
         if current.lines.len() > LINES_MAX {
             current.lines.pop_front();
         }
