@@ -35,7 +35,7 @@ finds 'directory data not synced' --check './store data check' -- ./store data n
 finds 'file never synced' --check './store data check' -- ./store data no-file-sync
 "$squall" test --check './store data check' -- ./store data
 
-sqlite=(--count 2 --prepare 'sqlite3 db "create table rows (id integer primary key)"' --check ./verify.sh -- ./insert.sh)
+sqlite=(--count 2 --states 4 --prepare 'sqlite3 db "create table rows (id integer primary key)"' --check ./verify.sh -- ./insert.sh)
 "$squall" test "${sqlite[@]}" delete extra
 "$squall" test "${sqlite[@]}" wal full
 finds 'remove db-journal' "${sqlite[@]}" delete full

@@ -323,6 +323,7 @@ fn describe_rate(reproductions: Option<usize>, runs: usize) -> String {
 
 fn describe_size(size: &PlanSize) -> String {
     let operations = match size.ops {
+        None if size.clients == 0 => "no operations".to_string(),
         Some(count) => plural(count, "operation"),
         None => "generated operations".to_string(),
     };

@@ -7,8 +7,20 @@ use crate::{
     stacks::{StackLimits, format_stacks},
     stalls::suspect_stalls,
 };
-use squall_history::{Entry, Incident, IncidentKind, SimTime, View, calls::parse_trigger};
+use squall_history::{
+    Entry, EntryKind, Incident, IncidentKind, SimTime, Stall, View, calls::parse_trigger,
+};
 use squall_judge::Verdict;
+
+/// The beginnings of the names of functions whose stalls are shown only if there are no others.
+const RUNTIMES: [&str; 6] = [
+    "alloc::",
+    "std::",
+    "sync.",
+    "test::",
+    "testing.",
+    "testing::",
+];
 
 fn field(label: &str, lines: impl IntoIterator<Item = String>) -> String {
     let labels = std::iter::once(label).chain(std::iter::repeat(""));
@@ -32,7 +44,15 @@ fn stalls(history: &[Entry], at: SimTime) -> Vec<String> {
     let Verdict::Invalid(witness) = Verdict::invalid("", at, String::new()) else {
         return vec![];
     };
-    suspect_stalls(history, &witness)
+    let is_own = |entry: &&Entry| match &entry.what {
+        EntryKind::Node { saw, .. } => Stall::of(saw).is_some_and(|stall| {
+            let name = stall.function.trim_start_matches(['<', '&']);
+            !RUNTIMES.iter().any(|it| name.starts_with(it))
+        }),
+        _ => false,
+    };
+    let own = Vec::from_iter(history.iter().filter(is_own).cloned());
+    suspect_stalls(if own.is_empty() { history } else { &own }, &witness)
         .iter()
         .map(|(.., stall)| stall.to_string())
         .collect()
@@ -71,7 +91,9 @@ impl Sweep {
         let call = view.observations().find_map(|(.., it)| parse_trigger(it));
         out += &field(
             "crash",
-            crash.map(|it| format!("{it}, {}", call.map_or("after the exit", |it| it.1))),
+            crash
+                .map(|it| format!("{it}, {}", call.map_or("after the exit", |it| it.1)))
+                .or(call.map(|it| it.1.to_string())),
         );
         let lost = diagnosis
             .violation

@@ -19,7 +19,7 @@ const PLACES: [&str; 6] = [
 ];
 /// The ratios between the system file's `max_stall` and a run's longest stall. A run can afford more
 /// stalls if they are short.
-const DIVISORS: [u32; 4] = [1, 8, 80, 80];
+const DIVISORS: [u32; 4] = [1, 8, 32, 80];
 /// With one CPU, few runtimes run a second thread during a stall.
 const CPUS: [u32; 8] = [1, 2, 2, 2, 4, 4, 4, 8];
 

@@ -207,6 +207,7 @@ impl TestRun<'_> {
         incident.output.extend(
             unavailable
                 .summary()
+                .filter(|_| !self.node.lifecycle.has_had_faults())
                 .map(|it| format!("[calls that Squall does not provide: {it}]")),
         );
         self.monitor.record(incident);

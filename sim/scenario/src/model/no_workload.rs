@@ -37,12 +37,16 @@ pub(super) fn with_empty_list(tree: &Node, binary: &BinarySystem) -> Option<Node
     })
 }
 
-/// Reports the keys that need clients, if the scenario has none.
+/// Reports the keys that need clients, if the scenario has none, and the workloads of a test.
 pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
-    if !scenario.workloads.is_empty() {
-        return;
-    }
     let place = |key| tree.get(key).unwrap_or(tree).place;
+    if !scenario.workloads.is_empty() {
+        let error = || {
+            Diagnostic::new(place("workloads"), "a test program has no clients")
+                .help("remove `workloads`")
+        };
+        return d.mistakes.extend(scenario.runs_test().then(error));
+    }
     // A plan can be read without its system file, but not run.
     let lacks_file = scenario.profile.binary.is_none() && scenario.system_file.is_some();
     if !lacks_file && !is_allowed(&scenario.profile) {

@@ -211,6 +211,9 @@ impl Shrinker<'_> {
     /// Returns the best plan with its workloads replaced by a script that replays the operations in
     /// `history`. Returns `None` if a script cannot express those operations.
     fn as_script(&self, history: &[Entry]) -> Option<Scenario> {
+        if self.best.workloads.is_empty() {
+            return None;
+        }
         let lines = self.best.service.script_syntax()?;
         self.best.command_clients().is_empty().then_some(())?;
         let requests = || history.iter().filter(squall_history::CommandOp::excluded());

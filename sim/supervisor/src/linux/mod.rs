@@ -134,6 +134,7 @@ async fn supervise(
     scheduler.kernel.commands.requests = options.commands;
     scheduler.kernel.commands.is_program_a_command = options.is_command;
     scheduler.kernel.commands.is_program_a_test = options.is_test;
+    scheduler.kernel.timing.is_punctual = options.is_test;
     scheduler.kernel.output.observer = options.observer;
     StackLog::set_inspector(inspect::log_programs);
     let listed = programs::Listed::new(scheduler);

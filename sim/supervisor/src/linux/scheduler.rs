@@ -125,9 +125,11 @@ impl Scheduler {
         self.kernel.wakeups.task.register(cx.waker());
         self.kernel.follow_reseed();
         self.kernel.clock.synchronize();
-        self.kernel
-            .preemption
-            .follow(&self.kernel.process, self.kernel.clock.now())?;
+        self.kernel.preemption.follow(
+            &self.kernel.process,
+            self.kernel.clock.now(),
+            self.kernel.commands.is_program_a_test,
+        )?;
         self.receive_signals()?;
         if let Some(input) = &mut self.kernel.input {
             input.receive(cx);

@@ -31,7 +31,7 @@ impl Preemption {
     }
 
     /// Catches up with the faults on the host of `process`.
-    pub(crate) fn follow(&mut self, process: &Process, now: u64) -> Result<(), End> {
+    pub(crate) fn follow(&mut self, process: &Process, now: u64, is_test: bool) -> Result<(), End> {
         let (active, left) = process.preemption().unzip();
         self.end = now.saturating_add(left.unwrap_or_default().as_nanos() as u64);
         if active.as_ref().map(Arc::as_ptr) == self.fault.as_ref().map(|it| Arc::as_ptr(&it.0)) {
@@ -47,6 +47,7 @@ impl Preemption {
                 .transpose();
             let selection = Selection {
                 kinds: active.policy.at.clone(),
+                after_atomics: is_test,
                 functions: functions.map_err(|error| {
                     End::Unsupported(format!("`functions` is invalid: {error}"))
                 })?,

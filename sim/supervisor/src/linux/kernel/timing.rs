@@ -40,6 +40,9 @@ pub(crate) struct Timing {
     is_stopping: bool,
     /// The number of times that a thread was found spinning since that request.
     spins_while_stopping: u64,
+    /// True if even very short sleeps end on time. Go sleeps before it moves a goroutine away from a
+    /// stalled thread, which a test's stalls must outlast.
+    pub(crate) is_punctual: bool,
 }
 
 impl Timing {
@@ -53,6 +56,7 @@ impl Timing {
             stalled_until: 0,
             is_stopping: false,
             spins_while_stopping: 0,
+            is_punctual: false,
             rng,
         }
     }
@@ -178,7 +182,7 @@ impl Timing {
     /// Returns how long a sleep of `requested` really takes. Very short sleeps are polling loops,
     /// such as Go's monitor thread, which would otherwise make half of all system calls.
     pub(crate) fn sleep(&mut self, requested: u64) -> u64 {
-        let most = if requested < 100 * MICROSECOND {
+        let most = if requested < 100 * MICROSECOND && !self.is_punctual {
             self.short_sleep_slack
         } else {
             TIMER_SLACK

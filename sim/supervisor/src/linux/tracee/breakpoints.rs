@@ -26,6 +26,8 @@ const INT3: u8 = 0xcc;
 pub(crate) struct Selection {
     pub(crate) kinds: Vec<StallPoint>,
     pub(crate) functions: Option<Regex>,
+    /// Whether `atomics` includes the places after atomic instructions.
+    pub(crate) after_atomics: bool,
 }
 
 /// A position in a program's code.
@@ -108,8 +110,10 @@ impl Image {
                         || !*is_library.get_or_insert_with(|| function.is_library())
                 }
             };
-            let wanted =
-                Vec::from_iter(sites.iter().filter(|it| it.kind.is_none_or(&mut is_wanted)));
+            let offered = sites
+                .iter()
+                .filter(|it| selection.after_atomics || !it.follows_atomic);
+            let wanted = Vec::from_iter(offered.filter(|it| it.kind.is_none_or(&mut is_wanted)));
             for site in wanted {
                 let address = site.address.wrapping_add(self.bias);
                 if self.contains(address) {

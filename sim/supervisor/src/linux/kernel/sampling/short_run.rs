@@ -85,8 +85,9 @@ impl Sampler {
             visits_left: VISITS_MAX,
             repaid_at: now,
         });
-        let is_library =
-            location.is_library || RUNNERS.iter().any(|it| location.function.starts_with(it));
+        // An unoptimized program calls its standard library for each atomic operation.
+        let is_library = (location.is_library && !location.function.contains("atomic"))
+            || RUNNERS.iter().any(|it| location.function.starts_with(it));
         let (tier, odds, visits) = match is_library {
             true => (Tier::Library, run.odds * run.library_factor, VISITS[0]),
             false => (Tier::Common, run.odds, run.visits_per_site),

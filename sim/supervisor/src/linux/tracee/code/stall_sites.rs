@@ -29,6 +29,8 @@ pub(crate) struct Site {
     /// The kind of place, or `None` for the `pause` of a spin loop.
     pub(crate) kind: Option<StallPoint>,
     pub(crate) first_byte: u8,
+    /// True after an atomic instruction. An atomic load, which looks like any other, may follow.
+    pub(crate) follows_atomic: bool,
 }
 
 /// The functions and sites of a file, in ascending order of the addresses that it was linked for.
@@ -174,6 +176,7 @@ impl Scan<'_> {
                 function: index,
                 kind,
                 first_byte,
+                follows_atomic: false,
             })
         };
         for it in &all {
@@ -194,6 +197,13 @@ impl Scan<'_> {
                 mnemonic if it.op0_kind() == OpKind::Memory => {
                     let kind = access_kind(it, has_frame_pointer);
                     self.sites.extend(kind.and_then(|_| site(it.ip(), kind)));
+                    if kind == Some(StallPoint::Atomics) {
+                        let next = site(it.next_ip(), kind);
+                        self.sites.extend(next.map(|next| Site {
+                            follows_atomic: true,
+                            ..next
+                        }));
+                    }
                     if kind.is_some()
                         && matches!(mnemonic, Mnemonic::Xchg | Mnemonic::Cmpxchg)
                         && code.len() <= LOCK_FUNCTION_MAX
