@@ -11,7 +11,7 @@ use squall_judge::TEST_EMPTY;
 use squall_report::{FailureGroup, Sweep, escape_line};
 use std::sync::atomic::AtomicBool;
 
-/// The number of runs without faults, which tell a broken command from a flaky one.
+/// The number of runs without faults, which distinguish a broken command from a flaky one.
 const UNDISTURBED_RUNS: u64 = 3;
 
 const NO_STALLS: &str = "no thread was stalled, probably because the command has only one. \
@@ -178,7 +178,9 @@ impl TestFiles {
         text += &format!("{word}  {}: {summary}{reason}\n", self.label());
         let is_idle = has_no_tests
             || (exit == Exit::Inconclusive
-                && sweep.context.incomplete.as_deref() == Some(NO_STALLS));
+                && self.command.check.is_none()
+                && sweep.failures().is_empty()
+                && sweep.empty_runs() + stalled_runs(&sweep) == 0);
         Ok(TestOutcome {
             exit,
             is_idle,
