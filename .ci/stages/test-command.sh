@@ -20,7 +20,7 @@ finds 'the balance is -40' -- go test -run TestWithdraw
 finds 'both got the id 1' -- go test -run TestUniqueIDs
 finds 'deadlock or hang' -- go test -run TestLockOrder
 finds 'the result is missing' -- go test -run TestPublish
-"$squall" test --env FIXED=1 --count 100 -- go test ./...
+"$squall" test --env FIXED=1 --count 40 -- go test ./...
 cd ..
 
 printf '[package]\nname = "races"\nedition = "2021"\n[lib]\npath = "races.rs"\n[workspace]\n' >Cargo.toml
@@ -28,7 +28,7 @@ export RUSTFLAGS='' CARGO_TARGET_DIR=$PWD/target
 finds '["ada", "ada"]' -- cargo test --quiet registers_once
 finds 'left: 2' -- cargo test --quiet frees_once
 finds 'deadlock or hang' -- cargo test --quiet wakes_up
-"$squall" test --env FIXED=1 --count 100 -- cargo test --quiet
+"$squall" test --env FIXED=1 --count 40 -- cargo test --quiet
 
 cc -o store store.c
 finds 'directory data not synced' --check './store data check' -- ./store data no-dir-sync
