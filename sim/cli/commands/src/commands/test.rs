@@ -17,6 +17,7 @@ use std::{fs, ops::Range, path::PathBuf, time::Duration};
 
 const CRASHES: &str = "Power losses";
 const DEFAULT_BUDGET: Duration = Duration::from_secs(60);
+const SIMULATED_TIME_MAX: Duration = Duration::from_secs(30 * 60);
 
 #[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
 enum Disk {
@@ -52,10 +53,10 @@ pub(crate) struct Args {
     #[arg(long, value_name = "PATH")]
     mount: Vec<PathBuf>,
     /// Simulated time after which the command counts as hung [default: 2m]
-    #[arg(long, value_name = "TIME", value_parser = parse_simulated_time)]
+    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
     timeout: Option<Duration>,
     /// Longest stall of a thread [default: 8ms]
-    #[arg(long, value_name = "TIME", value_parser = parse_simulated_time)]
+    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
     max_stall: Option<Duration>,
     /// Directory in which to save the generated files and the failed runs
     #[arg(long, value_name = "DIR", default_value = "reports")]
@@ -86,12 +87,6 @@ fn parse_variable(text: &str) -> Result<(String, String), String> {
             .map(|value| (text.to_string(), value))
             .map_err(|error| format!("{error}: write `NAME=VALUE`")),
     }
-}
-
-fn parse_simulated_time(text: &str) -> Result<Duration, String> {
-    Some(units::time_limit(text)?)
-        .filter(|time| *time <= Duration::from_secs(30 * 60))
-        .ok_or_else(|| "the limit is 30m".to_string())
 }
 
 impl Args {
@@ -154,6 +149,10 @@ pub(crate) fn run(args: &Args, builtin: &Systems) -> Result<Exit, Error> {
 }
 
 fn run_all(args: &Args, builtin: &Systems, sweeps: &mut Vec<Sweep>) -> Result<Exit, Error> {
+    if args.timeout.max(args.max_stall) > Some(SIMULATED_TIME_MAX) {
+        let message = "--timeout and --max-stall must be at most 30m";
+        return Err(Error::Usage(message.to_string()));
+    }
     let programs = args.test_command().write_files(&args.reports)?;
     let (mut exit, mut failures, mut idle) = (None, 0, Vec::new());
     for files in &programs {
