@@ -18,6 +18,9 @@ const FIRST_WRITES: u64 = 40;
 /// The system calls that steady load may cost. It gets four times as many if no file rotates.
 const LOAD_CALLS: u64 = 25_000;
 
+/// The number of system calls that cost about as much as the start of a command.
+const COMMAND_CALLS: u64 = 400;
+
 /// The shortest wait for a failover. A start gets twice as long.
 const WAIT: Duration = Duration::from_secs(60);
 
@@ -186,6 +189,8 @@ impl Probes<'_, '_> {
             .saturating_sub(self.idle_calls(end - start))
             .max(calls / 4);
         self.values.calls_per_operation = own.div_ceil(count.div_ceil(2) as u64);
+        let share = self.base.0.command_clients().len() as u64 * COMMAND_CALLS;
+        self.values.calls_per_operation += share / u64::from(self.base.0.clients().max(1));
     }
 
     /// Returns the number of writes that cost about [`LOAD_CALLS`].
