@@ -331,7 +331,7 @@ struct Attempt<'c> {
     is_last: bool,
 }
 
-/// Returns advice for a violation that may be a mistake in the system file.
+/// Returns advice for a violation that may stem from the system file.
 fn hint(failure: &CommandFailure, is_disturbed: bool, is_strict: bool) -> Option<&'static str> {
     Some(match (failure.outage.is_some(), is_disturbed, is_strict) {
         _ if failure.has_hung => "If the command needs more time, raise its `timeout`.",

@@ -75,7 +75,7 @@ pub(super) fn socket(k: &mut Kernel, domain: Domain, kind: SocketKind, protocol:
     let lacking = |errno| unavailable(errno, format!("{domain}, {kind}, {protocol}"));
     let mut socket = socket.map_err(lacking)?;
     if let Some(traffic) = k.commands.traffic() {
-        socket.transport.watch(traffic);
+        socket.transport.record_outages(traffic);
     }
     open_socket(k, socket, kind.0)
 }

@@ -2,6 +2,7 @@
 
 mod address;
 mod dns;
+mod exchanges;
 mod interfaces;
 mod netlink;
 mod network;
@@ -13,7 +14,6 @@ mod transport;
 mod udp;
 mod unix;
 mod unix_table;
-mod watch;
 
 pub(crate) use address::{Address, UnixName};
 pub(crate) use dns::NAME_SERVER;

@@ -2,10 +2,10 @@
 
 use super::{
     address::{Address, Family},
+    exchanges::Exchanges,
     options::Options,
     tcp_ports::{AcceptQueue, Reservation, TcpPorts},
     transport::{Incoming, Outgoing, Transport},
-    watch::Watch,
 };
 use crate::linux::objects::{
     errors::errno_of,
@@ -51,7 +51,7 @@ pub(super) struct TcpSocket {
     is_read_shut_down: bool,
     options: Options,
     edges: Edges,
-    watch: Watch,
+    exchanges: Exchanges,
 }
 
 fn ready<T>(poll: Poll<io::Result<T>>) -> Result<T, Errno> {
@@ -80,7 +80,7 @@ impl TcpSocket {
             is_connect_pending: false,
             is_read_shut_down: false,
             options: Options::default(),
-            watch: Watch::default(),
+            exchanges: Exchanges::default(),
             edges,
         }
     }
@@ -92,10 +92,10 @@ impl TcpSocket {
         };
         match ready(attempt.poll_unpin(&mut Context::from_waker(self.edges.waker()))) {
             Err(Errno::EAGAIN) => {}
-            Err(errno) => self.state = State::Failed(Some(self.watch.on_error(errno))),
+            Err(errno) => self.state = State::Failed(Some(self.exchanges.on_error(errno))),
             Ok(stream) => {
                 self.state = State::Connected(stream);
-                self.watch.on_connected();
+                self.exchanges.on_connected();
                 self.apply_options();
             }
         }
@@ -128,7 +128,7 @@ impl TcpSocket {
             _ => {}
         }
         let (local, attempt) = self.ports.net.start_connect(bound, remote, self.settings());
-        self.watch.on_request();
+        self.exchanges.on_request();
         let local = local.unwrap_or(self.family.wildcard());
         self.state = State::Connecting(attempt.boxed(), [local, remote]);
         (self.is_connect_pending, self.is_read_shut_down) = (true, false);
@@ -164,14 +164,14 @@ impl TcpSocket {
         let context = &mut Context::from_waker(self.edges.waker());
         match ready(Pin::new(&mut *stream).poll_read(context, &mut buffer)) {
             Err(Errno::EAGAIN) if self.is_read_shut_down => {}
-            result => result.map_err(|errno| self.watch.on_error(errno))?,
+            result => result.map_err(|errno| self.exchanges.on_error(errno))?,
         }
         let len = buffer.filled().len();
         bytes.truncate(len);
-        if available == 0 && self.watch.traffic.is_some() && stream.has_peer_ended() {
-            self.watch.note(Outage::Broken);
+        if available == 0 && self.exchanges.traffic.is_some() && stream.has_peer_ended() {
+            self.exchanges.note(Outage::Broken);
         } else if available == 0 || len > 0 {
-            self.watch.on_response(&bytes);
+            self.exchanges.on_response(&bytes);
         }
         Ok(bytes)
     }
@@ -221,8 +221,8 @@ impl Transport for TcpSocket {
         }
     }
 
-    fn watch(&mut self, traffic: Traffic) {
-        self.watch.traffic = Some(traffic);
+    fn record_outages(&mut self, traffic: Traffic) {
+        self.exchanges.traffic = Some(traffic);
     }
 
     fn options(&self) -> &Options {
@@ -339,12 +339,14 @@ impl Transport for TcpSocket {
     fn take_error(&mut self) -> Option<Errno> {
         self.advance();
         match &mut self.state {
-            State::Connected(stream) => match self.watch.on_error(errno_of(stream.take_error()?)) {
-                Errno::ECONNRESET if stream.status(self.edges.waker()).peer_closed => {
-                    Some(Errno::EPIPE)
+            State::Connected(stream) => {
+                match self.exchanges.on_error(errno_of(stream.take_error()?)) {
+                    Errno::ECONNRESET if stream.status(self.edges.waker()).peer_closed => {
+                        Some(Errno::EPIPE)
+                    }
+                    errno => Some(errno),
                 }
-                errno => Some(errno),
-            },
+            }
             State::Failed(error) => error.take(),
             _ => None,
         }
@@ -412,8 +414,8 @@ impl Transport for TcpSocket {
         let context = &mut Context::from_waker(self.edges.waker());
         stream.set_has_more(message.has_more);
         let written = ready(Pin::new(&mut *stream).poll_write(context, message.bytes));
-        let written = written.map_err(|errno| self.watch.on_error(errno))?;
-        self.watch.on_request();
+        let written = written.map_err(|errno| self.exchanges.on_error(errno))?;
+        self.exchanges.on_request();
         // If the send buffer is full now, this requests an event for when it has space again.
         stream.status(self.edges.waker());
         Ok(written)

@@ -72,7 +72,7 @@ pub(crate) trait Transport: Send {
     fn readiness(&mut self) -> u32;
 
     /// Records in `traffic` the outages that an IP socket meets.
-    fn watch(&mut self, _traffic: Traffic) {}
+    fn record_outages(&mut self, _traffic: Traffic) {}
 
     fn options(&self) -> &Options;
 

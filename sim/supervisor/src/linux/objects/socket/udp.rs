@@ -3,9 +3,9 @@
 use super::{
     address::{Address, Family},
     dns::{NAME_SERVER, NameServer},
+    exchanges::Exchanges,
     options::Options,
     transport::{Header, Incoming, Outgoing, Transport},
-    watch::Watch,
 };
 use crate::linux::objects::{
     errors::errno_of,
@@ -37,7 +37,7 @@ pub(super) struct UdpSocket {
     is_write_shut_down: bool,
     options: Options,
     edges: Edges,
-    watch: Watch,
+    exchanges: Exchanges,
 }
 
 impl UdpSocket {
@@ -55,7 +55,7 @@ impl UdpSocket {
             is_read_shut_down: false,
             is_write_shut_down: false,
             options: Options::default(),
-            watch: Watch::default(),
+            exchanges: Exchanges::default(),
             edges,
         }
     }
@@ -151,8 +151,8 @@ impl Transport for UdpSocket {
             | when(self.is_read_shut_down && self.is_write_shut_down, HUP)
     }
 
-    fn watch(&mut self, traffic: Traffic) {
-        self.watch.traffic = Some(traffic);
+    fn record_outages(&mut self, traffic: Traffic) {
+        self.exchanges.traffic = Some(traffic);
     }
 
     fn options(&self) -> &Options {
@@ -218,10 +218,10 @@ impl Transport for UdpSocket {
         let received = self.bound.as_ref().map(|socket| socket.receive(peek));
         let received = received
             .transpose()
-            .map_err(|it| self.watch.on_error(errno_of(it)));
+            .map_err(|it| self.exchanges.on_error(errno_of(it)));
         match received?
             .flatten()
-            .inspect(|it| self.watch.on_response(&it.bytes))
+            .inspect(|it| self.exchanges.on_response(&it.bytes))
         {
             Some(datagram) => Ok(Incoming {
                 bytes: datagram.bytes,
@@ -265,8 +265,8 @@ impl Transport for UdpSocket {
                 hops
             };
             let sent = socket.send_with_header(bytes, to, hops, class.unwrap_or(0));
-            sent.map_err(|it| self.watch.on_error(errno_of(it)))?;
-            self.watch.on_request();
+            sent.map_err(|it| self.exchanges.on_error(errno_of(it)))?;
+            self.exchanges.on_request();
         } else if let Some(response) = self.name_server.respond(bytes) {
             socket.inject(NAME_SERVER, response);
         }

@@ -12,7 +12,7 @@ const WAIT_MIN: Duration = Duration::from_millis(50);
 const SERVER_ERRORS: [&[u8]; 2] = [b"HTTP/1.0 5", b"HTTP/1.1 5"];
 
 #[derive(Default)]
-pub(super) struct Watch {
+pub(super) struct Exchanges {
     /// The destination of the findings. Without one, nothing is recorded.
     pub(super) traffic: Option<Traffic>,
     /// The time of the first request that has had no response.
@@ -25,7 +25,7 @@ fn now() -> Option<LocalInstant> {
     Some(Process::running()?.local_time())
 }
 
-impl Watch {
+impl Exchanges {
     pub(super) fn note(&mut self, outage: Outage) {
         if let Some(traffic) = &self.traffic {
             (*traffic.state(), self.awaited) = (Some((outage, false)), None);
@@ -76,7 +76,7 @@ impl Watch {
     }
 }
 
-impl Drop for Watch {
+impl Drop for Exchanges {
     fn drop(&mut self) {
         if self
             .awaited
