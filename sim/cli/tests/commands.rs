@@ -2,6 +2,7 @@
 //! repository. They share one test program because each additional program is linked against all of
 //! its dependencies again.
 
+mod assertions;
 mod availability;
 mod backoff;
 mod binary_reports;

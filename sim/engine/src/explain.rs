@@ -157,7 +157,7 @@ pub fn explain(
 
     let mut runner = Runner {
         systems,
-        target: &saved_target(&path)?.unwrap_or_else(|| failure.violation.clone().into()),
+        target: &saved_target(&path)?.unwrap_or_else(|| failure.target()),
         jobs: options.jobs.max(1),
         runs: 1,
         budget: budget.share(FAULT_BUDGET_SHARE),

@@ -203,7 +203,7 @@ pub(crate) fn shrink_within(
         });
     };
 
-    let target = saved_target(&path)?.unwrap_or_else(|| failure.violation.clone().into());
+    let target = saved_target(&path)?.unwrap_or_else(|| failure.target());
     let errors = CandidateErrors::default();
     let trial = |plan: &Plan, seed: u64| {
         let plan = plan.with_world_seed(seed);

@@ -10,7 +10,7 @@ use crate::{
     run::{CheckedRun, StopAt, has_violation, run_once, run_with_overrides},
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{History, OpId, Party, SimTime, stream};
+use squall_history::{History, Incident, OpId, Party, SimTime, stream};
 use squall_judge::{Verdict, Witness, without_minimization};
 use squall_report::{KnownFailures, Record, crash_cause, fingerprint};
 use squall_run::{Exemption, Overrides};
@@ -274,6 +274,17 @@ pub(crate) struct Failure {
     pub(crate) summary: String,
     /// The operations that the checker gave as evidence of the violation.
     pub(crate) ops: Vec<OpId>,
+}
+
+impl Failure {
+    /// Returns the violation that modified plans must reproduce. Each assertion is a separate bug.
+    pub(crate) fn target(&self) -> Target {
+        let mut target = Target::from(self.violation.clone());
+        if Incident::parse_assertion(&self.summary).is_some() {
+            target.narrow_to_cause(&self.summary);
+        }
+        target
+    }
 }
 
 /// Runs `plan`, and returns the violation that `selection` chooses, along with the run's history.

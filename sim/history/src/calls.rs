@@ -6,7 +6,7 @@ mod pattern;
 pub use filter::{CallFilter, CallPoint, Callers, Period};
 pub use pattern::{escape_pattern, is_valid_pattern, matches_pattern, site_pattern};
 
-use crate::{NodeId, Observation, SimTime};
+use crate::{ClientId, NodeId, Observation, SimTime, assertions::quote};
 
 /// A kind of change to a node's disk.
 #[derive(
@@ -94,9 +94,11 @@ pub enum NodeCall {
     /// Sends to another node, or to all of them for `None`.
     Send(Option<NodeId>),
     /// Sends to a client.
-    Reply(crate::ClientId),
+    Reply(ClientId),
     /// Ends a line of standard output. Only test programs report this.
     Print,
+    /// Reports the assertion or the event with this message.
+    Reach(String),
 }
 
 impl NodeCall {
@@ -117,9 +119,23 @@ impl NodeCall {
             NodeCall::Print => "printing a line".to_string(),
             NodeCall::Send(None) => "sending to all nodes".to_string(),
             NodeCall::Reply(client) => format!("replying to {client}"),
+            NodeCall::Reach(message) => format!("reaching {}", quote(message)),
         };
         format!("{} {action}", side.name())
     }
+}
+
+/// The start of the description of a client's call.
+const BY_CLIENT: &str = "when ";
+
+/// Describes a client's [`NodeCall::Reach`]. Only nodes have observations, so it names the client.
+pub fn describe_client_call(client: ClientId, message: &str) -> String {
+    format!("{BY_CLIENT}{client} reached {}", quote(message))
+}
+
+/// Returns whether [`describe_client_call`] produced `description`.
+pub fn is_client_call(description: &str) -> bool {
+    description.starts_with(BY_CLIENT)
 }
 
 const TRIGGER_PREFIX: &str = "trigger/";

@@ -36,6 +36,13 @@ pub enum IncidentKind {
     HungTest,
     /// One of a system file's `commands` failed. The message starts with its name.
     FailedCommand,
+    /// An assertion in a program's code failed. The message starts with the assertion's own,
+    /// [quoted](crate::assertions::quote).
+    Assertion,
+    /// A program sent a malformed or oversized SDK message. The run is then not valid.
+    InvalidMessage,
+    /// The run was aborted after an assertion had failed. This is the last entry of its history.
+    Aborted,
 }
 
 impl IncidentKind {
@@ -54,6 +61,9 @@ impl IncidentKind {
             IncidentKind::FailedTest => ("failed-test", "failed its test"),
             IncidentKind::HungTest => ("hung-test", "did not finish its test"),
             IncidentKind::FailedCommand => ("failed-command", "ran a failing command"),
+            IncidentKind::Assertion => ("assertion", "violated an assertion"),
+            IncidentKind::InvalidMessage => ("invalid-message", "sent an invalid SDK message"),
+            IncidentKind::Aborted => ("aborted", "stopped because the run was aborted"),
             IncidentKind::DataRace => ("data-race", "has a data race"),
             IncidentKind::FailedCheck => ("failed-check", "failed a check"),
             IncidentKind::Unfinished => ("unfinished", "did not finish a command"),
@@ -140,6 +150,14 @@ impl Incident {
         message
             .split(|c: char| !c.is_ascii_alphanumeric() && !"-_./".contains(c))
             .next()
+    }
+
+    /// Returns the assertion's message if `summary` is a host's name followed by a displayed
+    /// [`IncidentKind::Assertion`].
+    pub fn parse_assertion(summary: &str) -> Option<String> {
+        let (_, phrase) = summary.split_once(' ')?;
+        let rest = phrase.strip_prefix(IncidentKind::Assertion.words().1)?;
+        crate::assertions::unquote(rest.strip_prefix(": ")?)
     }
 
     /// Returns the host that an observation of `node` is about.

@@ -210,6 +210,7 @@ pub fn check_each<'a>(
         only => {
             (checker.name == PRECONDITION && (checker.applies)(view))
                 || only.iter().any(|name| name == checker.name)
+                || (checker.name == no_panic::CHECKER.name && no_panic::is_required(view))
         }
     };
     all_checkers(own)

@@ -25,7 +25,45 @@ pub(crate) const CHECKER: Checker = Checker {
     check: &check,
 };
 
+/// Returns whether a run needs this checker even if its scenario lists only others.
+pub(crate) fn is_required(view: &View<'_>) -> bool {
+    let mut incidents = view
+        .observations()
+        .filter_map(|(_, _, it)| Incident::of(it));
+    incidents.any(|it| {
+        !it.is_expected
+            && matches!(
+                it.kind,
+                IncidentKind::Assertion | IncidentKind::InvalidMessage
+            )
+    })
+}
+
+/// Reports failed assertions first, because they name a bug in the service's own words.
 fn check(view: &View<'_>) -> Verdict {
+    let mut invalid_message = None;
+    for (at, node, observation) in view.observations() {
+        let Some(incident) = Incident::of(observation).filter(|it| !it.is_expected) else {
+            continue;
+        };
+        let summary = format!("{} {incident}", Incident::host(node, observation));
+        if incident.kind == IncidentKind::InvalidMessage {
+            invalid_message.get_or_insert(summary);
+        } else if incident.kind == IncidentKind::Assertion {
+            let mut witness = Witness::new(incident.kind.name(), at, vec![], summary);
+            witness.details = incident.output;
+            if let Some(verdict) = Verdict::from(witness).unless_set_aside() {
+                return verdict;
+            }
+        }
+    }
+    match (check_processes(view), invalid_message) {
+        (Verdict::Valid, Some(reason)) => Verdict::Unknown(reason),
+        (verdict, _) => verdict,
+    }
+}
+
+fn check_processes(view: &View<'_>) -> Verdict {
     let (mut disks, mut restarts) = (DiskErrors::default(), Restarts::default());
     // The exit with which a sanitizer ends a program is not a second violation.
     let mut sanitizer_exits: BTreeMap<Party, SimTime> = BTreeMap::new();
@@ -82,6 +120,9 @@ fn incident(
     let incident = Incident::of(observation).filter(|it| !it.is_expected)?;
     let summary = match incident.kind {
         IncidentKind::Unfinished => return None,
+        IncidentKind::Assertion | IncidentKind::InvalidMessage | IncidentKind::Aborted => {
+            return None;
+        }
         IncidentKind::RestartLoop if restarts.count_exit(node) < LOOP_EXITS => return None,
         IncidentKind::RestartLoop => format!(
             "{node} exited soon after each of {LOOP_EXITS} starts in a row: {}",

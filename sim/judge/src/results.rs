@@ -4,7 +4,7 @@ use crate::{
     Checker, PRECONDITION, Verdict, VerdictKind, all_checkers, check_all, check_empty_run,
     worst_verdict,
 };
-use squall_history::{Entry, RunStats, View};
+use squall_history::{Entry, EntryKind, Incident, IncidentKind, RunStats, View};
 
 /// The verdicts and statistics of one run.
 #[derive(Clone, Debug)]
@@ -50,11 +50,21 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
         false => verdicts.retain(|(name, _)| !not_applicable.contains(name)),
     }
     verdicts.extend(check_empty_run(history, &verdicts));
+    verdicts.extend(check_abort(history));
     CheckResults {
         verdicts,
         not_applicable,
         facts: RunStats::of(history),
     }
+}
+
+/// Returns an `unknown` verdict with the reason why the run was aborted, if it was.
+fn check_abort(history: &[Entry]) -> Option<(&'static str, Verdict)> {
+    let EntryKind::Node { saw, .. } = &history.last()?.what else {
+        return None;
+    };
+    let incident = Incident::of(saw).filter(|it| it.kind == IncidentKind::Aborted)?;
+    Some((incident.kind.name(), Verdict::Unknown(incident.message)))
 }
 
 impl CheckResults {

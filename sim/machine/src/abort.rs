@@ -54,6 +54,11 @@ pub fn take_abort() -> Option<Abort> {
     LAST.take()
 }
 
+/// Like [`take_abort`], but leaves an abort whose kind is not wanted.
+pub fn take_abort_if(is_wanted: impl FnOnce(AbortKind) -> bool) -> Option<Abort> {
+    LAST.with_borrow_mut(|last| last.take_if(|it| is_wanted(it.kind)))
+}
+
 pub(crate) fn set_last(abort: Option<Abort>) {
     LAST.set(abort);
 }

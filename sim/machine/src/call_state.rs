@@ -1,7 +1,7 @@
 //! The observer of the nodes' calls, and the state of a process that is held at one.
 
 use squall_history::{
-    NodeId,
+    NodeId, Party,
     calls::{NodeCall, Side},
 };
 use std::{sync::atomic::AtomicBool, task::Waker};
@@ -12,6 +12,11 @@ pub trait CallObserver: Send + Sync {
     /// Receives one side of a call. If this returns true, the node is held until
     /// [`Machine::release`](crate::Machine::release).
     fn observe(&self, node: NodeId, side: Side, call: &NodeCall) -> bool;
+
+    /// Like [`CallObserver::observe`], for a node or a client that has reached an assertion.
+    fn reach(&self, _host: Party, _message: &str) -> bool {
+        false
+    }
 
     /// Counts a system call of any program.
     fn count_system_call(&self);

@@ -4,7 +4,7 @@ use crate::{
     call_state::CallObserver, ids::HostId, machine::Machine, net::is_broadcast, process::Process,
 };
 use squall_history::{
-    ClientId,
+    ClientId, Party,
     calls::{NodeCall, Side},
 };
 use std::{
@@ -101,10 +101,30 @@ impl Process {
         if let Some((observer, node)) = machine.call_observer.get().zip(machine.node_of(host))
             && self.is_alive()
             && observer.observe(node, side, call)
-            && !self.boot.hold.is_active.swap(true, Relaxed)
         {
-            machine.finish_blocking_syncs(host);
-            machine.suspend(host);
+            self.hold();
+        }
+    }
+
+    /// Reports that a program has reached an assertion. The process may then be [held](Self::is_held).
+    pub fn report_reached(&self, message: &str) {
+        let machine = self.machine();
+        let node = HostId(self.host).node(machine.config.nodes);
+        let host = node.map_or_else(|client| Party::Client(ClientId(client)), Party::Node);
+        if self.is_alive()
+            && machine
+                .call_observer
+                .get()
+                .is_some_and(|it| it.reach(host, message))
+        {
+            self.hold();
+        }
+    }
+
+    fn hold(&self) {
+        if !self.boot.hold.is_active.swap(true, Relaxed) {
+            self.machine().finish_blocking_syncs(HostId(self.host));
+            self.machine().suspend(HostId(self.host));
         }
     }
 

@@ -6,7 +6,9 @@ use crate::{
 };
 use squall_effect::Preemption;
 use squall_env::LocalInstant;
-use squall_history::{ClientId, Incident, NodeId, SeededStream, SimTime, Stall, stream};
+use squall_history::{
+    ClientId, Incident, NodeId, SeededStream, SimTime, Stall, assertions::SdkReport, stream,
+};
 use std::{
     net::IpAddr,
     sync::{Arc, atomic::Ordering},
@@ -119,6 +121,12 @@ impl Process {
             let (now, mut state) = machine.lock();
             state.observe(now, host.0, incident.into());
         }
+    }
+
+    /// Passes the content of an SDK message to [`Watcher::sdk_report`](crate::Watcher::sdk_report).
+    pub fn report_sdk_message(&self, report: SdkReport<'_>) -> bool {
+        let now = self.machine().now();
+        self.is_alive() && self.machine().lock().1.watcher.sdk_report(now, report)
     }
 
     fn tap(&self) -> Option<Arc<dyn Tap>> {

@@ -96,7 +96,7 @@ mod tap;
 mod watchdog;
 mod watcher;
 
-pub use abort::{Abort, AbortKind, take_abort};
+pub use abort::{Abort, AbortKind, take_abort, take_abort_if};
 pub use boot::HostEvent;
 pub use busy_waits::{BusyWaits, Precaution, Turn};
 pub use call_state::CallObserver;

@@ -1,7 +1,7 @@
 //! The [`Watcher`] trait, which receives observations about a machine's hosts.
 
 use crate::{ids::HostId, tap::Tap};
-use squall_history::{Observation, SimTime};
+use squall_history::{Observation, SimTime, assertions::SdkReport};
 use std::sync::{Arc, Mutex};
 
 /// A receiver of observations about hosts, such as boots, panics and lost data.
@@ -19,6 +19,12 @@ pub trait Watcher: Send + Sync {
     /// Reports that the process on `host` read stored data: a file's contents, a directory listing,
     /// or the size of a file that it looked up.
     fn disk_read(&self, _at: SimTime, _host: HostId) {}
+
+    /// Receives the content of an SDK message. Returns whether it is a failure to record, which a
+    /// repeated one is not.
+    fn sdk_report(&self, _at: SimTime, _report: SdkReport<'_>) -> bool {
+        true
+    }
 
     /// Returns whether a fault has taken effect, or a node has stopped, so far.
     fn was_disturbed(&self) -> bool {

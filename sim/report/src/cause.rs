@@ -5,7 +5,7 @@
 //! seeds.
 
 use sha2::{Digest, Sha256};
-use squall_history::Incident;
+use squall_history::{Incident, IncidentKind};
 use squall_judge::{Verdict, current_fingerprint};
 
 /// The number of words of an error message that appear in a fingerprint. The hash in the
@@ -79,6 +79,9 @@ pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)])
 /// `CONTEXT: MESSAGE`. An underlying error and a failing function are further parts, so that a
 /// fingerprint that was stored without them still [`covers`] the result.
 pub(crate) fn of_summary(summary: &str) -> String {
+    if let Some(message) = Incident::parse_assertion(summary) {
+        return of_assertion(&message);
+    }
     // A check or a command is identified by its name, whatever it prints.
     if let Some(name) =
         Incident::parse_failed_check(summary).or_else(|| Incident::parse_failed_command(summary))
@@ -94,6 +97,23 @@ pub(crate) fn of_summary(summary: &str) -> String {
         Some(function) => format!("{error}/in-{}", of_function(function)),
         None => error,
     }
+}
+
+/// Returns the first words of an assertion's message, and a hash of its exact text.
+fn of_assertion(message: &str) -> String {
+    let words = message.split(|c: char| !c.is_alphanumeric());
+    let words = words.filter(|word| word.is_ascii() && (1..=20).contains(&word.len()));
+    let shown = String::from_iter(
+        words
+            .take(WORDS_SHOWN + 3)
+            .map(|word| word.to_lowercase() + "-"),
+    );
+    shown + &hex::encode(&Sha256::digest(message)[..4])
+}
+
+/// Returns whether a violation is the failure of an assertion in a program's code.
+pub(crate) fn is_assertion(checker: &str, kind: &str) -> bool {
+    checker == NO_PANIC && kind == IncidentKind::Assertion.name()
 }
 
 /// Returns the last identifiers in the name of a function, joined by dots.

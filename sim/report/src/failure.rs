@@ -4,6 +4,7 @@
 
 use crate::{
     ParseError, RunReport,
+    cause::{is_assertion, of_summary},
     chart::sorted_violations,
     fingerprint,
     impact::impacts,
@@ -15,7 +16,8 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    Entry, LostOperation, SimTime,
+    Entry, Incident, LostOperation, SimTime,
+    assertions::escape,
     stacks::{DumpReason, StackDump},
 };
 use squall_judge::{current_kind, former_kind};
@@ -49,6 +51,15 @@ pub(crate) struct Violation {
 impl Violation {
     /// Returns whether `fingerprint` starts with this violation's checker and kind.
     fn has(&self, fingerprint: &str) -> bool {
+        // A run can fail several assertions, of which a summary describes only the first.
+        if is_assertion(&self.checker, &self.kind)
+            && fingerprint
+                .split('/')
+                .nth(2)
+                .is_some_and(|it| it != of_summary(&self.summary))
+        {
+            return false;
+        }
         fingerprint
             .split('/')
             .take(2)
@@ -102,7 +113,10 @@ impl FailureSummary {
             violations.push(Violation {
                 checker: checker.to_string(),
                 kind: witness.kind.to_string(),
-                rule: rule(checker, witness.kind),
+                rule: Incident::parse_assertion(&witness.summary)
+                    .map(|message| escape(&message))
+                    .filter(|it| !it.trim().is_empty())
+                    .or_else(|| rule(checker, witness.kind)),
                 summary: witness.summary.clone(),
                 at_ns: witness.at.0,
                 story: narrative(history, witness, &impacts, &suspects, &involved),
@@ -164,6 +178,14 @@ impl FailureSummary {
     pub(crate) fn stacks(&self, fingerprint: &str) -> Vec<StackDump> {
         let reason = match fingerprint.split('/').next() {
             _ if fingerprint.starts_with("no-panic/hung-test") => DumpReason::Stuck,
+            Some("no-panic")
+                if self
+                    .violations
+                    .iter()
+                    .any(|it| is_assertion(&it.checker, &it.kind) && !it.has(fingerprint)) =>
+            {
+                return vec![];
+            }
             Some("no-panic") => DumpReason::Crash,
             Some("harness") => DumpReason::Aborted,
             Some("liveness" | "available" | "quorum-writes" | "unknown") => DumpReason::Stuck,

@@ -27,6 +27,7 @@
 //! assert!(text.contains("n1 panicked: the log has a gap"));
 //! ```
 
+mod assertions;
 mod bands;
 mod binaries;
 mod cause;

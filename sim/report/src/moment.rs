@@ -10,6 +10,7 @@ use crate::{
 use serde_json::{Map, Value, json};
 use squall_history::{
     Entry, EntryKind, Incident, NodeId, Observation, OpId, ProbedState, Role, SimTime, Stall,
+    assertions::AssertionSummary,
 };
 use squall_wire::TraceEvent;
 use std::{collections::BTreeMap, fmt::Write as _};
@@ -135,7 +136,10 @@ impl Moment<'_> {
                 EntryKind::Node {
                     node,
                     saw: saw @ Observation::State { state },
-                } if Incident::of(saw).is_none() && Stall::of(saw).is_none() => {
+                } if Incident::of(saw).is_none()
+                    && Stall::of(saw).is_none()
+                    && !AssertionSummary::is_in(saw) =>
+                {
                     _ = states.insert(*node, json!({ "said": state }))
                 }
                 EntryKind::Node {

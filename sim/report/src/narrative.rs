@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use squall_history::{
     CompletedOp, Entry, EntryKind, Event, Incident, NodeId, Observation, OpEnd, OpId, Party, Role,
-    SimTime, View, target_nodes,
+    SimTime, View, assertions::AssertionSummary, target_nodes,
 };
 use squall_judge::Witness;
 use std::{
@@ -238,7 +238,7 @@ fn node_candidates<'h>(
     involved: &BTreeSet<NodeId>,
 ) -> Vec<Candidate<'h>> {
     let candidate = |(index, entry): (usize, &'h Entry)| match &entry.what {
-        EntryKind::Node { node, saw } if !is_initial(saw) => {
+        EntryKind::Node { node, saw } if !is_initial(saw) && !AssertionSummary::is_in(saw) => {
             let is_involved = involved.is_empty() || involved.contains(node);
             // If operations show the violation, a node's routine work does not explain it.
             let reason = if !witness.ops.is_empty() {

@@ -3,7 +3,7 @@
 use crate::plain::{log_line, printable};
 use squall_history::{
     BootData, DiskHealth, Entry, EntryKind, FileLoss, Incident, NodeId, Observation, Party, Role,
-    Stall, calls::parse_trigger,
+    Stall, assertions::AssertionSummary, calls::parse_trigger,
 };
 use squall_wire::TraceEvent;
 
@@ -201,6 +201,9 @@ pub(crate) fn describe(observation: &Observation) -> String {
             Some((fault, call)) => format!("triggers {fault} {call}"),
             None => format!("reaches {place}"),
         },
+        Observation::State { .. } if AssertionSummary::is_in(observation) => {
+            "is at the end of the run".to_string()
+        }
         Observation::State { state } => match Incident::of(observation) {
             Some(incident) => incident.to_string(),
             None => Stall::of(observation)

@@ -76,6 +76,11 @@ impl Sweep {
                     .into_iter()
                     .map(|(scenario, message)| problem(Some(scenario), "coverage-gap", message)),
             );
+            all.extend(
+                self.assertion_gaps()
+                    .into_iter()
+                    .map(|message| problem(None, "coverage-gap", message)),
+            );
         }
         let nothing_ran = (self.runs() == 0).then(|| "no run was completed".to_string());
         all.extend(

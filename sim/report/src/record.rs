@@ -246,7 +246,7 @@ pub fn fingerprint(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
         }
     });
     broken
-        .min_by_key(|(name, _)| checker_rank(name))
+        .min_by_key(|(name, kind)| (!cause::is_assertion(name, kind), checker_rank(name)))
         .map(|(name, kind)| format!("{name}/{kind}"))
 }
 

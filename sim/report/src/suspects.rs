@@ -6,7 +6,9 @@ use crate::{
     plain::one_line,
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{EffectChange, Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes};
+use squall_history::{
+    EffectChange, Entry, Incident, NodeId, OpEnd, Party, SimTime, View, target_nodes,
+};
 use squall_judge::Witness;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -29,6 +31,8 @@ pub(crate) struct Suspect {
 /// served the last operation of the witness to complete.
 pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<NodeId> {
     let words = witness.summary.split(|c: char| !c.is_ascii_alphanumeric());
+    // After its host, the summary of an assertion has only the program's own text.
+    let words = words.take(Incident::parse_assertion(&witness.summary).map_or(usize::MAX, |_| 1));
     let mut nodes = BTreeSet::new();
     nodes.extend(
         words

@@ -9,6 +9,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use squall_history::assertions::AssertionSummary;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A scenario that was selected for a sweep, with its expectations.
@@ -42,6 +43,8 @@ pub struct Sweep {
     tallies: BTreeMap<String, Tally>,
     /// The failures that do not fail the sweep.
     pub(crate) known: KnownFailures,
+    /// The assertions of all runs.
+    pub(crate) assertions: AssertionSummary,
     /// The CPU-seconds that were spent on shrinking failures.
     pub(crate) shrinking_cpu_s: f64,
     /// The reason why the sweep stopped early, if it did.
@@ -180,6 +183,7 @@ impl Sweep {
     /// Adds a run. If the sweep already has a run with the same seed, the result says whether the
     /// two runs agree.
     pub fn add(&mut self, mut record: Record) -> AddResult {
+        self.take_assertions(&mut record);
         let matches = self.classify(&mut record);
         match self.tallies.get_mut(&record.scenario) {
             Some(tally) => tally.add(record, matches),
@@ -459,9 +463,9 @@ impl Sweep {
     /// Returns whether the sweep has no coverage gap. A gap is a `sometimes` event that never
     /// occurred, a fault that never fired, a kind of operation that never succeeded, a checker
     /// that never reached a verdict, or a scenario that tested almost nothing. Gaps in a swarm do
-    /// not count while chance can explain them.
+    /// not count while chance can explain them. An assertion that was never reached or never true is also a gap.
     pub fn has_full_coverage(&self) -> bool {
-        self.gap_messages().is_empty()
+        self.gap_messages().is_empty() && self.assertion_gaps().is_empty()
     }
 
     /// Returns whether chance can explain that an event never occurred in `scenario`.

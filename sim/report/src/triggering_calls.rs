@@ -1,6 +1,9 @@
 //! Relates the effects of faults to the calls that triggered them.
 
-use squall_history::{Effect, Entry, EntryKind, NodeId, Party, calls::parse_trigger};
+use squall_history::{
+    Effect, Entry, EntryKind, NodeId, Party,
+    calls::{is_client_call, parse_trigger},
+};
 use std::collections::BTreeMap;
 
 /// The latest call that has triggered each fault, with the calling node.
@@ -23,7 +26,9 @@ impl<'h> TriggeringCalls<'h> {
     /// Returns the text to append to the description of `effect`, which may be empty.
     pub(crate) fn suffix(&self, effect: &Effect) -> String {
         match self.0.get(effect.fault.id.as_str()) {
-            Some((node, call)) if effect.on == [Party::Node(*node)] => format!(" {call}"),
+            Some((node, call)) if effect.on == [Party::Node(*node)] || is_client_call(call) => {
+                format!(" {call}")
+            }
             Some((node, call)) => format!(", triggered by {node} {call}"),
             None => String::new(),
         }

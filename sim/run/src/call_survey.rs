@@ -1,10 +1,17 @@
 //! Collects the calls of a run, without changing it.
 
-use squall_history::{SimTime, calls::CallRecord};
-use std::sync::{Mutex, MutexGuard};
+use squall_history::{Party, SimTime, calls::CallRecord};
+use std::{
+    collections::BTreeMap,
+    sync::{Mutex, MutexGuard},
+};
 
 /// The time between two samples of the number of system calls, in nanoseconds.
 const SAMPLE_INTERVAL: u64 = 100_000_000;
+
+/// The number of distinct assertions that are collected, and of times for each.
+const MESSAGES_MAX: usize = 4_096;
+const TIMES_MAX: usize = 8;
 
 /// The calls of one run. Pass it as [`RunOptions::calls`](crate::RunOptions::calls).
 #[derive(Debug, Default)]
@@ -14,6 +21,7 @@ pub struct CallSurvey(Mutex<Collected>);
 struct Collected {
     records: Vec<CallRecord>,
     prints: Vec<usize>,
+    reached: BTreeMap<(String, Party), Vec<SimTime>>,
     samples: Vec<(SimTime, u64)>,
     latest: Option<(SimTime, u64)>,
 }
@@ -46,6 +54,19 @@ impl CallSurvey {
         let mut collected = self.lock();
         let earlier = collected.records.len();
         collected.prints.push(earlier);
+    }
+
+    /// Returns the first times at which each host reached each assertion or event.
+    pub fn reached(&self) -> BTreeMap<(String, Party), Vec<SimTime>> {
+        self.lock().reached.clone()
+    }
+
+    pub(crate) fn reach(&self, at: SimTime, host: Party, message: &str) {
+        let (all, key) = (&mut self.lock().reached, (message.to_string(), host));
+        if all.len() < MESSAGES_MAX || all.contains_key(&key) {
+            let times = all.entry(key).or_default();
+            times.extend((times.len() < TIMES_MAX).then_some(at));
+        }
     }
 
     pub(crate) fn clear(&self) {

@@ -5,8 +5,8 @@ use crate::{call_survey::CallSurvey, context::RunContext, membership::Membership
 use squall_history::{
     EntryKind, NodeId, Party, SimTime,
     calls::{
-        CallFilter, CallPoint, CallRecord, NodeCall, Period, Side, matches_pattern,
-        trigger_observation,
+        CallFilter, CallPoint, CallRecord, NodeCall, Period, Side, describe_client_call,
+        matches_pattern, trigger_observation,
     },
 };
 use squall_machine::CallObserver;
@@ -20,7 +20,7 @@ use std::{
 /// One side of a call, and the state of the calling node.
 struct Occurrence<'c> {
     at: SimTime,
-    node: NodeId,
+    host: Party,
     boot: u32,
     period: Period,
     side: Side,
@@ -37,7 +37,7 @@ struct Group {
     /// The time at which the faults of the last firing have ended.
     free_at: SimTime,
     /// The boots that have changed a matching file since their last send.
-    changed: BTreeSet<(NodeId, u32)>,
+    changed: BTreeSet<(Party, u32)>,
 }
 
 impl Group {
@@ -50,17 +50,18 @@ impl Group {
         match it.call {
             NodeCall::File(_, paths) if follows_change => {
                 if it.side == Side::After && paths.iter().any(is_match) {
-                    self.changed.insert((it.node, it.boot));
+                    self.changed.insert((it.host, it.boot));
                 }
                 false
             }
             _ if !point.includes(it.side, it.call) => false,
             NodeCall::File(_, paths) => paths.iter().any(is_match),
+            NodeCall::Reach(message) => self.filter.message.as_ref() == Some(message),
             _ if *point == CallPoint::UnsyncedSend => {
-                let host = context.machine.node(it.node);
+                let host = context.host(it.host);
                 context.machine.files_at_risk(host).iter().any(is_match)
             }
-            _ => !follows_change || self.changed.remove(&(it.node, it.boot)),
+            _ => !follows_change || self.changed.remove(&(it.host, it.boot)),
         }
     }
 
@@ -74,7 +75,7 @@ impl Group {
             && self
                 .filter
                 .on
-                .is_none_or(|on| on.includes(it.node, || context.recorder.leader()));
+                .is_none_or(|on| matches!(it.host, Party::Node(node) if on.includes(node, || context.recorder.leader())));
         self.seen += u32::from(counts);
         if self.seen < count {
             return Vec::new();
@@ -116,9 +117,9 @@ fn groups(faults: &[PlannedFault]) -> Vec<Group> {
     groups
 }
 
-/// A call at which a node is held.
+/// A call at which a host is held.
 pub(crate) struct HeldCall {
-    pub(crate) node: NodeId,
+    pub(crate) host: Party,
     /// The faults to fire, in order, each as its index in the plan and its delay.
     pub(crate) faults: Vec<(usize, Duration)>,
 }
@@ -146,6 +147,11 @@ impl CallTriggers {
         is_supervised: bool,
     ) -> Arc<CallTriggers> {
         let groups = groups(context.plan.planned_faults());
+        for message in groups.iter().flat_map(|it| &it.filter.message) {
+            context
+                .recorder
+                .with_assertions(|it| it.await_message(message));
+        }
         let is_needed = survey.is_some() || !groups.is_empty();
         let triggers = Arc::new(CallTriggers {
             context: Arc::downgrade(context),
@@ -174,7 +180,7 @@ impl CallTriggers {
 
     /// Counts a call for all triggers, and returns whether any fires.
     fn count(&self, context: &RunContext, it: &Occurrence<'_>) -> bool {
-        let (mut state, mut fired, node) = (self.lock(), Vec::new(), it.node);
+        let (mut state, mut fired, host) = (self.lock(), Vec::new(), it.host);
         state.groups.retain_mut(|group| {
             fired.extend(group.count(context, it));
             !group.members.is_empty()
@@ -183,16 +189,21 @@ impl CallTriggers {
         let Some((_, first)) = fired.first() else {
             return false;
         };
+        let (node, description) = match (host, it.call) {
+            (Party::Node(node), call) => (node, call.describe(it.side)),
+            (Party::Client(client), NodeCall::Reach(message)) => {
+                (NodeId(1), describe_client_call(client, message))
+            }
+            (Party::Client(client), call) => unreachable!("{client} reported {call:?}"),
+        };
         for (index, _) in &fired {
             let id = &context.plan.planned_faults()[*index].id;
-            let saw = trigger_observation(id, &it.call.describe(it.side));
+            let saw = trigger_observation(id, &description);
             context.record(EntryKind::Node { node, saw });
         }
         let faults = fired.iter().map(|(index, it)| (*index, it.after)).collect();
-        state.held.push(HeldCall { node, faults });
-        context
-            .recorder
-            .announce(it.at, first.event, Party::Node(node));
+        state.held.push(HeldCall { host, faults });
+        context.recorder.announce(it.at, first.event, host);
         true
     }
 }
@@ -209,7 +220,8 @@ impl CallObserver for CallTriggers {
         }
         let mut state = membership.state(node);
         let (boot, in_recovery) = (state.boots, state.is_recovering());
-        state.has_served |= side == Side::After && !matches!(call, NodeCall::File(..));
+        state.has_served |=
+            side == Side::After && !matches!(call, NodeCall::File(..) | NodeCall::Reach(_));
         drop(state);
         if let (Some(survey), Side::Before, NodeCall::File(call, paths)) =
             (&self.survey, side, call)
@@ -235,13 +247,44 @@ impl CallObserver for CallTriggers {
             &context,
             &Occurrence {
                 at,
-                node,
+                host: Party::Node(node),
                 boot,
                 period,
                 side,
                 call,
             },
         )
+    }
+
+    fn reach(&self, host: Party, message: &str) -> bool {
+        let Some(context) = self.context.upgrade() else {
+            return false;
+        };
+        let (at, side, call) = (
+            context.now(),
+            Side::After,
+            &NodeCall::Reach(message.to_string()),
+        );
+        if let Some(survey) = &self.survey {
+            survey.reach(at, host, message);
+        }
+        match host {
+            Party::Node(node) => self.observe(node, side, call),
+            Party::Client(_) => {
+                at < SimTime(0) + context.plan.duration
+                    && self.count(
+                        &context,
+                        &Occurrence {
+                            at,
+                            host,
+                            boot: 0,
+                            period: Period::Service,
+                            side,
+                            call,
+                        },
+                    )
+            }
+        }
     }
 
     fn count_system_call(&self) {

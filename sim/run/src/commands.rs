@@ -1,7 +1,10 @@
 //! Decides when and where the setup steps, actions and checks of a system file run, and records
 //! their results. The nodes run them.
 
-use crate::{command_failure::CommandFailure, context::RunContext, membership::Membership};
+use crate::{
+    assertions::invalid_message, command_failure::CommandFailure, context::RunContext,
+    membership::Membership,
+};
 use squall_effect::Party;
 use squall_history::{
     EffectChange, EffectResult, EntryKind, FaultRef, Incident, IncidentKind, NodeId, Observation,
@@ -16,6 +19,10 @@ const POLL: Duration = Duration::from_millis(10);
 
 /// The time between two attempts at a setup step that a fault may have disturbed.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
+
+/// The wait for an optional setup message if a program has loaded an SDK, and if none has.
+const SDK_SETUP_TIME: Duration = Duration::from_secs(120);
+const SCRIPT_SETUP_TIME: Duration = Duration::from_secs(10);
 
 /// Runs the setup steps, and waits until all nodes are ready. Aborts the run if that fails.
 pub(crate) async fn run_setup(context: &Arc<RunContext>, membership: &Membership) {
@@ -196,6 +203,9 @@ impl Commands<'_> {
     async fn run_steps(self) -> Result<(), SetupError> {
         let all = self.membership.founders();
         for step in self.context.plan.commands() {
+            if let CommandPhase::SetupMessage(timeout) = step.phase {
+                self.require_setup_message(step, timeout).await?;
+            }
             let CommandPhase::Setup(after) = step.phase else {
                 continue;
             };
@@ -211,7 +221,76 @@ impl Commands<'_> {
                 self.run_step(step, after, node).await?;
             }
         }
-        self.await_nodes(&all, Self::is_ready).await
+        self.await_nodes(&all, Self::is_ready).await?;
+        if self
+            .context
+            .plan
+            .profile()
+            .binary
+            .iter()
+            .any(|it| it.expects_setup_message)
+        {
+            self.allow_setup_message().await;
+        }
+        Ok(())
+    }
+
+    /// Gives the service time to send the setup message, in case it has one.
+    async fn allow_setup_message(self) {
+        let recorder = &self.context.recorder;
+        let limit = || match recorder.with_assertions(|it| it.is_sdk_in_use) {
+            true => SDK_SETUP_TIME,
+            false => SCRIPT_SETUP_TIME,
+        };
+        self.await_setup_message(|waited| waited >= limit()).await;
+        recorder.with_assertions(|it| it.is_setup_overdue = true);
+    }
+
+    /// Waits until a program has sent the setup message, or a node stays down. Returns whether the
+    /// message has arrived.
+    async fn await_setup_message(self, is_late: impl Fn(Duration) -> bool) -> bool {
+        let has_arrived = || {
+            self.context
+                .recorder
+                .with_assertions(|it| it.is_setup_complete)
+        };
+        let (nodes, mut waited) = (self.membership.founders(), Duration::ZERO);
+        while !has_arrived() && !is_late(waited) && !nodes.iter().any(|it| self.stays_down(*it)) {
+            self.context.sleep(POLL).await;
+            waited += POLL;
+        }
+        has_arrived()
+    }
+
+    async fn require_setup_message(
+        self,
+        step: &CommandSpec,
+        timeout: Duration,
+    ) -> Result<(), SetupError> {
+        if self
+            .await_setup_message(|waited| waited >= timeout && !self.is_before_recovery())
+            .await
+        {
+            return Ok(());
+        }
+        // This fails if a node has exited.
+        self.await_nodes(&self.membership.founders(), |_, _| true)
+            .await?;
+        let advice = self
+            .context
+            .recorder
+            .inspect(invalid_message)
+            .unwrap_or_else(|| {
+                "Call the SDK's `setup_complete` in a node or an earlier step, or raise `timeout`"
+                    .to_string()
+            });
+        let limit = format_duration(timeout);
+        Err((
+            NodeId(1),
+            format!(
+                "{step} waited {limit} for the setup message, but no program sent it. {advice}"
+            ),
+        ))
     }
 
     async fn run_step(

@@ -136,7 +136,8 @@ impl Director {
             .filter(|_| !self.pack.runs_binaries())
             .flat_map(|io| io.findings())
             .for_each(|event| self.context.record(event));
-        self.context.record(EntryKind::End);
+        let now = self.context.machine.now_and_cut();
+        self.context.recorder.finish(now, EntryKind::End);
     }
 
     fn commands(&self) -> Option<&CommandClients> {

@@ -222,7 +222,7 @@ impl<'r> Faults<'r> {
     fn handle_calls(&mut self, calls: Vec<HeldCall>) {
         let context = &self.interpreter.context;
         for call in &calls {
-            let subject = Some(Party::Node(call.node));
+            let subject = Some(call.host);
             for &(index, after) in &call.faults {
                 let fault = &context.plan.planned_faults()[index];
                 if after.is_zero() {
@@ -234,7 +234,7 @@ impl<'r> Faults<'r> {
             }
         }
         for call in calls {
-            context.machine.release(context.machine.node(call.node));
+            context.machine.release(context.host(call.host));
         }
     }
 

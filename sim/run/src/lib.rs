@@ -87,6 +87,7 @@
 //! ```
 
 mod agenda;
+mod assertions;
 mod attempts;
 mod attribution;
 mod audit;

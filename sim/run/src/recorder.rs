@@ -2,6 +2,7 @@
 //! those events.
 
 use crate::{
+    assertions::Assertions,
     events::{DerivedEvent, EventDeriver},
     inferred_leader::InferredLeader,
     io_tracker::IoTracker,
@@ -12,7 +13,10 @@ use squall_effect::{
     Party,
     budget::{Configuration, Voters},
 };
-use squall_history::{ClientId, Entry, EntryKind, Event, History, NodeId, Observation, SimTime};
+use squall_history::{
+    ClientId, Entry, EntryKind, Event, History, Incident, IncidentKind, NodeId, Observation,
+    SimTime, assertions::SdkReport,
+};
 use squall_judge::Elections;
 use squall_machine::{HostId, Machine, Tap, Watcher};
 use std::{
@@ -89,6 +93,7 @@ struct RecorderState {
     history: History,
     events: EventDeriver,
     elections: Elections,
+    assertions: Assertions,
     inferred: Option<InferredLeader>,
     /// The events that can trigger faults. Their occurrences are queued in `unseen`.
     awaited: BTreeSet<Event>,
@@ -160,6 +165,16 @@ impl Watcher for Recorder {
         }
     }
 
+    fn sdk_report(&self, at: SimTime, report: SdkReport<'_>) -> bool {
+        let is_first_setup = matches!(report, SdkReport::SetupComplete)
+            && !self.with_assertions(|it| it.is_setup_complete);
+        let is_overdue = is_first_setup && self.has_had_faults();
+        self.with_assertions(|it| {
+            it.is_setup_overdue |= is_overdue;
+            it.add(at, report)
+        })
+    }
+
     fn was_disturbed(&self) -> bool {
         let is_stop = |it: &EntryKind| {
             matches!(
@@ -193,6 +208,7 @@ impl Recorder {
             history: History::with_capacity(HISTORY_CAPACITY),
             events: EventDeriver::new(service_events),
             elections: Elections::default(),
+            assertions: Assertions::default(),
             inferred: None,
             awaited: BTreeSet::new(),
             unseen: VecDeque::new(),
@@ -325,6 +341,39 @@ impl Recorder {
     /// Calls `inspect` with the elections so far. It must not use the recorder or the machine.
     pub(crate) fn with_elections<T>(&self, inspect: impl FnOnce(&Elections) -> T) -> T {
         inspect(&self.lock().elections)
+    }
+
+    /// Calls `access` with the SDK messages so far. It must not use the recorder or the machine.
+    pub(crate) fn with_assertions<T>(&self, access: impl FnOnce(&mut Assertions) -> T) -> T {
+        access(&mut self.lock().assertions)
+    }
+
+    /// Appends the summary of the assertions, and the entry that ends the history.
+    pub(crate) fn finish(&self, now: (SimTime, bool), last: EntryKind) {
+        for what in self
+            .with_assertions(Assertions::finish)
+            .into_iter()
+            .chain([last])
+        {
+            self.record(now, what);
+        }
+    }
+
+    /// Ends the history of an aborted run, and returns the time of its last entry.
+    pub(crate) fn finish_aborted(&self, reason: String) -> SimTime {
+        // The callback's owner waits for it to be dropped.
+        let monitor = self.lock().monitor.take();
+        drop(monitor);
+        let at = self.inspect(|history| history.last().map_or(SimTime(0), |it| it.t));
+        let saw = Incident::new(IncidentKind::Aborted, reason, vec![]).into();
+        self.finish(
+            (at, false),
+            EntryKind::Node {
+                node: NodeId(1),
+                saw,
+            },
+        );
+        at
     }
 
     /// Returns the client that believes it holds the exclusive resource, such as a lock.

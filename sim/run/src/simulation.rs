@@ -19,7 +19,8 @@ use crate::{
 };
 use squall_history::{History, ProbedState, SimTime, digest_of, stacks::DumpReason};
 use squall_machine::{
-    BusyWaits, DiskProfile, LinkProfile, Machine, MachineConfig, StackLog, Tap, cpu_clock,
+    AbortKind, BusyWaits, DiskProfile, LinkProfile, Machine, MachineConfig, StackLog, Tap,
+    cpu_clock, take_abort_if,
 };
 use squall_scenario::{Framing, Plan, faults::Family, yaml::suggest};
 use std::{
@@ -252,6 +253,7 @@ fn attempt(
         };
         Recorder::new(first.nodes, pack.service_events(), tap, pack.tracks_io())
     });
+    let own_recorder = fork.is_none().then(|| recorder.clone());
     let ran = Machine::run_watched(first, recorder.clone(), move |machine| async move {
         waits.begin_attempt();
         if let Some(stacks) = stacks {
@@ -285,6 +287,10 @@ fn attempt(
             Some(fork) => simulation.fork(fork).await,
             None => simulation.play(branch, until).await,
         }
+    });
+    let ran = ran.or_else(|error| {
+        let ending = own_recorder.and_then(|it| Ending::after_abort(&it));
+        ending.map(|it| (it, Duration::ZERO)).ok_or(error)
     });
     let (ending, cpu) = ran.map_err(|panic| {
         let text = panic
@@ -418,6 +424,24 @@ struct Ending {
 }
 
 impl Ending {
+    /// Returns the history so far if a program has aborted the run after an assertion had failed.
+    fn after_abort(recorder: &Recorder) -> Option<Ending> {
+        let abort = take_abort_if(|kind| {
+            !matches!(kind, AbortKind::Internal | AbortKind::MissingFile)
+                && recorder.with_assertions(|it| it.has_failure())
+        })?;
+        let at = recorder.finish_aborted(match abort.kind {
+            // The watchdog's own message depends on the speed of this computer.
+            AbortKind::NoProgress => "no progress: simulated time stopped advancing".to_string(),
+            _ => abort.to_string(),
+        });
+        Some(Ending {
+            recorded: recorder.take(),
+            holdings: None,
+            at,
+        })
+    }
+
     fn into_run(self, cpu: Duration) -> Result<(Run, Option<ProbedState>), RunError> {
         let Ending {
             recorded,

@@ -12,6 +12,7 @@
 //! result consists of ordinary faults.
 
 mod allowed;
+mod assertions;
 mod catalog;
 mod concurrency;
 mod messages;

@@ -3,6 +3,7 @@
 //! Like the shrinker, this module only proposes plans and interprets their results. The engine runs
 //! them.
 
+mod assertions;
 mod calibrate;
 mod crash_points;
 mod draft;
@@ -14,8 +15,12 @@ mod test_points;
 pub use observed::{Observed, Runner, Stop};
 
 use crate::{
-    Calibration, Diagnostics, Scenario, crash::PointList, language::Value,
-    model::CalibrationSetting, parse_value, plan, yaml::flow,
+    Calibration, Diagnostics, Scenario,
+    crash::PointList,
+    language::Value,
+    model::{CalibrationSetting, Chain, Chains},
+    parse_value, plan,
+    yaml::flow,
 };
 use serde::{Deserialize, Serialize};
 
@@ -83,6 +88,11 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> Vec<String> {
         let (values, notes) = calibrate::calibrate(scenario, run);
         lines.extend(summary::describe(&values));
         lines.extend(notes.iter().map(|note| format!("note: {note}")));
+        if values.assertions.is_empty()
+            && matches!(&scenario.swarm_shape.chains, Some(Chains::Named(it)) if it.0.contains(&Chain::AtAssertion))
+        {
+            lines.push("note: the chain `at-assertion` has no effect, because no probe reached an assertion".to_string());
+        }
         scenario.set_calibration(values);
     }
     if scenario

@@ -170,6 +170,9 @@ impl Reachability {
             CallPoint::Print if !scenario.runs_test() && scenario.world_seed.is_none() => {
                 Some("only a system file with `test` reports its output")
             }
+            CallPoint::Reached if is_in_process => {
+                Some("only the programs of a system file report assertions")
+            }
             // The plans of swarms must load, whatever they have drawn.
             _ if scenario.world_seed.is_some() => None,
             _ if needs_disk && !self.profile.capabilities.durable => {

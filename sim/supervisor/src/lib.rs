@@ -32,6 +32,7 @@
 //! calls that affect its own memory and threads reach the kernel. It therefore cannot send a real
 //! packet or change a real file. Any call that is not simulated ends the run.
 
+mod blame;
 mod command;
 mod fingerprint;
 pub mod host;
@@ -44,6 +45,7 @@ mod traffic;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unavailable;
 
+pub use blame::blame_sender;
 pub use command::CommandRunner;
 pub use fingerprint::{file_hashes, fingerprint};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

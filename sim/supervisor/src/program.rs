@@ -169,6 +169,8 @@ pub enum ProcessEvent<'a> {
     SdkMessage(&'a [u8]),
     /// The process sent a message of more than [`SDK_MESSAGE_MAX`] bytes, which was discarded.
     SdkMessageTooLong,
+    /// The next event is a message of the process, which runs the executable at this path.
+    SdkSender(&'a str),
 }
 
 /// The end of one process.

@@ -64,6 +64,7 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("no-panic", "failed-check") => "The system file's checks must pass after recovery.",
         ("no-panic", "failed-test") => "A test program must exit with code 0.",
         ("no-panic", "hung-test") => "A test program must finish within its time limit.",
+        ("no-panic", "assertion") => "The assertions in a program's code must hold.",
         ("no-panic", "data-race") => "A program must not have a data race.",
         ("no-panic", "sanitizer") => "A program must pass the checks of its sanitizers.",
         _ => return None,

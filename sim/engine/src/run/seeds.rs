@@ -1,6 +1,7 @@
 //! Runs a range of seeds of one scenario, up to the first violation.
 
 use super::{
+    CheckedRun,
     monitor::StopAt,
     recording::Recording,
     single::{differs_from_clone, run_in_clone},
@@ -139,9 +140,7 @@ impl Job for SeedJob {
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
         let cloned = (!self.recheck)
             .then(|| run_in_clone(plan, Default::default(), stop_at.clone(), systems));
-        let cloned = cloned
-            .flatten()
-            .map(|it| Record::of(&it.report, it.report.canary.as_deref()));
+        let cloned = cloned.flatten().map(|it| record_of(&it));
         let cloned_digest = match cloned {
             Some(record) if record.test_result() == TestResult::Met => return Ok((record, None)),
             failed => failed.map(|record| record.digest),
@@ -160,7 +159,7 @@ impl Job for SeedJob {
             recording.recheck(plan, &checked, self.fail_fast, systems)?;
         }
         let report = &checked.report;
-        let record = Record::of(report, report.canary.as_deref());
+        let record = record_of(&checked);
         let finding = (record.test_result() != TestResult::Met).then(|| {
             let saved =
                 artifacts::save_recorded(plan, Some(&self.source), &checked, &recording, reports);
@@ -179,10 +178,18 @@ impl Job for SeedJob {
     }
 }
 
+fn record_of(checked: &CheckedRun) -> Record {
+    let mut record = Record::of(&checked.report, checked.report.canary.as_deref());
+    record.note_assertions(&checked.run.history);
+    record
+}
+
 /// The results so far, by seed.
 #[derive(Default)]
 struct Results {
     records: BTreeMap<u64, Record>,
+    /// A sweep without runs, which has the assertions of `records`.
+    assertions: Sweep,
     findings: BTreeMap<u64, SeedFinding>,
     error: Option<Error>,
     /// The CPU-seconds of all records.
@@ -262,6 +269,7 @@ pub fn run_seeds(
                 Err(Error::Interrupted) => return,
                 Ok((mut record, finding)) => {
                     results.charge(&mut record, process_cpu_s() - start_s);
+                    results.assertions.omit_known_assertions(&mut record);
                     on_event(SeedsEvent::Finished(&record));
                     results.add(seed, record, finding)
                 }

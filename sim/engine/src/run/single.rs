@@ -6,7 +6,10 @@ use super::{
     rules::rule,
 };
 use crate::{Error, Exit, Systems, process::peak_rss_mb};
-use squall_history::{Entry, EntryKind, Event, SimTime, View};
+use squall_history::{
+    Entry, EntryKind, Event, SimTime, View,
+    assertions::{ASSERTION_EVALUATED, AssertionSummary, Facts},
+};
 use squall_judge::{Verdict, check_all, check_history, without_minimization};
 use squall_report::{FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult};
 use squall_run::{Branch, ContinueFn, Overrides, Pack, Run, RunOptions};
@@ -248,6 +251,10 @@ fn check(
     // The history records this event only once, however many writes there were.
     if let Some(count) = results.facts.events.get_mut(&Event::WriteAcknowledged) {
         *count = acknowledged_writes(&run.history);
+    }
+    let evaluated = AssertionSummary::of(&run.history).map_or(0, |it| it.count(Facts::EVALUATED));
+    if evaluated > 0 {
+        results.facts.events.insert(ASSERTION_EVALUATED, evaluated);
     }
     let mut report = RunReport::of(&context, results, &run.digest);
     (report.owners, report.calls) = (pack.owners(), pack.calls());

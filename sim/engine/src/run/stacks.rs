@@ -32,6 +32,15 @@ fn crash(log: &StackLog, witness: &Witness) -> Option<StackDump> {
             && witness.summary.split(' ').next() == Some(&it.host)
             && (it.at..=it.at + 2 * Incident::EXIT_WINDOW).contains(&witness.at)
     });
+    if Incident::parse_assertion(&witness.summary).is_some() {
+        // The state of the thread that failed an assertion is the start of the incident.
+        return dumps.into_iter().find(|dump| {
+            dump.stacks
+                .iter()
+                .flat_map(|it| &it.threads)
+                .any(|it| witness.summary.contains(&it.state))
+        });
+    }
     let (_, function) = Incident::split_function(&witness.summary);
     dumps.into_iter().max_by_key(|dump| {
         let mut frames = dump.stacks.iter().flat_map(|it| &it.frames);

@@ -168,6 +168,7 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     observed.add(&run.history, &survey.system_calls());
     observed.add_calls(&survey.records());
     observed.prints = survey.prints();
+    observed.add_reached(&run.history, survey.reached());
     if is_checked {
         let view = squall_history::View::new(&run.history);
         let verdicts = without_minimization(|| check_all(&view, &plan.checkers, pack.checkers()));

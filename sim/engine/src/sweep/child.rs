@@ -186,6 +186,7 @@ fn execute(request: &RunRequest, charged_s: &mut f64, systems: &Systems) -> Resu
         None => record.note_failing_writes(&checked.run.history),
     }
     if request.attempt.is_none() {
+        record.note_assertions(&checked.run.history);
         note_goals(&mut record, &loaded.scenario, &plan, &checked.run.history);
     }
     if (dir.is_some() || request.has_known_failures) && record.test_result() == TestResult::Failed {

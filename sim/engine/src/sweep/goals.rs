@@ -2,6 +2,7 @@
 
 use squall_history::{
     Entry, EntryKind, Event, LEADER_INFERRED,
+    assertions::quote,
     calls::{CallFilter, FileCall, NodeCall, Side, matches_pattern, parse_trigger},
 };
 use squall_report::{Goal, Record};
@@ -31,7 +32,12 @@ pub(super) fn note_goals(record: &mut Record, scenario: &Scenario, plan: &Plan, 
         let name = format!(
             "{} {}",
             filter.point,
-            filter.path.as_deref().unwrap_or_default()
+            filter
+                .message
+                .as_deref()
+                .map(quote)
+                .or(filter.path.clone())
+                .unwrap_or_default()
         );
         record.note_goal(Goal::Trigger, name.trim_end(), *has_fired);
     }

@@ -149,7 +149,8 @@ impl RecordLog {
     }
 
     /// Appends a record to this process's file.
-    pub(super) fn append(&mut self, record: Record) -> Result<(), Error> {
+    pub(super) fn append(&mut self, mut record: Record) -> Result<(), Error> {
+        self.sweep.omit_known_assertions(&mut record);
         let line = record.to_line() + "\n";
         if let Err(error) = self.file.write_all(line.as_bytes()) {
             // End any partial line, so that the next record starts on a new one.

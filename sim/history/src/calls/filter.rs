@@ -1,7 +1,7 @@
 //! Selects the calls that a trigger counts. In a plan, such a filter is an [`Event`].
 
 use super::{FileCall, NodeCall, Side};
-use crate::{Event, EventKind, EventSubject, NodeId};
+use crate::{Event, EventKind, EventSubject, NodeId, assertions::quote};
 use std::{
     collections::BTreeMap,
     fmt,
@@ -24,6 +24,8 @@ pub enum CallPoint {
     UnsyncedSend,
     /// The end of a write that completes a line of a test program's standard output.
     Print,
+    /// The report of an assertion or an event in a program's code.
+    Reached,
 }
 
 impl CallPoint {
@@ -38,7 +40,7 @@ impl CallPoint {
         };
         of_side(Side::Before)
             .chain(of_side(Side::After))
-            .chain([UnsyncedSend, Print])
+            .chain([UnsyncedSend, Print, Reached])
     }
 
     /// Returns whether this side of `call` is of the point's kind, whatever the state of the disk.
@@ -50,6 +52,7 @@ impl CallPoint {
             | (CallPoint::Reply(own), NodeCall::Reply(_)) => own == side,
             (CallPoint::UnsyncedSend, NodeCall::Send(_) | NodeCall::Reply(_))
             | (CallPoint::Print, NodeCall::Print) => side == Side::After,
+            (CallPoint::Reached, NodeCall::Reach(_)) => true,
             _ => false,
         }
     }
@@ -64,6 +67,7 @@ impl fmt::Display for CallPoint {
             CallPoint::Reply(side) => (side, "reply"),
             CallPoint::UnsyncedSend => (Side::After, "unsynced-send"),
             CallPoint::Print => (Side::After, "print"),
+            CallPoint::Reached => return f.write_str("reached"),
         };
         write!(f, "{}-{call}", side.name())
     }
@@ -121,6 +125,8 @@ pub struct CallFilter {
     /// A pattern for the file that the call changes. For a send, it selects the files that are
     /// unsynced, or else that have changed since the previous send.
     pub path: Option<String>,
+    /// For [`CallPoint::Reached`], the message of the assertion or the name of the event.
+    pub message: Option<String>,
     /// The state of the calling node.
     pub during: Option<Period>,
     /// The calling nodes.
@@ -141,6 +147,7 @@ impl CallFilter {
         CallFilter {
             point,
             path: None,
+            message: None,
             during: None,
             on: None,
         }
@@ -175,6 +182,9 @@ impl fmt::Display for CallFilter {
         self.point.fmt(f)?;
         if let Some(path) = &self.path {
             write!(f, " {path:?}")?;
+        }
+        if let Some(message) = &self.message {
+            write!(f, " {}", quote(message))?;
         }
         if let Some(on) = self.on {
             write!(f, " on {on}")?;

@@ -6,6 +6,7 @@ use crate::{
     file::{ExpectedFailure, Restart},
     outage::Period,
     sanitizer::{Reports, is_signal},
+    sdk::Sender,
 };
 use squall_env::{Env, LocalInstant};
 use squall_history::{Incident, IncidentKind};
@@ -20,6 +21,7 @@ use std::{
     },
     time::Duration,
 };
+use tokio::sync::Notify;
 
 /// The number of expected incidents, and of unexpected ones, that one monitor records.
 const INCIDENTS_MAX: usize = 32;
@@ -36,6 +38,8 @@ pub(crate) struct Monitor {
     expected: Vec<ExpectedFailure>,
     /// Set once the node is ready, or the client has had a successful operation.
     pub(crate) ready: Readiness,
+    /// Notified when a program sends the setup message.
+    pub(crate) setup_complete: Notify,
     recorded: Mutex<Vec<Incident>>,
     disruption: Mutex<Disruption>,
     /// The port that the last `bind` without `SO_REUSEADDR` found in use, or 0.
@@ -62,6 +66,7 @@ impl Monitor {
             host,
             expected: expected.to_vec(),
             ready: Readiness::default(),
+            setup_complete: Notify::new(),
             recorded: Mutex::default(),
             disruption: Mutex::default(),
             busy_port: AtomicU16::new(0),
@@ -141,7 +146,11 @@ impl Monitor {
     pub(crate) fn observer(self: &Arc<Self>) -> ProcessObserver {
         let monitor = self.clone();
         let mut processes: BTreeMap<u32, (ErrorLog, Reports)> = BTreeMap::new();
+        let mut sender = String::new();
         Box::new(move |pid, event| match event {
+            ProcessEvent::SdkSender(program) => program.clone_into(&mut sender),
+            ProcessEvent::SdkMessage(line) => monitor.sender(&sender).on_message(line),
+            ProcessEvent::SdkMessageTooLong => monitor.sender(&sender).on_oversized_message(),
             ProcessEvent::ErrorLine(line) => {
                 let (log, reports) = processes.entry(pid).or_default();
                 log.push(line);
@@ -170,6 +179,26 @@ impl Monitor {
             }
             _ => {}
         })
+    }
+
+    /// Like [`Monitor::observer`], for a command whose exit code covers its crashes.
+    pub(crate) fn message_observer(self: &Arc<Self>) -> ProcessObserver {
+        use ProcessEvent::{SdkMessage, SdkMessageTooLong, SdkSender};
+        let mut observer = self.observer();
+        Box::new(move |pid, event| {
+            if matches!(event, SdkSender(_) | SdkMessage(_) | SdkMessageTooLong) {
+                observer(pid, event);
+            }
+        })
+    }
+
+    fn sender<'a>(&'a self, program: &'a str) -> Sender<'a> {
+        Sender {
+            host: process(),
+            program,
+            expected: &self.expected,
+            setup_complete: &self.setup_complete,
+        }
     }
 
     fn has_disk_failed(&self) -> bool {

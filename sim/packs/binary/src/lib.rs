@@ -36,6 +36,7 @@ mod programs;
 mod protocol;
 mod root_cause;
 mod sanitizer;
+mod sdk;
 mod startup;
 mod template;
 mod test_output;

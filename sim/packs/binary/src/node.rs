@@ -225,7 +225,12 @@ impl Launcher {
             )
         };
         if let Some(command) = preparation {
-            let prepared = prepare(invoke("`prepare`".to_string(), command), &node).await;
+            let prepared = prepare(
+                invoke("`prepare`".to_string(), command),
+                &node,
+                progress.monitor.clone(),
+            )
+            .await;
             if prepared.is_err() || lifecycle.was_signalled() {
                 return abandon_boot(prepared, lifecycle).await;
             }
@@ -257,8 +262,19 @@ impl Launcher {
         }
         if kind.ready.is_none() {
             let (serving, progress) = (self.until_serving(kind, &node, ports), progress.clone());
+            // Without a protocol, a node need not listen. One that does may still be about to.
+            let (monitor, may_not_listen) =
+                (progress.monitor.clone(), !self.document.has_protocol());
+            let declared = async move {
+                monitor.setup_complete.notified().await;
+                SimEnv::sleep(SETTLING_TIME).await;
+            };
             drop(SimEnv::spawn(async move {
-                serving.await;
+                tokio::select! {
+                    biased;
+                    () = serving => {}
+                    () = declared, if may_not_listen => {}
+                }
                 progress.set_ready();
             }));
         }
@@ -296,8 +312,11 @@ impl Launcher {
         node: &NodeContext,
         ports: Ports,
     ) -> BoxFuture<'static, ()> {
+        let has_port = self.document.has_protocol()
+            || kind.ports.gives("client")
+            || self.document.passes("client_port");
         match self.protocol {
-            _ if !kind.listens => Box::pin(SimEnv::sleep(SETTLING_TIME)),
+            _ if !kind.listens || !has_port => Box::pin(SimEnv::sleep(SETTLING_TIME)),
             Some(protocol) => protocol.until_serving(node, ports),
             None => until_listening(node, ports.client),
         }
@@ -318,10 +337,16 @@ fn until_listening(node: &NodeContext, port: u16) -> BoxFuture<'static, ()> {
 async fn prepare(
     command: Result<Invocation, CommandFailure>,
     node: &NodeContext,
+    monitor: Arc<Monitor>,
 ) -> Result<(), CommandFailure> {
     node.lifecycle
         .set_starting(|| "`prepare` did not finish".to_string());
-    command?.run(&CommandRunner::alone()).await?;
+    let runner = CommandRunner::alone_with(move || {
+        let mut options = RunOptions::default();
+        options.observer = Some(monitor.message_observer());
+        options
+    });
+    command?.run(&runner).await?;
     let synced = node.disk.sync_all().await;
     synced.map_err(|error| {
         CommandFailure::new(format!("wrote files that cannot be synced: {error}"))

@@ -4,7 +4,7 @@ use crate::{
     command_host::{self, CommandPrograms},
     error::Error,
     events,
-    file::{Document, NODES_MAX, NodeKind, Restart, SystemFile, Topology},
+    file::{Document, NODES_MAX, NodeKind, Restart, SystemFile, Topology, insert_waits},
     node::Launcher,
     programs::{Overrides, node_programs},
 };
@@ -256,6 +256,10 @@ fn limits(
     limits.test_stall = document.test.as_ref().map(|test| test.max_stall);
     limits.params = document.allowed_params();
     limits.commands = document.commands().map(|(spec, _)| spec).collect();
+    if let Some(items) = &document.setup {
+        insert_waits(&items.0, &mut limits.commands);
+    }
+    limits.expects_setup_message = document.templates.is_some();
     limits.setup_wait = document
         .setup
         .is_some()

@@ -92,7 +92,11 @@ fn sweep(sweep: &Sweep) -> String {
     let gaps = if sweep.context.strict {
         vec![]
     } else {
-        sweep.gap_messages()
+        let assertions = sweep
+            .assertion_gaps()
+            .into_iter()
+            .map(|gap| ("assertions", gap));
+        assertions.chain(sweep.gap_messages()).collect()
     };
     let warnings = sweep
         .warnings()

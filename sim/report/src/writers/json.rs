@@ -163,6 +163,7 @@ fn sweep(sweep: &Sweep) -> String {
     let gaps = sweep
         .gap_messages()
         .into_iter()
+        .chain(sweep.assertion_gaps().into_iter().map(|gap| ("", gap)))
         .map(|(scenario, message)| json!({ "scenario": scenario, "message": message }));
     let known = sweep.known_groups().into_iter().map(|group| {
         json!({
@@ -208,6 +209,9 @@ fn sweep(sweep: &Sweep) -> String {
         "known_failures": Value::from_iter(known),
     });
     all["unreached"] = json!(Vec::from_iter(sweep.unreached()));
+    if let Some(assertions) = sweep.assertions_json() {
+        all["assertions"] = assertions;
+    }
     for (deprecated, current) in SWEEP_ALIASES {
         all[deprecated] = all[current].clone();
     }

@@ -4,6 +4,7 @@
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CheckReport, CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
+    assertions::Status,
     plain::{count, one_line, xml},
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
@@ -131,6 +132,25 @@ fn empty_case(sweep: &Sweep, scenario: &str) -> Option<TestCase> {
     Some(case)
 }
 
+/// Returns a suite with a skipped case for each assertion that was never reached or never true.
+fn assertion_suite(sweep: &Sweep) -> Option<TestSuite> {
+    const SDK_SUITE: &str = "SDK assertions";
+    let ((totals, lines), mut suite) = (sweep.assertion_section(20)?, TestSuite::new(SDK_SUITE));
+    suite.set_system_out(format!("{totals}\n{}", lines.join("\n")));
+    for gap in Status::GAPS {
+        for name in gap
+            .list(&sweep.assertions)
+            .into_iter()
+            .take(LISTED_FAILURES_MAX)
+        {
+            let mut status = TestCaseStatus::skipped();
+            status.set_message(gap.label());
+            suite.add_test_case(case(SDK_SUITE, name, status));
+        }
+    }
+    Some(suite)
+}
+
 fn problem_case(suite: &str, problem: &Problem) -> TestCase {
     use NonSuccessKind::{Error, Failure};
     let (name, kind) = match problem.kind {
@@ -245,6 +265,7 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
         }
         report.add_test_suite(suite);
     }
+    report.add_test_suites(assertion_suite(sweep));
     let general: Vec<TestCase> = problems
         .iter()
         .filter(|p| p.scenario.is_none())

@@ -95,6 +95,10 @@ fn sweep(sweep: &Sweep) -> String {
     if !commands.is_empty() {
         out.push_str(&format!("\nTo reproduce:\n\n{commands}"));
     }
+    if let Some((totals, lines)) = sweep.assertion_section(20) {
+        out += &format!("\nAssertions: {totals}\n\n");
+        out.extend(lines.iter().map(|line| format!("* {}\n", cell(line))));
+    }
     for it in sweep.unreached() {
         out += &format!("\nReach of {}:\n\n", cell(it.scenario));
         out.extend(it.lines().iter().map(|line| format!("* {}\n", cell(line))));

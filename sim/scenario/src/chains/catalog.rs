@@ -1,6 +1,6 @@
 //! The kinds of chain, and the systems that each applies to.
 
-use super::{allowed::allows, timeline::Timeline};
+use super::{allowed::allows, assertions, timeline::Timeline};
 use crate::{
     Decoder,
     language::default_arguments,
@@ -27,6 +27,7 @@ impl Chain {
             Chain::LostReply => timeline.lost_reply(),
             Chain::Clock => timeline.clock(),
             Chain::Race => timeline.race(),
+            Chain::AtAssertion => timeline.at_assertion(),
             // The swarm's picked kinds fill this time.
             Chain::Random => timeline.wait(timeline.pace.failover * 8),
         }
@@ -44,7 +45,7 @@ impl Chain {
     /// Returns the number of seeds that the chain gets in each round.
     fn turns(self) -> u32 {
         match self {
-            Chain::CrashAtCall | Chain::Race => 5,
+            Chain::CrashAtCall | Chain::Race | Chain::AtAssertion => 5,
             Chain::StaleLeader => 4,
             Chain::Failover | Chain::NextLeader | Chain::LostReply | Chain::DiskError => 3,
             Chain::CrashInRecovery | Chain::Soak | Chain::Random => 1,
@@ -62,12 +63,18 @@ impl Chain {
             LateMessages => Some("delay"),
             LostReply => Some("reset-connections"),
             Clock => Some("clock-jump"),
-            Race | Random => None,
+            Race | Random | AtAssertion => None,
         }
     }
 
     /// Returns the reason why the chain does not apply to a cluster of `nodes` nodes, if any.
     fn why_unfit(self, scenario: &Scenario, nodes: u32) -> Option<String> {
+        if self == Chain::AtAssertion {
+            return assertions::why_unfit(scenario, nodes).map(str::to_string);
+        }
+        if scenario.workloads.is_empty() && self != Chain::Random {
+            return Some("it needs a workload".to_string());
+        }
         let kind = self.needs()?;
         if nodes == 1 && kind == "partition" {
             return Some("it needs several nodes".to_string());
@@ -94,6 +101,11 @@ pub(crate) fn check(d: &mut Decoder, scenario: &Scenario, place: Option<SourceLo
         return;
     };
     for chain in &named.0 {
+        if *chain == Chain::AtAssertion
+            && assertions::may_fit_later(scenario, scenario.cluster.smallest())
+        {
+            continue;
+        }
         if let Some(reason) = chain.why_unfit(scenario, scenario.cluster.smallest()) {
             let text = format!("the chain `{}` has no effect here: {reason}", chain.name());
             let help = "remove it, or write `chains: all` for those that apply";

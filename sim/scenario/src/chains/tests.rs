@@ -66,7 +66,8 @@ fn full_plans_can_be_read_back() {
 
 #[test]
 fn the_first_seeds_try_every_chain() {
-    let (scenario, count) = (scenario(&[]), Chain::WORDS.len());
+    // The service has no assertions.
+    let (scenario, count) = (scenario(&[]), Chain::WORDS.len() - 1);
     let tried: BTreeSet<_> = (0..count as u64)
         .map(|seed| main_chain(&scenario, 3, seed))
         .collect();

@@ -30,6 +30,14 @@ impl Start {
         Start { event, ..*self }
     }
 
+    /// Extends the trigger's period back to the start of the run.
+    pub(super) fn since_time_zero(self) -> Start {
+        Start {
+            event: self.event.map(|(event, _, to)| (event, Duration::ZERO, to)),
+            ..self
+        }
+    }
+
     pub(super) fn after(&self, delay: Duration) -> Start {
         Start {
             time: self.time + delay,
@@ -126,6 +134,10 @@ impl<'p> Timeline<'p> {
             last.bind = Some(name.clone());
         }
         format!("{{ as: {name} }}")
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.faults.is_empty()
     }
 
     pub(super) fn here(&self) -> Start {

@@ -161,7 +161,7 @@ impl Load {
         let think = pace.failover * clients / operations;
         let millis = (think.as_millis() as u64).max(1);
         Load {
-            clients: clients.div_ceil(plan.workloads.len() as u32),
+            clients: clients.div_ceil(plan.workloads.len().max(1) as u32),
             has_readers,
             keys: match chain {
                 _ if has_readers => 1,

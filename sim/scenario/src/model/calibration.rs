@@ -1,6 +1,9 @@
 //! The `calibration` section: measurements of a service, to which plans are fitted.
 
-use super::{call_filter::PathPattern, limits::DEFAULT_FAILOVER};
+use super::{
+    call_filter::{Message, PathPattern},
+    limits::DEFAULT_FAILOVER,
+};
 use crate::{
     Decoder, Profile, Vocabulary,
     language::{Value, arguments, as_written, schema, single_entry, word_value},
@@ -41,6 +44,8 @@ pub struct Calibration {
     pub calls_per_restart: u64,
     /// The distinct ways in which nodes change files.
     pub sites: Vec<Site>,
+    /// The assertions and events that programs reach.
+    pub(crate) assertions: Vec<AssertionSite>,
 }
 
 /// One kind of system call on the files that match a pattern.
@@ -123,6 +128,8 @@ arguments! {
         calls_per_restart: Count = Number(0),
         /// the distinct ways in which nodes change files
         sites: List<SiteSection>,
+        /// the assertions and events that programs reach
+        assertions: Option<List<AssertionSite>>,
     }
     check |args, check| {
         let failover = args.failover.unwrap_or(args.restart);
@@ -156,6 +163,22 @@ arguments! {
     }
 }
 
+arguments! {
+    /// An assertion or an event that faults can aim at.
+    pub(crate) struct AssertionSite, "an assertion" {
+        /// the message of the assertion, or the name of the event
+        message: Message,
+        /// the number of a node that reaches it. If omitted, a client does
+        node: Option<Number<1, 99>>,
+        /// the time from a start or a fault until it is reported, or between two reports
+        after: Duration = Duration::from_secs(1),
+        /// whether it is reported again without a restart
+        repeats: bool = false,
+    }
+}
+
+impl Eq for AssertionSite {}
+
 impl Default for Calibration {
     fn default() -> Calibration {
         Calibration {
@@ -170,6 +193,7 @@ impl Default for Calibration {
             idle_calls_per_second: 0,
             calls_per_restart: 0,
             sites: Vec::new(),
+            assertions: Vec::new(),
         }
     }
 }
@@ -214,6 +238,7 @@ impl From<CalibrationSection> for Calibration {
             idle_calls_per_second: section.idle_calls_per_second.0,
             calls_per_restart: section.calls_per_restart.0,
             sites: section.sites.0.into_iter().map(site).collect(),
+            assertions: section.assertions.map_or(vec![], |it| it.0),
         }
     }
 }
@@ -239,6 +264,7 @@ impl From<&Calibration> for CalibrationSection {
             idle_calls_per_second: Number(values.idle_calls_per_second),
             calls_per_restart: Number(values.calls_per_restart),
             sites: List(values.sites.iter().map(site).collect()),
+            assertions: Some(List(values.assertions.clone())).filter(|it| !it.0.is_empty()),
         }
     }
 }

@@ -9,6 +9,7 @@ use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_history::{
     Event, NodeId,
+    assertions::short_message,
     calls::{CallFilter, CallPoint, Callers, Period, is_valid_pattern},
 };
 
@@ -21,7 +22,9 @@ pub(super) fn names_call(decoder: &Decoder, node: &Node) -> bool {
     let text = node.as_text().unwrap_or_default();
     let services = decoder.services();
     let mut custom = services.iter().flat_map(|service| service.events);
-    (text.starts_with("before-") || text.starts_with("after-"))
+    (text.starts_with("before-")
+        || text.starts_with("after-")
+        || text == CallPoint::Reached.to_string())
         && custom.all(|info| info.event.name() != text)
 }
 
@@ -30,6 +33,13 @@ impl Value for TriggerEvent {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         if !names_call(decoder, node) {
+            if node
+                .as_text()
+                .is_some_and(|text| text.split_whitespace().count() > 3)
+            {
+                let help = "to wait for an assertion, write `event: reached, message: TEXT`";
+                return decoder.error(invalid(node, "an event").help(help));
+            }
             return Event::read(decoder, node).map(TriggerEvent);
         }
         let names = Vec::from_iter(CallPoint::all().map(|point| point.to_string()));
@@ -71,6 +81,23 @@ impl Value for PathPattern {
             "write a path relative to the data directory, such as `wal/*.log`; the only wildcards \
              are `*`, `**` and `?`",
         ))
+    }
+}
+
+/// The message of an assertion, or the name of an event in a program's code.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Message(pub(crate) String);
+
+impl Value for Message {
+    as_text!(
+        "a message",
+        json!({ "type": ["string", "number", "boolean"] })
+    );
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        decoder
+            .text(node, "a message")
+            .map(|text| Message(short_message(text)))
     }
 }
 

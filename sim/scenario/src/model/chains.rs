@@ -29,6 +29,7 @@ words! {
         Clock = "clock",
         Race = "race",
         Random = "random",
+        AtAssertion = "at-assertion",
     }
 }
 

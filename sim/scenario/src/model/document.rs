@@ -1,7 +1,7 @@
 //! The top-level keys of a scenario file, and the checks that involve several of them.
 
 use super::{
-    calibration::{CalibrationSection, CalibrationSetting, SiteSection},
+    calibration::{AssertionSite, CalibrationSection, CalibrationSetting, SiteSection},
     clients::{ClientOptions, Sticky},
     cluster::{Cluster, ClusterSection, Disk, Network, Zones},
     crash_points::CrashPoints,
@@ -511,6 +511,7 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("phases", arguments_of::<Phase>()),
         ("calibration", arguments_of::<CalibrationSection>()),
         ("calibration.sites", arguments_of::<SiteSection>()),
+        ("calibration.assertions", arguments_of::<AssertionSite>()),
         ("crash_points", arguments_of::<CrashPoints>()),
         ("swarm", arguments_of::<SwarmSection>()),
         ("swarm.aimed", arguments_of::<Aimed>()),

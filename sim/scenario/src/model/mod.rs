@@ -34,8 +34,10 @@ mod timing;
 mod when;
 mod workload_list;
 
+pub(crate) use calibration::AssertionSite;
 pub(crate) use calibration::CalibrationSetting;
 pub use calibration::{Calibration, Site, SiteCause};
+pub(crate) use call_filter::Message;
 pub(crate) use chains::{Chain, Chains};
 pub use clients::{ClientOptions, Sticky};
 pub use cluster::{Cluster, Disk, Network, Nodes, Zones};

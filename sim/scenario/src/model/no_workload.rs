@@ -54,12 +54,15 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
             .push(Diagnostic::new(place("workloads"), NOT_ALLOWED));
     }
     let shape = &scenario.swarm_shape;
+    // Chains can still aim at the assertions of a service.
+    let is_search =
+        shape.chains.is_some() && scenario.calibration.is_some() && !scenario.runs_test();
     for (path, is_used) in [
         ("available", scenario.available.is_some()),
         ("quorum_writes", scenario.quorum_writes.is_some()),
         ("latency_bound", scenario.prompt.is_some()),
-        ("calibration", scenario.calibration.is_some()),
-        ("swarm.chains", shape.chains.is_some()),
+        ("calibration", scenario.calibration.is_some() && !is_search),
+        ("swarm.chains", shape.chains.is_some() && !is_search),
         ("swarm.aimed", shape.aimed.is_some()),
         ("swarm.conditions", !shape.conditions.0.is_empty()),
     ] {

@@ -1,6 +1,6 @@
 //! A fault's schedule: the keys `at`, `between`, `every` and `when`.
 
-use super::call_filter::{PathPattern, TriggerEvent, names_call};
+use super::call_filter::{Message, PathPattern, TriggerEvent, names_call};
 use crate::{
     Decoder, Service, Vocabulary,
     language::{Value, arguments, as_written, schema, syntax_of},
@@ -12,7 +12,7 @@ use serde_json::Value as Json;
 use serde_yaml::Value as Yaml;
 use squall_history::{
     Event,
-    calls::{CallFilter, Callers, Period},
+    calls::{CallFilter, CallPoint, Callers, Period},
 };
 use squall_input::{
     excerpt,
@@ -155,6 +155,8 @@ arguments! {
     pub(crate) struct EventTrigger, "`when`" {
         /// the event to wait for
         event: TriggerEvent,
+        /// for `reached`: the message of an assertion, or the name of an event, in a program's code
+        message: Option<Message> = None,
         /// for a call: the files that it concerns, relative to the data directory
         path: Option<PathPattern> = None,
         /// for a call: whether the node must be recovering from a restart, or not
@@ -173,6 +175,7 @@ impl EventTrigger {
         let filter = CallFilter::of(event);
         EventTrigger {
             event: TriggerEvent(event),
+            message: filter.and_then(|it| it.message.clone()).map(Message),
             path: filter.and_then(|it| it.path.clone()).map(PathPattern),
             during: filter.and_then(|it| it.during),
             on: filter.and_then(|it| it.on),
@@ -183,7 +186,20 @@ impl EventTrigger {
 
     /// Returns the event, narrowed by the keys that select calls. `node` is the mapping.
     fn filtered_event(&self, d: &mut Decoder, node: &Node) -> Option<Event> {
+        let is_reached =
+            CallFilter::of(self.event.0).is_some_and(|it| it.point == CallPoint::Reached);
+        let problem = match (is_reached, &self.message, &self.path) {
+            (true, None, _) => Some("`reached` needs a `message`"),
+            (true, _, Some(_)) => Some("`path` does not apply to `reached`"),
+            (false, Some(_), _) => Some("`message` applies only to `reached`"),
+            _ => None,
+        };
+        if let Some(problem) = problem {
+            let help = "to wait for an assertion, write `event: reached, message: TEXT`";
+            return d.error(Diagnostic::new(node.place, problem).help(help));
+        }
         if let Some(mut filter) = CallFilter::of(self.event.0).cloned() {
+            filter.message = self.message.clone().map(|message| message.0);
             filter.path = self.path.clone().map(|path| path.0);
             (filter.during, filter.on) = (self.during, self.on);
             return Some(filter.into_event());

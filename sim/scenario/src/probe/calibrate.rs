@@ -4,6 +4,7 @@
 mod capacity;
 
 use super::{
+    assertions,
     draft::{CLIENTS, Draft, after_writes},
     observed::{LAST, Observed, Runner, Stop},
     sites,
@@ -53,6 +54,9 @@ pub(super) fn calibrate(scenario: &Scenario, run: &mut Runner<'_>) -> (Calibrati
         probes.capacity();
     } else {
         probes.note("no write was acknowledged, so all values are defaults");
+        if probes.has_chains && scenario.profile.binary.is_some() {
+            probes.find_assertions();
+        }
     }
     probes.notes.dedup();
     (probes.values, probes.notes)
@@ -90,6 +94,9 @@ impl Probes<'_, '_> {
 
     fn run(&mut self, name: &str, draft: &Draft, stop: &Stop) -> Option<Observed> {
         let result = (self.run)(&draft.plan(), stop);
+        if let Ok(run) = &result {
+            assertions::add(&mut self.values.assertions, &run.reached);
+        }
         result
             .map_err(|reason| self.note(format!("the {name} probe was aborted: {reason}")))
             .ok()
@@ -175,6 +182,18 @@ impl Probes<'_, '_> {
             it.in_recovery
         });
         Some(())
+    }
+
+    /// Runs and restarts a service that has no writes to wait for.
+    fn find_assertions(&mut self) {
+        let (mut draft, half) = (self.base.clone(), self.values.startup + SECOND * 5);
+        draft.0.duration = half * 2;
+        draft.add(
+            &format!("at: {}", time_text(half)),
+            "kill",
+            "target: all, restart_after: 1ms",
+        );
+        self.run("assertion", &draft, &self.stop(half));
     }
 
     /// Measures the cost of the operations up to `end`. The first half may include the startup.

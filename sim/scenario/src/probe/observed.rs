@@ -1,5 +1,6 @@
 //! The facts that a probe run yields, and the rule that ends it.
 
+use super::assertions::{Reached, summarize};
 use crate::{Plan, Scenario};
 use serde::{Deserialize, Serialize};
 use squall_history::{
@@ -75,6 +76,8 @@ pub struct Observed {
     /// For each output of a test program, the number of file calls that began before it.
     #[serde(default)]
     pub prints: Vec<usize>,
+    #[serde(default)]
+    pub(super) reached: Vec<Reached>,
     pub(super) end: Duration,
     /// The first checker whose verdict is not `valid`, if the run was checked.
     pub failed_checker: Option<String>,
@@ -149,6 +152,15 @@ impl Observed {
             site: (record.call, site_pattern(&record.path)),
             in_recovery: record.in_recovery,
         }));
+    }
+
+    /// Adds the times at which hosts reached assertions in the run with this history.
+    pub fn add_reached(
+        &mut self,
+        history: &[Entry],
+        reports: BTreeMap<(String, Party), Vec<SimTime>>,
+    ) {
+        self.reached.extend(summarize(history, reports));
     }
 
     pub(super) fn effect(&self, id: &str) -> Option<(Duration, Option<NodeId>)> {

@@ -30,5 +30,15 @@ pub(super) fn describe(values: &Calibration) -> Vec<String> {
             values.calls_per_operation, values.idle_calls_per_second, values.calls_per_restart
         )
     });
-    [times, storage].into_iter().chain(costs).collect()
+    let assertions = (!values.assertions.is_empty()).then(|| {
+        format!(
+            "assertions and events to aim at: {}",
+            values.assertions.len()
+        )
+    });
+    [times, storage]
+        .into_iter()
+        .chain(costs)
+        .chain(assertions)
+        .collect()
 }

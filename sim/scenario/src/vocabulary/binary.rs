@@ -46,6 +46,8 @@ pub struct BinarySystem {
     pub roles: Vec<NodeRole>,
     /// The time for which the setup waits for nodes, or `None` if the system file has no `setup`.
     pub setup_wait: Option<Duration>,
+    /// Whether the setup ends with a wait for an SDK's setup message, which need not arrive.
+    pub expects_setup_message: bool,
     /// The setup steps, actions and checks, each in their order.
     pub commands: Vec<CommandSpec>,
     /// The `commands`, and those of all test templates.
@@ -81,6 +83,7 @@ impl BinarySystem {
             can_upgrade: false,
             roles: Vec::new(),
             setup_wait: None,
+            expects_setup_message: false,
             commands: Vec::new(),
             client_commands: Vec::new(),
             params: AllowedParams::default(),

@@ -1,7 +1,7 @@
 //! The timing and placement of the commands of a system file. Only its pack knows their programs.
 
 use squall_history::NodeId;
-use std::fmt;
+use std::{fmt, time::Duration};
 
 /// The nodes on which a command runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,6 +41,8 @@ pub enum CommandPhase {
     Action,
     /// One of the `checks`, which follow the recovery.
     Check,
+    /// A step of `setup` that waits up to this time for the setup message of an SDK.
+    SetupMessage(Duration),
 }
 
 /// One command of a system file. It displays as a phrase such as `setup step 2`.
@@ -65,7 +67,9 @@ impl CommandSpec {
 impl fmt::Display for CommandSpec {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self.phase {
-            CommandPhase::Setup(_) => write!(f, "setup step {}", self.name),
+            CommandPhase::Setup(_) | CommandPhase::SetupMessage(_) => {
+                write!(f, "setup step {}", self.name)
+            }
             CommandPhase::Action => write!(f, "action `{}`", self.name),
             CommandPhase::Check => write!(f, "check `{}`", self.name),
         }

@@ -36,7 +36,7 @@ impl Node {
     }
 
     /// Returns the value of a key, if this is a mapping that has the key.
-    pub(crate) fn get(&self, key: &str) -> Option<&Node> {
+    pub fn get(&self, key: &str) -> Option<&Node> {
         let Kind::Map(entries) = &self.kind else {
             return None;
         };

@@ -177,7 +177,11 @@ impl Scheduler {
     fn step(&mut self) -> Result<(), End> {
         let thread = self.kernel.thread();
         thread.stall.take_if(|_| thread.wait.is_none());
-        if self.complete_call()?
+        let can_run = self.complete_call()?;
+        if let Some(reason) = self.kernel.blame.take().filter(|_| can_run) {
+            self.show_debugger(Moment::Blamed(&reason))?;
+        }
+        if can_run
             && !self.kernel.process.is_held()
             && self.kernel.killed.is_empty()
             && self.kernel.thread().is_runnable()

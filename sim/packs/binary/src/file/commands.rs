@@ -10,7 +10,7 @@ use squall_scenario::{
 };
 use std::time::Duration;
 
-const TIMEOUT_MAX: Duration = Duration::from_secs(3600);
+pub(super) const TIMEOUT_MAX: Duration = Duration::from_secs(3600);
 
 arguments! {
     /// A program to run until it exits.

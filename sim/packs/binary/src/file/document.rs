@@ -3,7 +3,7 @@
 use super::{
     client::{ClientProgram, check_sections},
     client_commands::{ClientCommand, TemplateOptions},
-    commands::{Command, CommandName, PlacedCommand, Step},
+    commands::{Command, CommandName, PlacedCommand},
     expected::ExpectedFailure,
     files::{DataFile, DataPath},
     http::{Http, params_in},
@@ -12,6 +12,7 @@ use super::{
     ports::Ports,
     protocols::{Extension, ProtocolName},
     sections::{CpuModelName, Disk, FaultName, Peers, Restart, Roles, Upgrade},
+    setup::SetupItem,
     test_program::{TestProgram, reject_server_keys},
     test_templates::Templates,
     values::{Date, EventName, HostPath, List, Map, MountPoint, Name, Pattern, Text, VariableName},
@@ -55,7 +56,7 @@ test: Option<TestProgram>,
         prepare: Option<Command>,
         /// the steps that form the cluster. With this key, even if it is empty, a scenario starts
         /// once the steps are done and all nodes are ready
-        setup: Option<List<Step>>,
+        setup: Option<List<SetupItem>>,
         /// the commands that the `action` fault can run, by name
         actions: Map<CommandName, PlacedCommand>,
         /// the commands that must succeed after recovery, by name
@@ -326,6 +327,7 @@ impl Document {
         &self,
     ) -> impl Iterator<Item = Result<(CommandSpec, &Command), Diagnostic>> {
         let steps = self.setup.iter().flat_map(|steps| &steps.0).zip(1u32..);
+        let steps = steps.filter_map(|(item, number)| Some((item.step()?, number)));
         let steps = steps.map(|(it, number)| {
             (
                 CommandPhase::Setup(it.after),

@@ -16,6 +16,15 @@ arguments! {
 }
 
 impl ExpectedFailure {
+    /// Only the message counts, because details may mention the words of another assertion.
+    pub(crate) fn covers_assertion(&self, message: &str) -> bool {
+        self.kind.0 == IncidentKind::Assertion
+            && self
+                .matches
+                .as_ref()
+                .is_none_or(|it| it.0.is_match(message))
+    }
+
     pub(crate) fn covers(&self, incident: &Incident) -> bool {
         let (error, _) = Incident::split_function(&incident.message);
         let mut lines = incident
@@ -36,6 +45,7 @@ word_value!(
     KindName,
     "a kind of failure",
     [
+        IncidentKind::Assertion,
         IncidentKind::ChildCrash,
         IncidentKind::ClientCrash,
         IncidentKind::ClientAssertion,

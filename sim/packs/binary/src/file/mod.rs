@@ -12,6 +12,7 @@ mod params;
 mod ports;
 mod protocols;
 mod sections;
+mod setup;
 mod test_program;
 mod test_templates;
 mod topology;
@@ -27,6 +28,7 @@ pub(crate) use http::{Escape, Extractor, Fields, Http, Meaning, RequestTemplate}
 pub(crate) use nodes::NodeKind;
 pub(crate) use params::with_params;
 pub(crate) use sections::{CpuModelName, Restart};
+pub(crate) use setup::insert_waits;
 pub(crate) use test_program::TestProgram;
 pub(crate) use topology::{Boot, NodeInfo, SYSTEM_DIR, Topology};
 pub(crate) use values::{HostPath, Map, MountPoint, Pattern};

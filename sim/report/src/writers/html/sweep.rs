@@ -149,6 +149,17 @@ fn problems(sweep: &Sweep) -> Markup {
     }
 }
 
+fn assertions(sweep: &Sweep) -> Markup {
+    html! {
+        @if let Some((totals, lines)) = sweep.assertion_section(500) {
+            section {
+                h2 { "Assertions: " (totals) }
+                ul { @for line in lines { li { (line) } } }
+            }
+        }
+    }
+}
+
 /// Lists the known failures that occurred, each with an example.
 fn known_failures(sweep: &Sweep) -> Markup {
     let groups = sweep.known_groups();
@@ -327,6 +338,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
                     @for line in missed { p { (flat(&line)) } }
                 }
             }
+            (assertions(sweep))
             (known_failures(sweep))
             (canaries(sweep))
             section {

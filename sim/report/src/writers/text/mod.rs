@@ -1,5 +1,6 @@
 //! The `text` format: reports for a terminal.
 
+mod assertions;
 mod check;
 mod sweep;
 
@@ -240,6 +241,7 @@ pub(super) fn run_detailed(
     };
     writeln!(out, "faults      {} fired{idle}", r.facts.faults.len()).expect(infallible);
     out += &reasons_for_no_effect(history, &missed);
+    out += &assertions::assertion_lines(r, history);
     out += &accepted_failures(history);
     out += &stall_lines(r, history);
     let events: Vec<String> = r

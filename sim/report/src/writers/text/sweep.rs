@@ -48,6 +48,7 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
     sections.push(canaries(sweep));
     sections.push(known_failures(sweep));
     sections.push(unreached(sweep));
+    sections.extend(assertions(sweep));
     let gaps: String = sweep
         .coverage_gaps()
         .iter()
@@ -89,6 +90,12 @@ fn unreached(sweep: &Sweep) -> String {
         );
     }
     out
+}
+
+fn assertions(sweep: &Sweep) -> Option<String> {
+    let (totals, lines) = sweep.assertion_section(20)?;
+    let lines = String::from_iter(lines.iter().map(|line| format!("  {line}\n")));
+    Some(format!("assertions: {totals}\n{lines}"))
 }
 
 fn crash_points(sweep: &Sweep) -> String {
@@ -254,7 +261,7 @@ pub(super) fn runs(sweep: &Sweep) -> String {
         .iter()
         .map(|warning| format!("warning: {warning}\n"))
         .collect();
-    let points = crash_points(sweep);
+    let points = crash_points(sweep) + &assertions(sweep).unwrap_or_default();
     let executables = executable_lines(&sweep.context.environment);
     format!(
         "{warnings}{executables}{points}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds; {}\n",

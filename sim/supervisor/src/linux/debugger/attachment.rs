@@ -135,8 +135,8 @@ impl Attachment {
         let now = kernel.process.run_time();
         match (moment, self.identity(kernel.pid())) {
             (Moment::Turn, Some(it)) => survey.note_turn(it, &kernel.threads[kernel.current], now),
-            (Moment::Abort(_), Some(it)) => survey.note_failure(it, now),
-            (Moment::Turn | Moment::Abort(_), None) => {}
+            (Moment::Abort(_) | Moment::Blamed(_), Some(it)) => survey.note_failure(it, now),
+            (Moment::Turn | Moment::Abort(_) | Moment::Blamed(_), None) => {}
             (Moment::Exit(pid, _), _) => {
                 if let Some(it) = moment.crash().and(self.identity(pid)) {
                     survey.note_failure(it, now);

@@ -132,6 +132,7 @@ impl Session {
                 .stop_at_destination()
                 .and_then(|()| self.stop_if_interrupted()),
             Moment::Exit(pid, _) => self.observe_exit(pid, moment.crash()),
+            Moment::Blamed(reason) => self.observe_blame(reason),
             Moment::Abort(reason) => {
                 self.has_shown_end = true;
                 self.pause(Signal::SIGZERO, &format!("aborts the run: {reason}"))
@@ -195,6 +196,18 @@ impl Session {
                 self.pause(Signal::SIGZERO, &format!("no longer has thread {id}"))
             }
             _ => Ok(()),
+        }
+    }
+
+    fn observe_blame(&mut self, reason: &str) -> Result<(), End> {
+        let Target {
+            now, destination, ..
+        } = self.target;
+        let is_due =
+            destination.is_none_or(|(Destination::Time(at) | Destination::Failure(at))| at <= now);
+        match is_due && self.target.thread(self.current).is_some() {
+            true => self.pause(Signal::SIGZERO, reason),
+            false => Ok(()),
         }
     }
 

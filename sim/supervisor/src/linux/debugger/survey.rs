@@ -26,6 +26,8 @@ pub(crate) enum Moment<'a> {
     Exit(u32, Exit),
     /// The current thread is about to abort the run, for this reason.
     Abort(&'a str),
+    /// The current thread has reported a failure, which this phrase describes.
+    Blamed(&'a str),
     /// All processes are about to be killed.
     Shutdown,
 }
@@ -67,7 +69,7 @@ impl Activity {
     }
 }
 
-/// The fatal signal of a process, or the point at which it aborted the run.
+/// The fatal signal of a process, its failed assertion, or the point at which it aborted the run.
 #[non_exhaustive]
 pub struct Failure {
     /// The name of the host, such as `n2`.

@@ -21,11 +21,28 @@ impl Kernel {
     }
 
     fn sample(&self, exit: Exit) -> Option<Sample> {
-        let (thread, process) = (self.last_thread()?, &self.processes[&self.pid]);
         let state = match exit {
             Exit::Signal(number) => format!("crashed with {}", Signal::try_from(number).ok()?),
             Exit::Code(_) => format!("crashed, and {exit}"),
         };
+        self.sample_in_state(state)
+    }
+
+    /// Logs the stack of the current thread, which has reported a failure.
+    pub(crate) fn log_blamed_thread(&self, reason: &str) {
+        if let Some(log) = StackLog::current()
+            && let Some(sample) = self.sample_in_state(reason.to_string())
+        {
+            log.add(
+                &self.process,
+                DumpReason::Crash,
+                Box::new(|| resolve(vec![sample])),
+            );
+        }
+    }
+
+    fn sample_in_state(&self, state: String) -> Option<Sample> {
+        let (thread, process) = (self.last_thread()?, &self.processes[&self.pid]);
         let unwinder = Unwinder::new(&process.tracee, &process.executable);
         Some(Sample {
             thread: Some(thread.describe(state)),

@@ -2,6 +2,7 @@
 
 use super::state::Kernel;
 use crate::{
+    blame::take_blame,
     linux::objects::FileId,
     program::{Exit, ProcessEvent, SDK_MESSAGE_MAX},
 };
@@ -49,7 +50,16 @@ impl Kernel {
     /// Reports a message. No system call takes effect until the faults that it triggers have fired.
     pub(crate) fn report_message(&mut self, pid: u32, event: ProcessEvent<'_>) {
         if let Some(observer) = &mut self.commands.program_output(&mut self.output).observer {
+            let sender = self
+                .processes
+                .get(&pid)
+                .map_or("an exited process", |it| &it.executable);
+            observer(pid, ProcessEvent::SdkSender(sender));
             observer(pid, event);
+        }
+        if let Some(reason) = take_blame().filter(|_| pid == self.pid) {
+            self.log_blamed_thread(&reason);
+            self.blame = Some(reason);
         }
         self.clock.wait_for_host();
     }

@@ -76,6 +76,8 @@ pub(crate) struct Kernel {
     pub(crate) input: Option<Input>,
     pub(crate) output: Output,
     pub(super) sdk_lines: BTreeMap<FileId, SdkLine>,
+    /// The failure that the current system call has reported, until a debugger has observed it.
+    pub(crate) blame: Option<String>,
     pub(crate) commands: Commands,
     pub(crate) wakeups: Arc<Wakeups>,
 }
