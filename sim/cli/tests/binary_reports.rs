@@ -234,7 +234,14 @@ fn doctor_fails_only_if_an_essential_requirement_is_missing() {
     expect_exit(&output, code);
 
     let shown = expect_exit(&squall(dir.path(), &["doctor"]), code);
-    assert!(!requirements.is_empty());
+    let released = [
+        "ptrace and seccomp",
+        "fixed addresses",
+        "cpuid interception",
+    ];
+    for (index, name) in released.into_iter().enumerate() {
+        assert_eq!(requirements[index]["name"], name);
+    }
     for entry in requirements {
         let [status, name] = ["status", "name"].map(|key| entry[key].as_str().unwrap());
         assert!(shown.contains(&format!("{status:<12}{name}\n")), "{shown}");

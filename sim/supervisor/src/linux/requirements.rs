@@ -43,6 +43,10 @@ pub fn check_requirements() -> Vec<Requirement> {
         End::Unsupported(reason) | End::Stuck(reason) | End::Internal(reason) => reason,
         End::Exited(exit) => format!("a child process {exit}"),
     });
+    // The supervisor places a program in memory as part of starting it.
+    let addresses = supervision
+        .is_some()
+        .then(|| "Squall cannot choose a program's addresses until the above is fixed".to_string());
     let cpuid = (!can_intercept_cpuid()).then(|| {
         "this CPU, hypervisor or kernel cannot intercept `cpuid`, so programs see the real CPU. \
          Runs repeat only on the same CPU model, and not at all if generated code or a FIPS \
@@ -56,6 +60,7 @@ pub fn check_requirements() -> Vec<Requirement> {
     };
     vec![
         requirement("ptrace and seccomp", true, supervision),
+        requirement("fixed addresses", true, addresses),
         requirement("cpuid interception", false, cpuid),
         requirement("resource limits", false, host_limits::problem()),
     ]
