@@ -58,7 +58,7 @@ arguments! {
         /// whether each disk works again after its first failure
         once: bool = false,
         /// for binaries, whether a write that would fail stores a random prefix instead and returns its
-        /// length. The next write then fails. Truncations do not fail
+        /// length. An overwrite stops at the end of a block. The next write then fails. Truncations do not fail
         partial: bool = false,
         /// the duration of the fault
         duration ["for"]: Span,
