@@ -10,6 +10,7 @@ linters=$tools/linters
 "$linters/bin/pip" --quiet install --no-deps types-redis==4.6.0.20241004 types-psycopg2==2.9.21.20241019 types-PyYAML==6.0.12.20240917 \
   --requirement systems/nats/requirements.txt ||
   skip "cannot install the libraries of the example clients"
+"$linters/bin/pip" --quiet install flask==3.0.3 --requirement systems/shop/requirements.txt || skip "cannot install the libraries of the shop"
 command -v npm >/dev/null || install_debian npm
 npm install --silent --no-audit --ignore-scripts --prefix "$work/js" eslint@9.39.1 @eslint/js@9.39.1 typescript@5.9.3 @types/node@18.19.130 ||
   skip "cannot install the linters for JavaScript"
