@@ -7,7 +7,7 @@ install_debian python3-flask python3-pip python3-pytest python3-redis redis-serv
 enter_examples
 
 echo "The Rust SDK, with coverage callbacks"
-cp -r "$root/.ci/fixtures/sdk-rust" "$work"
+cp -r "$root/.ci/programs/sdk-rust" "$work"
 cd "$work/sdk-rust"
 without_flags cargo clippy --quiet --locked -- -D warnings
 without_flags cargo rustc --quiet --locked -- -C passes=sancov-module -C llvm-args=-sanitizer-coverage-level=3 \

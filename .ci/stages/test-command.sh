@@ -5,7 +5,7 @@ source "$(dirname "$0")/../binary-examples.sh"
 
 install_debian golang-go sqlite3
 build_release
-cp -r "$root/.ci/fixtures/test-command" "$work/project"
+cp -r "$root/.ci/programs/test-command" "$work/project"
 cd "$work/project"
 
 # finds TEXT ARGUMENT...: `squall test` must fail with TEXT within 30 seconds on one core.

@@ -31,7 +31,7 @@ fn unusable_commands_are_rejected_with_the_fix() {
 #[ignore = "exhaustive; CI runs it"]
 fn missing_syncs_are_found_and_replayed() {
     let dir = tempdir().unwrap();
-    let source = root().join(".ci/fixtures/test-command/store.c");
+    let source = root().join(".ci/programs/test-command/store.c");
     assert!(
         Command::new("cc")
             .arg(source)
