@@ -108,7 +108,9 @@ fn a_final_command_reads_the_files_of_earlier_ones() {
 fn only_evidence_of_an_outage_excuses_a_failure() {
     let project = Project::new("");
     let pause = "faults: [{ at: 1s, pause: { target: n1, for: 1s } }]";
-    let in_fault = |script| format!("if [ $(date +%S) = 01 ]; then {script}; fi");
+    let cleans_up = format!("echo AssertionError: stale; {COUNT} 2>/dev/null");
+    let continues = format!("echo --- FAIL: TestA; echo a.go:1: want 2; {COUNT}");
+    let in_fault = |script: &str| format!("if [ $(date +%S) = 01 ]; then {script}; fi");
     let retries = format!("{COUNT} && exit; sleep 2; {COUNT}; echo AssertionError: stale; false");
     for (faults, keys, script, code, part) in [
         (KILL, "", COUNT, 0, "a refused connection"),
@@ -131,6 +133,15 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
         ),
         (KILL, "", &in_fault("exit 75"), 0, "accepted"),
         ("", "", &in_fault("exit 75"), INVALID, "code 75"),
+        (
+            KILL,
+            "",
+            &retries.replace("AssertionError:", ""),
+            UNKNOWN,
+            "may be a bug",
+        ),
+        (KILL, "", &in_fault(&cleans_up), UNKNOWN, "may be a bug"),
+        (KILL, "", &in_fault(&continues), INVALID, "want 2"),
         (KILL, "", &retries, INVALID, "AssertionError: stale"),
         (
             KILL,

@@ -16,6 +16,8 @@ pub struct CommandFailure {
     pub has_hung: bool,
     /// The sign of an outage that the command met, such as `a refused connection`.
     pub outage: Option<&'static str>,
+    /// True if the command may have failed because of wrong data, despite any outage.
+    pub may_be_wrong_data: bool,
 }
 
 impl CommandFailure {
@@ -27,6 +29,7 @@ impl CommandFailure {
             is_conclusive: false,
             has_hung: false,
             outage: None,
+            may_be_wrong_data: false,
         }
     }
 

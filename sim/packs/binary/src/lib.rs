@@ -16,6 +16,7 @@
 mod command;
 mod command_host;
 mod compat;
+mod complaint;
 mod crash;
 mod disruption;
 mod error;

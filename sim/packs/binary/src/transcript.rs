@@ -1,6 +1,12 @@
 //! Records the output and the traffic of a client's command, and explains its failure.
 
-use crate::{crash::pattern, file::Pattern, output::shorten, test_output::summarize};
+use crate::{
+    complaint::{Complaint, reports_failed_test},
+    crash::pattern,
+    file::Pattern,
+    output::shorten,
+    test_output::summarize,
+};
 use regex_lite::Regex;
 use squall_run::CommandFailure;
 use squall_supervisor::{Exit, Outage, OutputStream, ProcessEvent, ProcessObserver, Traffic};
@@ -20,24 +26,6 @@ const INDENT_MAX: usize = 40;
 /// `EX_TEMPFAIL`, with which a command reports an outage.
 const TEMPORARY_FAILURE: Exit = Exit::Code(75);
 
-/// The errors of client libraries for outages that gRPC, TLS or a partial response hides.
-static OUTAGE_ERROR: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(concat!(
-        r"(?i)\btimed out\b|\bi/o timeout|Timeout(Error|Exception)\b|deadline[ _]?exceeded|",
-        r"(code|status)\W{1,3}unavailable\b|\b5\d\d\W{1,2}(server error|internal|bad gateway|service un|gateway)",
-    ))
-});
-
-static ASSERTION: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r"(?i)\bassert(ion)?(\b|error|failed)"));
-
-/// The words of an assertion about the success of a request, as opposed to its data.
-static REQUEST_FAILURE: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(
-        r"(?i)connect|refused|reset|time(d )?out|unavailable|is_ok|\bErr\b|returncode|assert (False|None)",
-    )
-});
-
 static ADDRESS: LazyLock<Regex> = LazyLock::new(|| pattern("0x[0-9a-f]{8,}"));
 
 #[derive(Default)]
@@ -45,6 +33,8 @@ struct Attempt {
     lines: VecDeque<String>,
     traffic: Traffic,
     has_outage_line: bool,
+    /// True if a test failed before the first sign of an outage.
+    has_failed_early: bool,
     exit: Option<Exit>,
 }
 
@@ -91,6 +81,9 @@ impl Transcript {
         }
         let indent = (line.len() - line.trim_start().len()).min(INDENT_MAX);
         current.has_outage_line |= outages.iter().any(|it| it.0.is_match(line));
+        current.has_failed_early |= !current.has_outage_line
+            && current.traffic.last_outage().is_none()
+            && reports_failed_test(line);
         current.lines.extend(
             Some(shorten(line))
                 .filter(|it| !it.is_empty())
@@ -118,7 +111,9 @@ impl Transcript {
                 .map(|it| ADDRESS.replace_all(it, "_").into_owned()),
         );
         let summary = summarize(&lines);
-        failure.outage = attempt.outage(summary.as_deref().unwrap_or_default());
+        let complaint = Complaint::of(summary.as_deref().unwrap_or_default());
+        failure.outage = attempt.outage(complaint);
+        failure.may_be_wrong_data = attempt.may_be_wrong_data(complaint);
         failure.reason.extend(summary.map(|it| format!(": {it}")));
         if lines.len() > LINES_SHOWN {
             lines.splice(..lines.len() - LINES_SHOWN, ["[...]".to_string()]);
@@ -129,9 +124,21 @@ impl Transcript {
 }
 
 impl Attempt {
-    fn outage(&self, summary: &str) -> Option<&'static str> {
-        let is_about_data = ASSERTION.is_match(summary) && !REQUEST_FAILURE.is_match(summary);
+    fn may_be_wrong_data(&self, complaint: Complaint) -> bool {
+        let is_declared = self.exit == Some(TEMPORARY_FAILURE) || self.has_outage_line;
+        let ends_with_outage = matches!(self.traffic.last_outage(), Some((_, false)));
+        match complaint {
+            _ if is_declared => false,
+            Complaint::Outage | Complaint::Request => false,
+            Complaint::Data => true,
+            Complaint::Unclear => self.exit.is_some() && !ends_with_outage,
+        }
+    }
+
+    fn outage(&self, complaint: Complaint) -> Option<&'static str> {
+        let is_about_data = complaint == Complaint::Data;
         Some(match self.traffic.last_outage() {
+            _ if self.has_failed_early && is_about_data && !self.has_outage_line => return None,
             _ if self.exit.is_none() => "waiting during a fault",
             _ if self.exit == Some(TEMPORARY_FAILURE) => "a temporary failure",
             _ if self.has_outage_line => "output that matches `outages`",
@@ -142,7 +149,7 @@ impl Attempt {
             Some((Outage::Refused, _)) => "a refused connection",
             Some((Outage::Unanswered, _)) => "an unanswered request",
             Some(_) => "a broken connection",
-            None if OUTAGE_ERROR.is_match(summary) => "a failed request",
+            None if complaint == Complaint::Outage => "a failed request",
             None => return None,
         })
     }

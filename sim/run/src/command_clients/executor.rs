@@ -31,6 +31,9 @@ pub(crate) const STOP_FAULTS: Event = Event::custom(&EventKind {
 /// The number of one command's violations, and of its excused failures, that keep their output.
 const INCIDENTS_MAX: u32 = 16;
 
+const AMBIGUOUS: &str = "That may be a bug or only the outage. Add a pattern to its `outages`, or \
+    handle outages in the command and set `strict`";
+
 /// The result of one execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ending {
@@ -265,6 +268,9 @@ impl Executor {
             self.note_unfinished(command, "was not served after the faults");
         } else {
             unknown();
+            if failure.may_be_wrong_data {
+                self.note_unfinished(command, &format!("{}{note}. {AMBIGUOUS}", failure.reason));
+            }
             self.note_failure(attempt, why, failure.output, true);
             return Ending::Excused;
         }

@@ -7,45 +7,6 @@ use crate::{
     program::{Exit, ProcessEvent, SDK_MESSAGE_MAX},
 };
 
-/// Tracks the braces of JSON text, without validating it.
-#[derive(Default)]
-pub(crate) struct Nesting {
-    depth: i64,
-    is_in_string: bool,
-    is_escaped: bool,
-}
-
-impl Nesting {
-    pub(crate) fn feed(&mut self, bytes: &[u8]) {
-        for byte in bytes {
-            match (byte, self.is_in_string) {
-                _ if std::mem::take(&mut self.is_escaped) => {}
-                (b'"', _) => self.is_in_string ^= true,
-                (b'\\', true) => self.is_escaped = true,
-                (b'{', false) => self.depth += 1,
-                (b'}', false) => self.depth -= 1,
-                _ => {}
-            }
-        }
-    }
-
-    /// Returns whether the text so far ends inside an object.
-    pub(crate) fn is_open(&self) -> bool {
-        self.depth > 0
-    }
-}
-
-/// The unfinished line of an open message file.
-#[derive(Default)]
-pub(crate) struct SdkLine {
-    bytes: Vec<u8>,
-    nesting: Nesting,
-    /// The process that wrote last.
-    writer: u32,
-    /// True if the line has been reported as too long, so that the rest of it is discarded.
-    is_too_long: bool,
-}
-
 impl Kernel {
     /// Reports a message. No system call takes effect until the faults that it triggers have fired.
     pub(crate) fn report_message(&mut self, pid: u32, event: ProcessEvent<'_>) {

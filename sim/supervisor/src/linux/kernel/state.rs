@@ -9,7 +9,7 @@ use super::{
     preemption::Preemption,
     process::UserProcess,
     reply::Reply,
-    sdk_messages::SdkLine,
+    sdk_line::SdkLine,
     segments::Segments,
     streams::Streams,
     thread::{Call, Thread, Wait},
