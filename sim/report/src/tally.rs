@@ -353,11 +353,13 @@ impl Tally {
             digest: record.digest.as_str().into(),
             saved_dir: record.kept.as_deref().map(Into::into),
         };
+        // A crash point is not covered by a run whose check did not finish.
+        let is_tested = !summary.is_empty;
         self.runs.insert(seed.clone(), summary);
         for name in record
             .named
             .keys()
-            .filter(|name| !self.named_faults.contains(*name))
+            .filter(|name| is_tested && !self.named_faults.contains(*name))
             .cloned()
             .collect::<Vec<_>>()
         {
