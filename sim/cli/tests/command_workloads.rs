@@ -151,6 +151,7 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
             "was not served",
         ),
         ("", "timeout: 1s", "sleep 9", INVALID, "raise its `timeout`"),
+        ("", "", "echo 2 skipped in 0.1s", UNKNOWN, "ran no tests"),
         ("", "", "absent", UNKNOWN, "code 127"),
         (
             KILL,

@@ -87,6 +87,15 @@ fn the_project_is_a_private_copy() {
         &["| {old} {new}", "3 of 3 runs failed even without"],
     );
     assert_eq!(fs::read(dir.path().join("a/b/file")).unwrap(), b"{old}");
+    let other = tempdir().unwrap();
+    fs::write(other.path().join("file"), "mounted").unwrap();
+    let path = format!("../{}/file", other.path().file_name().unwrap().display());
+    expect(
+        &dir,
+        &["test", "--mount", &path, "--", "cat", "absent", &path],
+        1,
+        &["| mounted"],
+    );
     // The first use of a project's file must not make other changes durable.
     let check = "--check=test -e new -o ! -s $SQUALL_OUTPUT";
     expect(
@@ -123,6 +132,13 @@ fn only_an_explored_command_passes() {
             4,
             "ran no tests",
         ),
+        (
+            "--jobs=1",
+            "echo 3 deselected in 0.1s; exit 5",
+            4,
+            "ran no tests",
+        ),
+        ("--check=true", ": >a", 0, "$SQUALL_OUTPUT is empty"),
         ("--timeout=1s", "sleep 2", 1, "stacks"),
     ] {
         expect(

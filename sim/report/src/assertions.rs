@@ -171,6 +171,13 @@ impl Sweep {
         Some((totals(&self.assertions), lines))
     }
 
+    /// Returns the lines of a text report about the sweep's assertions, if it has any.
+    pub fn describe_assertions(&self) -> Option<String> {
+        let (totals, lines) = self.assertion_section(20)?;
+        let lines = String::from_iter(lines.iter().map(|line| format!("  {line}\n")));
+        Some(format!("assertions: {totals}\n{lines}"))
+    }
+
     pub(crate) fn assertions_json(&self) -> Option<Value> {
         let summary = &self.assertions;
         summary.properties.first_key_value()?;

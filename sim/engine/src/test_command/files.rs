@@ -27,7 +27,7 @@ const DEFAULT_ENV: [(&str, &str); 3] = [
 pub struct TestFiles {
     pub(super) command: TestCommand,
     pub(super) label: String,
-    name: String,
+    pub(super) name: String,
     dir: PathBuf,
 }
 
@@ -38,7 +38,8 @@ impl TestCommand {
         let current = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
         let scratch = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;
         let mut all: Vec<TestFiles> = Vec::new();
-        for program in toolchain::programs(&self.words, &current, scratch.path())? {
+        for mut program in toolchain::programs(&self.words, &current, scratch.path())? {
+            program.report_each_test()?;
             let mut name = self.system_name(&program);
             // A crate's library and its binary have the same name.
             let twins = all.iter().filter(|it| it.name.starts_with(&name)).count();
@@ -105,6 +106,14 @@ fn relative(path: &Path, root: &Path) -> Option<String> {
     let path = std::path::absolute(path).ok()?;
     let real = path.parent()?.canonicalize().ok()?.join(path.file_name()?);
     Some(real.strip_prefix(root).ok()?.to_str()?.to_string()).filter(|it| !it.is_empty())
+}
+
+/// Returns where a relative path leads from the project's copy, if it leads to `real` from `root`.
+/// The copy is a top-level directory.
+fn beside_copy(real: &Path, root: &Path) -> Option<String> {
+    let rest = root.ancestors().find_map(|it| real.strip_prefix(it).ok())?;
+    let is_free = !Path::new("/").join(rest.iter().next()?).exists() && !rest.starts_with("data");
+    (is_free && !real.starts_with(root)).then(|| format!("/{}", rest.display()))
 }
 
 fn absolute_text(path: &Path) -> Result<String, Error> {
@@ -270,6 +279,11 @@ impl TestFiles {
         let mut mounts = Map::new();
         for path in &command.mounts {
             let real = absolute_text(&path.canonicalize().map_err(Error::io(path))?)?;
+            mounts.extend(
+                beside_copy(real.as_ref(), root)
+                    .filter(|_| path.is_relative())
+                    .map(|it| (it, real.clone().into())),
+            );
             mounts.insert(real.clone(), real.into());
         }
         Ok(json!({

@@ -4,12 +4,17 @@ use super::files::{CRASHES, SCHEDULES, TestFiles, UNDISTURBED};
 use crate::{
     Error, Exit, Systems,
     artifacts::SavedRun,
+    input,
     plural::plural,
-    sweep::{PreparedSweep, Selection, SweepEvent, SweepOptions, SweepOutcome},
+    scenario::{find_files, recorded_system_file},
+    sweep::{
+        PreparedSweep, Selection, SweepEvent, SweepOptions, SweepOutcome,
+        selection::regressions_dir,
+    },
 };
 use squall_judge::TEST_EMPTY;
 use squall_report::{FailureGroup, Sweep, escape_line};
-use std::sync::atomic::AtomicBool;
+use std::{path::PathBuf, sync::atomic::AtomicBool};
 
 /// The number of runs without faults, which distinguish a broken command from a flaky one.
 const UNDISTURBED_RUNS: u64 = 3;
@@ -42,9 +47,15 @@ impl TestFiles {
     ) -> Result<TestOutcome, Error> {
         let sweep = |selection: Selection, options: &SweepOptions| {
             let prepared = PreparedSweep::new(&selection, options, systems, on_event)?;
-            prepared
+            let mut outcome = prepared
                 .with_all_crash_points()
-                .run(systems, cancel, on_event)
+                .run(systems, cancel, on_event)?;
+            if outcome.exit() == Exit::Interrupted {
+                // Unlike a sweep, a test cannot be resumed.
+                outcome.sweep.cut_short = None;
+                outcome.sweep.context.incomplete = Some("interrupted".to_string());
+            }
+            Ok::<_, Error>(outcome)
         };
         let selection = Selection {
             paths: vec![self.path(UNDISTURBED)],
@@ -132,6 +143,20 @@ impl TestFiles {
         parts.join("; ")
     }
 
+    /// Returns a note for each regression of this program that was kept with another command line.
+    fn unused_regressions(&self) -> Result<Vec<String>, Error> {
+        let program = |name: &str| name.rsplit_once('-').map(|it| it.0.to_string());
+        let note = |file: &PathBuf| {
+            let system = recorded_system_file(&input::read(file).ok()?)?;
+            (system != self.name && program(&system) == program(&self.name)).then(|| {
+                let file = escape_line(&file.to_string_lossy());
+                format!("note: {file} did not run, because it was kept with other arguments\n")
+            })
+        };
+        let files = find_files(&Vec::from_iter(regressions_dir()))?;
+        Ok(files.iter().filter_map(note).collect())
+    }
+
     fn conclude(
         &self,
         mut outcome: SweepOutcome,
@@ -163,6 +188,8 @@ impl TestFiles {
             .filter(|_| !has_no_tests)
             .and_then(|it| sweep.rerun_command(&it));
         text.extend(rerun.map(|it| format!("A run has no result. To repeat it:\n  {it}\n")));
+        text.extend(sweep.describe_assertions());
+        text.extend(self.unused_regressions()?);
         let word = match exit {
             Exit::Ok => "PASS",
             Exit::Violation => "FAIL",

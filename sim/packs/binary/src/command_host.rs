@@ -185,6 +185,7 @@ impl CommandHost for Running {
             invocation
                 .run(&runner)
                 .await
+                .and_then(|()| transcript.require_tests())
                 .map_err(|failure| transcript.explain(failure))
         })
     }

@@ -40,6 +40,7 @@ mod sanitizer;
 mod sdk;
 mod startup;
 mod template;
+mod test_counts;
 mod test_output;
 mod test_program;
 #[cfg(test)]

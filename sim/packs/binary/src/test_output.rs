@@ -55,9 +55,14 @@ fn rust(lines: &[&str]) -> Option<String> {
 
 fn go(lines: &[&str]) -> Option<String> {
     const FAIL: &str = "--- FAIL: ";
+    const ABORTS: [&str; 3] = [
+        "panic: ",
+        "fatal error: ",
+        "flag provided but not defined: ",
+    ];
     let panic = lines
         .iter()
-        .find(|it| it.starts_with("panic: ") || it.starts_with("fatal error: "));
+        .find(|line| ABORTS.iter().any(|it| line.starts_with(it)));
     let Some(first) = lines.iter().position(|it| it.starts_with(FAIL)) else {
         return panic.map(|it| it.to_string());
     };

@@ -6,6 +6,7 @@ use crate::{
     file::NodeKind,
     incidents::Monitor,
     output::{generalize, observations},
+    test_counts::TestCounts,
     test_output::summarize,
 };
 use squall_env::{Env, timeout_at};
@@ -28,6 +29,8 @@ const LINES_KEPT: usize = 5_000;
 const LINES_SHOWN: usize = 40;
 /// The most characters that a report shows of one line.
 const LINE_MAX: usize = 400;
+/// The exit code of pytest if it selects no test.
+const PYTEST_EMPTY: i32 = 5;
 /// The time after the exit within which a fault can still fire.
 const LINGER: Duration = Duration::from_millis(1);
 
@@ -39,21 +42,16 @@ pub(crate) fn with_output_variable(mut check: Invocation) -> Invocation {
     check
 }
 
-/// The last lines that a test has printed, and the totals of Go's and Rust's test runners.
+/// The last lines that a test has printed, and the totals of its runner.
 #[derive(Default)]
 struct Transcript {
     lines: VecDeque<String>,
-    suites: u64,
-    empty_suites: u64,
+    counts: TestCounts,
 }
 
 impl Transcript {
     fn push(&mut self, line: &str) {
-        self.suites += u64::from(line == "PASS" || line.starts_with("test result: "));
-        self.empty_suites += u64::from(
-            line == "testing: warning: no tests to run"
-                || line.starts_with("test result: ok. 0 passed;"),
-        );
+        self.counts.push(line);
         if !line.trim().is_empty() {
             self.lines
                 .push_back(line.replace('\t', "    ").chars().take(LINE_MAX).collect());
@@ -61,10 +59,6 @@ impl Transcript {
         if self.lines.len() > LINES_KEPT {
             self.lines.pop_front();
         }
-    }
-
-    fn ran_no_tests(&self) -> bool {
-        self.empty_suites >= self.suites.max(1)
     }
 
     /// Returns the lines from the first sign of a failure, and the last ones.
@@ -184,13 +178,10 @@ impl TestRun<'_> {
         }
         drop(running);
         let mut transcript = transcript.lock().expect("this mutex is never poisoned");
+        let is_empty = transcript.counts.ran_no_tests();
         let mut incident = match exit {
-            Some(Exit::Code(0)) => {
-                let event = if transcript.ran_no_tests() {
-                    TEST_EMPTY
-                } else {
-                    TEST_PASSED
-                };
+            Some(Exit::Code(code)) if code == 0 || (code == PYTEST_EMPTY && is_empty) => {
+                let event = if is_empty { TEST_EMPTY } else { TEST_PASSED };
                 self.node.reporter.report(events::observation(event.name()));
                 return true;
             }

@@ -5,6 +5,7 @@ use crate::{
     crash::pattern,
     file::Pattern,
     output::shorten,
+    test_counts::TestCounts,
     test_output::summarize,
 };
 use regex_lite::Regex;
@@ -32,6 +33,7 @@ static ADDRESS: LazyLock<Regex> = LazyLock::new(|| pattern("0x[0-9a-f]{8,}"));
 struct Attempt {
     lines: VecDeque<String>,
     traffic: Traffic,
+    counts: TestCounts,
     has_outage_line: bool,
     /// True if a test failed before the first sign of an outage.
     has_failed_early: bool,
@@ -84,6 +86,7 @@ impl Transcript {
         current.has_failed_early |= !current.has_outage_line
             && current.traffic.last_outage().is_none()
             && reports_failed_test(line);
+        current.counts.push(line);
         current.lines.extend(
             Some(shorten(line))
                 .filter(|it| !it.is_empty())
@@ -98,6 +101,18 @@ impl Transcript {
         let mut state = self.state();
         state.current.exit = Some(exit);
         state.ended = Some(std::mem::take(&mut state.current));
+    }
+
+    /// Fails if a command that exited with 0 ran none of its tests.
+    pub(crate) fn require_tests(&self) -> Result<(), CommandFailure> {
+        let state = self.state();
+        let Some(attempt) = state.ended.as_ref().filter(|it| it.counts.ran_no_tests()) else {
+            return Ok(());
+        };
+        let mut failure = CommandFailure::new("ran no tests");
+        // Some tests skip themselves while the service is down, which a fault can excuse.
+        failure.is_conclusive = attempt.traffic.last_outage().is_some();
+        Err(failure)
     }
 
     /// Adds the command's own words, its output and any sign of an outage to `failure`.

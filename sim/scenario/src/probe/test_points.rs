@@ -32,14 +32,22 @@ pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> (PointList, Vec
     }
     list.total = all.len() as u64;
     list.points = (0..).zip(all).collect();
-    let may_be_buffered =
-        list.total > 0 && observed.prints.first() == Some(&observed.changes.len());
-    let note = "the program printed nothing until its last file call. If its lines acknowledge \
-                earlier writes, flush each one, or the check cannot know of them";
-    (
-        list,
-        Vec::from_iter(may_be_buffered.then(|| note.to_string())),
-    )
+    let note = output_note(&observed).filter(|_| list.total > 0);
+    (list, Vec::from_iter(note.map(String::from)))
+}
+
+/// Explains why the check cannot learn from the output which writes were acknowledged.
+fn output_note(run: &Observed) -> Option<&'static str> {
+    match run.prints.first() {
+        None => Some(
+            "the program printed nothing to standard output, so $SQUALL_OUTPUT is empty and the \
+             check cannot detect the loss of an acknowledged write",
+        ),
+        Some(&calls) => (calls == run.changes.len()).then_some(
+            "the program printed nothing until its last file call. If its lines acknowledge \
+             earlier writes, flush each one, or the check cannot know of them",
+        ),
+    }
 }
 
 fn point(name: String, at: Duration, trigger: String) -> Point {

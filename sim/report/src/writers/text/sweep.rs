@@ -48,7 +48,7 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
     sections.push(canaries(sweep));
     sections.push(known_failures(sweep));
     sections.push(unreached(sweep));
-    sections.extend(assertions(sweep));
+    sections.extend(sweep.describe_assertions());
     let gaps: String = sweep
         .coverage_gaps()
         .iter()
@@ -90,12 +90,6 @@ fn unreached(sweep: &Sweep) -> String {
         );
     }
     out
-}
-
-fn assertions(sweep: &Sweep) -> Option<String> {
-    let (totals, lines) = sweep.assertion_section(20)?;
-    let lines = String::from_iter(lines.iter().map(|line| format!("  {line}\n")));
-    Some(format!("assertions: {totals}\n{lines}"))
 }
 
 fn crash_points(sweep: &Sweep) -> String {
@@ -261,7 +255,7 @@ pub(super) fn runs(sweep: &Sweep) -> String {
         .iter()
         .map(|warning| format!("warning: {warning}\n"))
         .collect();
-    let points = crash_points(sweep) + &assertions(sweep).unwrap_or_default();
+    let points = crash_points(sweep) + &sweep.describe_assertions().unwrap_or_default();
     let executables = executable_lines(&sweep.context.environment);
     format!(
         "{warnings}{executables}{points}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds; {}\n",
