@@ -152,6 +152,13 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
         ),
         ("", "timeout: 1s", "sleep 9", INVALID, "raise its `timeout`"),
         ("", "", "echo 2 skipped in 0.1s", UNKNOWN, "ran no tests"),
+        (
+            "",
+            "",
+            "{system_dir}/service 127.0.0.1 || true",
+            UNKNOWN,
+            "never reached",
+        ),
         ("", "", "absent", UNKNOWN, "code 127"),
         (
             KILL,

@@ -14,6 +14,9 @@ pub trait CommandHost: Send + Sync {
 
     /// Returns whether an exit of the command counts even if it met an outage.
     fn is_strict(&self, command: &str) -> bool;
+
+    /// Returns whether the command has tried to reach a service, and never has.
+    fn has_met_only_outages(&self, command: &str) -> bool;
 }
 
 /// The arguments with which a [`CommandHost`] is created.

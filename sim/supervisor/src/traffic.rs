@@ -1,6 +1,9 @@
 //! Evidence of outages in the traffic of one command.
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::{
+    Arc, Mutex, MutexGuard,
+    atomic::{AtomicBool, Ordering::Relaxed},
+};
 
 /// A sign that a service was unavailable.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -18,11 +21,23 @@ pub enum Outage {
 
 /// The outages that a command has met. Clones share them. Recording does not change the run.
 #[derive(Clone, Debug, Default)]
-pub struct Traffic(Arc<Mutex<Option<(Outage, bool)>>>);
+pub struct Traffic {
+    last: Arc<Mutex<Option<(Outage, bool)>>>,
+    has_connected: Arc<AtomicBool>,
+}
 
 impl Traffic {
     pub(crate) fn state(&self) -> MutexGuard<'_, Option<(Outage, bool)>> {
-        self.0.lock().expect("this mutex is never poisoned")
+        self.last.lock().expect("this mutex is never poisoned")
+    }
+
+    pub(crate) fn note_contact(&self) {
+        self.has_connected.store(true, Relaxed);
+    }
+
+    /// Returns whether a connection has succeeded, or a response has arrived.
+    pub fn has_connected(&self) -> bool {
+        self.has_connected.load(Relaxed)
     }
 
     /// Returns the last outage, and whether a request has had a response since.

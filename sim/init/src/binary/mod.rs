@@ -125,9 +125,14 @@ fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> V
             "MOUNTS" => command.mounts_line().unwrap_or_default(),
             "CLIENTS" => clients.trim_end().to_string(),
             "WORKLOAD" if service.test.is_some() => {
-                "commands: { clients: 1, think: 500ms }".to_string()
+                "commands: { clients: 1, think: 1s }".to_string()
             }
             "WORKLOAD" => "register: { clients: 2, keys: 5, think: 100ms }".to_string(),
+            // A test writes so little that a random part of it would often be all of it.
+            "POWER_LOSS" if service.test.is_some() => {
+                "disk: { lose-unsynced: { target: all } }".to_string()
+            }
+            "POWER_LOSS" => "kill: { target: all, power_loss: true }".to_string(),
             "ENDING" if service.test.is_some() => "one more test".to_string(),
             "ENDING" => "a read of every key".to_string(),
             "ENV" => match &command.python_path {

@@ -17,7 +17,11 @@ use squall_scenario::{
     faults::{Family, REGISTRY},
 };
 use squall_supervisor::{CommandRunner, Program, RunOptions};
-use std::{collections::BTreeMap, sync::Arc, time::Duration};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+    time::Duration,
+};
 
 /// The script of the host's main program, and the path of the program that it installs.
 const SCRIPT: &str = include_str!("command_host.sh");
@@ -126,6 +130,7 @@ impl CommandPrograms {
             commands: commands.collect(),
             nodes: nodes_variable(&topology),
             runner,
+            contacts: Arc::default(),
             monitor,
         })
     }
@@ -162,6 +167,8 @@ struct Running {
     /// The value of `SQUALL_NODES`.
     nodes: String,
     runner: CommandRunner,
+    /// For each command that has tried to reach a service, whether it ever has.
+    contacts: Arc<Mutex<BTreeMap<String, bool>>>,
     monitor: Arc<Monitor>,
 }
 
@@ -176,18 +183,27 @@ impl CommandHost for Running {
         ];
         let env = env.map(|(name, value)| (name.to_string(), value)).into();
         let (runner, monitor) = (self.runner.clone(), self.monitor.clone());
+        let contacts = self.contacts.clone();
         Box::pin(async move {
             while !monitor.ready.is_set() {
                 SimEnv::sleep(READY_POLL).await;
             }
             let transcript = Transcript::new(command.options.outages.0, monitor.observer());
             let invocation = invocation?.for_execution(execution.op, env, transcript.clone());
-            invocation
-                .run(&runner)
-                .await
+            let result = invocation.run(&runner).await;
+            if let Some(has_connected) = transcript.has_connected() {
+                let mut contacts = contacts.lock().expect("this mutex is never poisoned");
+                *contacts.entry(execution.command).or_default() |= has_connected;
+            }
+            result
                 .and_then(|()| transcript.require_tests())
                 .map_err(|failure| transcript.explain(failure))
         })
+    }
+
+    fn has_met_only_outages(&self, command: &str) -> bool {
+        let contacts = self.contacts.lock().expect("this mutex is never poisoned");
+        contacts.get(command) == Some(&false)
     }
 
     fn is_strict(&self, command: &str) -> bool {

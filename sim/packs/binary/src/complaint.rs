@@ -1,6 +1,6 @@
 //! Classifies the line with which a command reports its failure.
 
-use crate::crash::pattern;
+use crate::{crash::pattern, test_output::GO_MESSAGE};
 use regex_lite::Regex;
 use std::sync::LazyLock;
 
@@ -58,6 +58,12 @@ impl Complaint {
 
 pub(crate) fn reports_failed_test(line: &str) -> bool {
     FAILED_TEST.is_match(line)
+}
+
+/// Returns whether a Go test reports a failed request, after which `t.Error` lets it continue.
+pub(crate) fn reports_failed_request(line: &str) -> bool {
+    GO_MESSAGE.is_match(line.trim_start())
+        && matches!(Complaint::of(line), Complaint::Outage | Complaint::Request)
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ static EXCEPTION: LazyLock<Regex> = LazyLock::new(|| {
 });
 
 /// A message of Go's `t.Error` or `t.Log`.
-static GO_MESSAGE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[\w.-]+\.go:\d+: "));
+pub(crate) static GO_MESSAGE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[\w.-]+\.go:\d+: "));
 
 /// The first line of a Rust panic, with the name of its thread.
 static RUST_PANIC: LazyLock<Regex> =

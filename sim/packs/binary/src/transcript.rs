@@ -1,7 +1,7 @@
 //! Records the output and the traffic of a client's command, and explains its failure.
 
 use crate::{
-    complaint::{Complaint, reports_failed_test},
+    complaint::{Complaint, reports_failed_request, reports_failed_test},
     crash::pattern,
     file::Pattern,
     output::shorten,
@@ -103,6 +103,12 @@ impl Transcript {
         state.ended = Some(std::mem::take(&mut state.current));
     }
 
+    /// Returns whether the last attempt reached a service, or `None` if it did not try to.
+    pub(crate) fn has_connected(&self) -> Option<bool> {
+        let traffic = self.state().ended.as_ref()?.traffic.clone();
+        Some(traffic.has_connected()).filter(|it| *it || traffic.last_outage().is_some())
+    }
+
     /// Fails if a command that exited with 0 ran none of its tests.
     pub(crate) fn require_tests(&self) -> Result<(), CommandFailure> {
         let state = self.state();
@@ -160,7 +166,11 @@ impl Attempt {
             // Many libraries return this as an ordinary response, which a test may ignore.
             Some((Outage::ServerError, _)) => "an HTTP 5xx response",
             // The command handled the error, reached the service, and rejected its response.
-            Some((_, true)) if is_about_data => return None,
+            Some((_, true))
+                if is_about_data && !self.lines.iter().any(|it| reports_failed_request(it)) =>
+            {
+                return None;
+            }
             Some((Outage::Refused, _)) => "a refused connection",
             Some((Outage::Unanswered, _)) => "an unanswered request",
             Some(_) => "a broken connection",

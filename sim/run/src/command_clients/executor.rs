@@ -317,6 +317,16 @@ impl Executor {
         }
     }
 
+    /// Keeps the run from being valid if `command` has passed only by tolerating outages.
+    pub(super) fn require_contact(&self, command: &CommandOp) {
+        if self.results(command, |it| it.passed.is_some())
+            && self.host.has_met_only_outages(&command.name)
+        {
+            let reason = "never reached the service. Check that it contacts a node, not localhost";
+            self.note_unfinished(command, reason);
+        }
+    }
+
     fn record(&self, client: ClientId, mut incident: Incident) {
         incident.client = Some(client);
         self.context.record(EntryKind::Node {
@@ -342,7 +352,7 @@ fn hint(failure: &CommandFailure, is_disturbed: bool, is_strict: bool) -> Option
     Some(match (failure.outage.is_some(), is_disturbed, is_strict) {
         _ if failure.has_hung => "If the command needs more time, raise its `timeout`.",
         (true, true, true) => {
-            "The command met an outage, but it is `strict`, so it must handle that itself."
+            "The command also met an outage, which is no excuse because it is `strict`."
         }
         (true, false, false) => {
             "No fault explains this outage. Check that the command contacts a node, not localhost."

@@ -196,12 +196,18 @@ impl CommandClients {
             self.context.plan.command_seed(),
             &format!("commands {number}"),
         );
-        let mut started = self.context.now();
+        let (mut started, mut outage_start) = (self.context.now(), None);
         while let Some((pace, _)) = source.next().filter(|_| !repeated.is_empty()) {
             self.pause(pace, started, load).await;
             started = self.context.now();
             let command = *rng.pick(&repeated);
-            self.take_turn(id, command).await;
+            if self.take_turn(id, command).await == Some(Ending::Passed) {
+                outage_start = None;
+            } else {
+                // Starts are expensive, so they become rarer during a long outage.
+                let since = *outage_start.get_or_insert(started);
+                self.context.sleep(started.since(since) / 2).await;
+            }
         }
     }
 
@@ -224,7 +230,7 @@ impl CommandClients {
     }
 
     /// Runs a command of the load as soon as its schedule allows.
-    async fn take_turn(&self, id: ClientId, command: &CommandOp) {
+    async fn take_turn(&self, id: ClientId, command: &CommandOp) -> Option<Ending> {
         let may_start = |it: &State| !it.is_stopped && !it.has_left && !it.down.contains(&id);
         self.wait(may_start).await;
         let _permit = match command.phase {
@@ -233,7 +239,7 @@ impl CommandClients {
             _ => (None, None),
         };
         if !may_start(&self.state()) {
-            return;
+            return None;
         }
         let kill = Arc::new(Notify::new());
         self.state().running.insert(id, kill.clone());
@@ -242,6 +248,7 @@ impl CommandClients {
             state.running.remove(&id);
             state.was_any_killed |= ending == Ending::Killed;
         });
+        Some(ending)
     }
 
     /// Waits for the running commands. Each repeated command must then pass once more.
@@ -291,10 +298,11 @@ impl CommandClients {
                     .await;
             }
         }
-        if !self.state().has_left {
-            self.commands(Schedule::is_load)
-                .into_iter()
-                .for_each(|it| self.executor.require_success(it));
+        for command in self.commands(Schedule::is_load) {
+            if !self.state().has_left {
+                self.executor.require_success(command);
+            }
+            self.executor.require_contact(command);
         }
     }
 }

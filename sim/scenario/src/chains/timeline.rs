@@ -217,7 +217,10 @@ impl<'p> Timeline<'p> {
     }
 
     /// Returns the length of a burst with this many writes.
-    pub(super) fn time_for(&self, writes: u64) -> Duration {
+    pub(super) fn time_for(&self, mut writes: u64) -> Duration {
+        if !self.plan.command_clients().is_empty() {
+            writes = writes.min(self.pace.budget(self.nodes) / self.pace.operation_cost);
+        }
         let round = self.pace.operation + self.burst_think();
         let rounds = (writes as f64 / self.pace.writers).max(2.0);
         Duration::from_secs_f64(

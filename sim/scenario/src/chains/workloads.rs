@@ -158,6 +158,13 @@ impl Load {
         } else {
             *rng.pick(&[12, 12, 24, 48])
         };
+        // One command makes many requests, and is expensive to start.
+        let (clients, operations) = match plan.workloads[..] {
+            [ref only] if Commands::of(&**only).is_some() => {
+                (clients.div_ceil(2).min(3), operations / 4)
+            }
+            _ => (clients, operations),
+        };
         let think = pace.failover * clients / operations;
         let millis = (think.as_millis() as u64).max(1);
         Load {

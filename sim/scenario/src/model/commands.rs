@@ -107,6 +107,8 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
         .filter_map(|it| Commands::of(&**it))
         .count();
     let commands = scenario.client_commands();
+    // Shrinking may remove the workload from a plan.
+    let must_have_load = !d.is_plan() || scenario.workloads.is_empty();
     let (key, message, help) = if count > 1 {
         (
             "workloads",
@@ -119,11 +121,11 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
             "the system file has no commands for the `commands` workload",
             "add `commands` or `templates` to it",
         )
-    } else if scenario.workloads.is_empty() && commands.iter().any(|it| it.phase.is_load()) {
+    } else if must_have_load && count == 0 && commands.iter().any(|it| it.phase.is_load()) {
         (
             "workloads",
             "no workload runs the system file's commands",
-            "write `workloads: all`",
+            "add `commands: {}` to `workloads`, or write `workloads: all`",
         )
     } else if scenario.sets_up_during_faults && !commands.is_empty() {
         (

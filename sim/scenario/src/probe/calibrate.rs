@@ -16,6 +16,9 @@ use std::time::Duration;
 /// The number of writes before a probe's first fault.
 const FIRST_WRITES: u64 = 40;
 
+/// The same if the load includes commands, each of which may be a whole test suite.
+const FIRST_COMMANDS: u64 = 4;
+
 /// The system calls that steady load may cost. It gets four times as many if no file rotates.
 const LOAD_CALLS: u64 = 25_000;
 
@@ -83,6 +86,18 @@ impl Probes<'_, '_> {
         self.notes.push(text.into());
     }
 
+    fn has_commands(&self) -> bool {
+        !self.base.0.command_clients().is_empty()
+    }
+
+    fn first_writes(&self) -> u64 {
+        if self.has_commands() {
+            FIRST_COMMANDS
+        } else {
+            FIRST_WRITES
+        }
+    }
+
     fn stop(&self, delay: Duration) -> Stop {
         let silence = Some(self.wait + self.values.startup + delay);
         Stop {
@@ -143,10 +158,10 @@ impl Probes<'_, '_> {
             .find(Op::may_write)?;
         let (mut draft, pause) = (self.base.with("think", "10ms..50ms"), SECOND * 3 / 2);
         draft.idle(
-            &after_writes("idle", FIRST_WRITES, AT_ONCE),
+            &after_writes("idle", self.first_writes(), AT_ONCE),
             pause + Duration::from_millis(2),
         );
-        let schedule = after_writes(LAST, FIRST_WRITES, pause);
+        let schedule = after_writes(LAST, self.first_writes(), pause);
         let fault = (
             &*schedule,
             "kill",
@@ -159,7 +174,7 @@ impl Probes<'_, '_> {
         let (run, has_fault) = self.run_ending_with("startup", draft, fault, &stop)?;
 
         let first = run.acknowledged(1)?;
-        let writes = run.writes.iter().take(FIRST_WRITES as usize);
+        let writes = run.writes.iter().take(self.first_writes() as usize);
         let mut latencies: Vec<Duration> = writes.map(|(start, end)| *end - *start).collect();
         latencies.sort_unstable();
         self.values.startup = rounded(first);
@@ -215,7 +230,10 @@ impl Probes<'_, '_> {
     /// Returns the number of writes that cost about [`LOAD_CALLS`].
     fn affordable_writes(&self) -> u64 {
         let cost = self.values.calls_per_operation + self.idle_calls(self.values.latency / CLIENTS);
-        LOAD_CALLS.checked_div(cost).unwrap_or(0).clamp(60, 800)
+        LOAD_CALLS
+            .checked_div(cost)
+            .unwrap_or(0)
+            .clamp(self.first_writes() * 3 / 2, 800)
     }
 
     /// Finds the sites of steady load, of a graceful stop, and of the recovery that follows.
@@ -250,7 +268,7 @@ impl Probes<'_, '_> {
                     "the load probe ended after {done} of {writes} writes"
                 ));
             }
-            if is_complete || reached.is_none() {
+            if is_complete || self.has_commands() || reached.is_none() {
                 break;
             }
         }
@@ -265,7 +283,7 @@ impl Probes<'_, '_> {
         let timeout = &mut draft.0.client_options.timeout;
         let short = (self.values.latency * 10).max(SECOND / 5);
         *timeout = short.min(*timeout);
-        let schedule = after_writes(LAST, FIRST_WRITES, AT_ONCE);
+        let schedule = after_writes(LAST, self.first_writes(), AT_ONCE);
         let is_added = draft.add(
             &schedule,
             "kill",
@@ -323,9 +341,10 @@ impl Probes<'_, '_> {
             Some(_) => "{ follower: 1 }".to_string(),
             None => format!("n{}", self.base.0.cluster.smallest()),
         };
-        let writes = FIRST_WRITES * 2 + sites::cycle(&self.values.sites).unwrap_or(0) * 5 / 4;
+        let writes =
+            self.first_writes() * 2 + sites::cycle(&self.values.sites).unwrap_or(0) * 5 / 4;
         let (mut draft, pause) = (self.busy(), self.values.restart + SECOND);
-        let leaves = after_writes("lag", FIRST_WRITES, AT_ONCE) + ", as: lagging";
+        let leaves = after_writes("lag", self.first_writes(), AT_ONCE) + ", as: lagging";
         draft
             .add(&leaves, "kill", &format!("target: {target}"))
             .then_some(())?;

@@ -48,7 +48,10 @@ impl Draft {
             let factor = |op| if may_write(&**workload, op) { 8 } else { 1 };
             *workload = with_weights(&**workload, |op| old[op] * factor(op));
         }
-        let clients = CLIENTS.div_ceil(draft.workloads.len().max(1) as u32);
+        let clients = match draft.command_clients().is_empty() {
+            true => CLIENTS.div_ceil(draft.workloads.len().max(1) as u32),
+            false => 1,
+        };
         Draft(draft).with("clients", clients)
     }
 

@@ -10,4 +10,4 @@ faults:
   - { at: 6s, kill: { target: one, restart_after: 1s } }
   - { at: 9s, pause: { target: one, for: 1s } }
 @PARTITION@  # The run ends with a restart, and @ENDING@.
-  - { at: 14s, kill: { target: all, power_loss: true } }
+  - { at: 14s, @POWER_LOSS@ }

@@ -27,6 +27,10 @@ impl Probes<'_, '_> {
     /// Limits the runs to the values and keys that the service accepts. A load that it accepts and
     /// then mishandles is a bug, so the runs include it.
     pub(super) fn capacity(&mut self) {
+        // Commands choose their own keys and values.
+        if self.has_commands() && self.base.0.workloads.len() == 1 {
+            return;
+        }
         let keys = self.many_keys();
         if let Some((keys, _)) = keys {
             self.base = self.base.with("keys", keys);

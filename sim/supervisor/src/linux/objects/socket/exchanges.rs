@@ -41,6 +41,7 @@ impl Exchanges {
 
     pub(super) fn on_connected(&mut self) {
         self.awaited = None;
+        self.traffic.iter().for_each(Traffic::note_contact);
     }
 
     /// Notes received bytes. No bytes mean the end of the stream.
@@ -52,6 +53,7 @@ impl Exchanges {
             if bytes.is_empty() {
                 return self.note(Outage::Broken);
             }
+            traffic.note_contact();
             self.head.clear();
             traffic
                 .state()
