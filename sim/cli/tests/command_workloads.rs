@@ -224,7 +224,7 @@ fn commands_run_with_built_in_workloads() {
         &["\"linearizable\":\"valid\"", "run a", "run b"],
     );
     project.scenario(&format!("workloads: [{register}]"));
-    project.expect(RUN, INVALID, &["b exited with code 1"]);
+    project.expect(RUN, MALFORMED, &["add `commands: {}`"]);
 }
 
 #[test]

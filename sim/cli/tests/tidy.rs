@@ -535,8 +535,6 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/packs/binary/src/output.rs",
     "sim/packs/binary/src/root_cause.rs",
     "sim/packs/binary/src/sanitizer.rs",
-    "sim/packs/binary/src/test_output.rs",
-    "sim/packs/binary/src/test_program.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
     "sim/packs/etcd/src/client/watch.rs",
     // These read text that is part of a stored file's format.

@@ -1,11 +1,11 @@
 format: 1
 name: shop-faults
-about: Customers place orders while nodes are paused, killed and cut off, and then all of them lose power.
+about: A customer places orders while nodes are killed, paused and cut off, and lose power.
 workloads:
-  - commands: { clients: 2, think: 500ms..2s }
-duration: 4s
+  - commands: { clients: 1, think: 500ms..1s }
+duration: 3s
 faults:
-  - { at: 200ms, pause: { target: one, for: 1s } }
-  - { at: 1s, kill: { target: one, restart_after: 300ms } }
-  - { at: 2s, partition: { isolate: one, for: 1s } }
-  - { at: 3200ms, kill: { target: all, power_loss: true } }
+  - { between: 1200ms..1500ms, kill: { target: worker, restart_after: 100ms } }
+  - { at: 1600ms, pause: { target: one, for: 300ms } }
+  - { at: 2s, partition: { isolate: one, for: 500ms } }
+  - { at: 2700ms, kill: { target: one, power_loss: true } }

@@ -1092,6 +1092,7 @@ fn corpus() -> String {
     ));
     text.push_str(&binary_corpus());
     text.push_str(&role_corpus());
+    text.push_str(&own_test_corpus());
     let for_binaries = render_diagnostics(
         "format: 1\nname: x\nduration: 5s\ncluster: { cpus: 2 }\nworkloads: all\n\
          faults: [{ at: 1s, disk: { io-error: { target: n1, partial: true, for: 1s } } }]\n",
@@ -1143,6 +1144,25 @@ fn binary_corpus() -> String {
         )
     };
     cases.map(render).concat()
+}
+
+/// Returns the diagnostics of scenarios for a system file without a protocol.
+fn own_test_corpus() -> String {
+    let mut binary = squall_scenario::BinarySystem::new("server", "etcd");
+    binary.allows_no_workload = true;
+    let binary = Arc::new(binary);
+    let render = |keys: &str| {
+        let source = format!("format: 1\nname: x\nduration: 5s\n{keys}\n");
+        let parsed = squall_scenario::parse_for_binaries("x.yaml", &source, &vocabulary(), &binary);
+        format!("## no protocol, with {keys}\n{}\n", parsed.unwrap_err())
+    };
+    [
+        "calibration: auto",
+        "workloads: [commands: { template: absent }]",
+        "faults: [{ when: { event: reached, message: [] }, kill: { target: n1 } }]",
+    ]
+    .map(render)
+    .concat()
 }
 
 /// Returns the diagnostics of scenarios that do not fit the roles or parameters of a system file.
@@ -1369,6 +1389,8 @@ fn corpus_covers_every_diagnostic_message() {
                 "crash.rs",
                 "snippet.rs",
                 "storage.rs",
+                "assertions.rs",
+                "test_schedule.rs",
             ]
             .contains(&name.as_str())
             {
