@@ -173,6 +173,7 @@ fn a_stopped_run_is_a_prefix_and_reports_node_state() {
 }
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
 fn reseeding_changes_only_later_entries() {
     let plan = plan(&scenario(), 2);
     let whole = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;

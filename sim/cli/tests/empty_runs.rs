@@ -139,6 +139,7 @@ fn an_open_port_is_not_enough_if_the_other_nodes_serve() {
 }
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
 fn a_node_that_serves_nothing_is_reported_unless_it_may_be_a_standby() {
     let project = Project::new();
     for (clients, working, others, mode, code, expected) in [

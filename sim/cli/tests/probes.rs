@@ -58,6 +58,7 @@ impl Project {
 }
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
 fn a_slow_service_gets_longer_deadlines_whether_measured_or_pinned() {
     let rest = "duration: 31s\nfaults: [{ at: 30900ms, restart: { target: all } }]";
     let project = Project::new("args: [slow]", &format!("{AUTO}\n{rest}"));
@@ -106,6 +107,7 @@ fn chains_keep_to_the_keys_that_the_service_has() {
 }
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
 fn a_service_that_mishandles_only_keys_or_only_values_fails() {
     let tiny = "args: [tiny]\nworkload_options: { register: { keys: 1 } }";
     for (system, note) in [("", "24 keys cause"), (tiny, "256 bytes cause")] {
@@ -179,6 +181,7 @@ fn full_chains_find_windows_that_the_calibration_reveals() {
 }
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
 fn crash_points_find_windows_in_service_and_in_recovery() {
     // With one key, a read must precede the next write to show a loss.
     for (mode, load, end) in [

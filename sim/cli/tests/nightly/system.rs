@@ -94,6 +94,7 @@ fn check(scheduler: &str) {
 }
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
 fn pods_get_the_files_of_a_system_and_install_it() {
     check("kubernetes");
 }
