@@ -1,5 +1,6 @@
 format: 1
 name: shop-faults
+system: generic
 about: A customer places orders while nodes are killed, paused and cut off, and lose power.
 workloads:
   - commands: { clients: 1, think: 500ms..1s }
