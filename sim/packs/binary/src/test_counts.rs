@@ -18,7 +18,7 @@ static SOME_RAN: LazyLock<Regex> = LazyLock::new(|| {
     )
 });
 
-/// What the output of a command shows about its tests.
+/// Tracks whether a command's output reports tests that ran or were skipped.
 #[derive(Default)]
 pub(crate) struct TestCounts {
     has_skipped: bool,

@@ -352,7 +352,7 @@ fn hint(failure: &CommandFailure, is_disturbed: bool, is_strict: bool) -> Option
     Some(match (failure.outage.is_some(), is_disturbed, is_strict) {
         _ if failure.has_hung => "If the command needs more time, raise its `timeout`.",
         (true, true, true) => {
-            "The command also met an outage, which is no excuse because it is `strict`."
+            "The command also met an outage, but its exit counts because it is `strict`."
         }
         (true, false, false) => {
             "No fault explains this outage. Check that the command contacts a node, not localhost."

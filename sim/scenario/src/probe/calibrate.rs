@@ -16,7 +16,7 @@ use std::time::Duration;
 /// The number of writes before a probe's first fault.
 const FIRST_WRITES: u64 = 40;
 
-/// The same if the load includes commands, each of which may be a whole test suite.
+/// The number of commands before a probe's first fault. Each may be a whole test suite.
 const FIRST_COMMANDS: u64 = 4;
 
 /// The system calls that steady load may cost. It gets four times as many if no file rotates.
