@@ -206,6 +206,80 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
+fn an_outage_does_not_hide_an_earlier_complaint() {
+    let project = Project::new(KILL);
+    let complains = "[ $SQUALL_EXECUTION != 1 ] || echo seat $n is booked twice";
+    let refused = "echo connection refused; exit 7";
+    for (keys, first, on_outage, code, part) in [
+        ("", complains, refused, UNKNOWN, "is booked twice. That may"),
+        (
+            "outages: [refused]",
+            complains,
+            refused,
+            UNKNOWN,
+            "is booked twice. That may",
+        ),
+        (
+            "timeout: 2s",
+            complains,
+            "sleep 9",
+            UNKNOWN,
+            "is booked twice. That may",
+        ),
+        (
+            "",
+            ":",
+            "echo booked twice; exit 2",
+            UNKNOWN,
+            "booked twice. That may",
+        ),
+        ("", ":", "exit 1", UNKNOWN, "may be a bug"),
+        ("", "echo booked seat $n", refused, 0, "accepted"),
+        ("", "echo booked seat $n", "exit 7", 0, "accepted"),
+        (
+            "outages: [no luck]",
+            ":",
+            "echo no luck; exit 1",
+            0,
+            "accepted",
+        ),
+    ] {
+        let script = format!("n=$({COUNT}); {first}; sleep 1; {COUNT} || ({on_outage})");
+        project.commands(&[(keys, &script)]);
+        project.expect(RUN, code, &[part]);
+    }
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn a_go_test_that_skips_is_not_a_pass() {
+    let project = Project::new("workloads: []");
+    let source = "package a\nimport \"testing\"\nfunc TestA(t *testing.T) { t.Skip() }\nfunc TestB(t *testing.T) {}";
+    project.write("a_test.go", source, 0o644);
+    let mut go = Command::new("go");
+    go.args(["test", "-c", "-o", "suite", "a_test.go"])
+        .current_dir(&project.0);
+    assert!(go.status().unwrap().success());
+    for (run, code, part) in [
+        ("./suite, -test.run=A", UNKNOWN, "ran no tests"),
+        (
+            "sh, -c, '{system_dir}/suite -test.run=A'",
+            UNKNOWN,
+            "`-test.v`",
+        ),
+        ("./suite", 0, "VALID"),
+    ] {
+        project.system(&format!(
+            "commands: {{ a: {{ phase: after, run: [{run}] }} }}"
+        ));
+        project.expect(RUN, code, &[part]);
+    }
+    let output = squall(project.0.path(), &["test", "--", "./suite", "-test.run=A"]);
+    assert!(expect_exit(&output, UNKNOWN).contains("ran no tests"));
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
 fn commands_run_with_built_in_workloads() {
     let project = Project::new("");
     project.compile(include_str!("empty_runs/register.c"));

@@ -68,6 +68,14 @@ fn missing_syncs_are_found_and_replayed() {
         1,
         &["failed-check"],
     );
+    let keep = replay.replace(" replay ", " keep ");
+    expect(
+        &dir,
+        &Vec::from_iter(keep.split_whitespace().skip(1)),
+        0,
+        &[],
+    );
+    expect(&dir, &args("safe"), 0, &["kept with other arguments"]);
 }
 
 #[test]
@@ -139,6 +147,18 @@ fn only_an_explored_command_passes() {
             "ran no tests",
         ),
         ("--check=true", ": >a", 0, "$SQUALL_OUTPUT is empty"),
+        (
+            "--check=! grep x $SQUALL_OUTPUT",
+            ": >a; echo x >&2",
+            4,
+            "the check reads $SQUALL_OUTPUT",
+        ),
+        (
+            "--check=test -e a || no-such-program",
+            ": >a",
+            4,
+            "covered 0 of",
+        ),
         ("--timeout=1s", "sleep 2", 1, "stacks"),
     ] {
         expect(

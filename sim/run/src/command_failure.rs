@@ -18,6 +18,8 @@ pub struct CommandFailure {
     pub outage: Option<&'static str>,
     /// True if the command may have failed because of wrong data, despite any outage.
     pub may_be_wrong_data: bool,
+    /// The lines that may report wrong data, unless the command also prints them when it passes.
+    pub unexplained: Vec<String>,
 }
 
 impl CommandFailure {
@@ -30,6 +32,7 @@ impl CommandFailure {
             has_hung: false,
             outage: None,
             may_be_wrong_data: false,
+            unexplained: Vec::new(),
         }
     }
 

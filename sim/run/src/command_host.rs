@@ -17,6 +17,11 @@ pub trait CommandHost: Send + Sync {
 
     /// Returns whether the command has tried to reach a service, and never has.
     fn has_met_only_outages(&self, command: &str) -> bool;
+
+    /// Returns whether an execution of the command that passed has printed a line like this one.
+    fn is_usual_output(&self, _command: &str, _line: &str) -> bool {
+        false
+    }
 }
 
 /// The arguments with which a [`CommandHost`] is created.

@@ -24,6 +24,7 @@ pub enum Outage {
 pub struct Traffic {
     last: Arc<Mutex<Option<(Outage, bool)>>>,
     has_connected: Arc<AtomicBool>,
+    has_data: Arc<AtomicBool>,
 }
 
 impl Traffic {
@@ -33,6 +34,15 @@ impl Traffic {
 
     pub(crate) fn note_contact(&self) {
         self.has_connected.store(true, Relaxed);
+    }
+
+    pub(crate) fn note_data(&self) {
+        self.has_data.store(true, Relaxed);
+    }
+
+    /// Returns whether anything has arrived, other than a [server error](Outage::ServerError).
+    pub fn has_data(&self) -> bool {
+        self.has_data.load(Relaxed)
     }
 
     /// Returns whether a connection has succeeded, or a response has arrived.

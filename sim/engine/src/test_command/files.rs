@@ -38,8 +38,8 @@ impl TestCommand {
         let current = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
         let scratch = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;
         let mut all: Vec<TestFiles> = Vec::new();
-        for mut program in toolchain::programs(&self.words, &current, scratch.path())? {
-            program.report_each_test()?;
+        for program in toolchain::programs(&self.words, &current, scratch.path())? {
+            program.require_tests()?;
             let mut name = self.system_name(&program);
             // A crate's library and its binary have the same name.
             let twins = all.iter().filter(|it| it.name.starts_with(&name)).count();

@@ -39,20 +39,14 @@ pub(super) struct Program {
 }
 
 impl Program {
-    /// Makes a Go test binary print the result of each test. A skipped one otherwise looks like a pass.
-    pub(super) fn report_each_test(&mut self) -> Result<(), Error> {
-        let is_go = |bytes: Vec<u8>| String::from_utf8_lossy(&bytes).contains("test.coverprofile");
-        if self.copy.is_some()
-            || (self.binary.ends_with(".test") && fs::read(&self.binary).is_ok_and(is_go))
-        {
-            if self.args.iter().any(|it| it.starts_with("-test.list")) {
-                return Err(Error::Usage(
-                    "`-list` runs no tests: use `-run`".to_string(),
-                ));
-            }
-            self.args.insert(0, "-test.v".to_string());
+    /// Fails if a Go test binary would only list its tests.
+    pub(super) fn require_tests(&self) -> Result<(), Error> {
+        match self.args.iter().any(|it| it.starts_with("-test.list")) {
+            true => Err(Error::Usage(
+                "`-list` runs no tests: use `-run`".to_string(),
+            )),
+            false => Ok(()),
         }
-        Ok(())
     }
 
     /// Returns the binary's file name, without the hash that Cargo appends.

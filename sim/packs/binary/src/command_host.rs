@@ -7,6 +7,7 @@ use crate::{
     programs::{Launch, client_command_program},
     protocol::nodes_variable,
     transcript::Transcript,
+    unexplained::UsualOutput,
 };
 use squall_env::Env;
 use squall_history::{CommandOp, Dependency};
@@ -130,7 +131,7 @@ impl CommandPrograms {
             commands: commands.collect(),
             nodes: nodes_variable(&topology),
             runner,
-            contacts: Arc::default(),
+            seen: Arc::default(),
             monitor,
         })
     }
@@ -162,13 +163,20 @@ async fn serve(
     process.abort_run(AbortKind::Client, &reason);
 }
 
+/// The findings from all executions of one command.
+#[derive(Default)]
+struct Seen {
+    /// Whether it has ever reached a service, if it has tried to.
+    has_connected: Option<bool>,
+    output: UsualOutput,
+}
+
 struct Running {
     commands: BTreeMap<String, (ClientCommand, Result<Invocation, CommandFailure>)>,
     /// The value of `SQUALL_NODES`.
     nodes: String,
     runner: CommandRunner,
-    /// For each command that has tried to reach a service, whether it ever has.
-    contacts: Arc<Mutex<BTreeMap<String, bool>>>,
+    seen: Arc<Mutex<BTreeMap<String, Seen>>>,
     monitor: Arc<Monitor>,
 }
 
@@ -183,7 +191,7 @@ impl CommandHost for Running {
         ];
         let env = env.map(|(name, value)| (name.to_string(), value)).into();
         let (runner, monitor) = (self.runner.clone(), self.monitor.clone());
-        let contacts = self.contacts.clone();
+        let seen = self.seen.clone();
         Box::pin(async move {
             while !monitor.ready.is_set() {
                 SimEnv::sleep(READY_POLL).await;
@@ -191,19 +199,25 @@ impl CommandHost for Running {
             let transcript = Transcript::new(command.options.outages.0, monitor.observer());
             let invocation = invocation?.for_execution(execution.op, env, transcript.clone());
             let result = invocation.run(&runner).await;
-            if let Some(has_connected) = transcript.has_connected() {
-                let mut contacts = contacts.lock().expect("this mutex is never poisoned");
-                *contacts.entry(execution.command).or_default() |= has_connected;
-            }
+            let mut all = seen.lock().expect("this mutex is never poisoned");
+            let seen = all.entry(execution.command).or_default();
+            seen.has_connected = seen.has_connected.max(transcript.has_connected());
             result
                 .and_then(|()| transcript.require_tests())
+                .map(|()| transcript.add_output_to(&mut seen.output))
                 .map_err(|failure| transcript.explain(failure))
         })
     }
 
     fn has_met_only_outages(&self, command: &str) -> bool {
-        let contacts = self.contacts.lock().expect("this mutex is never poisoned");
-        contacts.get(command) == Some(&false)
+        let seen = self.seen.lock().expect("this mutex is never poisoned");
+        seen.get(command)
+            .is_some_and(|it| it.has_connected == Some(false))
+    }
+
+    fn is_usual_output(&self, command: &str, line: &str) -> bool {
+        let seen = self.seen.lock().expect("this mutex is never poisoned");
+        seen.get(command).is_some_and(|it| it.output.contains(line))
     }
 
     fn is_strict(&self, command: &str) -> bool {

@@ -14,7 +14,7 @@ static OUTAGE: LazyLock<Regex> = LazyLock::new(|| {
 
 static REQUEST: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
-        r"(?i)\be?conn(ect|reset|refused)|disconnected|reset by peer|broken ?pipe|(\b|unexpected)EOF\b|empty reply|",
+        r"(?i)\be?conn(ect|reset|refused)|disconnected|socket hang up|fetch failed|reset by peer|broken ?pipe|(\b|unexpected)EOF\b|empty reply|",
         r"incomplete ?read|unreachable|no route|\btimeout|\bis_ok\b|`Err`|\bErr\(|returncode|CalledProcessError|",
         r"(status|code|http|error)\W{1,4}5\d\d\b|\b50\d\b.{1,16}\b[24]0\d\b|\b[24]0\d\b.{1,16}\b50\d\b",
     ))
@@ -54,6 +54,10 @@ impl Complaint {
             Complaint::Unclear
         }
     }
+
+    pub(crate) fn is_about_request(self) -> bool {
+        matches!(self, Complaint::Outage | Complaint::Request)
+    }
 }
 
 pub(crate) fn reports_failed_test(line: &str) -> bool {
@@ -62,8 +66,7 @@ pub(crate) fn reports_failed_test(line: &str) -> bool {
 
 /// Returns whether a Go test reports a failed request, after which `t.Error` lets it continue.
 pub(crate) fn reports_failed_request(line: &str) -> bool {
-    GO_MESSAGE.is_match(line.trim_start())
-        && matches!(Complaint::of(line), Complaint::Outage | Complaint::Request)
+    GO_MESSAGE.is_match(line.trim_start()) && Complaint::of(line).is_about_request()
 }
 
 #[cfg(test)]

@@ -53,6 +53,19 @@ pub(crate) fn find(name: &Path, dir: &Path, search_path: &OsStr) -> Result<Execu
     Err(format!("`{}` is not in PATH{hint}", name.display()))
 }
 
+/// Returns whether `go test` has built the executable at `path`.
+pub(crate) fn is_go_test(path: &Path) -> bool {
+    const BUILD_NOTE: &str = "\x04\0\0\0Go\0\0";
+    const MAIN_FUNCTION: &str = "\0testing.(*M).Run\0";
+    let has = |text: &str, limit: u64| {
+        let mut bytes = Vec::new();
+        let read = host::open(path).and_then(|it| it.take(limit).read_to_end(&mut bytes));
+        read.is_ok() && String::from_utf8_lossy(&bytes).contains(text)
+    };
+    let may_be_go = path.extension().is_some_and(|it| it == "test") || has(BUILD_NOTE, 4096);
+    may_be_go && has(MAIN_FUNCTION, u64::MAX)
+}
+
 /// Replaces a leading `~`, as shells do in `PATH`.
 fn expand_home(dir: PathBuf) -> PathBuf {
     let rest = dir.strip_prefix("~").ok();

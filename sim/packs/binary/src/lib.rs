@@ -46,6 +46,7 @@ mod test_program;
 #[cfg(test)]
 mod tests;
 mod transcript;
+mod unexplained;
 
 pub use error::Error;
 pub use file::SystemFile;

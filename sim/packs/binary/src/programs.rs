@@ -56,6 +56,13 @@ impl Launch {
         Launch::find(file, binary, base, file.document.protocol.is_native())
     }
 
+    /// Makes a Go test print the result of each test. A skipped one otherwise looks like a pass.
+    fn report_each_test(&mut self) {
+        if executable::is_go_test(&self.program.executable) {
+            self.program.args.push("-test.v".to_string());
+        }
+    }
+
     fn find(
         file: &SystemFile,
         binary: &Path,
@@ -275,6 +282,7 @@ pub(crate) fn client_command_program(
 ) -> Result<Launch, String> {
     let mut launch = command_program(file, program, args)?;
     launch.mount(file, mounts)?;
+    launch.report_each_test();
     if file.document.cpu_model == CpuModelName::Host {
         launch.program.cpu = CpuModel::Host;
     }
@@ -366,6 +374,9 @@ impl Replacements<'_> {
             launch.mount_system_dir();
         }
         launch.place_on(file, kind)?;
+        if file.document.test.is_some() {
+            launch.report_each_test();
+        }
         Ok(Some(launch))
     }
 }

@@ -25,6 +25,8 @@ pub(crate) struct TestCounts {
     has_run: bool,
     /// True if the current Go binary has skipped a test. Its last line is `PASS` in any case.
     is_pass_empty: bool,
+    /// True after a `PASS` from Go that may or may not stand for any tests.
+    has_passed: bool,
 }
 
 impl TestCounts {
@@ -32,14 +34,19 @@ impl TestCounts {
         if NONE_RAN.is_match(line) {
             (self.has_skipped, self.is_pass_empty) = (true, true);
         } else if line == "PASS" {
-            self.has_run |= !std::mem::take(&mut self.is_pass_empty);
+            self.has_passed |= !std::mem::take(&mut self.is_pass_empty);
         } else {
             self.has_run = self.has_run || SOME_RAN.is_match(line);
         }
     }
 
     pub(crate) fn ran_no_tests(&self) -> bool {
-        self.has_skipped && !self.has_run
+        self.has_skipped && !self.has_run && !self.has_passed
+    }
+
+    /// Returns whether the only result is the one that Go prints without `-test.v`.
+    pub(crate) fn may_hide_skips(&self) -> bool {
+        self.has_passed && !self.has_run
     }
 }
 

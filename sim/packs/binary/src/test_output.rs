@@ -12,6 +12,8 @@ static EXCEPTION: LazyLock<Regex> = LazyLock::new(|| {
 /// A message of Go's `t.Error` or `t.Log`.
 pub(crate) static GO_MESSAGE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[\w.-]+\.go:\d+: "));
 
+const GO_FAIL: &str = "--- FAIL: ";
+
 /// The first line of a Rust panic, with the name of its thread.
 static RUST_PANIC: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"thread '(.*)'(?: \(\d+\))? panicked at .*:$"));
@@ -19,22 +21,54 @@ static RUST_PANIC: LazyLock<Regex> =
 /// Returns the failure that pytest, a Go or Rust test, or an uncaught exception reports in `lines`.
 /// For any other output, returns the last line that is not blank.
 pub(crate) fn summarize(lines: &[String]) -> Option<String> {
-    let lines = Vec::from_iter(lines.iter().map(|it| it.trim()).filter(|it| !it.is_empty()));
+    let lines = trimmed(lines);
     let known = [pytest, rust, go, exception]
         .iter()
         .find_map(|find| find(&lines));
     known.as_deref().or(lines.last().copied()).map(shorten)
 }
 
+/// Returns every failure that pytest, Go or Rust reports in `lines`, with each chained exception.
+pub(crate) fn test_failures(lines: &[String]) -> Vec<String> {
+    let lines = trimmed(lines);
+    let blocks = lines.split(|it| !is_pytest_error(it));
+    let mut all = Vec::from_iter(blocks.filter_map(|it| Some(it.first()?[1..].trim().to_string())));
+    let is_go_failure = |line: &str| line.starts_with(GO_FAIL);
+    let mut start = 0;
+    for (at, line) in lines.iter().enumerate() {
+        if RUST_PANIC.is_match(line) {
+            all.extend(rust(&lines[at..]));
+        } else if is_go_failure(line) {
+            let is_subtest = at > 0 && is_go_failure(lines[at - 1]);
+            all.extend((!is_subtest).then(|| go(&lines[start..])).flatten());
+            start = at + 1;
+        }
+    }
+    all
+}
+
+/// Returns the lines that have the type and the message of an exception.
+pub(crate) fn exceptions(lines: &[String]) -> Vec<String> {
+    let all = lines.iter().filter(|it| EXCEPTION.is_match(it));
+    all.cloned().collect()
+}
+
+fn trimmed(lines: &[String]) -> Vec<&str> {
+    Vec::from_iter(lines.iter().map(|it| it.trim()).filter(|it| !it.is_empty()))
+}
+
+fn is_pytest_error(line: &&str) -> bool {
+    line.starts_with("E  ") || *line == "E"
+}
+
 /// Returns the last of the chained exceptions of the first test that failed.
 fn pytest(lines: &[&str]) -> Option<String> {
-    let is_error = |line: &&str| line.starts_with("E  ") || *line == "E";
-    let rest = &lines[lines.iter().position(is_error)?..];
+    let rest = &lines[lines.iter().position(is_pytest_error)?..];
     let test = rest
         .split(|it| it.starts_with("__") && it.ends_with("__"))
         .next()?;
     let error = test
-        .rsplit(|it| !is_error(it))
+        .rsplit(|it| !is_pytest_error(it))
         .find_map(|block| block.first())?;
     Some(error[1..].to_string())
 }
@@ -54,7 +88,6 @@ fn rust(lines: &[&str]) -> Option<String> {
 }
 
 fn go(lines: &[&str]) -> Option<String> {
-    const FAIL: &str = "--- FAIL: ";
     const ABORTS: [&str; 3] = [
         "panic: ",
         "fatal error: ",
@@ -63,16 +96,16 @@ fn go(lines: &[&str]) -> Option<String> {
     let panic = lines
         .iter()
         .find(|line| ABORTS.iter().any(|it| line.starts_with(it)));
-    let Some(first) = lines.iter().position(|it| it.starts_with(FAIL)) else {
+    let Some(first) = lines.iter().position(|it| it.starts_with(GO_FAIL)) else {
         return panic.map(|it| it.to_string());
     };
     // A subtest follows its parent.
     let end = first
         + lines[first..]
             .iter()
-            .take_while(|it| it.starts_with(FAIL))
+            .take_while(|it| it.starts_with(GO_FAIL))
             .count();
-    let test = lines[end - 1][FAIL.len()..].split(' ').next()?;
+    let test = lines[end - 1][GO_FAIL.len()..].split(' ').next()?;
     let is_own = |it: &&&str| !it.starts_with("--- ") && !it.starts_with("=== ");
     let is_message = |it: &&&str| GO_MESSAGE.is_match(it);
     let after = lines[end..]

@@ -14,7 +14,7 @@ use squall_history::{Incident, IncidentKind, stacks::DumpReason};
 use squall_machine::{Process, StackLog, Volume};
 use squall_run::{NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED};
 use squall_scenario::format_duration;
-use squall_supervisor::{CommandRunner, Exit, OutputStream, Program, RunOptions};
+use squall_supervisor::{CommandRunner, Exit, OutputStream, ProcessEvent, Program, RunOptions};
 use std::{
     collections::VecDeque,
     sync::{Arc, Mutex},
@@ -33,6 +33,9 @@ const LINE_MAX: usize = 400;
 const PYTEST_EMPTY: i32 = 5;
 /// The time after the exit within which a fault can still fire.
 const LINGER: Duration = Duration::from_millis(1);
+
+const NO_OUTPUT: &str = "the check reads $SQUALL_OUTPUT, but the program printed nothing to \
+    standard output. Print and flush a line after each commit";
 
 pub(crate) fn with_output_variable(mut check: Invocation) -> Invocation {
     check
@@ -114,10 +117,23 @@ impl TestRun<'_> {
     }
 
     pub(crate) fn check_runner(&self) -> CommandRunner {
-        let monitor = self.monitor.clone();
+        let (monitor, lifecycle) = (self.monitor.clone(), &self.node.lifecycle);
+        let is_silent = lifecycle.is_first_boot()
+            && !self.was_disturbed()
+            && lifecycle.with_test_output(|it| it.is_empty());
         CommandRunner::alone_with(move || {
+            let (monitor, mut observer) = (monitor.clone(), monitor.observer());
             let mut options = RunOptions::default();
-            options.observer = Some(monitor.observer());
+            options.observer = Some(Box::new(move |pid, event| match event {
+                ProcessEvent::Opened(path) if is_silent && path.ends_with(OUTPUT_FILE) => {
+                    monitor.record(Incident::new(
+                        IncidentKind::Unfinished,
+                        NO_OUTPUT.to_string(),
+                        vec![],
+                    ));
+                }
+                _ => observer(pid, event),
+            }));
             options
         })
     }

@@ -7,6 +7,7 @@ use crate::{
     output::shorten,
     test_counts::TestCounts,
     test_output::summarize,
+    unexplained::{Remark, Remarks, UsualOutput},
 };
 use regex_lite::Regex;
 use squall_run::CommandFailure;
@@ -27,6 +28,12 @@ const INDENT_MAX: usize = 40;
 /// `EX_TEMPFAIL`, with which a command reports an outage.
 const TEMPORARY_FAILURE: Exit = Exit::Code(75);
 
+/// The code with which `test`, `grep` and `cmp` reject a value, possibly in silence.
+const MISMATCH: Exit = Exit::Code(1);
+
+const MAY_HAVE_SKIPPED: &str = "printed `PASS` without contacting the service, as a Go test does if \
+    it skips everything. Give that test `-test.v`, or print another word";
+
 static ADDRESS: LazyLock<Regex> = LazyLock::new(|| pattern("0x[0-9a-f]{8,}"));
 
 #[derive(Default)]
@@ -34,6 +41,7 @@ struct Attempt {
     lines: VecDeque<String>,
     traffic: Traffic,
     counts: TestCounts,
+    remarks: Remarks,
     has_outage_line: bool,
     /// True if a test failed before the first sign of an outage.
     has_failed_early: bool,
@@ -87,6 +95,13 @@ impl Transcript {
             && current.traffic.last_outage().is_none()
             && reports_failed_test(line);
         current.counts.push(line);
+        if current.traffic.has_data() {
+            current.remarks.push(Remark {
+                line: shorten(line),
+                stream,
+                is_during_outage: current.has_outage_line || current.is_in_outage(),
+            });
+        }
         current.lines.extend(
             Some(shorten(line))
                 .filter(|it| !it.is_empty())
@@ -112,13 +127,29 @@ impl Transcript {
     /// Fails if a command that exited with 0 ran none of its tests.
     pub(crate) fn require_tests(&self) -> Result<(), CommandFailure> {
         let state = self.state();
-        let Some(attempt) = state.ended.as_ref().filter(|it| it.counts.ran_no_tests()) else {
+        let Some(attempt) = &state.ended else {
             return Ok(());
         };
-        let mut failure = CommandFailure::new("ran no tests");
+        let mut failure = CommandFailure::new(if attempt.counts.ran_no_tests() {
+            "ran no tests"
+        } else if attempt.counts.may_hide_skips()
+            && !attempt.traffic.has_connected()
+            && attempt.traffic.last_outage().is_none()
+        {
+            MAY_HAVE_SKIPPED
+        } else {
+            return Ok(());
+        });
         // Some tests skip themselves while the service is down, which a fault can excuse.
         failure.is_conclusive = attempt.traffic.last_outage().is_some();
         Err(failure)
+    }
+
+    /// Adds the output of an execution that has passed to `usual`.
+    pub(crate) fn add_output_to(&self, usual: &mut UsualOutput) {
+        if let Some(attempt) = &self.state().ended {
+            usual.add(&attempt.remarks);
+        }
     }
 
     /// Adds the command's own words, its output and any sign of an outage to `failure`.
@@ -135,6 +166,11 @@ impl Transcript {
         let complaint = Complaint::of(summary.as_deref().unwrap_or_default());
         failure.outage = attempt.outage(complaint);
         failure.may_be_wrong_data = attempt.may_be_wrong_data(complaint);
+        if attempt.traffic.has_data()
+            && !matches!(attempt.exit, Some(TEMPORARY_FAILURE | Exit::Code(0)))
+        {
+            failure.unexplained = attempt.remarks.unexplained(&lines, &state.outages);
+        }
         failure.reason.extend(summary.map(|it| format!(": {it}")));
         if lines.len() > LINES_SHOWN {
             lines.splice(..lines.len() - LINES_SHOWN, ["[...]".to_string()]);
@@ -145,14 +181,18 @@ impl Transcript {
 }
 
 impl Attempt {
+    fn is_in_outage(&self) -> bool {
+        matches!(self.traffic.last_outage(), Some((_, false)))
+    }
+
     fn may_be_wrong_data(&self, complaint: Complaint) -> bool {
         let is_declared = self.exit == Some(TEMPORARY_FAILURE) || self.has_outage_line;
-        let ends_with_outage = matches!(self.traffic.last_outage(), Some((_, false)));
         match complaint {
             _ if is_declared => false,
             Complaint::Outage | Complaint::Request => false,
             Complaint::Data => true,
-            Complaint::Unclear => self.exit.is_some() && !ends_with_outage,
+            Complaint::Unclear if self.exit == Some(MISMATCH) && self.traffic.has_data() => true,
+            Complaint::Unclear => self.exit.is_some() && !self.is_in_outage(),
         }
     }
 

@@ -51,6 +51,8 @@ struct Results {
     last_error: Option<String>,
     /// The number of violations, and of excused failures.
     incidents: [u32; 2],
+    /// The lines of excused failures that may report wrong data.
+    unexplained: Vec<(OpId, String)>,
 }
 
 #[derive(Default)]
@@ -270,6 +272,9 @@ impl Executor {
             unknown();
             if failure.may_be_wrong_data {
                 self.note_unfinished(command, &format!("{}{note}. {AMBIGUOUS}", failure.reason));
+            } else {
+                let lines = failure.unexplained.into_iter().map(|line| (op, line));
+                self.results(command, |it| it.unexplained.extend(lines));
             }
             self.note_failure(attempt, why, failure.output, true);
             return Ending::Excused;
@@ -324,6 +329,20 @@ impl Executor {
         {
             let reason = "never reached the service. Check that it contacts a node, not localhost";
             self.note_unfinished(command, reason);
+        }
+    }
+
+    /// Keeps the run from being valid if an excused failure of `command` may have reported wrong data.
+    pub(super) fn require_usual_output(&self, command: &CommandOp) {
+        let mut lines = self
+            .results(command, |it| std::mem::take(&mut it.unexplained))
+            .into_iter();
+        if let Some((op, line)) = lines.find(|it| !self.host.is_usual_output(&command.name, &it.1))
+        {
+            let reason = format!(
+                "failed during a fault ({op}), and printed a line that it never prints when it passes: {line}. {AMBIGUOUS}"
+            );
+            self.note_unfinished(command, &reason);
         }
     }
 

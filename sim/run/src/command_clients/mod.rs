@@ -304,5 +304,8 @@ impl CommandClients {
             }
             self.executor.require_contact(command);
         }
+        for command in &self.chosen {
+            self.executor.require_usual_output(command);
+        }
     }
 }

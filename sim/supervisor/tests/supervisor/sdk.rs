@@ -117,6 +117,15 @@ fn scripts_can_treat_the_file_like_any_other() {
 }
 
 #[test]
+fn assertions_are_recognised_in_any_file() {
+    let script =
+        r#"exec >/tmp/own; echo '{"a":1}'; printf '{ "antithesis_assert":'; echo '1}'; echo b"#;
+    assert_eq!(messages(shell(script)), [r#"{ "antithesis_assert":1}"#]);
+    let cleared = "env -i sh -c 'echo 1 >$ANTITHESIS_OUTPUT_DIR/sdk.jsonl'";
+    assert_eq!(messages(shell(cleared)), ["1"]);
+}
+
+#[test]
 fn empty_directory_removes_the_variables_except_for_an_sdk() {
     let mut program = shell("if env | grep ANTITHESIS; then exit; fi; /sdk file");
     program.env = vec![("ANTITHESIS_OUTPUT_DIR".into(), String::new())];

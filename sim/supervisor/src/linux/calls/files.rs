@@ -55,18 +55,17 @@ pub(super) fn read_data(k: &Kernel, file: &DataFile, offset: u64, len: usize) ->
     Ok(bytes)
 }
 
-/// Writes as much of `buffers` as fits on the disk, and returns the number of bytes.
-pub(super) fn write_data(
-    k: &Kernel,
-    file: &DataFile,
-    offset: u64,
-    buffers: &Buffers,
-) -> Reply<usize> {
+/// Returns the bytes of a write at `offset`.
+pub(super) fn gather_data(k: &Kernel, offset: u64, buffers: &Buffers) -> Reply<Vec<u8>> {
     if offset.saturating_add(buffers.len() as u64) > DataFile::DATA_MAX {
         return Err(unsupported("files with more than 1 GiB of data"));
     }
-    let bytes = k.memory().gather(buffers, buffers.len())?;
-    let len = file.file.write_some(offset, &bytes)?;
+    Ok(k.memory().gather(buffers, buffers.len())?)
+}
+
+/// Writes as much of `bytes` as fits on the disk, and returns the number of bytes.
+pub(super) fn write_data(k: &Kernel, file: &DataFile, offset: u64, bytes: &[u8]) -> Reply<usize> {
+    let len = file.file.write_some(offset, bytes)?;
     k.mappings()
         .after_write(file.inode, offset, &bytes[..len])
         .map_err(End::failed("write a mapped file"))?;

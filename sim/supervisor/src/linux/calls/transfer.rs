@@ -1,7 +1,7 @@
 //! Reading and writing, for every kind of descriptor.
 
 use super::{
-    files::{await_sync, read_data, start_sync, write_data},
+    files::{await_sync, gather_data, read_data, start_sync, write_data},
     notify::report_descriptor,
     paths::wait_for,
     signal_fd,
@@ -235,16 +235,19 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
         };
         request.check_alignment(k, offset)?;
         k.announce_file(FileCall::Write, &file)?;
-        let len = write_data(k, &file, offset, &request.buffers)?;
+        let (bytes, id) = (
+            gather_data(k, offset, &request.buffers)?,
+            k.file_id(request.fd)?,
+        );
+        if k.file(request.fd)?.path.as_deref() == Some(SDK_FILE) || k.is_message(id, &bytes) {
+            k.write_messages(id, &bytes);
+        }
+        let len = write_data(k, &file, offset, &bytes)?;
         k.call().written = offset..offset + len as u64;
         report_descriptor(k, request.fd, libc::IN_MODIFY);
         let open = k.file(request.fd)?;
         if request.offset.is_none() {
             open.offset = offset + len as u64;
-        }
-        if open.path.as_deref() == Some(SDK_FILE) {
-            let bytes = k.memory().gather(&request.buffers, len)?;
-            k.write_messages(k.file_id(request.fd)?, &bytes);
         }
     }
     let written = k.call().written.clone();

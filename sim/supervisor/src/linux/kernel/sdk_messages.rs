@@ -7,6 +7,9 @@ use crate::{
     program::{Exit, ProcessEvent, SDK_MESSAGE_MAX},
 };
 
+/// The keys by which a message is recognised in an ordinary file.
+const KEYS: [&[u8]; 2] = [b"\"antithesis_assert\"", b"\"antithesis_setup\""];
+
 impl Kernel {
     /// Reports a message. No system call takes effect until the faults that it triggers have fired.
     pub(crate) fn report_message(&mut self, pid: u32, event: ProcessEvent<'_>) {
@@ -23,6 +26,16 @@ impl Kernel {
             self.blame = Some(reason);
         }
         self.clock.wait_for_host();
+    }
+
+    /// Returns whether a write to the open file `id` starts or continues a message. A process can
+    /// redirect its SDK to any file without a system call.
+    pub(crate) fn is_message(&self, id: FileId, bytes: &[u8]) -> bool {
+        let fields = bytes
+            .strip_prefix(b"{")
+            .unwrap_or_default()
+            .trim_ascii_start();
+        KEYS.iter().any(|it| fields.starts_with(it)) || self.sdk_lines.contains_key(&id)
     }
 
     /// Reports the messages that a write to the open message file `id` completes.

@@ -62,7 +62,9 @@ impl Exchanges {
         }
         let missing = SERVER_ERRORS[0].len() - self.head.len();
         self.head.extend(bytes.iter().take(missing));
-        if missing > 0 && SERVER_ERRORS.contains(&&*self.head) {
+        if !SERVER_ERRORS.iter().any(|it| it.starts_with(&self.head)) {
+            traffic.note_data();
+        } else if missing > 0 && SERVER_ERRORS.contains(&&*self.head) {
             self.note(Outage::ServerError);
         }
     }
