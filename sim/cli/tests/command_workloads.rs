@@ -110,7 +110,8 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
     let pause = "faults: [{ at: 1s, pause: { target: n1, for: 1s } }]";
     let cleans_up = format!("echo AssertionError: stale; {COUNT} 2>/dev/null");
     let continues = format!("echo --- FAIL: TestA; echo a.go:1: want 2; {COUNT}");
-    let in_fault = |script: &str| format!("if [ $(date +%S) = 01 ]; then {script}; fi");
+    let in_fault =
+        |script: &str| format!("if [ $(date +%S) = 01 ]; then {script}; else {COUNT}; fi");
     let retries = format!("{COUNT} && exit; sleep 2; {COUNT}; echo AssertionError: stale; false");
     for (faults, keys, script, code, part) in [
         (KILL, "", COUNT, 0, "a refused connection"),
@@ -159,6 +160,7 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
             UNKNOWN,
             "never reached",
         ),
+        ("", "", "echo no token", UNKNOWN, "never tried to reach"),
         ("", "", "absent", UNKNOWN, "code 127"),
         (
             KILL,
@@ -233,6 +235,28 @@ fn an_outage_does_not_hide_an_earlier_complaint() {
             UNKNOWN,
             "booked twice. That may",
         ),
+        (
+            "",
+            complains,
+            "exit 75",
+            UNKNOWN,
+            "is booked twice. That may",
+        ),
+        (
+            "",
+            &complains.replace("seat", "timeout"),
+            refused,
+            UNKNOWN,
+            "is booked twice. That may",
+        ),
+        (
+            "",
+            "echo expected 0, got $((SQUALL_EXECUTION == 1))",
+            refused,
+            UNKNOWN,
+            "got 1. That may",
+        ),
+        ("", ":", "echo no luck; exit 75", 0, "accepted"),
         ("", ":", "exit 1", UNKNOWN, "may be a bug"),
         ("", "echo booked seat $n", refused, 0, "accepted"),
         ("", "echo booked seat $n", "exit 7", 0, "accepted"),
@@ -248,6 +272,15 @@ fn an_outage_does_not_hide_an_earlier_complaint() {
         project.commands(&[(keys, &script)]);
         project.expect(RUN, code, &[part]);
     }
+    // Valid runs do not outweigh an unclear one.
+    project
+        .scenario("faults: [{ between: 500ms..2900ms, kill: { target: n1, restart_after: 1s } }]");
+    project.commands(&[(
+        "",
+        &format!("n=$({COUNT}); {complains}; sleep 1; {COUNT} || exit 7"),
+    )]);
+    let report = project.expect("sweep s.yaml --count 8", UNKNOWN, &["unclear failure"]);
+    assert!(!report.contains(" 0 passed"), "{report}");
 }
 
 #[test]
@@ -267,7 +300,7 @@ fn a_go_test_that_skips_is_not_a_pass() {
             UNKNOWN,
             "`-test.v`",
         ),
-        ("./suite", 0, "VALID"),
+        ("./suite", UNKNOWN, "never tried to reach"),
     ] {
         project.system(&format!(
             "commands: {{ a: {{ phase: after, run: [{run}] }} }}"
@@ -286,7 +319,7 @@ fn commands_run_with_built_in_workloads() {
     project.system(
         "protocol: http\nhttp: { register: { read: 'GET /{key}', write: { method: PUT, \
          path: '/{key}={value}', body: '' } } }\n\
-         commands: { a: { run: [touch, done] }, b: { phase: after, run: [cat, done] } }",
+         commands: { a: { run: [bash, -c, 'echo >/dev/udp/{first.ip}/9; touch done'] }, b: { phase: after, run: [cat, done] } }",
     );
     let register = "register: { clients: 1, keys: 1, think: 200ms }";
     project.scenario(&format!(
@@ -327,13 +360,15 @@ fn a_failed_command_is_swept_replayed_and_shrunk() {
 #[ignore = "exhaustive; CI runs it"]
 fn templates_follow_their_schedules() {
     let project = Project::new("");
-    project.system("templates: v1");
+    project.system(&format!(
+        "templates: v1\ntemplate_options: {{ env: {{ COUNT: '{COUNT}' }} }}"
+    ));
     for (path, script) in [
         ("a/first_x", "mkdir first drivers"),
         ("a/first_y", "mkdir first drivers"),
         (
             "a/parallel_driver_p",
-            "mkdir drivers/$SQUALL_EXECUTION; sleep 0.3; rmdir drivers/$SQUALL_EXECUTION",
+            "$COUNT; mkdir drivers/$SQUALL_EXECUTION; sleep 0.3; rmdir drivers/$SQUALL_EXECUTION",
         ),
         (
             "a/serial_driver_s",
@@ -341,7 +376,7 @@ fn templates_follow_their_schedules() {
         ),
         (
             "a/singleton_driver_s",
-            "rmdir drivers; sleep 5; mkdir drivers once",
+            "$COUNT; rmdir drivers; sleep 5; mkdir drivers once",
         ),
         (
             "a/anytime_a",
@@ -351,7 +386,7 @@ fn templates_follow_their_schedules() {
         ("a/finally_f", "rmdir drivers"),
         (
             "b/parallel_driver_endless",
-            "test ! -e first; sleep 4; mkdir late; sleep 9999",
+            "$COUNT; test ! -e first; sleep 4; mkdir late; sleep 9999",
         ),
         ("b/eventually_e", "sleep 9; test ! -e late"),
     ] {

@@ -148,7 +148,7 @@ fn only_an_explored_command_passes() {
         ),
         ("--check=true", ": >a", 0, "$SQUALL_OUTPUT is empty"),
         (
-            "--check=! grep x $SQUALL_OUTPUT",
+            "--check=test ! -s $SQUALL_OUTPUT",
             ": >a; echo x >&2",
             4,
             "the check reads $SQUALL_OUTPUT",

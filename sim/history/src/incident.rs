@@ -43,6 +43,8 @@ pub enum IncidentKind {
     InvalidMessage,
     /// The run was aborted after an assertion had failed. This is the last entry of its history.
     Aborted,
+    /// A command failed, either because of an outage or because of wrong data. The run is then not valid.
+    UnclearFailure,
 }
 
 impl IncidentKind {
@@ -64,6 +66,7 @@ impl IncidentKind {
             IncidentKind::Assertion => ("assertion", "violated an assertion"),
             IncidentKind::InvalidMessage => ("invalid-message", "sent an invalid SDK message"),
             IncidentKind::Aborted => ("aborted", "stopped because the run was aborted"),
+            IncidentKind::UnclearFailure => ("unclear-failure", "had an unclear failure"),
             IncidentKind::DataRace => ("data-race", "has a data race"),
             IncidentKind::FailedCheck => ("failed-check", "failed a check"),
             IncidentKind::Unfinished => ("unfinished", "did not finish a command"),

@@ -34,21 +34,26 @@ pub(crate) fn is_required(view: &View<'_>) -> bool {
         !it.is_expected
             && matches!(
                 it.kind,
-                IncidentKind::Assertion | IncidentKind::InvalidMessage
+                IncidentKind::Assertion
+                    | IncidentKind::InvalidMessage
+                    | IncidentKind::UnclearFailure
             )
     })
 }
 
 /// Reports failed assertions first, because they name a bug in the service's own words.
 fn check(view: &View<'_>) -> Verdict {
-    let mut invalid_message = None;
+    let mut doubt = None;
     for (at, node, observation) in view.observations() {
         let Some(incident) = Incident::of(observation).filter(|it| !it.is_expected) else {
             continue;
         };
         let summary = format!("{} {incident}", Incident::host(node, observation));
-        if incident.kind == IncidentKind::InvalidMessage {
-            invalid_message.get_or_insert(summary);
+        if matches!(
+            incident.kind,
+            IncidentKind::InvalidMessage | IncidentKind::UnclearFailure
+        ) {
+            doubt.get_or_insert(summary);
         } else if incident.kind == IncidentKind::Assertion {
             let mut witness = Witness::new(incident.kind.name(), at, vec![], summary);
             witness.details = incident.output;
@@ -57,7 +62,7 @@ fn check(view: &View<'_>) -> Verdict {
             }
         }
     }
-    match (check_processes(view), invalid_message) {
+    match (check_processes(view), doubt) {
         (Verdict::Valid, Some(reason)) => Verdict::Unknown(reason),
         (verdict, _) => verdict,
     }
@@ -119,7 +124,7 @@ fn incident(
 ) -> Option<Witness> {
     let incident = Incident::of(observation).filter(|it| !it.is_expected)?;
     let summary = match incident.kind {
-        IncidentKind::Unfinished => return None,
+        IncidentKind::Unfinished | IncidentKind::UnclearFailure => return None,
         IncidentKind::Assertion | IncidentKind::InvalidMessage | IncidentKind::Aborted => {
             return None;
         }

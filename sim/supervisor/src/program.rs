@@ -153,8 +153,8 @@ impl fmt::Display for Exit {
 pub enum ProcessEvent<'a> {
     /// The process wrote a line to descriptor 2, even if that is redirected.
     ErrorLine(&'a str),
-    /// The process opened the file at this absolute path.
-    Opened(&'a str),
+    /// The process named this absolute path in a system call.
+    LookedUp(&'a str),
     /// The process tried to bind a TCP socket without `SO_REUSEADDR`.
     ExclusiveBind {
         /// The requested port.

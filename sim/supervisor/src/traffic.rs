@@ -25,6 +25,7 @@ pub struct Traffic {
     last: Arc<Mutex<Option<(Outage, bool)>>>,
     has_connected: Arc<AtomicBool>,
     has_data: Arc<AtomicBool>,
+    has_requests: Arc<AtomicBool>,
 }
 
 impl Traffic {
@@ -34,6 +35,24 @@ impl Traffic {
 
     pub(crate) fn note_contact(&self) {
         self.has_connected.store(true, Relaxed);
+    }
+
+    /// Returns an empty record for one execution. Only [`Traffic::has_requests`] is shared with it.
+    #[must_use]
+    pub fn for_execution(&self) -> Traffic {
+        Traffic {
+            has_requests: self.has_requests.clone(),
+            ..Traffic::default()
+        }
+    }
+
+    pub(crate) fn note_request(&self) {
+        self.has_requests.store(true, Relaxed);
+    }
+
+    /// Returns whether any execution has tried to connect or to send.
+    pub fn has_requests(&self) -> bool {
+        self.has_requests.load(Relaxed)
     }
 
     pub(crate) fn note_data(&self) {

@@ -17,7 +17,7 @@ use squall_scenario::{
     BinarySystem,
     faults::{Family, REGISTRY},
 };
-use squall_supervisor::{CommandRunner, Program, RunOptions};
+use squall_supervisor::{CommandRunner, Program, RunOptions, Traffic};
 use std::{
     collections::BTreeMap,
     sync::{Arc, Mutex},
@@ -168,6 +168,7 @@ async fn serve(
 struct Seen {
     /// Whether it has ever reached a service, if it has tried to.
     has_connected: Option<bool>,
+    traffic: Traffic,
     output: UsualOutput,
 }
 
@@ -178,6 +179,13 @@ struct Running {
     runner: CommandRunner,
     seen: Arc<Mutex<BTreeMap<String, Seen>>>,
     monitor: Arc<Monitor>,
+}
+
+impl Running {
+    fn seen<T>(&self, command: &str, read: impl FnOnce(&Seen) -> T) -> T {
+        let mut all = self.seen.lock().expect("this mutex is never poisoned");
+        read(all.entry(command.to_string()).or_default())
+    }
 }
 
 impl CommandHost for Running {
@@ -192,11 +200,13 @@ impl CommandHost for Running {
         let env = env.map(|(name, value)| (name.to_string(), value)).into();
         let (runner, monitor) = (self.runner.clone(), self.monitor.clone());
         let seen = self.seen.clone();
+        let traffic = self.seen(&execution.command, |it| it.traffic.clone());
         Box::pin(async move {
             while !monitor.ready.is_set() {
                 SimEnv::sleep(READY_POLL).await;
             }
-            let transcript = Transcript::new(command.options.outages.0, monitor.observer());
+            let transcript =
+                Transcript::new(command.options.outages.0, monitor.observer(), traffic);
             let invocation = invocation?.for_execution(execution.op, env, transcript.clone());
             let result = invocation.run(&runner).await;
             let mut all = seen.lock().expect("this mutex is never poisoned");
@@ -210,14 +220,15 @@ impl CommandHost for Running {
     }
 
     fn has_met_only_outages(&self, command: &str) -> bool {
-        let seen = self.seen.lock().expect("this mutex is never poisoned");
-        seen.get(command)
-            .is_some_and(|it| it.has_connected == Some(false))
+        self.seen(command, |it| it.has_connected == Some(false))
+    }
+
+    fn has_sent_requests(&self, command: &str) -> bool {
+        self.seen(command, |it| it.traffic.has_requests())
     }
 
     fn is_usual_output(&self, command: &str, line: &str) -> bool {
-        let seen = self.seen.lock().expect("this mutex is never poisoned");
-        seen.get(command).is_some_and(|it| it.output.contains(line))
+        self.seen(command, |it| it.output.contains(line))
     }
 
     fn is_strict(&self, command: &str) -> bool {

@@ -60,6 +60,10 @@ impl Complaint {
     }
 }
 
+pub(crate) fn is_comparison(line: &str) -> bool {
+    COMPARISON.is_match(line)
+}
+
 pub(crate) fn reports_failed_test(line: &str) -> bool {
     FAILED_TEST.is_match(line)
 }

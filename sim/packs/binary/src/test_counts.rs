@@ -7,22 +7,28 @@ use std::sync::LazyLock;
 /// The lines with which Go, Rust, pytest and unittest report that tests did not run.
 static NONE_RAN: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
-        r"^(testing: warning: no tests to run|--- SKIP: |test result: ok\. 0 passed;|Ran 0 tests in|",
+        r"^(testing: warning: no tests to run|test result: ok\. 0 passed;|Ran 0 tests in|",
         r"[= ]*(no tests ran|\d+ (skipped|deselected)(, \d+ (deselected|warnings?))*) in [\d.]+s)",
     ))
 });
 
-static SOME_RAN: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(
-        r"^(--- (PASS|FAIL): |test result: |Ran \d+ tests? in|[= ]*\d+ (passed|failed).* in [\d.]+s)",
-    )
-});
+static SOME_RAN: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"^(test result: |[= ]*\d+ (passed|failed).* in [\d.]+s)"));
+
+static GO_RESULT: LazyLock<Regex> = LazyLock::new(|| pattern(r"^( *)--- (?:PASS|FAIL|(SKIP)): "));
+
+/// The lines with unittest's total, and with the number of those that it skipped.
+static UNITTEST: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"^(?:(Ran) |OK \(skipped=)(\d{1,9})(?: tests? in|\))"));
 
 /// Tracks whether a command's output reports tests that ran or were skipped.
 #[derive(Default)]
 pub(crate) struct TestCounts {
     has_skipped: bool,
-    has_run: bool,
+    /// A lower bound of the number of tests that ran.
+    ran: u64,
+    /// The indentation of the last Go test if it ran. It does not count if subtests follow.
+    go_depth: Option<usize>,
     /// True if the current Go binary has skipped a test. Its last line is `PASS` in any case.
     is_pass_empty: bool,
     /// True after a `PASS` from Go that may or may not stand for any tests.
@@ -32,21 +38,40 @@ pub(crate) struct TestCounts {
 impl TestCounts {
     pub(crate) fn push(&mut self, line: &str) {
         if NONE_RAN.is_match(line) {
-            (self.has_skipped, self.is_pass_empty) = (true, true);
+            self.skip(0);
+        } else if let Some(result) = GO_RESULT.captures(line) {
+            let depth = result[1].len();
+            let parents = u64::from(self.go_depth.take().is_some_and(|it| it < depth));
+            match result.get(2) {
+                Some(_) => self.skip(parents),
+                None => (self.ran, self.go_depth) = (self.ran + 1 - parents, Some(depth)),
+            }
+        } else if let Some(total) = UNITTEST.captures(line) {
+            let count: u64 = total[2].parse().unwrap_or_default();
+            match total.get(1) {
+                Some(_) => self.ran += count,
+                None => self.skip(count),
+            }
         } else if line == "PASS" {
             self.has_passed |= !std::mem::take(&mut self.is_pass_empty);
         } else {
-            self.has_run = self.has_run || SOME_RAN.is_match(line);
+            self.ran += u64::from(SOME_RAN.is_match(line));
         }
     }
 
+    /// Notes skipped tests, of which `counted` have been taken for tests that ran.
+    fn skip(&mut self, counted: u64) {
+        (self.has_skipped, self.is_pass_empty) = (true, true);
+        self.ran = self.ran.saturating_sub(counted);
+    }
+
     pub(crate) fn ran_no_tests(&self) -> bool {
-        self.has_skipped && !self.has_run && !self.has_passed
+        self.has_skipped && self.ran == 0 && !self.has_passed
     }
 
     /// Returns whether the only result is the one that Go prints without `-test.v`.
     pub(crate) fn may_hide_skips(&self) -> bool {
-        self.has_passed && !self.has_run
+        self.has_passed && self.ran == 0
     }
 }
 
@@ -67,6 +92,13 @@ mod tests {
             ),
             ("=== 2 skipped, 1 warning in 0.01s ===", true),
             ("1 passed, 2 skipped in 0.01s", false),
+            ("--- PASS: A|    --- SKIP: A/a|PASS", true),
+            (
+                "--- PASS: A|    --- SKIP: A/a|    --- PASS: A/b|PASS",
+                false,
+            ),
+            ("Ran 2 tests in 0s|OK (skipped=2)", true),
+            ("Ran 2 tests in 0s|OK (skipped=1)", false),
             ("done", false),
         ] {
             let mut counts = TestCounts::default();

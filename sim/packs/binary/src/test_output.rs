@@ -12,6 +12,13 @@ static EXCEPTION: LazyLock<Regex> = LazyLock::new(|| {
 /// A message of Go's `t.Error` or `t.Log`.
 pub(crate) static GO_MESSAGE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[\w.-]+\.go:\d+: "));
 
+static TRACE: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(concat!(
+        r"^(Traceback \(|During handling of|The above exception|node:\S+:\d+$|Node\.js v\d|",
+        r"[.sEF]+$|ERROR: \w+ \(|Ran \d+ tests? in|FAILED \(errors=)| \.\.\. ERROR$",
+    ))
+});
+
 const GO_FAIL: &str = "--- FAIL: ";
 
 /// The first line of a Rust panic, with the name of its thread.
@@ -49,8 +56,20 @@ pub(crate) fn test_failures(lines: &[String]) -> Vec<String> {
 
 /// Returns the lines that have the type and the message of an exception.
 pub(crate) fn exceptions(lines: &[String]) -> Vec<String> {
-    let all = lines.iter().filter(|it| EXCEPTION.is_match(it));
+    let mut is_in_traceback = false;
+    let all = lines
+        .iter()
+        .filter(|it| !it.starts_with(' '))
+        .filter(|line| {
+            std::mem::replace(&mut is_in_traceback, line.starts_with("Traceback ("))
+                || EXCEPTION.is_match(line)
+        });
     all.cloned().collect()
+}
+
+/// Returns whether `line` is a heading in the report of an exception, or of unittest.
+pub(crate) fn is_trace_heading(line: &str) -> bool {
+    TRACE.is_match(line) || EXCEPTION.is_match(line)
 }
 
 fn trimmed(lines: &[String]) -> Vec<&str> {

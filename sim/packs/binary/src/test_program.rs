@@ -125,7 +125,7 @@ impl TestRun<'_> {
             let (monitor, mut observer) = (monitor.clone(), monitor.observer());
             let mut options = RunOptions::default();
             options.observer = Some(Box::new(move |pid, event| match event {
-                ProcessEvent::Opened(path) if is_silent && path.ends_with(OUTPUT_FILE) => {
+                ProcessEvent::LookedUp(path) if is_silent && path.ends_with(OUTPUT_FILE) => {
                     monitor.record(Incident::new(
                         IncidentKind::Unfinished,
                         NO_OUTPUT.to_string(),

@@ -7,7 +7,7 @@ use crate::{
     output::shorten,
     test_counts::TestCounts,
     test_output::summarize,
-    unexplained::{Remark, Remarks, UsualOutput},
+    unexplained::{Moment, Remark, Remarks, UsualOutput},
 };
 use regex_lite::Regex;
 use squall_run::CommandFailure;
@@ -52,6 +52,8 @@ struct State {
     outages: Vec<Pattern>,
     /// The observer that finds the reports of sanitizers, which no outage excuses.
     observer: ProcessObserver,
+    /// The traffic of all of the command's executions.
+    traffic: Traffic,
     current: Attempt,
     ended: Option<Attempt>,
 }
@@ -61,10 +63,15 @@ struct State {
 pub(crate) struct Transcript(Arc<Mutex<State>>);
 
 impl Transcript {
-    pub(crate) fn new(outages: Vec<Pattern>, observer: ProcessObserver) -> Transcript {
+    pub(crate) fn new(
+        outages: Vec<Pattern>,
+        observer: ProcessObserver,
+        traffic: Traffic,
+    ) -> Transcript {
         Transcript(Arc::new(Mutex::new(State {
             outages,
             observer,
+            traffic,
             current: Attempt::default(),
             ended: None,
         })))
@@ -76,7 +83,9 @@ impl Transcript {
 
     /// Returns the record for the traffic of the attempt that is about to start.
     pub(crate) fn begin(&self) -> Traffic {
-        self.state().current.traffic.clone()
+        let mut state = self.state();
+        state.current.traffic = state.traffic.for_execution();
+        state.current.traffic.clone()
     }
 
     pub(crate) fn push(&self, stream: OutputStream, line: &str) {
@@ -98,8 +107,13 @@ impl Transcript {
         if current.traffic.has_data() {
             current.remarks.push(Remark {
                 line: shorten(line),
-                stream,
-                is_during_outage: current.has_outage_line || current.is_in_outage(),
+                is_indented: indent > 0,
+                moment: match current.traffic.last_outage() {
+                    _ if current.has_outage_line => Moment::During,
+                    None => Moment::Before,
+                    Some((_, false)) => Moment::During,
+                    Some((_, true)) => Moment::After,
+                },
             });
         }
         current.lines.extend(
@@ -132,10 +146,7 @@ impl Transcript {
         };
         let mut failure = CommandFailure::new(if attempt.counts.ran_no_tests() {
             "ran no tests"
-        } else if attempt.counts.may_hide_skips()
-            && !attempt.traffic.has_connected()
-            && attempt.traffic.last_outage().is_none()
-        {
+        } else if attempt.counts.may_hide_skips() && !attempt.traffic.has_requests() {
             MAY_HAVE_SKIPPED
         } else {
             return Ok(());
@@ -166,10 +177,14 @@ impl Transcript {
         let complaint = Complaint::of(summary.as_deref().unwrap_or_default());
         failure.outage = attempt.outage(complaint);
         failure.may_be_wrong_data = attempt.may_be_wrong_data(complaint);
-        if attempt.traffic.has_data()
-            && !matches!(attempt.exit, Some(TEMPORARY_FAILURE | Exit::Code(0)))
-        {
-            failure.unexplained = attempt.remarks.unexplained(&lines, &state.outages);
+        let is_temporary = attempt.exit == Some(TEMPORARY_FAILURE);
+        // Without an outage in the traffic, any line may be the reason for that exit code.
+        let is_explained = is_temporary && attempt.traffic.last_outage().is_none();
+        if attempt.traffic.has_data() && !is_explained && attempt.exit != Some(Exit::Code(0)) {
+            let is_declared = is_temporary || attempt.has_outage_line;
+            failure.unexplained = attempt
+                .remarks
+                .unexplained(&lines, &state.outages, is_declared);
         }
         failure.reason.extend(summary.map(|it| format!(": {it}")));
         if lines.len() > LINES_SHOWN {

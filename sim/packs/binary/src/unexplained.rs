@@ -2,11 +2,10 @@
 //! data in any words, and then meet an outage while it continues or cleans up.
 
 use crate::{
-    complaint::Complaint,
+    complaint::{Complaint, is_comparison},
     file::Pattern,
-    test_output::{GO_MESSAGE, exceptions, test_failures},
+    test_output::{GO_MESSAGE, exceptions, is_trace_heading, test_failures},
 };
-use squall_supervisor::OutputStream;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of distinct lines that are kept of one attempt, and of a command's usual output.
@@ -16,52 +15,96 @@ const USUAL_MAX: usize = 20_000;
 /// Stands for the lines beyond [`REMARKS_MAX`].
 const OVERFLOW: &str = "[too many different lines]";
 
-/// Returns a line's words, without numbers, times and hexadecimal identifiers.
+/// Returns a line's words, without numbers, times and hexadecimal identifiers. Of a comparison, it
+/// keeps whether the last two such values are equal.
 fn wording(line: &str) -> String {
     let is_id = |it: &str| it.len() >= 4 && it.bytes().all(|b| b.is_ascii_hexdigit());
-    let is_word = |it: &&str| !it.is_empty() && !it.contains(char::is_numeric) && !is_id(it);
-    Vec::from_iter(line.split(|c: char| !c.is_alphanumeric()).filter(is_word)).join(" ")
+    let all = line
+        .split(|c: char| !c.is_alphanumeric())
+        .filter(|it| !it.is_empty());
+    let (values, mut words): (Vec<_>, Vec<_>) =
+        all.partition(|it| it.contains(char::is_numeric) || is_id(it));
+    if matches!(values[..], [.., a, b] if a == b) && is_comparison(line) {
+        words.push("=");
+    }
+    words.join(" ")
+}
+
+/// The time at which a line was printed, relative to the attempt's latest outage.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Moment {
+    Before,
+    During,
+    After,
 }
 
 /// One line of output.
 pub(crate) struct Remark {
     pub(crate) line: String,
-    pub(crate) stream: OutputStream,
-    pub(crate) is_during_outage: bool,
+    pub(crate) is_indented: bool,
+    pub(crate) moment: Moment,
 }
 
-/// The lines that an attempt has printed since it first received data, by their wording.
+impl Remark {
+    fn reports_outage(&self) -> bool {
+        match (Complaint::of(&self.line), self.moment) {
+            // The traffic does not show every outage, and shows a timeout only at the close.
+            (complaint, Moment::Before) => {
+                complaint == Complaint::Outage && !is_comparison(&self.line)
+            }
+            (complaint, _) => complaint.is_about_request(),
+        }
+    }
+}
+
+/// The lines that an attempt has printed since it first received data, except for stack traces.
 #[derive(Default)]
-pub(crate) struct Remarks(BTreeMap<String, Remark>);
+pub(crate) struct Remarks {
+    by_wording: BTreeMap<String, Remark>,
+    is_in_trace: bool,
+}
 
 impl Remarks {
     pub(crate) fn push(&mut self, remark: Remark) {
+        self.is_in_trace =
+            is_trace_heading(&remark.line) || (self.is_in_trace && remark.is_indented);
         let key = wording(&remark.line);
-        if !key.is_empty() && self.0.len() < REMARKS_MAX {
-            self.0.entry(key).or_insert(remark);
+        if !self.is_in_trace && !key.is_empty() && self.by_wording.len() < REMARKS_MAX {
+            self.by_wording.entry(key).or_insert(remark);
         }
     }
 
-    /// Returns the lines that may report wrong data. `lines` is the end of the attempt's output.
-    pub(crate) fn unexplained(&self, lines: &[String], outages: &[Pattern]) -> Vec<String> {
-        let is_declared = |line: &String| outages.iter().any(|it| it.0.is_match(line));
+    /// Returns the lines that may report wrong data. `lines` is the end of the attempt's output. If
+    /// `is_declared`, the command has reported the outage through its exit code or `outages`.
+    pub(crate) fn unexplained(
+        &self,
+        lines: &[String],
+        outages: &[Pattern],
+        is_declared: bool,
+    ) -> Vec<String> {
         let mut all = test_failures(lines);
         let has_runner = !all.is_empty();
         if !has_runner {
             all = exceptions(lines);
         }
-        let (has_trace, has_declared) = (!all.is_empty(), lines.iter().any(is_declared));
-        let counts = |remark: &&Remark| match remark.is_during_outage {
-            true if has_declared => false,
+        all.retain(|it| !Complaint::of(it).is_about_request());
+        let counts = |remark: &&Remark| match remark.moment {
+            _ if remark.reports_outage() => false,
+            Moment::During if is_declared => false,
             // Go prints the messages of `t.Error` and `t.Log` alike.
-            _ if has_runner => GO_MESSAGE.is_match(&remark.line),
-            // Standard output may have been buffered since before the outage.
-            true if has_trace => remark.stream == OutputStream::Stdout,
-            _ => true,
+            _ => !has_runner || GO_MESSAGE.is_match(&remark.line),
         };
-        all.extend(self.0.values().filter(counts).map(|it| it.line.clone()));
-        all.retain(|it| !is_declared(it) && !Complaint::of(it).is_about_request());
-        all.extend((self.0.len() == REMARKS_MAX && !has_runner).then(|| OVERFLOW.to_string()));
+        all.extend(
+            self.by_wording
+                .values()
+                .filter(counts)
+                .map(|it| it.line.clone()),
+        );
+        all.dedup();
+        all.retain(|line| !outages.iter().any(|it| it.0.is_match(line)));
+        all.extend(
+            (self.by_wording.len() == REMARKS_MAX && !has_runner).then(|| OVERFLOW.to_string()),
+        );
         all
     }
 }
@@ -73,7 +116,7 @@ pub(crate) struct UsualOutput(BTreeSet<String>);
 impl UsualOutput {
     pub(crate) fn add(&mut self, remarks: &Remarks) {
         if self.0.len() < USUAL_MAX {
-            self.0.extend(remarks.0.keys().cloned());
+            self.0.extend(remarks.by_wording.keys().cloned());
         }
     }
 
@@ -93,9 +136,17 @@ mod tests {
                 "seat 4 is taken|curl: (7) Failed to connect",
                 "seat 4 is taken",
             ),
+            (
+                "Traceback (|  a|Twice: 4|During handling of|Traceback (|  b|RemoteDisconnected",
+                "Twice: 4",
+            ),
+            (
+                "Traceback (|  a|ConnectionError|booked twice",
+                "booked twice",
+            ),
             ("17|curl: (7) Failed to connect", ""),
             (
-                "AssertionError: twice|During handling|ConnectionError: x",
+                "AssertionError: twice|During handling of|ConnectionError: x",
                 "AssertionError: twice",
             ),
             ("Traceback (|  File a.py|ConnectionRefusedError: x", ""),
@@ -124,14 +175,15 @@ mod tests {
             let lines = Vec::from_iter(output.split('|').map(String::from));
             let mut remarks = Remarks::default();
             for line in lines.clone() {
+                let is_indented = line.starts_with(' ');
                 remarks.push(Remark {
                     line,
-                    stream: OutputStream::Stderr,
-                    is_during_outage: true,
+                    is_indented,
+                    moment: Moment::After,
                 });
             }
             assert_eq!(
-                remarks.unexplained(&lines, &[]).join("|"),
+                remarks.unexplained(&lines, &[], false).join("|"),
                 expected,
                 "{output}"
             );

@@ -31,8 +31,8 @@ pub(crate) const STOP_FAULTS: Event = Event::custom(&EventKind {
 /// The number of one command's violations, and of its excused failures, that keep their output.
 const INCIDENTS_MAX: u32 = 16;
 
-const AMBIGUOUS: &str = "That may be a bug or only the outage. Add a pattern to its `outages`, or \
-    handle outages in the command and set `strict`";
+const AMBIGUOUS: &str = "That may be a bug. If it only reports the outage, add a pattern to the \
+    command's `outages`, or handle outages in the command and set `strict`";
 
 /// The result of one execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -271,7 +271,7 @@ impl Executor {
         } else {
             unknown();
             if failure.may_be_wrong_data {
-                self.note_unfinished(command, &format!("{}{note}. {AMBIGUOUS}", failure.reason));
+                self.note_unclear(&why);
             } else {
                 let lines = failure.unexplained.into_iter().map(|line| (op, line));
                 self.results(command, |it| it.unexplained.extend(lines));
@@ -339,10 +339,31 @@ impl Executor {
             .into_iter();
         if let Some((op, line)) = lines.find(|it| !self.host.is_usual_output(&command.name, &it.1))
         {
-            let reason = format!(
-                "failed during a fault ({op}), and printed a line that it never prints when it passes: {line}. {AMBIGUOUS}"
+            self.note_unclear(&format!(
+                "{} failed during a fault ({op}), with a line that it never prints when it passes: {line}", command.name
+            ));
+        }
+    }
+
+    fn note_unclear(&self, failure: &str) {
+        let message = format!("{failure}. {AMBIGUOUS}");
+        self.record(
+            self.id,
+            Incident::new(IncidentKind::UnclearFailure, message, vec![]),
+        );
+    }
+
+    /// Keeps the run from being valid if none of `commands` has even tried to reach the service.
+    pub(super) fn require_requests(&self, commands: &[&CommandOp]) {
+        if let Some(first) = commands.first()
+            && commands
+                .iter()
+                .all(|it| !self.host.has_sent_requests(&it.name))
+        {
+            self.note_unfinished(
+                first,
+                "never tried to reach the service. Check that it does not skip its tests",
             );
-            self.note_unfinished(command, &reason);
         }
     }
 

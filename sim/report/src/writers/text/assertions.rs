@@ -33,7 +33,7 @@ pub(super) fn assertion_lines(report: &RunReport, history: &[Entry]) -> String {
 
 /// Lists the failures behind the only one that the `no-panic` checker reports.
 fn other_failures(report: &RunReport, history: &[Entry]) -> String {
-    use IncidentKind::{Aborted, RestartLoop, Unfinished};
+    use IncidentKind::{Aborted, RestartLoop, UnclearFailure, Unfinished};
     let shown = sorted_violations(report);
     if shown
         .iter()
@@ -49,7 +49,8 @@ fn other_failures(report: &RunReport, history: &[Entry]) -> String {
             Observation::Panicked { message } => format!("panicked: {message}"),
             _ => Incident::of(saw)
                 .filter(|it| {
-                    !it.is_expected && !matches!(it.kind, Aborted | RestartLoop | Unfinished)
+                    !it.is_expected
+                        && !matches!(it.kind, Aborted | RestartLoop | UnclearFailure | Unfinished)
                 })?
                 .to_string(),
         };

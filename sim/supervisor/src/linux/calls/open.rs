@@ -14,7 +14,6 @@ use crate::linux::{
     kernel::{Kernel, OnSignal, Reply, Wait, unavailable},
     objects::{DataFile, Object, ReadOnlyFile, Status},
 };
-use crate::program::ProcessEvent;
 use nix::errno::Errno;
 use squall_env::{Disk, OpenMode};
 use squall_machine::Volume;
@@ -156,9 +155,6 @@ pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mod
     };
     if let Some(path) = &path {
         k.own_process().edge_names.note_open(path);
-        if let (pid, Some(observer)) = (k.pid(), &mut k.output.observer) {
-            observer(pid, ProcessEvent::Opened(path));
-        }
     }
     let fd = k.open(object, flags & !ONLY_FOR_OPENING)?;
     k.file(fd)?.path = path;

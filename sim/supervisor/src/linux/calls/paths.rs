@@ -8,6 +8,7 @@ use crate::linux::{
     kernel::{Kernel, Reply, Stop, unsupported},
     objects::{DirEntry, Directory, Object, Status, errno_of},
 };
+use crate::program::ProcessEvent;
 use nix::errno::Errno;
 use squall_machine::{SimDisk, Volume};
 use std::sync::Arc;
@@ -120,6 +121,11 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
             return require_dir(k, &location).and(Err(Errno::EISDIR));
         }
         let next = format!("{done}/{name}");
+        if names.is_empty()
+            && let (pid, Some(observer)) = (k.pid(), &mut k.output.observer)
+        {
+            observer(pid, ProcessEvent::LookedUp(&next));
+        }
         if names.is_empty() && is_sdk_file(k, path, &next, last) {
             return Ok(Location::sdk_file());
         }

@@ -34,7 +34,8 @@ impl Exchanges {
 
     /// Notes a send or an attempt to connect.
     pub(super) fn on_request(&mut self) {
-        if self.traffic.is_some() {
+        if let Some(traffic) = &self.traffic {
+            traffic.note_request();
             self.awaited = self.awaited.or_else(now);
         }
     }
