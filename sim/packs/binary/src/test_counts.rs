@@ -31,7 +31,7 @@ pub(crate) struct TestCounts {
     go_depth: Option<usize>,
     /// True if the current Go binary has skipped a test. Its last line is `PASS` in any case.
     is_pass_empty: bool,
-    /// True after a `PASS` from Go that may or may not stand for any tests.
+    /// True after a `PASS` from Go, which does not show whether any test ran.
     has_passed: bool,
 }
 

@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 const REMARKS_MAX: usize = 1000;
 const USUAL_MAX: usize = 20_000;
 
-/// Stands for the lines beyond [`REMARKS_MAX`].
+/// The placeholder for the lines beyond [`REMARKS_MAX`].
 const OVERFLOW: &str = "[too many different lines]";
 
 /// Returns a line's words, without numbers, times and hexadecimal identifiers. Of a comparison, it
