@@ -272,8 +272,8 @@ fn describe_inevitable(threshold: Threshold) -> String {
     match threshold {
         Threshold::Never => "The failure is not detected if the plan ends early.".into(),
         Threshold::Always => {
-            "The run fails even if the plan ends immediately. Such a run consists only of startup \
-             and the final reads."
+            "The run fails even if the plan ends immediately. Such a run consists only of startup, \
+             any faults at time 0 and the final reads."
                 .into()
         }
         Threshold::Between(_, to) => {
