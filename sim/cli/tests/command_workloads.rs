@@ -256,6 +256,14 @@ fn an_outage_does_not_hide_an_earlier_complaint() {
             UNKNOWN,
             "got 1. That may",
         ),
+        (
+            "",
+            "echo violations: 0; echo violations: $((2 * (SQUALL_EXECUTION == 1)))",
+            refused,
+            UNKNOWN,
+            "violations: 2. That may",
+        ),
+        ("", "echo seat $n, violations: 0", refused, 0, "accepted"),
         ("", ":", "echo no luck; exit 75", 0, "accepted"),
         ("", ":", "exit 1", UNKNOWN, "may be a bug"),
         ("", "echo booked seat $n", refused, 0, "accepted"),
@@ -272,6 +280,35 @@ fn an_outage_does_not_hide_an_earlier_complaint() {
         project.commands(&[(keys, &script)]);
         project.expect(RUN, code, &[part]);
     }
+    // The service responds again after the command has reported the outage.
+    for (keys, report, then, code, part) in [
+        ("", "connection refused", "exit 1", UNKNOWN, "may be a bug"),
+        (
+            "outages: [no luck]",
+            "no luck",
+            "exit 2",
+            UNKNOWN,
+            "may be a bug",
+        ),
+        (
+            "outages: [no luck]",
+            "no luck",
+            "echo twice; exit 75",
+            UNKNOWN,
+            "twice. That may",
+        ),
+        (
+            "",
+            "curl: \\(7\\) Failed to connect",
+            "exit 7",
+            0,
+            "accepted",
+        ),
+    ] {
+        let script = format!("n=$({COUNT}) && exit; echo {report}; sleep 2; n=$({COUNT}); {then}");
+        project.commands(&[(keys, &script)]);
+        project.expect(RUN, code, &[part]);
+    }
     // Valid runs do not outweigh an unclear one.
     project
         .scenario("faults: [{ between: 500ms..2900ms, kill: { target: n1, restart_after: 1s } }]");
@@ -285,30 +322,83 @@ fn an_outage_does_not_hide_an_earlier_complaint() {
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn a_go_test_that_skips_is_not_a_pass() {
+fn the_work_of_one_command_does_not_hide_an_idle_one() {
+    let project = Project::new("");
+    project.write("sdk.sh", include_str!("assertions/sdk.sh"), 0o644);
+    let asserts = ". {system_dir}/sdk.sh; always true a";
+    let declares = ". {system_dir}/sdk.sh; assertion always false false a";
+    let idle = "`b` never tried to reach";
+    for (first, keys, second, code, part) in [
+        (COUNT, "", "echo no token", UNKNOWN, idle),
+        (COUNT, "", "test -e token || exit 0", UNKNOWN, idle),
+        (asserts, "", "echo no token", UNKNOWN, idle),
+        (COUNT, "", declares, UNKNOWN, idle),
+        (COUNT, "", asserts, 0, "VALID"),
+        (COUNT, "phase: anytime", "echo no token", UNKNOWN, idle),
+        (COUNT, "phase: after", "test ! -e .config", UNKNOWN, idle),
+        (COUNT, "phase: after", "test ! -e errors", 0, "VALID"),
+    ] {
+        project.commands(&[("", first), (keys, second)]);
+        project.expect(RUN, code, &[part]);
+    }
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn a_go_test_passes_only_if_it_runs() {
     let project = Project::new("workloads: []");
-    let source = "package a\nimport \"testing\"\nfunc TestA(t *testing.T) { t.Skip() }\nfunc TestB(t *testing.T) {}";
-    project.write("a_test.go", source, 0o644);
+    project.write(
+        "a_test.go",
+        include_str!("command_workloads/a_test.go"),
+        0o644,
+    );
     let mut go = Command::new("go");
     go.args(["test", "-c", "-o", "suite", "a_test.go"])
         .current_dir(&project.0);
     assert!(go.status().unwrap().success());
     for (run, code, part) in [
-        ("./suite, -test.run=A", UNKNOWN, "ran no tests"),
+        ("./suite, -test.run=Count", 0, "VALID"),
         (
-            "sh, -c, '{system_dir}/suite -test.run=A'",
+            "./suite, -test.run=Count, -test.count=2",
+            INVALID,
+            "got 2, want 1",
+        ),
+        ("./suite, -test.run=Skip", UNKNOWN, "ran no tests"),
+        (
+            "sh, -c, '{system_dir}/suite -test.run=Skip'",
             UNKNOWN,
             "`-test.v`",
         ),
-        ("./suite", UNKNOWN, "never tried to reach"),
+        ("./suite, -test.run=Local", UNKNOWN, "never tried to reach"),
     ] {
         project.system(&format!(
-            "commands: {{ a: {{ phase: after, run: [{run}] }} }}"
+            "commands: {{ a: {{ phase: after, run: [{run}], env: {{ HOST: '{{first.ip}}' }} }} }}"
         ));
         project.expect(RUN, code, &[part]);
     }
-    let output = squall(project.0.path(), &["test", "--", "./suite", "-test.run=A"]);
-    assert!(expect_exit(&output, UNKNOWN).contains("ran no tests"));
+    for (command, code, part) in [
+        (&["./suite", "-test.run=Skip"][..], UNKNOWN, "ran no tests"),
+        (
+            &["sh", "-c", "./suite -test.run=Skip"],
+            UNKNOWN,
+            "`-test.v`",
+        ),
+        (
+            &["sh", "-c", "./suite -test.v -test.run=Skip >/dev/null"],
+            UNKNOWN,
+            "`-test.v`",
+        ),
+        (
+            &["sh", "-c", "./suite -test.v -test.run=Skip"],
+            UNKNOWN,
+            "ran no tests",
+        ),
+        (&["sh", "-c", "./suite -test.v -test.run=Local"], 0, "PASS"),
+    ] {
+        let args = [&["test", "--count=8", "--"], command].concat();
+        let report = expect_exit(&squall(project.0.path(), &args), code);
+        assert!(report.contains(part), "{report}");
+    }
 }
 
 #[test]

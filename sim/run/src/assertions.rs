@@ -41,10 +41,6 @@ impl Assertions {
         false
     }
 
-    pub(crate) fn has_evaluated(&self) -> bool {
-        self.summary.count(Facts::EVALUATED) > 0
-    }
-
     /// Notes that a fault waits for `message`.
     pub(crate) fn await_message(&mut self, message: &str) {
         let known = self

@@ -18,8 +18,11 @@ pub trait CommandHost: Send + Sync {
     /// Returns whether the command has tried to reach a service, and never has.
     fn has_met_only_outages(&self, command: &str) -> bool;
 
-    /// Returns whether the command has tried to connect or to send.
-    fn has_sent_requests(&self, command: &str) -> bool;
+    /// Returns whether the command has tried to connect or to send, or has evaluated an assertion.
+    fn has_tested(&self, command: &str) -> bool;
+
+    /// Returns whether the command has named a file that other commands can write.
+    fn has_used_files(&self, command: &str) -> bool;
 
     /// Returns whether an execution of the command that passed has printed a line like this one.
     fn is_usual_output(&self, command: &str, line: &str) -> bool;

@@ -5,6 +5,7 @@ use squall_machine::DiskGuarantees;
 use std::{
     collections::BTreeMap,
     fmt,
+    fs::File,
     net::IpAddr,
     path::PathBuf,
     sync::{Arc, Mutex, MutexGuard},
@@ -171,8 +172,20 @@ pub enum ProcessEvent<'a> {
     SdkMessage(&'a [u8]),
     /// The process sent a message of more than [`SDK_MESSAGE_MAX`] bytes, which was discarded.
     SdkMessageTooLong,
-    /// The next event is a message of the process, which runs the executable at this path.
-    SdkSender(&'a str),
+    /// The next event is a message of the process.
+    SdkSender {
+        /// The path at which the process sees its executable.
+        executable: &'a str,
+        /// The record of the command that the process belongs to, if that is watched.
+        traffic: Option<&'a Traffic>,
+    },
+    /// The process replaced its program.
+    Executed {
+        /// The path at which the process sees its new executable.
+        path: &'a str,
+        /// That executable.
+        file: &'a File,
+    },
 }
 
 /// The end of one process.

@@ -1,8 +1,9 @@
-//! Evidence of outages in the traffic of one command.
+//! Evidence of outages in the traffic of one command, and of the work that it has done.
 
+use crate::program::DATA_DIR;
 use std::sync::{
     Arc, Mutex, MutexGuard,
-    atomic::{AtomicBool, Ordering::Relaxed},
+    atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
 };
 
 /// A sign that a service was unavailable.
@@ -25,7 +26,16 @@ pub struct Traffic {
     last: Arc<Mutex<Option<(Outage, bool)>>>,
     has_connected: Arc<AtomicBool>,
     has_data: Arc<AtomicBool>,
-    has_requests: Arc<AtomicBool>,
+    responses: Arc<AtomicU64>,
+    work: Arc<Work>,
+}
+
+/// What any execution of a command has done.
+#[derive(Debug, Default)]
+struct Work {
+    has_requests: AtomicBool,
+    has_assertions: AtomicBool,
+    has_used_files: AtomicBool,
 }
 
 impl Traffic {
@@ -37,22 +47,62 @@ impl Traffic {
         self.has_connected.store(true, Relaxed);
     }
 
-    /// Returns an empty record for one execution. Only [`Traffic::has_requests`] is shared with it.
+    /// Returns a record for one execution. It shares only the facts about "any execution".
     #[must_use]
     pub fn for_execution(&self) -> Traffic {
         Traffic {
-            has_requests: self.has_requests.clone(),
+            work: self.work.clone(),
             ..Traffic::default()
         }
     }
 
     pub(crate) fn note_request(&self) {
-        self.has_requests.store(true, Relaxed);
+        self.work.has_requests.store(true, Relaxed);
     }
 
     /// Returns whether any execution has tried to connect or to send.
     pub fn has_requests(&self) -> bool {
-        self.has_requests.load(Relaxed)
+        self.work.has_requests.load(Relaxed)
+    }
+
+    /// Notes that the command has evaluated an assertion.
+    pub fn note_assertion(&self) {
+        self.work.has_assertions.store(true, Relaxed);
+    }
+
+    /// Returns whether any execution has evaluated an assertion.
+    pub fn has_assertions(&self) -> bool {
+        self.work.has_assertions.load(Relaxed)
+    }
+
+    /// Notes an absolute path in a system call. Hidden names do not count, because many programs
+    /// look for their settings there.
+    pub(crate) fn note_path(&self, path: &str) {
+        let name = [DATA_DIR, "/tmp", "/var/tmp"]
+            .iter()
+            .find_map(|dir| path.strip_prefix(dir)?.strip_prefix('/'));
+        if name.is_some_and(|it| !it.starts_with('.')) {
+            self.work.has_used_files.store(true, Relaxed);
+        }
+    }
+
+    /// Returns whether any execution has named a file that other commands can write.
+    pub fn has_used_files(&self) -> bool {
+        self.work.has_used_files.load(Relaxed)
+    }
+
+    /// Notes the start of a response, which ends the last outage.
+    pub(crate) fn note_response(&self) {
+        self.note_contact();
+        self.responses.fetch_add(1, Relaxed);
+        if let Some((_, is_over)) = &mut *self.state() {
+            *is_over = true;
+        }
+    }
+
+    /// Returns the number of requests that have had a response.
+    pub fn responses(&self) -> u64 {
+        self.responses.load(Relaxed)
     }
 
     pub(crate) fn note_data(&self) {

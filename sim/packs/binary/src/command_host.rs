@@ -223,8 +223,14 @@ impl CommandHost for Running {
         self.seen(command, |it| it.has_connected == Some(false))
     }
 
-    fn has_sent_requests(&self, command: &str) -> bool {
-        self.seen(command, |it| it.traffic.has_requests())
+    fn has_tested(&self, command: &str) -> bool {
+        self.seen(command, |it| {
+            it.traffic.has_requests() || it.traffic.has_assertions()
+        })
+    }
+
+    fn has_used_files(&self, command: &str) -> bool {
+        self.seen(command, |it| it.traffic.has_used_files())
     }
 
     fn is_usual_output(&self, command: &str, line: &str) -> bool {

@@ -27,8 +27,9 @@ static COMPARISON: LazyLock<Regex> =
 static PLACEHOLDER: LazyLock<Regex> = LazyLock::new(|| pattern(r#"assert (False|None|b?'')"#));
 
 /// The line with which a test runner reports a failure, before it runs the other tests.
-static FAILED_TEST: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r"^\s*--- FAIL: |^test \S+ \.\.\. FAILED$|^\S+::\S+ FAILED\b"));
+static FAILED_TEST: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(r"^\s*(--- FAIL: |not ok \d+ )|^test \S+ \.\.\. FAILED$|^\S+::\S+ FAILED\b")
+});
 
 /// The subject of a failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -1,9 +1,12 @@
 //! Finds and checks the executables that a system file names.
 
+use memchr::memmem;
 use squall_supervisor::host;
 use std::{
     ffi::OsStr,
+    fs::File,
     io::Read,
+    os::unix::fs::FileExt,
     path::{Path, PathBuf},
 };
 
@@ -53,17 +56,17 @@ pub(crate) fn find(name: &Path, dir: &Path, search_path: &OsStr) -> Result<Execu
     Err(format!("`{}` is not in PATH{hint}", name.display()))
 }
 
-/// Returns whether `go test` has built the executable at `path`.
-pub(crate) fn is_go_test(path: &Path) -> bool {
-    const BUILD_NOTE: &str = "\x04\0\0\0Go\0\0";
-    const MAIN_FUNCTION: &str = "\0testing.(*M).Run\0";
-    let has = |text: &str, limit: u64| {
-        let mut bytes = Vec::new();
-        let read = host::open(path).and_then(|it| it.take(limit).read_to_end(&mut bytes));
-        read.is_ok() && String::from_utf8_lossy(&bytes).contains(text)
+/// Returns whether `go test` has built the executable `file`, which is at `path`.
+pub(crate) fn is_go_test(path: &Path, file: &File) -> bool {
+    const BUILD_NOTE: &[u8] = b"\x04\0\0\0Go\0\0";
+    const MAIN_FUNCTION: &[u8] = b"\0testing.(*M).Run\0";
+    let len = file.metadata().map_or(0, |it| it.len());
+    let has = |text: &[u8], limit: u64| {
+        let mut bytes = vec![0; len.min(limit) as usize];
+        file.read_exact_at(&mut bytes, 0).is_ok() && memmem::find(&bytes, text).is_some()
     };
     let may_be_go = path.extension().is_some_and(|it| it == "test") || has(BUILD_NOTE, 4096);
-    may_be_go && has(MAIN_FUNCTION, u64::MAX)
+    may_be_go && has(MAIN_FUNCTION, len)
 }
 
 /// Replaces a leading `~`, as shells do in `PATH`.

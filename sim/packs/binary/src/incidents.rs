@@ -146,10 +146,18 @@ impl Monitor {
     pub(crate) fn observer(self: &Arc<Self>) -> ProcessObserver {
         let monitor = self.clone();
         let mut processes: BTreeMap<u32, (ErrorLog, Reports)> = BTreeMap::new();
-        let mut sender = String::new();
+        let (mut sender, mut command) = (String::new(), None);
         Box::new(move |pid, event| match event {
-            ProcessEvent::SdkSender(program) => program.clone_into(&mut sender),
-            ProcessEvent::SdkMessage(line) => monitor.sender(&sender).on_message(line),
+            ProcessEvent::SdkSender {
+                executable,
+                traffic,
+            } => {
+                executable.clone_into(&mut sender);
+                command = traffic.cloned();
+            }
+            ProcessEvent::SdkMessage(line) => {
+                monitor.sender(&sender).on_message(line, command.as_ref())
+            }
             ProcessEvent::SdkMessageTooLong => monitor.sender(&sender).on_oversized_message(),
             ProcessEvent::ErrorLine(line) => {
                 let (log, reports) = processes.entry(pid).or_default();
@@ -186,7 +194,7 @@ impl Monitor {
         use ProcessEvent::{SdkMessage, SdkMessageTooLong, SdkSender};
         let mut observer = self.observer();
         Box::new(move |pid, event| {
-            if matches!(event, SdkSender(_) | SdkMessage(_) | SdkMessageTooLong) {
+            if matches!(event, SdkSender { .. } | SdkMessage(_) | SdkMessageTooLong) {
                 observer(pid, event);
             }
         })

@@ -27,6 +27,7 @@ mod exit;
 mod file;
 mod incidents;
 mod interpreter;
+mod line_shape;
 mod needs;
 mod node;
 mod nodes;

@@ -58,7 +58,8 @@ impl Launch {
 
     /// Makes a Go test print the result of each test. A skipped one otherwise looks like a pass.
     fn report_each_test(&mut self) {
-        if executable::is_go_test(&self.program.executable) {
+        let path = &self.program.executable;
+        if host::open(path).is_ok_and(|file| executable::is_go_test(path, &file)) {
             self.program.args.push("-test.v".to_string());
         }
     }

@@ -10,7 +10,7 @@ use squall_history::{
     assertions::{Facts, Property, SdkReport, quote},
 };
 use squall_machine::Process;
-use squall_supervisor::SDK_MESSAGE_MAX;
+use squall_supervisor::{SDK_MESSAGE_MAX, Traffic};
 use std::sync::Arc;
 use tokio::sync::Notify;
 
@@ -27,10 +27,17 @@ pub(crate) struct Sender<'a> {
 }
 
 impl Sender<'_> {
-    pub(crate) fn on_message(&self, line: &[u8]) {
+    /// `command` is the record of the client's command that the process belongs to.
+    pub(crate) fn on_message(&self, line: &[u8], command: Option<&Traffic>) {
         for message in message::parse(line) {
             match message {
-                Ok(Message::Assertion(assertion)) => self.on_assertion(&assertion),
+                Ok(Message::Assertion(assertion)) => {
+                    if let Some(command) = command.filter(|_| assertion.facts.has(Facts::EVALUATED))
+                    {
+                        command.note_assertion();
+                    }
+                    self.on_assertion(&assertion);
+                }
                 Ok(Message::Event(name)) => {
                     self.host.report_sdk_message(SdkReport::Named(
                         &name,

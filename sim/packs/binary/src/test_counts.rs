@@ -4,16 +4,21 @@ use crate::crash::pattern;
 use regex_lite::Regex;
 use std::sync::LazyLock;
 
-/// The lines with which Go, Rust, pytest and unittest report that tests did not run.
+/// The lines with which Go, Rust, pytest, unittest, Node, Mocha and Jest report that tests did not run.
 static NONE_RAN: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
         r"^(testing: warning: no tests to run|test result: ok\. 0 passed;|Ran 0 tests in|",
+        r"[#ℹ] pass 0$| +0 passing|Tests: +(\d+ (skipped|todo), )+\d+ total|",
         r"[= ]*(no tests ran|\d+ (skipped|deselected)(, \d+ (deselected|warnings?))*) in [\d.]+s)",
     ))
 });
 
-static SOME_RAN: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r"^(test result: |[= ]*\d+ (passed|failed).* in [\d.]+s)"));
+static SOME_RAN: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(concat!(
+        r"^(test result: |[= ]*\d+ (passed|failed).* in [\d.]+s|",
+        r"[#ℹ] pass \d+$| +\d+ passing|Tests: .*\d+ passed)",
+    ))
+});
 
 static GO_RESULT: LazyLock<Regex> = LazyLock::new(|| pattern(r"^( *)--- (?:PASS|FAIL|(SKIP)): "));
 
@@ -69,6 +74,11 @@ impl TestCounts {
         self.has_skipped && self.ran == 0 && !self.has_passed
     }
 
+    /// Returns whether the output shows a test that ran.
+    pub(crate) fn ran_some_test(&self) -> bool {
+        self.ran > 0
+    }
+
     /// Returns whether the only result is the one that Go prints without `-test.v`.
     pub(crate) fn may_hide_skips(&self) -> bool {
         self.has_passed && self.ran == 0
@@ -99,6 +109,11 @@ mod tests {
             ),
             ("Ran 2 tests in 0s|OK (skipped=2)", true),
             ("Ran 2 tests in 0s|OK (skipped=1)", false),
+            ("# tests 1|# pass 0|# skipped 1", true),
+            ("ℹ pass 0|ℹ pass 10", false),
+            ("  0 passing (1ms)|  2 pending", true),
+            ("Tests:       2 skipped, 2 total", true),
+            ("Tests:       1 skipped, 1 passed, 2 total", false),
             ("done", false),
         ] {
             let mut counts = TestCounts::default();

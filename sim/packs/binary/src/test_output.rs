@@ -1,8 +1,10 @@
 //! Finds the line in a failed test's output that states the failure.
 
-use crate::{crash::pattern, output::shorten};
+mod go;
+
+use crate::{complaint::Complaint, crash::pattern, output::shorten};
 use regex_lite::Regex;
-use std::sync::LazyLock;
+use std::{fmt, sync::LazyLock};
 
 /// The line of a Python, Java or Node exception that has its type and its message.
 static EXCEPTION: LazyLock<Regex> = LazyLock::new(|| {
@@ -19,43 +21,75 @@ static TRACE: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 
-const GO_FAIL: &str = "--- FAIL: ";
-
 /// The first line of a Rust panic, with the name of its thread.
 static RUST_PANIC: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"thread '(.*)'(?: \(\d+\))? panicked at .*:$"));
 
-/// Returns the failure that pytest, a Go or Rust test, or an uncaught exception reports in `lines`.
-/// For any other output, returns the last line that is not blank.
-pub(crate) fn summarize(lines: &[String]) -> Option<String> {
-    let lines = trimmed(lines);
-    let known = [pytest, rust, go, exception]
-        .iter()
-        .find_map(|find| find(&lines));
-    known.as_deref().or(lines.last().copied()).map(shorten)
+/// The first line of a failed test in the TAP output of Node's test runner, with the test's name.
+static TAP_FAILURE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^not ok \d+ - (.*)"));
+
+/// The number of lines that are kept of a message.
+const MESSAGE_LINES_MAX: usize = 4;
+
+/// One failure in a test's output.
+pub(crate) struct Failure {
+    test: Option<String>,
+    /// Empty if the test failed without a message.
+    message: String,
 }
 
-/// Returns every failure that pytest, Go or Rust reports in `lines`, with each chained exception.
-pub(crate) fn test_failures(lines: &[String]) -> Vec<String> {
-    let lines = trimmed(lines);
-    let blocks = lines.split(|it| !is_pytest_error(it));
-    let mut all = Vec::from_iter(blocks.filter_map(|it| Some(it.first()?[1..].trim().to_string())));
-    let is_go_failure = |line: &str| line.starts_with(GO_FAIL);
-    let mut start = 0;
-    for (at, line) in lines.iter().enumerate() {
-        if RUST_PANIC.is_match(line) {
-            all.extend(rust(&lines[at..]));
-        } else if is_go_failure(line) {
-            let is_subtest = at > 0 && is_go_failure(lines[at - 1]);
-            all.extend((!is_subtest).then(|| go(&lines[start..])).flatten());
-            start = at + 1;
+impl Failure {
+    fn new(test: Option<&str>, message: &str) -> Failure {
+        Failure {
+            test: test.map(shorten),
+            message: shorten(message),
         }
     }
-    all
+
+    /// Classifies only the message, because a test's name may mention timeouts or connections.
+    pub(crate) fn complaint(&self) -> Complaint {
+        Complaint::of(&self.message)
+    }
+}
+
+impl fmt::Display for Failure {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (&self.test, self.message.as_str()) {
+            (None, message) => f.write_str(message),
+            (Some(test), "") => write!(f, "{test} failed"),
+            (Some(test), message) => write!(f, "{test}: {message}"),
+        }
+    }
+}
+
+/// Returns the first failure that a test runner or an uncaught exception reports in `lines`. For
+/// any other output, returns the last line that is not blank.
+pub(crate) fn summarize(lines: &[String]) -> Option<Failure> {
+    let lines = trimmed(lines);
+    pytest(&lines)
+        .or_else(|| rust(&lines))
+        .or_else(|| go::first_failure(&lines))
+        .or_else(|| node(&lines).next())
+        .or_else(|| exception(&lines))
+        .or_else(|| Some(Failure::new(None, lines.last()?)))
+}
+
+/// Returns every failure that pytest, Rust, Go or Node reports in `lines`, with each chained
+/// exception.
+pub(crate) fn test_failures(lines: &[String]) -> Vec<Failure> {
+    let lines = trimmed(lines);
+    let errors = lines.split(|it| !is_pytest_error(it));
+    let panics = (0..lines.len()).filter(|at| RUST_PANIC.is_match(lines[*at]));
+    errors
+        .filter_map(|it| Some(Failure::new(None, &it.first()?[1..])))
+        .chain(panics.filter_map(|at| rust(&lines[at..])))
+        .chain(go::failures(&lines))
+        .chain(node(&lines))
+        .collect()
 }
 
 /// Returns the lines that have the type and the message of an exception.
-pub(crate) fn exceptions(lines: &[String]) -> Vec<String> {
+pub(crate) fn exceptions(lines: &[String]) -> Vec<Failure> {
     let mut is_in_traceback = false;
     let all = lines
         .iter()
@@ -64,7 +98,7 @@ pub(crate) fn exceptions(lines: &[String]) -> Vec<String> {
             std::mem::replace(&mut is_in_traceback, line.starts_with("Traceback ("))
                 || EXCEPTION.is_match(line)
         });
-    all.cloned().collect()
+    all.map(|it| Failure::new(None, it)).collect()
 }
 
 /// Returns whether `line` is a heading in the report of an exception, or of unittest.
@@ -81,7 +115,7 @@ fn is_pytest_error(line: &&str) -> bool {
 }
 
 /// Returns the last of the chained exceptions of the first test that failed.
-fn pytest(lines: &[&str]) -> Option<String> {
+fn pytest(lines: &[&str]) -> Option<Failure> {
     let rest = &lines[lines.iter().position(is_pytest_error)?..];
     let test = rest
         .split(|it| it.starts_with("__") && it.ends_with("__"))
@@ -89,10 +123,10 @@ fn pytest(lines: &[&str]) -> Option<String> {
     let error = test
         .rsplit(|it| !is_pytest_error(it))
         .find_map(|block| block.first())?;
-    Some(error[1..].to_string())
+    Some(Failure::new(None, &error[1..]))
 }
 
-fn rust(lines: &[&str]) -> Option<String> {
+fn rust(lines: &[&str]) -> Option<Failure> {
     let at = lines.iter().position(|it| RUST_PANIC.is_match(it))?;
     let mut message = lines.get(at + 1)?.to_string();
     if let [left, right, ..] = lines[at + 2..]
@@ -100,56 +134,38 @@ fn rust(lines: &[&str]) -> Option<String> {
     {
         message = format!("{message} ({left}, {right})");
     }
-    Some(match &RUST_PANIC.captures(lines[at])?[1] {
-        "main" | "<unnamed>" => message,
-        test => format!("{test}: {message}"),
+    let thread = RUST_PANIC.captures(lines[at])?.get(1)?.as_str();
+    let test = Some(thread).filter(|it| !matches!(*it, "main" | "<unnamed>"));
+    Some(Failure::new(test, &message))
+}
+
+/// Returns the failures in the TAP output of Node's test runner, which has a YAML block for each.
+fn node(lines: &[&str]) -> impl Iterator<Item = Failure> {
+    (0..lines.len()).filter_map(|at| {
+        let test = TAP_FAILURE.captures(lines[at])?.get(1)?.as_str();
+        let block = lines[at + 1..].strip_prefix(&["---"])?;
+        let block = block.split(|it| *it == "...").next()?;
+        if test.contains(" # TODO") || block.contains(&"failureType: 'subtestsFailed'") {
+            return None;
+        }
+        let mut rest = block.iter().skip_while(|it| !it.starts_with("error: "));
+        let message = match rest.next().map_or("", |it| &it["error: ".len()..]) {
+            "|-" => {
+                let text = rest.take_while(|it| !it.starts_with("code: "));
+                Vec::from_iter(text.take(MESSAGE_LINES_MAX).copied()).join(" ")
+            }
+            text => text.to_string(),
+        };
+        Some(Failure::new(Some(test), &message))
     })
 }
 
-fn go(lines: &[&str]) -> Option<String> {
-    const ABORTS: [&str; 3] = [
-        "panic: ",
-        "fatal error: ",
-        "flag provided but not defined: ",
-    ];
-    let panic = lines
-        .iter()
-        .find(|line| ABORTS.iter().any(|it| line.starts_with(it)));
-    let Some(first) = lines.iter().position(|it| it.starts_with(GO_FAIL)) else {
-        return panic.map(|it| it.to_string());
-    };
-    // A subtest follows its parent.
-    let end = first
-        + lines[first..]
-            .iter()
-            .take_while(|it| it.starts_with(GO_FAIL))
-            .count();
-    let test = lines[end - 1][GO_FAIL.len()..].split(' ').next()?;
-    let is_own = |it: &&&str| !it.starts_with("--- ") && !it.starts_with("=== ");
-    let is_message = |it: &&&str| GO_MESSAGE.is_match(it);
-    let after = lines[end..]
-        .iter()
-        .take_while(is_own)
-        .filter(is_message)
-        .last();
-    // With `-test.v`, the messages precede the result.
-    let before = lines[..first]
-        .iter()
-        .rev()
-        .take_while(is_own)
-        .find(is_message);
-    Some(match panic.or(after).or(before) {
-        Some(message) => format!("{test}: {message}"),
-        None => format!("{test} failed"),
-    })
-}
-
-fn exception(lines: &[&str]) -> Option<String> {
+fn exception(lines: &[&str]) -> Option<Failure> {
     let has_trace = lines
         .iter()
         .any(|it| it.starts_with("Traceback (") || it.starts_with("at "));
     let last = lines.iter().rfind(|it| has_trace && EXCEPTION.is_match(it));
-    last.map(|it| it.to_string())
+    last.map(|it| Failure::new(None, it))
 }
 
 #[cfg(test)]
@@ -179,11 +195,32 @@ mod tests {
                 "Traceback (most recent call last):|AssertionError: 2|FAILED",
                 "AssertionError: 2",
             ),
+            (
+                "=== RUN TestA|a.go:1: log|=== RUN TestA/a|a.go:7: EOF|=== RUN TestA/b|a.go:8: fine|--- FAIL: TestA (0s)|--- FAIL: TestA/a (0s)|--- PASS: TestA/b (0s)",
+                "TestA/a: a.go:7: EOF",
+            ),
+            (
+                "=== RUN A|=== PAUSE A|=== RUN B|=== CONT A|a.go:1: lost|=== NAME B|a.go:2: fine|--- PASS: B (0s)|--- FAIL: A (0s)",
+                "A: a.go:1: lost",
+            ),
+            (
+                "=== RUN A|a.go:9:|Error Trace: /a.go:9|Error: Not equal:|expected: 1|actual  : 2|Test: A|--- FAIL: A (0s)",
+                "A: a.go:9: Not equal: expected: 1 actual  : 2",
+            ),
+            (
+                "--- FAIL: A (0s)|panic: nil map|a.go:1: log",
+                "A: panic: nil map",
+            ),
+            ("--- FAIL: A (0s)|FAIL", "A failed"),
+            (
+                "not ok 1 - a # TODO|---|error: 'x'|...|not ok 2 - b|---|error: 'fetch failed'|...|# duration_ms 3",
+                "b: 'fetch failed'",
+            ),
             ("first|last| ", "last"),
         ] {
             let lines = Vec::from_iter(output.split('|').map(String::from));
-            assert_eq!(summarize(&lines).as_deref(), Some(expected));
+            assert_eq!(summarize(&lines).unwrap().to_string(), expected);
         }
-        assert_eq!(summarize(&[]), None);
+        assert!(summarize(&[]).is_none());
     }
 }

@@ -3,6 +3,7 @@
 use crate::{
     command::Invocation,
     events,
+    executable::is_go_test,
     file::NodeKind,
     incidents::Monitor,
     output::{generalize, observations},
@@ -17,6 +18,7 @@ use squall_scenario::format_duration;
 use squall_supervisor::{CommandRunner, Exit, OutputStream, ProcessEvent, Program, RunOptions};
 use std::{
     collections::VecDeque,
+    fs::File,
     sync::{Arc, Mutex},
     time::Duration,
 };
@@ -50,6 +52,8 @@ pub(crate) fn with_output_variable(mut check: Invocation) -> Invocation {
 struct Transcript {
     lines: VecDeque<String>,
     counts: TestCounts,
+    /// The path of the first Go test binary that the program has started.
+    go_test: Option<String>,
 }
 
 impl Transcript {
@@ -62,6 +66,23 @@ impl Transcript {
         if self.lines.len() > LINES_KEPT {
             self.lines.pop_front();
         }
+    }
+
+    fn note_start(&mut self, path: &str, executable: &File) {
+        if self.go_test.is_none() && is_go_test(path.as_ref(), executable) {
+            self.go_test = Some(path.to_string());
+        }
+    }
+
+    /// Returns an incident if the program's exit code may stem from a Go test that skipped everything.
+    fn hidden_skips(&self) -> Option<Incident> {
+        let is_visible = self.counts.ran_some_test() || self.counts.ran_no_tests();
+        let path = self.go_test.as_ref().filter(|_| !is_visible)?;
+        let message = format!(
+            "the program starts the Go test {path}, which may have skipped everything. Give that \
+             test `-test.v`, and do not discard its output"
+        );
+        Some(Incident::new(IncidentKind::Unfinished, message, vec![]))
     }
 
     /// Returns the lines from the first sign of a failure, and the last ones.
@@ -181,6 +202,16 @@ impl TestRun<'_> {
             Arc::<Mutex<Transcript>>::default(),
             options.unavailable.clone(),
         );
+        let (shared, mut observer) = (transcript.clone(), options.observer.take());
+        options.observer = Some(Box::new(move |pid, event| {
+            if let ProcessEvent::Executed { path, file } = event {
+                shared
+                    .lock()
+                    .expect("this mutex is never poisoned")
+                    .note_start(path, file);
+            }
+            observer.iter_mut().for_each(|it| it(pid, event));
+        }));
         let mut running = Box::pin(squall_supervisor::run_with(
             program,
             options,
@@ -197,6 +228,9 @@ impl TestRun<'_> {
         let is_empty = transcript.counts.ran_no_tests();
         let mut incident = match exit {
             Some(Exit::Code(code)) if code == 0 || (code == PYTEST_EMPTY && is_empty) => {
+                if let Some(incident) = transcript.hidden_skips() {
+                    self.monitor.record(incident);
+                }
                 let event = if is_empty { TEST_EMPTY } else { TEST_PASSED };
                 self.node.reporter.report(events::observation(event.name()));
                 return true;
@@ -231,7 +265,8 @@ impl TestRun<'_> {
     }
 
     fn failure(&self, exit: Exit, transcript: &mut Transcript) -> Incident {
-        let mut message = match (summarize(transcript.lines.make_contiguous()), exit) {
+        let summary = summarize(transcript.lines.make_contiguous()).map(|it| it.to_string());
+        let mut message = match (summary, exit) {
             (Some(line), Exit::Code(_)) => generalize(&line),
             (Some(line), Exit::Signal(_)) => {
                 format!("it {exit} after printing: {}", generalize(&line))

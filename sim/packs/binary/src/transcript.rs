@@ -6,7 +6,7 @@ use crate::{
     file::Pattern,
     output::shorten,
     test_counts::TestCounts,
-    test_output::summarize,
+    test_output::{Failure, summarize, test_failures},
     unexplained::{Moment, Remark, Remarks, UsualOutput},
 };
 use regex_lite::Regex;
@@ -42,7 +42,10 @@ struct Attempt {
     traffic: Traffic,
     counts: TestCounts,
     remarks: Remarks,
-    has_outage_line: bool,
+    /// The number of responses that preceded the last line that matches `outages`.
+    outage_line: Option<u64>,
+    /// Likewise for the last line that reports an outage in any way.
+    outage_report: Option<u64>,
     /// True if a test failed before the first sign of an outage.
     has_failed_early: bool,
     exit: Option<Exit>,
@@ -99,17 +102,23 @@ impl Transcript {
             observer(0, ProcessEvent::ErrorLine(line));
         }
         let indent = (line.len() - line.trim_start().len()).min(INDENT_MAX);
-        current.has_outage_line |= outages.iter().any(|it| it.0.is_match(line));
-        current.has_failed_early |= !current.has_outage_line
-            && current.traffic.last_outage().is_none()
-            && reports_failed_test(line);
+        let responses = Some(current.traffic.responses());
+        let has_met_outage = current.traffic.last_outage().is_some();
+        if outages.iter().any(|it| it.0.is_match(line)) {
+            (current.outage_line, current.outage_report) = (responses, responses);
+        } else if has_met_outage && Complaint::of(line).is_about_request() {
+            current.outage_report = responses;
+        }
+        current.has_failed_early |=
+            !current.has_outage_line() && !has_met_outage && reports_failed_test(line);
         current.counts.push(line);
         if current.traffic.has_data() {
             current.remarks.push(Remark {
                 line: shorten(line),
                 is_indented: indent > 0,
                 moment: match current.traffic.last_outage() {
-                    _ if current.has_outage_line => Moment::During,
+                    _ if current.outage_line == responses => Moment::During,
+                    None if current.has_outage_line() => Moment::After,
                     None => Moment::Before,
                     Some((_, false)) => Moment::During,
                     Some((_, true)) => Moment::After,
@@ -174,14 +183,17 @@ impl Transcript {
                 .map(|it| ADDRESS.replace_all(it, "_").into_owned()),
         );
         let summary = summarize(&lines);
-        let complaint = Complaint::of(summary.as_deref().unwrap_or_default());
+        let complaint = summary
+            .as_ref()
+            .map_or(Complaint::Unclear, Failure::complaint);
         failure.outage = attempt.outage(complaint);
-        failure.may_be_wrong_data = attempt.may_be_wrong_data(complaint);
+        failure.may_be_wrong_data =
+            attempt.may_be_wrong_data(complaint) || attempt.has_outlived_its_report(&lines);
         let is_temporary = attempt.exit == Some(TEMPORARY_FAILURE);
         // Without an outage in the traffic, any line may be the reason for that exit code.
         let is_explained = is_temporary && attempt.traffic.last_outage().is_none();
         if attempt.traffic.has_data() && !is_explained && attempt.exit != Some(Exit::Code(0)) {
-            let is_declared = is_temporary || attempt.has_outage_line;
+            let is_declared = is_temporary || attempt.has_outage_line();
             failure.unexplained = attempt
                 .remarks
                 .unexplained(&lines, &state.outages, is_declared);
@@ -200,8 +212,28 @@ impl Attempt {
         matches!(self.traffic.last_outage(), Some((_, false)))
     }
 
+    fn has_outage_line(&self) -> bool {
+        self.outage_line.is_some()
+    }
+
+    /// Returns whether the service responded after the attempt last reported an outage, so that the
+    /// exit may have another cause. A test runner reports each cause, and curl names its exit code.
+    fn has_outlived_its_report(&self, lines: &[String]) -> bool {
+        let Some(exit @ Exit::Code(code @ 1..)) = self.exit else {
+            return false;
+        };
+        self.outage_report
+            .is_some_and(|it| it < self.traffic.responses())
+            && !self.is_in_outage()
+            && exit != TEMPORARY_FAILURE
+            && !lines
+                .last()
+                .is_some_and(|it| it.contains(&format!("({code})")))
+            && test_failures(lines).is_empty()
+    }
+
     fn may_be_wrong_data(&self, complaint: Complaint) -> bool {
-        let is_declared = self.exit == Some(TEMPORARY_FAILURE) || self.has_outage_line;
+        let is_declared = self.exit == Some(TEMPORARY_FAILURE) || self.has_outage_line();
         match complaint {
             _ if is_declared => false,
             Complaint::Outage | Complaint::Request => false,
@@ -214,10 +246,10 @@ impl Attempt {
     fn outage(&self, complaint: Complaint) -> Option<&'static str> {
         let is_about_data = complaint == Complaint::Data;
         Some(match self.traffic.last_outage() {
-            _ if self.has_failed_early && is_about_data && !self.has_outage_line => return None,
+            _ if self.has_failed_early && is_about_data && !self.has_outage_line() => return None,
             _ if self.exit.is_none() => "waiting during a fault",
             _ if self.exit == Some(TEMPORARY_FAILURE) => "a temporary failure",
-            _ if self.has_outage_line => "output that matches `outages`",
+            _ if self.has_outage_line() => "output that matches `outages`",
             // Many libraries return this as an ordinary response, which a test may ignore.
             Some((Outage::ServerError, _)) => "an HTTP 5xx response",
             // The command handled the error, reached the service, and rejected its response.

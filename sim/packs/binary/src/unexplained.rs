@@ -4,9 +4,10 @@
 use crate::{
     complaint::{Complaint, is_comparison},
     file::Pattern,
+    line_shape::{Constants, Shape},
     test_output::{GO_MESSAGE, exceptions, is_trace_heading, test_failures},
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The number of distinct lines that are kept of one attempt, and of a command's usual output.
 const REMARKS_MAX: usize = 1000;
@@ -14,21 +15,6 @@ const USUAL_MAX: usize = 20_000;
 
 /// The placeholder for the lines beyond [`REMARKS_MAX`].
 const OVERFLOW: &str = "[too many different lines]";
-
-/// Returns a line's words, without numbers, times and hexadecimal identifiers. Of a comparison, it
-/// keeps whether the last two such values are equal.
-fn wording(line: &str) -> String {
-    let is_id = |it: &str| it.len() >= 4 && it.bytes().all(|b| b.is_ascii_hexdigit());
-    let all = line
-        .split(|c: char| !c.is_alphanumeric())
-        .filter(|it| !it.is_empty());
-    let (values, mut words): (Vec<_>, Vec<_>) =
-        all.partition(|it| it.contains(char::is_numeric) || is_id(it));
-    if matches!(values[..], [.., a, b] if a == b) && is_comparison(line) {
-        words.push("=");
-    }
-    words.join(" ")
-}
 
 /// The time at which a line was printed, relative to the attempt's latest outage.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -57,10 +43,28 @@ impl Remark {
     }
 }
 
+/// The numbers that have never varied in the lines with each wording, and how often it was added.
+#[derive(Default)]
+struct Shapes(BTreeMap<String, (Constants, usize)>);
+
+impl Shapes {
+    /// Returns whether the words are new, or a number has varied for the first time.
+    fn add(&mut self, words: String, constants: &Constants) -> bool {
+        let (known, count) = self
+            .0
+            .entry(words)
+            .or_insert_with(|| (constants.clone(), 0));
+        *count += 1;
+        known.merge(constants) || *count == 1
+    }
+}
+
 /// The lines that an attempt has printed since it first received data, except for stack traces.
 #[derive(Default)]
 pub(crate) struct Remarks {
-    by_wording: BTreeMap<String, Remark>,
+    /// The first line with each wording, and each later one that changes a number for the first time.
+    distinct: Vec<Remark>,
+    shapes: Shapes,
     is_in_trace: bool,
 }
 
@@ -68,9 +72,12 @@ impl Remarks {
     pub(crate) fn push(&mut self, remark: Remark) {
         self.is_in_trace =
             is_trace_heading(&remark.line) || (self.is_in_trace && remark.is_indented);
-        let key = wording(&remark.line);
-        if !self.is_in_trace && !key.is_empty() && self.by_wording.len() < REMARKS_MAX {
-            self.by_wording.entry(key).or_insert(remark);
+        if !self.is_in_trace
+            && self.distinct.len() < REMARKS_MAX
+            && let Some(shape) = Shape::of(&remark.line)
+            && self.shapes.add(shape.words, &shape.constants)
+        {
+            self.distinct.push(remark);
         }
     }
 
@@ -82,28 +89,31 @@ impl Remarks {
         outages: &[Pattern],
         is_declared: bool,
     ) -> Vec<String> {
-        let mut all = test_failures(lines);
-        let has_runner = !all.is_empty();
+        let mut failures = test_failures(lines);
+        let has_runner = !failures.is_empty();
         if !has_runner {
-            all = exceptions(lines);
+            failures = exceptions(lines);
         }
-        all.retain(|it| !Complaint::of(it).is_about_request());
+        failures.retain(|it| !it.complaint().is_about_request());
+        let mut all = Vec::from_iter(failures.iter().map(ToString::to_string));
         let counts = |remark: &&Remark| match remark.moment {
             _ if remark.reports_outage() => false,
-            Moment::During if is_declared => false,
+            Moment::During if is_declared && Complaint::of(&remark.line) != Complaint::Data => {
+                false
+            }
             // Go prints the messages of `t.Error` and `t.Log` alike.
             _ => !has_runner || GO_MESSAGE.is_match(&remark.line),
         };
         all.extend(
-            self.by_wording
-                .values()
+            self.distinct
+                .iter()
                 .filter(counts)
                 .map(|it| it.line.clone()),
         );
         all.dedup();
         all.retain(|line| !outages.iter().any(|it| it.0.is_match(line)));
         all.extend(
-            (self.by_wording.len() == REMARKS_MAX && !has_runner).then(|| OVERFLOW.to_string()),
+            (self.distinct.len() == REMARKS_MAX && !has_runner).then(|| OVERFLOW.to_string()),
         );
         all
     }
@@ -111,17 +121,22 @@ impl Remarks {
 
 /// The lines that a command prints when it passes.
 #[derive(Default)]
-pub(crate) struct UsualOutput(BTreeSet<String>);
+pub(crate) struct UsualOutput(Shapes);
 
 impl UsualOutput {
     pub(crate) fn add(&mut self, remarks: &Remarks) {
-        if self.0.len() < USUAL_MAX {
-            self.0.extend(remarks.by_wording.keys().cloned());
+        for (words, (constants, _)) in &remarks.shapes.0 {
+            if self.0.0.len() < USUAL_MAX || self.0.0.contains_key(words) {
+                self.0.add(words.clone(), constants);
+            }
         }
     }
 
     pub(crate) fn contains(&self, line: &str) -> bool {
-        self.0.contains(&wording(line))
+        Shape::of(line).is_some_and(|line| {
+            let usual = self.0.0.get(&line.words);
+            usual.is_some_and(|(it, executions)| it.hold_in(&line.constants, *executions))
+        })
     }
 }
 
@@ -144,7 +159,21 @@ mod tests {
                 "Traceback (|  a|ConnectionError|booked twice",
                 "booked twice",
             ),
-            ("17|curl: (7) Failed to connect", ""),
+            ("17|curl: (7) Failed to connect", "17"),
+            (
+                "thread 'connect_twice' panicked at a.rs:1:2:|twice",
+                "connect_twice: twice",
+            ),
+            (
+                "not ok 1 - a|---|error: 'fetch failed'|...|not ok 2 - b|---|error: 'twice'|...|not ok 1 - all|---|failureType: 'subtestsFailed'|...|# fail 2",
+                "b: 'twice'",
+            ),
+            (
+                "=== RUN A|=== RUN A/a|a.go:1: EOF|=== RUN A/b|--- FAIL: A (0s)|--- FAIL: A/a (0s)|--- PASS: A/b (0s)",
+                "",
+            ),
+            ("000|curl: (7) Failed to connect", ""),
+            ("lost: 0|lost: 0|lost: 2|EOF", "lost: 0|lost: 2"),
             (
                 "AssertionError: twice|During handling of|ConnectionError: x",
                 "AssertionError: twice",
@@ -164,7 +193,7 @@ mod tests {
                 "a.go:1: twice",
             ),
             (
-                "a.go:2: EOF|--- FAIL: TestA (0s)|--- FAIL: TestA/b (0s)",
+                "--- FAIL: TestA (0s)|--- FAIL: TestA/b (0s)|a.go:2: EOF",
                 "",
             ),
             (

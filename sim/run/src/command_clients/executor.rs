@@ -10,7 +10,7 @@ use crate::{
 };
 use squall_history::{
     ClientId, CommandExit, CommandOp, EntryKind, Event, EventKind, Incident, IncidentKind, NodeId,
-    Op, OpId, Output, Party, SimTime,
+    Op, OpId, Output, Party, Schedule, SimTime,
 };
 use squall_machine::{AbortKind, Process, SimEnv};
 use std::{
@@ -33,6 +33,9 @@ const INCIDENTS_MAX: u32 = 16;
 
 const AMBIGUOUS: &str = "That may be a bug. If it only reports the outage, add a pattern to the \
     command's `outages`, or handle outages in the command and set `strict`";
+
+const NO_REQUESTS: &str = "never tried to reach the service";
+const MAY_SKIP: &str = "Check that it does not skip its tests";
 
 /// The result of one execution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -327,7 +330,7 @@ impl Executor {
         if self.results(command, |it| it.passed.is_some())
             && self.host.has_met_only_outages(&command.name)
         {
-            let reason = "never reached the service. Check that it contacts a node, not localhost";
+            let reason = "never reached the service. Check that it uses a node's address and port";
             self.note_unfinished(command, reason);
         }
     }
@@ -356,14 +359,26 @@ impl Executor {
     /// Keeps the run from being valid if none of `commands` has even tried to reach the service.
     pub(super) fn require_requests(&self, commands: &[&CommandOp]) {
         if let Some(first) = commands.first()
-            && commands
-                .iter()
-                .all(|it| !self.host.has_sent_requests(&it.name))
+            && !commands.iter().any(|it| self.host.has_tested(&it.name))
         {
-            self.note_unfinished(
-                first,
-                "never tried to reach the service. Check that it does not skip its tests",
+            self.note_unfinished(first, &format!("{NO_REQUESTS}. {MAY_SKIP}"));
+        }
+    }
+
+    /// Keeps the run from being valid if `command` has passed without a sign of any work.
+    pub(super) fn require_work(&self, command: &CommandOp) {
+        let name = &command.name;
+        if self.results(command, |it| it.passed.is_none()) || self.host.has_tested(name) {
+            return;
+        }
+        if matches!(command.phase, Schedule::During | Schedule::Singleton) {
+            let reason = format!(
+                "{NO_REQUESTS}. {MAY_SKIP}. If it only checks files, make it an `anytime` command"
             );
+            self.note_unfinished(command, &reason);
+        } else if !self.host.has_used_files(name) {
+            let reason = format!("{NO_REQUESTS}, and named no file in /data or /tmp. {MAY_SKIP}");
+            self.note_unfinished(command, &reason);
         }
     }
 
@@ -395,7 +410,7 @@ fn hint(failure: &CommandFailure, is_disturbed: bool, is_strict: bool) -> Option
             "The command also met an outage, but its exit counts because it is `strict`."
         }
         (true, false, false) => {
-            "No fault explains this outage. Check that the command contacts a node, not localhost."
+            "No fault explains this outage. Check that the command uses a node's address and port, not localhost."
         }
         (false, true, false) => {
             "If this output only reports an outage, add a pattern to the command's `outages`, or exit with 75."

@@ -304,16 +304,13 @@ impl CommandClients {
             }
             self.executor.require_contact(command);
         }
-        if !self
-            .context
-            .recorder
-            .with_assertions(|it| it.has_evaluated())
-        {
-            let load = self.commands(Schedule::is_load);
-            self.executor.require_requests(&match load.is_empty() {
-                true => self.commands(Schedule::is_final),
-                false => load,
-            });
+        let load = self.commands(Schedule::is_load);
+        self.executor.require_requests(&match load.is_empty() {
+            true => self.commands(Schedule::is_final),
+            false => load,
+        });
+        for command in self.commands(|it| !it.is_initial()) {
+            self.executor.require_work(command);
         }
         for command in &self.chosen {
             self.executor.require_usual_output(command);

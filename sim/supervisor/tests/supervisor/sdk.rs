@@ -121,6 +121,14 @@ fn assertions_are_recognised_in_any_file() {
     let script =
         r#"exec >/tmp/own; echo '{"a":1}'; printf '{ "antithesis_assert":'; echo '1}'; echo b"#;
     assert_eq!(messages(shell(script)), [r#"{ "antithesis_assert":1}"#]);
+    for target in ["/tmp/own", "/dev/stdout"] {
+        let script = format!(
+            r#"exec >{target}; printf 'a\n{{"antithesis_assert":1}}\nb {{"antithesis_assert":2}}\n{{"anti'
+            printf 'thesis_assert":3}}\n{{"anti'; echo 'dote":4}}'"#
+        );
+        let expected = [1, 3].map(|it| format!(r#"{{"antithesis_assert":{it}}}"#));
+        assert_eq!(messages(shell(&script)), expected, "{target}");
+    }
     let cleared = "env -i sh -c 'echo 1 >$ANTITHESIS_OUTPUT_DIR/sdk.jsonl'";
     assert_eq!(messages(shell(cleared)), ["1"]);
 }

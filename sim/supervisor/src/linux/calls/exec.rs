@@ -20,6 +20,7 @@ use crate::{
         objects::{DataFile, Object, Status},
         tracee::{Launch, is_native_executable},
     },
+    program::ProcessEvent,
     script::{HEADER_LEN, SCRIPTS_MAX, Shebang},
 };
 use nix::{
@@ -189,6 +190,10 @@ fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CS
         will_run: true,
     };
     let (tracee, mut traced) = launch.try_start()??;
+    if let (pid, Some(observer)) = (k.pid(), &mut k.output.observer) {
+        let (path, file) = (&*image.path, &image.file);
+        observer(pid, ProcessEvent::Executed { path, file });
+    }
     traced.set_signal_mask(k.thread().traced.signal_mask()?)?;
     let mut main = Thread::new(k.pid(), k.pid(), traced, k.thread().settings);
     for index in 0..k.threads.len() {

@@ -121,10 +121,8 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
             return require_dir(k, &location).and(Err(Errno::EISDIR));
         }
         let next = format!("{done}/{name}");
-        if names.is_empty()
-            && let (pid, Some(observer)) = (k.pid(), &mut k.output.observer)
-        {
-            observer(pid, ProcessEvent::LookedUp(&next));
+        if names.is_empty() {
+            report_lookup(k, &next);
         }
         if names.is_empty() && is_sdk_file(k, path, &next, last) {
             return Ok(Location::sdk_file());
@@ -148,6 +146,15 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
         return Err(Errno::ENOTDIR);
     }
     Ok(location)
+}
+
+fn report_lookup(k: &mut Kernel, path: &str) {
+    if let (pid, Some(observer)) = (k.pid(), &mut k.output.observer) {
+        observer(pid, ProcessEvent::LookedUp(path));
+    }
+    if let Some(traffic) = k.commands.traffic() {
+        traffic.note_path(path);
+    }
 }
 
 /// Returns whether a path leads to the SDKs' message file. A directory there stays usable.

@@ -239,8 +239,9 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
             gather_data(k, offset, &request.buffers)?,
             k.file_id(request.fd)?,
         );
-        if k.file(request.fd)?.path.as_deref() == Some(SDK_FILE) || k.is_message(id, &bytes) {
-            k.write_messages(id, &bytes);
+        match k.file(request.fd)?.path.as_deref() {
+            Some(SDK_FILE) => k.write_messages(id, &bytes),
+            _ => k.find_messages(id, &bytes),
         }
         let len = write_data(k, &file, offset, &bytes)?;
         k.call().written = offset..offset + len as u64;
@@ -338,7 +339,8 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
         sender: k.pid(),
         has_more: request.has_flag(libc::MSG_MORE),
     };
-    let sent = match &mut k.files.get(k.file_id(request.fd)?).object {
+    let id = k.file_id(request.fd)?;
+    let sent = match &mut k.files.get(id).object {
         Object::Socket(socket) if !socket.is_stream() => {
             return Ok(socket.transport.send(message)?);
         }
@@ -346,6 +348,7 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
         Object::Pipe(pipe) => pipe.write(bytes),
         Object::Output(stream) => {
             k.output.write(*stream, bytes);
+            k.find_messages(id, bytes);
             Ok(bytes.len())
         }
         _ => Err(Errno::EINVAL),

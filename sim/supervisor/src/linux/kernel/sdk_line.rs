@@ -1,5 +1,31 @@
 //! The part of an SDK's message that has been written so far.
 
+/// The keys by which a message is recognised among other text.
+const KEYS: [&[u8]; 2] = [b"\"antithesis_assert\"", b"\"antithesis_setup\""];
+
+/// The most bytes that may precede the end of such a key, if a write ends before it.
+const PREFIX_MAX: usize = 64;
+
+/// The kind of line with which some text starts.
+pub(super) enum LineStart {
+    Message,
+    /// The text ends before the first key does.
+    Undecided,
+    Other,
+}
+
+impl LineStart {
+    pub(super) fn of(text: &[u8]) -> LineStart {
+        match text.strip_prefix(b"{").map(<[u8]>::trim_ascii_start) {
+            Some(rest) if KEYS.iter().any(|it| rest.starts_with(it)) => LineStart::Message,
+            Some(rest) if text.len() < PREFIX_MAX && KEYS.iter().any(|it| it.starts_with(rest)) => {
+                LineStart::Undecided
+            }
+            _ => LineStart::Other,
+        }
+    }
+}
+
 /// Tracks the braces of JSON text, without validating it.
 #[derive(Default)]
 pub(crate) struct Nesting {

@@ -1,24 +1,29 @@
 //! Finds the bounds of the messages of the Antithesis SDKs' protocol, and passes them to the observer.
 
-use super::state::Kernel;
+use super::{sdk_line::LineStart, state::Kernel};
 use crate::{
     blame::take_blame,
     linux::objects::FileId,
     program::{Exit, ProcessEvent, SDK_MESSAGE_MAX},
 };
 
-/// The keys by which a message is recognised in an ordinary file.
-const KEYS: [&[u8]; 2] = [b"\"antithesis_assert\"", b"\"antithesis_setup\""];
-
 impl Kernel {
     /// Reports a message. No system call takes effect until the faults that it triggers have fired.
     pub(crate) fn report_message(&mut self, pid: u32, event: ProcessEvent<'_>) {
+        let traffic = self.commands.traffic().filter(|_| pid == self.pid);
         if let Some(observer) = &mut self.commands.program_output(&mut self.output).observer {
-            let sender = self
+            let executable = self
                 .processes
                 .get(&pid)
                 .map_or("an exited process", |it| &it.executable);
-            observer(pid, ProcessEvent::SdkSender(sender));
+            let traffic = traffic.as_ref();
+            observer(
+                pid,
+                ProcessEvent::SdkSender {
+                    executable,
+                    traffic,
+                },
+            );
             observer(pid, event);
         }
         if let Some(reason) = take_blame().filter(|_| pid == self.pid) {
@@ -28,14 +33,24 @@ impl Kernel {
         self.clock.wait_for_host();
     }
 
-    /// Returns whether a write to the open file `id` starts or continues a message. A process can
-    /// redirect its SDK to any file without a system call.
-    pub(crate) fn is_message(&self, id: FileId, bytes: &[u8]) -> bool {
-        let fields = bytes
-            .strip_prefix(b"{")
-            .unwrap_or_default()
-            .trim_ascii_start();
-        KEYS.iter().any(|it| fields.starts_with(it)) || self.sdk_lines.contains_key(&id)
+    /// Reports the messages among the other lines that are written to the open file `id`. A process
+    /// can redirect its SDK to any file without a system call.
+    pub(crate) fn find_messages(&mut self, id: FileId, bytes: &[u8]) {
+        let joined = self
+            .sdk_prefixes
+            .remove(&id)
+            .map(|it| [&it, bytes].concat());
+        let mut rest = joined.as_deref().unwrap_or(bytes);
+        while !rest.is_empty() {
+            let len = memchr::memchr(b'\n', rest).map_or(rest.len(), |at| at + 1);
+            match LineStart::of(rest) {
+                _ if self.sdk_lines.contains_key(&id) => self.write_messages(id, &rest[..len]),
+                LineStart::Message => self.write_messages(id, &rest[..len]),
+                LineStart::Undecided => return drop(self.sdk_prefixes.insert(id, rest.to_vec())),
+                LineStart::Other => {}
+            }
+            rest = &rest[len..];
+        }
     }
 
     /// Reports the messages that a write to the open message file `id` completes.
@@ -64,6 +79,7 @@ impl Kernel {
 
     /// Reports the unfinished line of the open file `id`, unless it is blank.
     pub(crate) fn finish_message(&mut self, id: FileId) {
+        self.sdk_prefixes.remove(&id);
         if let Some(line) = self.sdk_lines.remove(&id)
             && !line.bytes.trim_ascii().is_empty()
         {

@@ -168,6 +168,7 @@ impl Kernel {
             output: Output::new(process.clone(), on_line, input.is_some()),
             input,
             sdk_lines: BTreeMap::new(),
+            sdk_prefixes: BTreeMap::new(),
             blame: None,
             commands: Commands::default(),
             wakeups,

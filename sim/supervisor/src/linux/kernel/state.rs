@@ -76,6 +76,8 @@ pub(crate) struct Kernel {
     pub(crate) input: Option<Input>,
     pub(crate) output: Output,
     pub(super) sdk_lines: BTreeMap<FileId, SdkLine>,
+    /// The unfinished lines of other open files that may become messages.
+    pub(super) sdk_prefixes: BTreeMap<FileId, Vec<u8>>,
     /// The failure that the current system call has reported, until a debugger has observed it.
     pub(crate) blame: Option<String>,
     pub(crate) commands: Commands,

@@ -54,12 +54,8 @@ impl Exchanges {
             if bytes.is_empty() {
                 return self.note(Outage::Broken);
             }
-            traffic.note_contact();
+            traffic.note_response();
             self.head.clear();
-            traffic
-                .state()
-                .iter_mut()
-                .for_each(|(_, is_over)| *is_over = true);
         }
         let missing = SERVER_ERRORS[0].len() - self.head.len();
         self.head.extend(bytes.iter().take(missing));
