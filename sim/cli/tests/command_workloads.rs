@@ -110,6 +110,11 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
     let pause = "faults: [{ at: 1s, pause: { target: n1, for: 1s } }]";
     let cleans_up = format!("echo AssertionError: stale; {COUNT} 2>/dev/null");
     let continues = format!("echo --- FAIL: TestA; echo a.go:1: want 2; {COUNT}");
+    let subtests = format!(
+        "echo === RUN A/a; echo a.go:1: want 2; echo === RUN A/b; {COUNT} || echo a.go:2: EOF; \
+         echo --- FAIL: A/a; echo --- FAIL: A/b; false"
+    );
+    let swallows = format!("{COUNT} || (echo --- FAIL: A; echo a.go:1: EOF)");
     let in_fault =
         |script: &str| format!("if [ $(date +%S) = 01 ]; then {script}; else {COUNT}; fi");
     let retries = format!("{COUNT} && exit; sleep 2; {COUNT}; echo AssertionError: stale; false");
@@ -143,6 +148,22 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
         ),
         (KILL, "", &in_fault(&cleans_up), UNKNOWN, "may be a bug"),
         (KILL, "", &in_fault(&continues), INVALID, "want 2"),
+        (
+            KILL,
+            "",
+            &in_fault(&subtests),
+            INVALID,
+            "A/a: a.go:1: want 2",
+        ),
+        (
+            "",
+            "",
+            &format!("{COUNT}; echo 1 failed in 1s"),
+            INVALID,
+            "but reported a failed test",
+        ),
+        (KILL, "", &swallows, 0, "accepted"),
+        (KILL, "strict: true", &swallows, 0, "VALID"),
         (KILL, "", &retries, INVALID, "AssertionError: stale"),
         (
             KILL,
@@ -394,6 +415,11 @@ fn a_go_test_passes_only_if_it_runs() {
             "ran no tests",
         ),
         (&["sh", "-c", "./suite -test.v -test.run=Local"], 0, "PASS"),
+        (
+            &["sh", "-c", "./suite -test.v -test.run=Count | cat"],
+            INVALID,
+            "but reported a failed test",
+        ),
     ] {
         let args = [&["test", "--count=8", "--"], command].concat();
         let report = expect_exit(&squall(project.0.path(), &args), code);

@@ -30,7 +30,7 @@ pub struct Traffic {
     work: Arc<Work>,
 }
 
-/// What any execution of a command has done.
+/// The work of all executions of a command.
 #[derive(Debug, Default)]
 struct Work {
     has_requests: AtomicBool,

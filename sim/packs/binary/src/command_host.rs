@@ -213,7 +213,7 @@ impl CommandHost for Running {
             let seen = all.entry(execution.command).or_default();
             seen.has_connected = seen.has_connected.max(transcript.has_connected());
             result
-                .and_then(|()| transcript.require_tests())
+                .and_then(|()| transcript.require_tests(command.strict))
                 .map(|()| transcript.add_output_to(&mut seen.output))
                 .map_err(|failure| transcript.explain(failure))
         })

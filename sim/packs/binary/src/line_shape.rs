@@ -2,7 +2,7 @@
 
 use crate::{complaint::is_comparison, crash::pattern};
 use regex_lite::Regex;
-use std::sync::LazyLock;
+use std::{collections::BTreeSet, sync::LazyLock};
 
 /// Dates, times, durations and IP addresses, which an outage changes.
 static CIRCUMSTANCE: LazyLock<Regex> = LazyLock::new(|| {
@@ -41,7 +41,7 @@ impl Fact {
 }
 
 /// The facts about numbers that hold in a set of lines with the same words: the count of the values,
-/// whether the last two are equal, and each value. `None` stands for a fact that varies.
+/// whether the last two are equal, and each value. A fact that varies is `None`.
 #[derive(Clone)]
 pub(crate) struct Constants(Vec<Option<Fact>>);
 
@@ -72,7 +72,17 @@ impl Constants {
     }
 }
 
-/// A line's words, and its numbers and hexadecimal identifiers.
+/// Returns the symbols that may mark a line as a success or a failure, such as `✓` or `[-]`.
+fn marks(line: &str) -> String {
+    let start = line.chars().take_while(|it| !it.is_alphanumeric());
+    let symbols = line
+        .chars()
+        .filter(|it| !it.is_ascii() && !it.is_alphanumeric());
+    let all = start.chain(symbols).filter(|it| !it.is_whitespace());
+    String::from_iter(BTreeSet::from_iter(all))
+}
+
+/// A line's marks and words, and its numbers and hexadecimal identifiers.
 pub(crate) struct Shape {
     pub(crate) words: String,
     pub(crate) constants: Constants,
@@ -87,7 +97,9 @@ impl Shape {
             .split(|c: char| !c.is_alphanumeric())
             .filter(|it| !it.is_empty())
             .partition(|it| it.contains(char::is_numeric) || is_id(it));
-        if words.is_empty() && (text != line || values.iter().all(|it| is_outage_status(it))) {
+        let marks = marks(&text);
+        let is_wordless = words.is_empty() && marks.is_ascii();
+        if is_wordless && (text != line || values.iter().all(|it| is_outage_status(it))) {
             return None;
         }
         let is_telling = is_comparison(line);
@@ -103,7 +115,7 @@ impl Shape {
             .map(|it| it.chars().all(char::is_numeric).then(|| Fact::number(it)));
         let facts = [Some(Fact::number(&values.len().to_string())), equality].into_iter();
         Some(Shape {
-            words: words.join(" "),
+            words: marks + &words.join(" "),
             constants: Constants(facts.chain(numbers).collect()),
         })
     }
@@ -167,6 +179,19 @@ mod tests {
         ] {
             let [usual, found] = [passing, line].map(|it| Shape::of(it).unwrap().constants);
             assert_eq!(usual.hold_in(&found, 1), is_usual, "{line}");
+        }
+    }
+
+    #[test]
+    fn marks_distinguish_lines() {
+        for pair in [
+            ["✓ item 1", "✗ item 1"],
+            ["a: ✅", "a: ❌"],
+            ["[+] a", "[-] a"],
+            ["✓", "✗"],
+        ] {
+            let [passed, failed] = pair.map(|it| Shape::of(it).unwrap().words);
+            assert_ne!(passed, failed);
         }
     }
 

@@ -1,4 +1,4 @@
-//! Detects a test runner that succeeded only because it selected no test, or skipped them all.
+//! Detects an exit code of 0 that hides failed tests, or that results from selecting or running none.
 
 use crate::crash::pattern;
 use regex_lite::Regex;
@@ -20,6 +20,14 @@ static SOME_RAN: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 
+/// The totals of the same runners after a failure.
+static SOME_FAILED: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(concat!(
+        r"^(--- FAIL: |test result: FAILED|[= ]*[1-9]\d* failed.* in [\d.]+s|FAILED \((failures|errors)=|",
+        r"[#ℹ] fail [1-9]| +\d+ failing$|Tests: +\d+ failed)",
+    ))
+});
+
 static GO_RESULT: LazyLock<Regex> = LazyLock::new(|| pattern(r"^( *)--- (?:PASS|FAIL|(SKIP)): "));
 
 /// The lines with unittest's total, and with the number of those that it skipped.
@@ -29,6 +37,7 @@ static UNITTEST: LazyLock<Regex> =
 /// Tracks whether a command's output reports tests that ran or were skipped.
 #[derive(Default)]
 pub(crate) struct TestCounts {
+    pub(crate) has_failed: bool,
     has_skipped: bool,
     /// A lower bound of the number of tests that ran.
     ran: u64,
@@ -42,6 +51,7 @@ pub(crate) struct TestCounts {
 
 impl TestCounts {
     pub(crate) fn push(&mut self, line: &str) {
+        self.has_failed |= SOME_FAILED.is_match(line);
         if NONE_RAN.is_match(line) {
             self.skip(0);
         } else if let Some(result) = GO_RESULT.captures(line) {
@@ -119,6 +129,26 @@ mod tests {
             let mut counts = TestCounts::default();
             output.split('|').for_each(|line| counts.push(line));
             assert_eq!(counts.ran_no_tests(), is_empty, "{output}");
+        }
+    }
+
+    #[test]
+    fn notices_the_total_of_a_failed_run() {
+        for (line, has_failed) in [
+            ("--- FAIL: TestA (0s)", true),
+            ("        --- FAIL: TestOfALoggedChild (0s)", false),
+            ("test result: FAILED. 1 passed; 1 failed", true),
+            ("test result: ok. 1 passed; 0 failed", false),
+            ("== 1 failed, 2 passed in 0.1s ==", true),
+            ("1 passed, 1 xfailed in 0.1s", false),
+            ("0 failed in 0.1s", false),
+            ("FAILED (errors=1)", true),
+            ("# fail 2", true),
+            ("# fail 0", false),
+        ] {
+            let mut counts = TestCounts::default();
+            counts.push(line);
+            assert_eq!(counts.has_failed, has_failed, "{line}");
         }
     }
 }

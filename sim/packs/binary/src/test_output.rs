@@ -2,6 +2,8 @@
 
 mod go;
 
+pub(crate) use go::starts_message as starts_go_message;
+
 use crate::{complaint::Complaint, crash::pattern, output::shorten};
 use regex_lite::Regex;
 use std::{fmt, sync::LazyLock};
@@ -17,7 +19,7 @@ pub(crate) static GO_MESSAGE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[\w.
 static TRACE: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
         r"^(Traceback \(|During handling of|The above exception|node:\S+:\d+$|Node\.js v\d|",
-        r"[.sEF]+$|ERROR: \w+ \(|Ran \d+ tests? in|FAILED \(errors=)| \.\.\. ERROR$",
+        r"[.sE]+$|ERROR: \w+ \(|Ran \d+ tests? in|FAILED \(errors=)| \.\.\. ERROR$",
     ))
 });
 
@@ -44,6 +46,10 @@ impl Failure {
             test: test.map(shorten),
             message: shorten(message),
         }
+    }
+
+    pub(crate) fn message(&self) -> &str {
+        &self.message
     }
 
     /// Classifies only the message, because a test's name may mention timeouts or connections.

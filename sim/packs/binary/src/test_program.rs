@@ -80,7 +80,7 @@ impl Transcript {
         let path = self.go_test.as_ref().filter(|_| !is_visible)?;
         let message = format!(
             "the program starts the Go test {path}, which may have skipped everything. Give that \
-             test `-test.v`, and do not discard its output"
+             test `-test.v`, and pass on its output unchanged"
         );
         Some(Incident::new(IncidentKind::Unfinished, message, vec![]))
     }
@@ -227,7 +227,10 @@ impl TestRun<'_> {
         let mut transcript = transcript.lock().expect("this mutex is never poisoned");
         let is_empty = transcript.counts.ran_no_tests();
         let mut incident = match exit {
-            Some(Exit::Code(code)) if code == 0 || (code == PYTEST_EMPTY && is_empty) => {
+            Some(Exit::Code(code))
+                if !transcript.counts.has_failed
+                    && (code == 0 || (code == PYTEST_EMPTY && is_empty)) =>
+            {
                 if let Some(incident) = transcript.hidden_skips() {
                     self.monitor.record(incident);
                 }
@@ -278,7 +281,10 @@ impl TestRun<'_> {
             message.extend([Incident::FUNCTION, &function]);
         }
         let mut output = transcript.excerpt();
-        output.push(format!("[{exit}]"));
+        output.push(match exit {
+            Exit::Code(0) => format!("[{exit}, but reported a failed test]"),
+            _ => format!("[{exit}]"),
+        });
         Incident::new(IncidentKind::FailedTest, message, output)
     }
 }

@@ -6,7 +6,7 @@ use crate::{
     file::Pattern,
     output::shorten,
     test_counts::TestCounts,
-    test_output::{Failure, summarize, test_failures},
+    test_output::{Failure, starts_go_message, summarize, test_failures},
     unexplained::{Moment, Remark, Remarks, UsualOutput},
 };
 use regex_lite::Regex;
@@ -48,6 +48,8 @@ struct Attempt {
     outage_report: Option<u64>,
     /// True if a test failed before the first sign of an outage.
     has_failed_early: bool,
+    /// The last messages of Go tests before that sign. They precede the tests' results.
+    early_messages: VecDeque<String>,
     exit: Option<Exit>,
 }
 
@@ -109,8 +111,9 @@ impl Transcript {
         } else if has_met_outage && Complaint::of(line).is_about_request() {
             current.outage_report = responses;
         }
-        current.has_failed_early |=
-            !current.has_outage_line() && !has_met_outage && reports_failed_test(line);
+        if !current.has_outage_line() && !has_met_outage {
+            current.note_early_line(line);
+        }
         current.counts.push(line);
         if current.traffic.has_data() {
             current.remarks.push(Remark {
@@ -147,12 +150,21 @@ impl Transcript {
         Some(traffic.has_connected()).filter(|it| *it || traffic.last_outage().is_some())
     }
 
-    /// Fails if a command that exited with 0 ran none of its tests.
-    pub(crate) fn require_tests(&self) -> Result<(), CommandFailure> {
+    /// Fails if a command that exited with 0 reported a failed test, or ran none. A strict command
+    /// may ignore a test that fails in an outage.
+    pub(crate) fn require_tests(&self, is_strict: bool) -> Result<(), CommandFailure> {
         let state = self.state();
         let Some(attempt) = &state.ended else {
             return Ok(());
         };
+        if attempt.counts.has_failed {
+            if is_strict && attempt.traffic.last_outage().is_some() {
+                return Ok(());
+            }
+            let mut failure = CommandFailure::new("exited with code 0, but reported a failed test");
+            failure.is_conclusive = true;
+            return Err(failure);
+        }
         let mut failure = CommandFailure::new(if attempt.counts.ran_no_tests() {
             "ran no tests"
         } else if attempt.counts.may_hide_skips() && !attempt.traffic.has_requests() {
@@ -186,13 +198,17 @@ impl Transcript {
         let complaint = summary
             .as_ref()
             .map_or(Complaint::Unclear, Failure::complaint);
-        failure.outage = attempt.outage(complaint);
+        failure.outage = attempt.outage(
+            complaint,
+            summary.as_ref().is_some_and(|it| attempt.is_early(it)),
+        );
         failure.may_be_wrong_data =
             attempt.may_be_wrong_data(complaint) || attempt.has_outlived_its_report(&lines);
         let is_temporary = attempt.exit == Some(TEMPORARY_FAILURE);
         // Without an outage in the traffic, any line may be the reason for that exit code.
         let is_explained = is_temporary && attempt.traffic.last_outage().is_none();
-        if attempt.traffic.has_data() && !is_explained && attempt.exit != Some(Exit::Code(0)) {
+        let has_failed = attempt.exit != Some(Exit::Code(0)) || attempt.counts.has_failed;
+        if attempt.traffic.has_data() && !is_explained && has_failed {
             let is_declared = is_temporary || attempt.has_outage_line();
             failure.unexplained = attempt
                 .remarks
@@ -210,6 +226,25 @@ impl Transcript {
 impl Attempt {
     fn is_in_outage(&self) -> bool {
         matches!(self.traffic.last_outage(), Some((_, false)))
+    }
+
+    fn note_early_line(&mut self, line: &str) {
+        self.has_failed_early |= reports_failed_test(line);
+        if starts_go_message(line.trim()) {
+            self.early_messages.push_back(shorten(line));
+        }
+        if self.early_messages.len() > LINES_MAX {
+            self.early_messages.pop_front();
+        }
+    }
+
+    /// Returns whether `failure` was reported before the first sign of an outage.
+    fn is_early(&self, failure: &Failure) -> bool {
+        self.has_failed_early
+            || self
+                .early_messages
+                .iter()
+                .any(|it| failure.message().starts_with(it))
     }
 
     fn has_outage_line(&self) -> bool {
@@ -243,10 +278,10 @@ impl Attempt {
         }
     }
 
-    fn outage(&self, complaint: Complaint) -> Option<&'static str> {
+    fn outage(&self, complaint: Complaint, is_early: bool) -> Option<&'static str> {
         let is_about_data = complaint == Complaint::Data;
         Some(match self.traffic.last_outage() {
-            _ if self.has_failed_early && is_about_data && !self.has_outage_line() => return None,
+            _ if is_early && is_about_data && !self.has_outage_line() => return None,
             _ if self.exit.is_none() => "waiting during a fault",
             _ if self.exit == Some(TEMPORARY_FAILURE) => "a temporary failure",
             _ if self.has_outage_line() => "output that matches `outages`",

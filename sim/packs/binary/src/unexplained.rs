@@ -2,7 +2,7 @@
 //! data in any words, and then meet an outage while it continues or cleans up.
 
 use crate::{
-    complaint::{Complaint, is_comparison},
+    complaint::{Complaint, is_comparison, other_errors},
     file::Pattern,
     line_shape::{Constants, Shape},
     test_output::{GO_MESSAGE, exceptions, is_trace_heading, test_failures},
@@ -94,22 +94,25 @@ impl Remarks {
         if !has_runner {
             failures = exceptions(lines);
         }
-        failures.retain(|it| !it.complaint().is_about_request());
-        let mut all = Vec::from_iter(failures.iter().map(ToString::to_string));
-        let counts = |remark: &&Remark| match remark.moment {
-            _ if remark.reports_outage() => false,
-            Moment::During if is_declared && Complaint::of(&remark.line) != Complaint::Data => {
-                false
+        let mut all = Vec::new();
+        for failure in failures {
+            match failure.complaint().is_about_request() {
+                true => all.extend(other_errors(failure.message())),
+                false => all.push(failure.to_string()),
             }
-            // Go prints the messages of `t.Error` and `t.Log` alike.
-            _ => !has_runner || GO_MESSAGE.is_match(&remark.line),
-        };
-        all.extend(
-            self.distinct
-                .iter()
-                .filter(counts)
-                .map(|it| it.line.clone()),
-        );
+        }
+        // Go prints the messages of `t.Error` and `t.Log` alike.
+        let counts = |it: &&Remark| !has_runner || GO_MESSAGE.is_match(&it.line);
+        for remark in self.distinct.iter().filter(counts) {
+            let is_excused = is_declared
+                && remark.moment == Moment::During
+                && Complaint::of(&remark.line) != Complaint::Data;
+            if remark.reports_outage() {
+                all.extend(other_errors(&remark.line));
+            } else if !is_excused {
+                all.push(remark.line.clone());
+            }
+        }
         all.dedup();
         all.retain(|line| !outages.iter().any(|it| it.0.is_match(line)));
         all.extend(
@@ -171,6 +174,11 @@ mod tests {
             (
                 "=== RUN A|=== RUN A/a|a.go:1: EOF|=== RUN A/b|--- FAIL: A (0s)|--- FAIL: A/a (0s)|--- PASS: A/b (0s)",
                 "",
+            ),
+            ("..F|curl: (7) Failed to connect", "..F"),
+            (
+                "Traceback (|  a|OSError: timed out; seat 4 is taken",
+                "seat 4 is taken",
             ),
             ("000|curl: (7) Failed to connect", ""),
             ("lost: 0|lost: 0|lost: 2|EOF", "lost: 0|lost: 2"),

@@ -274,12 +274,12 @@ impl Executor {
         } else {
             unknown();
             if failure.may_be_wrong_data {
-                self.note_unclear(&why);
+                self.note_unclear(&format!("{op}: {why}"));
             } else {
                 let lines = failure.unexplained.into_iter().map(|line| (op, line));
                 self.results(command, |it| it.unexplained.extend(lines));
+                self.note_failure(attempt, why, failure.output, true);
             }
-            self.note_failure(attempt, why, failure.output, true);
             return Ending::Excused;
         }
         Ending::Failed

@@ -28,6 +28,10 @@ struct Test<'l> {
     last: Option<String>,
 }
 
+pub(crate) fn starts_message(line: &str) -> bool {
+    GO_MESSAGE.is_match(line) || POSITION.is_match(line)
+}
+
 /// Returns the message of several lines that starts with the first of `lines`.
 fn assertion(lines: &[&str]) -> String {
     let block = lines[1..]
@@ -84,17 +88,15 @@ fn abort<'l>(lines: &[&'l str]) -> Option<&'l str> {
     lines.iter().copied().find(is_abort)
 }
 
-/// Returns a panic, or else the last message of the first test that failed.
+/// Returns a panic, or else the first assertion or the last message of the first test that failed.
 pub(super) fn first_failure(lines: &[&str]) -> Option<Failure> {
     let tests = failed_tests(lines);
     match abort(lines) {
         Some(panic) => Some(Failure::new(tests.last().map(|it| it.name), panic)),
         None => {
             let test = tests.first()?;
-            Some(Failure::new(
-                Some(test.name),
-                test.last.as_deref().unwrap_or_default(),
-            ))
+            let message = test.assertions.first().or(test.last.as_ref());
+            Some(Failure::new(Some(test.name), message.map_or("", |it| it)))
         }
     }
 }
