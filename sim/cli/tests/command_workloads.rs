@@ -162,6 +162,13 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
             INVALID,
             "but reported a failed test",
         ),
+        (
+            KILL,
+            "",
+            &in_fault(&format!("echo a.go:1: want 2; {COUNT}")),
+            UNKNOWN,
+            "may be a bug",
+        ),
         (KILL, "", &swallows, 0, "accepted"),
         (KILL, "strict: true", &swallows, 0, "VALID"),
         (KILL, "", &retries, INVALID, "AssertionError: stale"),

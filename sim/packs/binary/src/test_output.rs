@@ -35,7 +35,7 @@ const MESSAGE_LINES_MAX: usize = 4;
 
 /// One failure in a test's output.
 pub(crate) struct Failure {
-    test: Option<String>,
+    pub(crate) test: Option<String>,
     /// Empty if the test failed without a message.
     message: String,
 }

@@ -240,11 +240,9 @@ impl Attempt {
 
     /// Returns whether `failure` was reported before the first sign of an outage.
     fn is_early(&self, failure: &Failure) -> bool {
-        self.has_failed_early
-            || self
-                .early_messages
-                .iter()
-                .any(|it| failure.message().starts_with(it))
+        // Without a test's result, the message may only be a log.
+        let is_reported = |it: &String| failure.test.is_some() && failure.message().starts_with(it);
+        self.has_failed_early || self.early_messages.iter().any(is_reported)
     }
 
     fn has_outage_line(&self) -> bool {
