@@ -1,6 +1,5 @@
 //! Evidence of outages in the traffic of one command, and of the work that it has done.
 
-use crate::program::DATA_DIR;
 use std::sync::{
     Arc, Mutex, MutexGuard,
     atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
@@ -75,15 +74,8 @@ impl Traffic {
         self.work.has_assertions.load(Relaxed)
     }
 
-    /// Notes an absolute path in a system call. Hidden names do not count, because many programs
-    /// look for their settings there.
-    pub(crate) fn note_path(&self, path: &str) {
-        let name = [DATA_DIR, "/tmp", "/var/tmp"]
-            .iter()
-            .find_map(|dir| path.strip_prefix(dir)?.strip_prefix('/'));
-        if name.is_some_and(|it| !it.starts_with('.')) {
-            self.work.has_used_files.store(true, Relaxed);
-        }
+    pub(crate) fn note_file_use(&self) {
+        self.work.has_used_files.store(true, Relaxed);
     }
 
     /// Returns whether any execution has named a file that other commands can write.

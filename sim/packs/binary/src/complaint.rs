@@ -1,6 +1,6 @@
 //! Classifies the line with which a command reports its failure.
 
-use crate::{crash::pattern, test_output::GO_MESSAGE};
+use crate::crash::pattern;
 use regex_lite::Regex;
 use std::sync::LazyLock;
 
@@ -96,11 +96,6 @@ pub(crate) fn other_errors(line: &str) -> Vec<String> {
 
 pub(crate) fn reports_failed_test(line: &str) -> bool {
     FAILED_TEST.is_match(line)
-}
-
-/// Returns whether a Go test reports a failed request, after which `t.Error` lets it continue.
-pub(crate) fn reports_failed_request(line: &str) -> bool {
-    GO_MESSAGE.is_match(line.trim_start()) && Complaint::of(line).is_about_request()
 }
 
 #[cfg(test)]

@@ -112,6 +112,11 @@ pub(crate) fn is_trace_heading(line: &str) -> bool {
     TRACE.is_match(line) || EXCEPTION.is_match(line)
 }
 
+/// Returns whether a Go test reports a failed request, after which `t.Error` lets it continue.
+pub(crate) fn reports_failed_request(line: &str) -> bool {
+    GO_MESSAGE.is_match(line.trim_start()) && Complaint::of(line).is_about_request()
+}
+
 fn trimmed(lines: &[String]) -> Vec<&str> {
     Vec::from_iter(lines.iter().map(|it| it.trim()).filter(|it| !it.is_empty()))
 }
@@ -151,7 +156,8 @@ fn node(lines: &[&str]) -> impl Iterator<Item = Failure> {
         let test = TAP_FAILURE.captures(lines[at])?.get(1)?.as_str();
         let block = lines[at + 1..].strip_prefix(&["---"])?;
         let block = block.split(|it| *it == "...").next()?;
-        if test.contains(" # TODO") || block.contains(&"failureType: 'subtestsFailed'") {
+        let kind = block.iter().find_map(|it| it.strip_prefix("failureType: "));
+        if test.contains(" # TODO") || kind == Some("'subtestsFailed'") {
             return None;
         }
         let mut rest = block.iter().skip_while(|it| !it.starts_with("error: "));

@@ -1,12 +1,12 @@
 //! Records the output and the traffic of a client's command, and explains its failure.
 
 use crate::{
-    complaint::{Complaint, reports_failed_request, reports_failed_test},
+    complaint::{Complaint, reports_failed_test},
     crash::pattern,
     file::Pattern,
     output::shorten,
     test_counts::TestCounts,
-    test_output::{Failure, starts_go_message, summarize, test_failures},
+    test_output::{Failure, reports_failed_request, starts_go_message, summarize, test_failures},
     unexplained::{Moment, Remark, Remarks, UsualOutput},
 };
 use regex_lite::Regex;

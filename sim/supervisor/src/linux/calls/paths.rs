@@ -8,7 +8,7 @@ use crate::linux::{
     kernel::{Kernel, Reply, Stop, unsupported},
     objects::{DirEntry, Directory, Object, Status, errno_of},
 };
-use crate::program::ProcessEvent;
+use crate::program::{DATA_DIR, ProcessEvent};
 use nix::errno::Errno;
 use squall_machine::{SimDisk, Volume};
 use std::sync::Arc;
@@ -152,9 +152,17 @@ fn report_lookup(k: &mut Kernel, path: &str) {
     if let (pid, Some(observer)) = (k.pid(), &mut k.output.observer) {
         observer(pid, ProcessEvent::LookedUp(path));
     }
-    if let Some(traffic) = k.commands.traffic() {
-        traffic.note_path(path);
+    if let Some(traffic) = k.commands.traffic().filter(|_| is_shared_file(path)) {
+        traffic.note_file_use();
     }
+}
+
+/// Returns whether commands may exchange data at this absolute path. Hidden names do not count,
+/// because many programs look for their settings there.
+fn is_shared_file(path: &str) -> bool {
+    let mut dirs = [DATA_DIR, "/tmp", "/var/tmp"].iter();
+    let name = dirs.find_map(|dir| path.strip_prefix(dir)?.strip_prefix('/'));
+    name.is_some_and(|it| !it.starts_with('.'))
 }
 
 /// Returns whether a path leads to the SDKs' message file. A directory there stays usable.
