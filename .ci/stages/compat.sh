@@ -11,11 +11,11 @@ programs=$(grep -c '^test result: ok. [1-9]' "$work/output" || true)
 frozen=$root/target/frozen
 rm -rf "$frozen"
 cp -r .ci/fixtures/6ceb66f/programs "$frozen"
-cp -r .ci/fixtures/eedefd9c/programs "$frozen/eedefd9c"
+for release in eedefd9c 3c40734a; do cp -r ".ci/fixtures/$release/programs" "$frozen/$release"; done
 find "$frozen" -name Cargo.toml -exec sed -i "s|\"SQUALL/|\"$root/|; s|\"\.\./\.\./|\"$root/sim/|; /^\[profile/,\$d" {} +
-for program in template pack linear-docs eedefd9c; do cp Cargo.lock "$frozen/$program"; done
+for program in template pack linear-docs eedefd9c 3c40734a; do cp Cargo.lock "$frozen/$program"; done
 
-for program in template worked pack eedefd9c; do
+for program in template worked pack eedefd9c 3c40734a; do
   echo "checking the frozen $program"
   cargo check --quiet --manifest-path "$frozen/$program/Cargo.toml" --workspace --lib --bins --examples
 done

@@ -21,7 +21,7 @@ use tempfile::TempDir;
 
 const NODE: &str = env!("CARGO_BIN_EXE_squall-node");
 const CTL: &str = env!("CARGO_BIN_EXE_squall-ctl");
-const RELEASES: [&str; 3] = ["1657bdb", "6ceb66f", "eedefd9c"];
+const RELEASES: [&str; 4] = ["1657bdb", "6ceb66f", "eedefd9c", "3c40734a"];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -285,6 +285,11 @@ async fn a_data_directory_of_6ceb66f_is_served() {
 #[tokio::test]
 async fn a_data_directory_of_eedefd9c_is_served() {
     assert_sessions_and_leases_are_served("eedefd9c", 51852).await;
+}
+
+#[tokio::test]
+async fn a_data_directory_of_3c40734a_is_served() {
+    assert_sessions_and_leases_are_served("3c40734a", 51853).await;
 }
 
 async fn assert_sessions_and_leases_are_served(release: &str, founding_port: u16) {

@@ -20,6 +20,7 @@ use tempfile::TempDir;
 const FIRST: &str = "1657bdb";
 const SECOND: &str = "6ceb66f";
 const THIRD: &str = "eedefd9c";
+const FOURTH: &str = "3c40734a";
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -54,9 +55,9 @@ fn stored(release: &str) -> TempDir {
     dir
 }
 
-/// Compiles the server and the client program among a release's inputs, if it has them.
+/// Compiles the servers and the client program among a release's inputs, if it has them.
 fn compile_programs(dir: &TempDir) {
-    for name in ["server", "client"] {
+    for name in ["server", "client", "values"] {
         let source = dir.path().join(name).with_extension("c");
         let mut cc = Command::new("cc");
         cc.args(["-pthread", "-o", name])
@@ -103,7 +104,12 @@ fn released_scenarios_and_plans_parse() {
     let vocabulary = Vocabulary {
         services: packs().map(|pack| Arc::new(service(pack))).into(),
     };
-    for (release, scenarios, plans) in [(FIRST, 91, 2), (SECOND, 143, 156), (THIRD, 185, 223)] {
+    for (release, scenarios, plans) in [
+        (FIRST, 91, 2),
+        (SECOND, 143, 156),
+        (THIRD, 185, 223),
+        (FOURTH, 194, 236),
+    ] {
         let dir = unpack(release, "scenarios.tar.gz");
         let mut counts = (0, 0);
         for path in crate::support::files_below(dir.path())
@@ -111,9 +117,17 @@ fn released_scenarios_and_plans_parse() {
             .filter(|path| path.extension().is_some_and(|end| end == "yaml"))
         {
             let source = fs::read_to_string(path).unwrap();
-            let scenario =
-                squall_scenario::parse(&path.display().to_string(), &source, &vocabulary)
-                    .unwrap_or_else(|e| panic!("{e}"));
+            let name = path.display().to_string();
+            // Since 3c40734a, scenarios set parameters that only a pack's profile declares.
+            let scenario = if release == FOURTH {
+                squall_scenario::parse_with_profiles(&name, &source, &vocabulary, &|service| {
+                    let pack = packs().into_iter().find(|it| it.name() == service.name);
+                    pack.unwrap().profile()
+                })
+            } else {
+                squall_scenario::parse(&name, &source, &vocabulary)
+            };
+            let scenario = scenario.unwrap_or_else(|e| panic!("{e}"));
             let top_level = |key: &str| {
                 source
                     .lines()
@@ -171,6 +185,8 @@ fn saved_histories_are_read_whole_and_get_their_recorded_verdicts() {
         (SECOND, "kept-run-primary-backup", 1, 154, 63),
         (THIRD, "kept-run", 0, 917, 94),
         (THIRD, "kept-run-primary-backup", 1, 154, 63),
+        (FOURTH, "kept-run", 0, 917, 94),
+        (FOURTH, "kept-run-primary-backup", 1, 154, 63),
     ] {
         let dir = stored(release);
         let history = squall_history::read_jsonl(
@@ -239,6 +255,14 @@ fn saved_runs_and_exports_replay() {
         ),
         (
             SECOND,
+            "exported.zip",
+            "failing",
+            "1",
+            Some("tickets/no-order"),
+        ),
+        (FOURTH, "kept-run", "stored", "1", None),
+        (
+            FOURTH,
             "exported.zip",
             "failing",
             "1",

@@ -1,10 +1,21 @@
 //! Tests that released system files, client programs and saved runs of binaries still work.
 
-use super::{THIRD, compile_programs, documents, json, read, stdout, stored, unpack};
+use super::{FOURTH, THIRD, compile_programs, documents, json, read, stdout, stored, unpack};
+use crate::support::{expect_exit, squall, text};
 
 #[test]
 fn released_system_files_accept_their_scenarios() {
-    let dir = unpack(THIRD, "systems.tar.gz");
+    system_files_accept_their_scenarios(THIRD);
+    system_files_accept_their_scenarios(FOURTH);
+    let dir = unpack(FOURTH, "systems.tar.gz");
+    for name in ["mongodb", "postgresql", "rabbitmq", "zookeeper"] {
+        let lint = format!("lint systems/{name}/scenarios --system systems/{name}/system.yaml");
+        stdout(&dir, &lint, 0);
+    }
+}
+
+fn system_files_accept_their_scenarios(release: &str) {
+    let dir = unpack(release, "systems.tar.gz");
     for (system, scenarios) in [
         ("systems/etcd", "scenarios/binaries/swarm.yaml"),
         ("systems/etcd-upgrade", "scenarios/binaries plans/binaries"),
@@ -21,7 +32,40 @@ fn released_system_files_accept_their_scenarios() {
 
 #[test]
 fn released_clients_runs_and_regressions_of_a_binary_detect_its_lost_write() {
-    let dir = stored(THIRD);
+    lost_write_is_detected(THIRD);
+    lost_write_is_detected(FOURTH);
+}
+
+#[test]
+fn a_saved_run_of_3c40734a_is_replayed_for_its_new_violation() {
+    let dir = stored(FOURTH);
+    compile_programs(&dir);
+    let replay = "replay kept-run-new-violation --system values.yaml";
+    let output = squall(dir.path(), &Vec::from_iter(replay.split(' ')));
+    let report = expect_exit(&output, 1) + &text(&output.stderr);
+    assert!(report.contains("returned 777777,"), "{report}");
+    assert!(!report.contains("cannot read the saved"), "{report}");
+}
+
+#[test]
+fn commands_and_assertions_of_3c40734a_keep_their_fingerprint() {
+    let dir = stored(FOURTH);
+    compile_programs(&dir);
+    let recorded = &documents(&read(&dir, "kept-run-commands/verdict.json"))[0];
+    let replayed = json(&dir, "replay kept-run-commands --system commands.yaml", 1);
+    assert_eq!(replayed["fingerprint"], recorded["fingerprint"]);
+}
+
+#[test]
+fn a_portable_export_of_a_failed_test_of_3c40734a_replays() {
+    let dir = stored(FOURTH);
+    let recorded = &documents(&read(&dir, "kept-run-test/verdict.json"))[0];
+    let replayed = json(&dir, "replay --run-programs portable.zip", 1);
+    assert_eq!(replayed["fingerprint"], recorded["fingerprint"]);
+}
+
+fn lost_write_is_detected(release: &str) {
+    let dir = stored(release);
     compile_programs(&dir);
     let fingerprint = "linearizable/no-order";
     let replayed = json(&dir, "replay kept-run-binary --system store.yaml", 1);

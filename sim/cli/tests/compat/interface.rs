@@ -1,7 +1,7 @@
 //! Tests that the flags of earlier releases are still accepted, and that their JSON keys are still
 //! emitted.
 
-use super::{FIRST, SECOND, THIRD, compile_programs, documents, fixture, read, stored};
+use super::{FIRST, FOURTH, SECOND, THIRD, compile_programs, documents, fixture, read, stored};
 use crate::support::{expect_exit, squall, text};
 use serde_json::{Value, json};
 use std::fs;
@@ -20,7 +20,7 @@ fn released_flags_are_accepted() {
                 .collect::<Vec<_>>(),
         )
     };
-    for release in [FIRST, SECOND, THIRD] {
+    for release in [FIRST, SECOND, THIRD, FOURTH] {
         let flags = fs::read_to_string(fixture(release, "flags.txt")).unwrap();
         let lines: Vec<&str> = flags
             .lines()
@@ -168,4 +168,9 @@ fn json_keys_of_6ceb66f_are_emitted() {
 #[test]
 fn json_keys_of_eedefd9c_are_emitted() {
     keys_are_emitted(THIRD);
+}
+
+#[test]
+fn json_keys_of_3c40734a_are_emitted() {
+    keys_are_emitted(FOURTH);
 }

@@ -1,7 +1,7 @@
 //! Tests that `merge` and `night` accept the sweep directories and `nights.jsonl` files that
 //! earlier releases wrote.
 
-use super::{FIRST, SECOND, THIRD, documents, json, read, stdout, stored};
+use super::{FIRST, FOURTH, SECOND, THIRD, documents, json, read, stdout, stored};
 use serde_json::Value;
 use std::fs;
 use tempfile::TempDir;
@@ -37,6 +37,7 @@ fn released_fingerprints(sweep: &Value) -> Value {
 fn released_sweeps_and_shards_merge() {
     sweep_and_shards_merge(SECOND);
     sweep_and_shards_merge(THIRD);
+    sweep_and_shards_merge(FOURTH);
 }
 
 fn sweep_and_shards_merge(release: &str) {
@@ -78,14 +79,27 @@ fn sweep_and_shards_merge(release: &str) {
 }
 
 #[test]
-fn a_regression_of_eedefd9c_still_fails() {
-    let sweep = json(&stored(THIRD), "sweep regressions --jobs 1", 1);
-    assert_eq!(sweep["fingerprints"][0]["fingerprint"], "tickets/no-order");
+fn released_regressions_still_fail() {
+    for release in [THIRD, FOURTH] {
+        let sweep = json(&stored(release), "sweep regressions --jobs 1", 1);
+        assert_eq!(sweep["fingerprints"][0]["fingerprint"], "tickets/no-order");
+    }
 }
 
 #[test]
-fn a_failure_summary_of_eedefd9c_is_reported() {
-    let dir = stored(THIRD);
+fn a_released_list_of_known_failures_applies() {
+    let merge = "merge sweep --known-failures known/known-failures.yaml";
+    assert!(stdout(&stored(FOURTH), merge, 0).contains("TICKET-3"));
+}
+
+#[test]
+fn released_failure_summaries_are_reported() {
+    failure_summary_is_reported(THIRD);
+    failure_summary_is_reported(FOURTH);
+}
+
+fn failure_summary_is_reported(release: &str) {
+    let dir = stored(release);
     let summary = &documents(&read(&dir, "sweep/failing/1/failure.json"))[0];
     let report = stdout(&dir, "merge sweep --format html", 1);
     let rule = summary["violations"][0]["rule"].as_str().unwrap();
@@ -96,6 +110,7 @@ fn a_failure_summary_of_eedefd9c_is_reported() {
 fn released_nightly_histories_are_read_and_extended() {
     nightly_history_is_read_and_extended(SECOND, "night 2 of 2");
     nightly_history_is_read_and_extended(THIRD, "night 1 of 1");
+    nightly_history_is_read_and_extended(FOURTH, "night 1 of 1");
 }
 
 fn nightly_history_is_read_and_extended(release: &str, position: &str) {
