@@ -86,6 +86,8 @@ fn interpret(key: &str, body: Value) -> Result<Message, String> {
         .all(|it| body.get(it).is_some());
     Ok(match key {
         "antithesis_assert" => Message::Assertion(assertion(body)?),
+        // The TypeScript SDK sends the status without an object around it.
+        "antithesis_setup" if body == "complete" => Message::SetupComplete,
         "antithesis_setup" => field(key, &body, "status", "\"complete\"", |it| {
             (it == "complete").then_some(Message::SetupComplete)
         })?,
@@ -236,8 +238,17 @@ mod tests {
             "[1]",
             r#"{"assert_type":"always"}"#,
             r#"{"antithesis_setup":{}}"#,
+            r#"{"antithesis_setup":"failed"}"#,
         ] {
             assert!(parse(line.as_bytes())[0].is_err(), "{line}");
+        }
+    }
+
+    #[test]
+    fn the_setup_message_has_two_forms() {
+        for body in [r#"{"status":"complete","details":null}"#, r#""complete""#] {
+            let line = format!(r#"{{"antithesis_setup":{body}}}"#);
+            assert_eq!(parse(line.as_bytes()), [Ok(Message::SetupComplete)]);
         }
     }
 
