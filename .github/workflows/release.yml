@@ -6,7 +6,7 @@ permissions:
   contents: read
 jobs:
   build:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     # The binaries need a glibc as new as this image's.
     container: rust:1.95.0-bookworm
     timeout-minutes: 60
@@ -21,7 +21,7 @@ jobs:
         with: { name: dist, path: target/dist, if-no-files-found: error }
   publish:
     needs: build
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 10
     permissions:
       contents: write

@@ -10,7 +10,7 @@ permissions:
   contents: read
 jobs:
   sweep:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 240
     env:
       HARNESS: harness/target/release/harness

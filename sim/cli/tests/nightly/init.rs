@@ -53,6 +53,21 @@ fn the_committed_workflow_is_up_to_date() {
 }
 
 #[test]
+fn a_hosted_job_states_its_cost_and_pins_its_runner() {
+    let site = site(Program::Installed);
+    for (args, minutes) in [
+        ("gitlab --tasks 3 --time-budget 10m", 30),
+        ("github", 8 * 300),
+    ] {
+        let args = format!("--binary ./squall --scheduler {args}");
+        let shown = expect_exit(&init(&site, &args), 0);
+        assert!(shown.contains(&format!(" {minutes} runner-min")), "{shown}");
+    }
+    let workflow = site.read(".github/workflows/squall-night.yml");
+    assert!(workflow.contains("runs-on: ubuntu-24.04") && !workflow.contains("-latest"));
+}
+
+#[test]
 fn an_installed_binary_is_installed_from_its_own_origin() {
     let site = site(Program::Installed);
     let output = init(&site, "--scheduler github");

@@ -156,6 +156,28 @@ fn a_job_names_what_the_service_would_lack() {
 }
 
 #[test]
+fn a_compiled_server_that_git_does_not_track_needs_an_install_command() {
+    let site = Site::new(Program::Installed);
+    let shipped = fs::read_to_string(scenarios().join("../systems/squall-node.yaml")).unwrap();
+    let system = shipped.replace("binary: squall-node", "binary: ./server");
+    site.write("system.yaml", &system);
+    site.write("scenarios/restart.yaml", RESTART);
+    fs::copy("/bin/sh", site.project.join("server")).unwrap();
+    let warns = |more: &str| {
+        let line = "night init --force --binary ./squall --system system.yaml --scheduler github";
+        let output = site.squall(&Vec::from_iter(
+            line.split(' ').chain(more.split_whitespace()),
+        ));
+        expect_exit(&output, 0);
+        text(&output.stderr).contains("server`, which the job does not provide")
+    };
+    assert!(warns(""));
+    assert!(!warns("--install make"));
+    site.commit();
+    assert!(!warns(""));
+}
+
+#[test]
 fn a_cached_history_does_not_replace_committed_marks() {
     let site = Site::new(Program::Installed);
     let mark = |link: &str| {

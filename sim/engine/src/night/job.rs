@@ -306,6 +306,7 @@ impl JobOptions {
         };
         let artifact_dir = setup.artifact.rsplit_once('/').map_or("", |(dir, _)| dir);
         let image = serde_json::Value::from(self.image.as_deref().unwrap_or("rust:1"));
+        let runner_minutes = shard_count.saturating_mul(self.budget().as_secs().div_ceil(60));
         let wait_seconds = (STEP_MINUTES + self.shard_minutes()) * 60;
         let deadline_seconds = wait_seconds + STEP_MINUTES * 60;
         Ok(vec![
@@ -329,6 +330,7 @@ impl JobOptions {
             ("PODS", (shard_count + 1).to_string()),
             ("SHARDS", shard_indexes.join(", ")),
             ("MINUTES", self.shard_minutes().to_string()),
+            ("RUNNER_MINUTES", runner_minutes.to_string()),
             ("STEP_MINUTES", STEP_MINUTES.to_string()),
             ("WAIT_SECONDS", wait_seconds.to_string()),
             ("DEADLINE_SECONDS", deadline_seconds.to_string()),

@@ -10,6 +10,8 @@ use super::{
 use crate::sweep::launcher::without_leading_dash;
 use squall_report::{CommandLine, system_options};
 use std::{
+    fs::File,
+    io::Read as _,
     path::{Component, Path, PathBuf},
     process::Command,
 };
@@ -138,7 +140,7 @@ fn check_provided(
     }
     let has_packages = !extras.packages.is_empty();
     let is_missing = |path: &&PathBuf| match within_project(path) {
-        Some(path) => !path.exists() || is_ignored(&path),
+        Some(path) => !path.exists() || is_left_out_of_git(&path),
         None => !(has_packages && path.starts_with("/usr")),
     };
     let files = extras
@@ -161,10 +163,22 @@ fn check_provided(
     Ok(())
 }
 
-fn is_ignored(path: &Path) -> bool {
-    let output = Command::new("git")
-        .args(["check-ignore", "--"])
-        .arg(path)
-        .output();
-    output.is_ok_and(|output| output.status.success())
+/// Returns whether a clone would lack `path` even after the user commits the sources: git ignores
+/// it, or it is a compiled program that git does not track.
+fn is_left_out_of_git(path: &Path) -> bool {
+    let git_succeeds = |args: &[&str]| {
+        let output = Command::new("git").args(args).arg(path).output();
+        output.is_ok_and(|output| output.status.success())
+    };
+    git_succeeds(&["check-ignore", "--"])
+        || (is_compiled(path) && !git_succeeds(&["ls-files", "--error-unmatch", "--"]))
+}
+
+/// Returns whether `path` is an executable or a library, a Java class or archive, or a .NET
+/// assembly.
+fn is_compiled(path: &Path) -> bool {
+    let mut magic = [0; 4];
+    let is_read = File::open(path).is_ok_and(|mut file| file.read_exact(&mut magic).is_ok());
+    let kinds = [b"\x7fELF", b"\xca\xfe\xba\xbe", b"PK\x03\x04", b"MZ\x90\0"];
+    is_read && kinds.contains(&&magic)
 }

@@ -5,8 +5,14 @@
 %end
 # The merge job gives the result and has the reports.
 %if SYSTEM
-# Also commit the system file, the files that it names and its known failures.
+# Also commit the system file, its known failures and the service's sources.
+%if INSTALL
+%else
+# The job builds nothing for the service. If it must, generate the job again with `--install COMMAND`.
 %end
+%end
+# Each run takes up to @RUNNER_MINUTES@ runner-minutes for its sweeps, which may be billed. For less, generate
+# the job again with a smaller `--tasks` or `--time-budget`.
 .squall-@MODE@:
   image: @IMAGE@
   rules:
