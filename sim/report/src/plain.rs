@@ -1,17 +1,53 @@
 //! Sanitizes, shortens and wraps untrusted text for display.
 
-/// Replaces control characters other than newlines, so that a history cannot send escape sequences
-/// to the terminal.
+use squall_input::needs_escape;
+
+/// Returns whether `c` is not a control character, but is invisible or reorders the text around it.
+fn is_misleading(c: char) -> bool {
+    needs_escape(c) && !c.is_control()
+}
+
+/// Writes invisible characters and changes of text direction as `prefix` and four hexadecimal
+/// digits.
+pub(crate) fn reveal_with(text: &str, prefix: &str) -> String {
+    if text.is_ascii() {
+        return text.to_string();
+    }
+    let mut out = String::with_capacity(text.len());
+    for c in text.chars() {
+        if is_misleading(c) {
+            out += &format!("{prefix}{:04x}", u32::from(c));
+        } else {
+            out.push(c);
+        }
+    }
+    out
+}
+
+/// Writes invisible characters and changes of text direction as escapes such as `\u202e`.
+pub(crate) fn reveal(text: &str) -> String {
+    reveal_with(text, "\\u")
+}
+
+/// Escapes changes of text direction, and the text that a CI runner would execute as a command: a
+/// line that starts with `::` after any indentation, and `##[` or `##vso[` anywhere.
+#[doc(hidden)]
+pub fn escape_for_log(text: &str) -> String {
+    let line = |line: &str| match line.split_once("::") {
+        Some((indent, rest)) if indent.trim().is_empty() => format!("{indent}\\::{rest}"),
+        _ => line.to_string(),
+    };
+    let text: String = reveal(text)
+        .split_inclusive(['\n', '\r'])
+        .map(line)
+        .collect();
+    text.replace("##[", "##\\[").replace("##vso[", "##vso\\[")
+}
+
+/// Like [`escape_for_log`], and also replaces control characters other than newlines, so that a
+/// history cannot send escape sequences to the terminal.
 pub(crate) fn printable(text: &str) -> String {
-    text.chars()
-        .map(|c| {
-            if c.is_control() && c != '\n' {
-                '\u{fffd}'
-            } else {
-                c
-            }
-        })
-        .collect()
+    escape_for_log(&text.replace(|c: char| c.is_control() && c != '\n', "\u{fffd}"))
 }
 
 /// Replaces all control characters, including newlines, so that the text stays on one line.
@@ -25,9 +61,7 @@ pub(crate) fn flat(text: &str) -> String {
     if rest.is_empty() {
         return text.to_string();
     }
-    text.chars()
-        .map(|c| if c.is_control() { '\u{fffd}' } else { c })
-        .collect()
+    reveal(&text.replace(char::is_control, "\u{fffd}"))
 }
 
 /// Like [`flat`], but replaces tabs, which are common in programs' output, with spaces.
@@ -38,11 +72,9 @@ pub(crate) fn log_line(text: &str) -> String {
 /// Escapes line breaks, control characters and changes of text direction, so that untrusted text
 /// displays as one line.
 pub fn escape_line(text: &str) -> String {
-    let is_unsafe =
-        |c: char| c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     text.chars()
         .map(|c| {
-            if is_unsafe(c) {
+            if needs_escape(c) {
                 c.escape_default().to_string()
             } else {
                 c.to_string()
@@ -66,13 +98,14 @@ pub fn escape_markdown(text: &str) -> String {
     escaped
 }
 
-/// Replaces the characters that XML 1.0 forbids even when escaped.
+/// Replaces the characters that XML 1.0 forbids even when escaped, and [reveals](reveal) invisible
+/// ones.
 pub(crate) fn xml(text: &str) -> String {
     let is_forbidden = |c| match c {
         '\t' | '\n' | '\r' => false,
         _ => matches!(c, '\0'..='\x1f' | '\u{fffe}' | '\u{ffff}'),
     };
-    text.replace(is_forbidden, "\u{fffd}")
+    reveal(&text.replace(is_forbidden, "\u{fffd}"))
 }
 
 /// Wraps lines at spaces to fit `columns`, indenting continuation lines. Commands are left
@@ -117,10 +150,7 @@ pub(crate) fn count(number: u64, noun: &str) -> String {
 
 /// Replaces control characters with spaces, and truncates the text to `columns` characters.
 pub(crate) fn one_line(text: &str, columns: usize) -> String {
-    let flat: String = text
-        .chars()
-        .map(|c| if c.is_control() { ' ' } else { c })
-        .collect();
+    let flat = reveal(&text.replace(char::is_control, " "));
     if flat.chars().count() <= columns {
         flat
     } else {
@@ -138,6 +168,14 @@ mod tests {
             super::escape_markdown("a|<b>\n[c] $x$ \u{202e}"),
             r"a\|&lt;b&gt;\\n\[c\] \$x\$ \\u{202e}"
         );
+    }
+
+    #[test]
+    fn text_cannot_become_a_command_of_a_ci_runner() {
+        let text = "  ::error::x\nstd::fs ##[group]a ##vso[task.complete]\n\u{202e}é\n";
+        let expected = "  \\::error::x\nstd::fs ##\\[group]a ##vso\\[task.complete]\n\\u202eé\n";
+        assert_eq!(super::escape_for_log(text), expected);
+        assert_eq!(super::escape_for_log(expected), expected);
     }
 
     #[test]

@@ -81,5 +81,5 @@ fn page(title: &str, scripts: &str, body: &Markup) -> String {
             body { (body) }
         }
     };
-    page.into_string() + "\n"
+    crate::plain::reveal(&page.into_string()) + "\n"
 }

@@ -317,9 +317,11 @@ fn check(check: &CheckReport<'_>) -> String {
 }
 
 fn text(report: &Report) -> String {
-    let mut text = xml(&report
+    let text = report
         .to_string()
-        .expect("writing XML to memory cannot fail"));
+        .expect("writing XML to memory cannot fail");
+    // The schema of Jenkins's xUnit plugin rejects `skipped` on the root element.
+    let mut text = xml(&text.replacen(&format!(" skipped=\"{}\"", report.skipped), "", 1));
     if !text.ends_with('\n') {
         text.push('\n');
     }
@@ -382,6 +384,18 @@ mod tests {
         swept.context.incomplete = Some("interrupted".to_string());
         assert_eq!(red(&swept), ["incomplete"]);
         assert_eq!(red(&Sweep::default()), ["incomplete"]);
+    }
+
+    #[test]
+    fn only_suites_count_their_skipped_cases() {
+        let swept = Sweep::of(vec![selected("a", None)], [record(0, RunStatus::Valid)]);
+        let xml = sweep(&swept);
+        let document = roxmltree::Document::parse(&xml).unwrap();
+        let root = document.root_element();
+        let names = Vec::from_iter(root.attributes().map(|it| it.name()));
+        assert_eq!(names, ["name", "tests", "failures", "errors"]);
+        let suite = root.first_element_child().unwrap();
+        assert_eq!(suite.attribute("skipped"), Some("0"));
     }
 
     #[test]

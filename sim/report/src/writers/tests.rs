@@ -11,7 +11,7 @@ use squall_wire::TraceEvent;
 use std::time::Duration;
 
 const HOSTILE: &str = "</script><b>|`x` ]]> <!-- & \"q\" 'a'\n::error::owned\r\n\
-                       ::set-output name=x::y %0A \u{1b}[31m\u{0}@everyone";
+                       ::set-output name=x::y %0A \u{1b}[31m\u{0}@everyone\u{202e}\n  ::warning::z";
 
 pub(super) fn report(verdict: Verdict) -> RunReport {
     let plan = PlanInfo {
@@ -239,6 +239,9 @@ fn every_format_escapes_untrusted_text() {
     for format in REGISTRY {
         for (kind, text) in render_all(format, HOSTILE) {
             let name = format.name;
+            if !["json", "verdicts", "chrome-trace", "edn"].contains(&name) {
+                assert!(!text.contains('\u{202e}'), "{name} of {kind}: {text}");
+            }
             match name {
                 "json" | "chrome-trace" => {
                     assert_eq!(text.lines().count(), 1, "{name} of {kind}: {text}")
@@ -286,7 +289,8 @@ fn every_format_escapes_untrusted_text() {
                         "{name} of {kind}: {text:?}"
                     );
                     assert!(
-                        text.lines().all(|line| !line.starts_with("::")),
+                        text.lines()
+                            .all(|line| !line.trim_start().starts_with("::")),
                         "{name} of {kind}: {text}"
                     );
                 }

@@ -15,7 +15,7 @@ use crate::{
     chart::{chart, sorted_violations},
     failure::Violation,
     moment::node_table,
-    plain::{flat, one_line},
+    plain::{flat, one_line, reveal_with},
     writers::replay_field,
 };
 use maud::{Markup, PreEscaped, html};
@@ -232,10 +232,7 @@ pub(in super::super) fn run_page_detailed(
         .collect();
     let json = serde_json::to_string(&chart(report, history)).expect("charts serialize to JSON");
     // Escape the data so that it cannot close its script element.
-    let json = json
-        .replace('<', "\\u003c")
-        .replace('\u{2028}', "\\u2028")
-        .replace('\u{2029}', "\\u2029");
+    let json = reveal_with(&json, r"\\u").replace('<', "\\u003c");
     let title = flat(&format!("{}{}", report.scenario, report.seed_suffix()));
     let word = report.verdict().as_str();
     let log_lines = if details.output.is_empty() {
