@@ -58,6 +58,7 @@ mod targets;
 mod test_command;
 mod tidy;
 mod traffic;
+mod user_files;
 mod verdicts;
 mod violation_kinds;
 mod watchdog;

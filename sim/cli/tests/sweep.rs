@@ -493,7 +493,12 @@ fn resuming_after_a_signal_gives_the_same_records() {
     );
     let whole = runs(&dir.path().join("whole/latest"));
     assert_eq!(whole.len(), RUNS);
-    for (signal, after) in [(Signal::KILL, 0), (Signal::KILL, 8), (Signal::INT, 4)] {
+    for (signal, after) in [
+        (Signal::KILL, 0),
+        (Signal::KILL, 8),
+        (Signal::INT, 4),
+        (Signal::TERM, 6),
+    ] {
         // Returns the reports directory if the signal hit a sweep in progress. If this thread
         // stalls, the sweep may finish first.
         let interrupt = |attempt: u32| {
@@ -502,7 +507,7 @@ fn resuming_after_a_signal_gives_the_same_records() {
             let mut command = Command::new(binary());
             command
                 .args(args)
-                .args(["--reports", &reports])
+                .args(["--reports", &reports, "--junit", &format!("{reports}.xml")])
                 .current_dir(dir.path())
                 .stdout(Stdio::null())
                 .stderr(Stdio::null());
@@ -516,7 +521,7 @@ fn resuming_after_a_signal_gives_the_same_records() {
             if done == RUNS {
                 return None;
             }
-            let expected = if signal == Signal::INT {
+            let expected = if signal != Signal::KILL {
                 (Some(130), None)
             } else {
                 (None, Some(9))
@@ -535,6 +540,16 @@ fn resuming_after_a_signal_gives_the_same_records() {
         let (reports, latest, done) = (0..20)
             .find_map(interrupt)
             .expect("the sweep always finished before the signal arrived");
+        let history = format!("{reports}.jsonl");
+        let add = || {
+            squall(
+                dir.path(),
+                &["night", "add", &reports, "--history", &history],
+            )
+        };
+        if done > 0 {
+            assert!(expect_exit(&add(), 4).contains("INCOMPLETE"));
+        }
         // Simulate a write that the kill cut short.
         let mut torn = fs::read(latest.join("records.jsonl")).unwrap_or_default();
         torn.extend_from_slice(b"{\"format\":1,\"scen");
@@ -549,6 +564,13 @@ fn resuming_after_a_signal_gives_the_same_records() {
             "after {signal:?} with {done} runs done"
         );
         assert_eq!(records(&latest).len(), RUNS, "no run is recorded twice");
+        let junit = fs::read_to_string(dir.path().join(format!("{reports}.xml"))).unwrap();
+        assert!(!junit.contains("<error"), "{junit}");
+        let table = expect_exit(&add(), 0);
+        assert!(
+            table.contains("night 1 of 1") && table.contains("16 runs, no findings"),
+            "{table}"
+        );
     }
     // A sweep cannot be resumed after its scenario has changed.
     write(dir.path(), "quick.yaml", &quick("quick", "sometimes: []\n"));

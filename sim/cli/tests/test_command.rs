@@ -88,9 +88,11 @@ fn the_project_is_a_private_copy() {
         "mv a c; echo ' {{new}}' >>{}/c/b/file; cat c/b/file; test -e a",
         dir.path().display()
     );
+    // On the command line, the original path would be rewritten.
+    fs::write(dir.path().join("script"), script).unwrap();
     expect(
         &dir,
-        &["test", "--", "sh", "-c", &script],
+        &["test", "--", "sh", "script"],
         1,
         &["| {old} {new}", "3 of 3 runs failed even without"],
     );

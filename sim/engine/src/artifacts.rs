@@ -19,6 +19,7 @@
 //! ```
 
 mod directory;
+pub(crate) mod relative;
 mod saved_run;
 mod writer;
 

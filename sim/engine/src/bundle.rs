@@ -6,10 +6,10 @@ mod unpack;
 use crate::{Error, artifacts::SavedRun, build_info, input};
 use scratch::Scratch;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use squall_input::atomic;
 use std::{
-    fs::{self, File, Permissions},
+    fs::{self, File},
     io::{self, BufWriter, Cursor, Read, Write as _},
-    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
 };
 use tempfile::{TempDir, TempPath};
@@ -202,8 +202,8 @@ pub struct Archive {
 pub fn export(saved: &SavedRun, out: Option<&Path>) -> Result<Archive, Error> {
     require_plan(saved)?;
     let path = destination(saved, out)?;
-    let (draft, files) = write_draft(saved.dir(), None, &path).map_err(Error::io(&path))?;
-    fs::rename(&draft, &path).map_err(Error::io(&path))?;
+    let (draft, files) = write_draft(saved.dir(), None).map_err(Error::io(&path))?;
+    publish(&draft, &path)?;
     Ok(Archive { path, files })
 }
 
@@ -246,19 +246,19 @@ fn entries(dir: &Path, programs: Option<&Programs>) -> io::Result<Vec<(String, P
     Ok(entries)
 }
 
-/// Writes an archive into a temporary file next to `out`. Also returns the number of its files.
+/// Copies a finished archive to `out`.
+pub(crate) fn publish(draft: &Path, out: &Path) -> Result<(), Error> {
+    atomic::write_with(out, |out| io::copy(&mut File::open(draft)?, out).map(drop))
+        .map_err(Error::io(out))
+}
+
+/// Writes an archive into a temporary file. Also returns the number of its files.
 pub(crate) fn write_draft(
     dir: &Path,
     programs: Option<&Programs>,
-    out: &Path,
 ) -> io::Result<(TempPath, usize)> {
     let entries = entries(dir, programs)?;
-    let mut builder = tempfile::Builder::new();
-    builder
-        .prefix("partial-")
-        .suffix(".zip")
-        .permissions(Permissions::from_mode(0o666));
-    let (file, draft) = builder.tempfile_in(out.with_file_name("."))?.into_parts();
+    let (file, draft) = tempfile::NamedTempFile::with_suffix(".zip")?.into_parts();
     let mut zip = ZipWriter::new(BufWriter::new(file));
     let mut options = SimpleFileOptions::default().last_modified_time(DateTime::default());
     if let Some(programs) = programs {

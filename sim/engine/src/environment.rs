@@ -74,8 +74,27 @@ fn differences(old: &Environment, new: &Environment) -> String {
     keys.into_iter()
         .map(|key| (key, old.get(key), new.get(key)))
         .filter(|(_, old, new)| old != new)
-        .map(|(key, old, new)| format!("\n  {}: {} -> {}", printable(key), value(old), value(new)))
+        .map(
+            |(key, old, new)| match old.zip(new).filter(|_| key.ends_with('/')) {
+                Some((old, new)) => {
+                    format!(
+                        "\n  {}: {}",
+                        printable(key),
+                        printable(&changed_names(old, new))
+                    )
+                }
+                None => format!("\n  {}: {} -> {}", printable(key), value(old), value(new)),
+            },
+        )
         .collect()
+}
+
+/// Compares two listings of a directory, whose names are separated by slashes.
+fn changed_names(old: &str, new: &str) -> String {
+    let [old, new] = [old, new].map(|names| BTreeSet::from_iter(names.split_terminator('/')));
+    let added = new.difference(&old).map(|name| format!("`{name}` is new"));
+    let removed = old.difference(&new).map(|name| format!("`{name}` is gone"));
+    Vec::from_iter(added.chain(removed)).join(", ")
 }
 
 /// The differences between the binaries, libraries, CPU and kernel of a saved run and the current

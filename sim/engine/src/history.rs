@@ -2,6 +2,7 @@
 
 use crate::Error;
 use squall_history::{Entry, History, read_jsonl, to_line, write_jsonl};
+use squall_input::atomic;
 use squall_run::Pack;
 use std::{
     fs::File,
@@ -21,12 +22,12 @@ pub fn read(path: &Path, pack: &dyn Pack) -> Result<History, Error> {
     })
 }
 
-/// Writes a history file.
+/// Writes a history file, or atomically replaces one.
 pub fn write(history: &[Entry], path: &Path) -> Result<(), Error> {
-    write_file(history, path).map_err(Error::io(path))
+    atomic::write_with(path, |out| write_jsonl(history, out)).map_err(Error::io(path))
 }
 
-/// Writes a history file. Unlike [`write`], it returns the I/O error without adding the path.
+/// Like [`write`], but not atomically, for a file that is renamed or removed afterwards.
 pub(crate) fn write_file(history: &[Entry], path: &Path) -> io::Result<()> {
     let mut file = BufWriter::new(File::create(path)?);
     write_jsonl(history, &mut file)?;

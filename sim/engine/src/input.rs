@@ -3,6 +3,7 @@
 
 use crate::Error;
 use sha2::{Digest, Sha256};
+use squall_input::atomic;
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -52,7 +53,7 @@ pub(crate) fn persist_streams(paths: &[PathBuf], reports: &Path) -> Result<Vec<P
         let hash = hex::encode(&Sha256::digest(text.as_bytes())[..6]);
         let copy = dir.join(format!("{hash}.yaml"));
         fs::create_dir_all(&dir)
-            .and_then(|()| fs::write(&copy, text))
+            .and_then(|()| atomic::write(&copy, text))
             .map_err(Error::io(&copy))?;
         Ok(copy)
     };

@@ -19,12 +19,12 @@ use crate::{
     violation::{Target, Violation, saved_target},
 };
 use measure::{Sample, measure};
+use squall_input::atomic;
 use squall_judge::EARLY_FAULTS;
 use squall_report::Record;
 use squall_scenario::{ATTEMPTS_MAX, Expect, Plan, Regression, Scenario, shrink::variations};
 use std::{
     fs,
-    io::Write as _,
     path::{Path, PathBuf},
     sync::atomic::AtomicBool,
     time::Duration,
@@ -165,9 +165,7 @@ pub fn keep_measured(
     (scenario.name, scenario.regression) = (name, Some(regression.clone()));
     let text = comments(&source, kept) + &scenario.to_yaml_text();
     fs::create_dir_all(&options.dir).map_err(Error::io(&options.dir))?;
-    fs::File::create_new(&out)
-        .and_then(|mut file| file.write_all(text.as_bytes()))
-        .map_err(Error::io(&out))?;
+    atomic::create(&out, text).map_err(Error::io(&out))?;
     Ok(KeepReport {
         path: out,
         regression,

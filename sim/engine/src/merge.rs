@@ -11,7 +11,7 @@
 //! }
 //! ```
 
-mod completeness;
+pub(crate) mod completeness;
 mod copy;
 mod error;
 mod input;
@@ -95,6 +95,7 @@ pub fn merge_with_known_failures(
     // runs of those shards only.
     let mut manifest = inputs[0].manifest.clone();
     (manifest.shard, manifest.ended) = (None, None);
+    manifest.reports = Default::default();
     manifest.ended_after = Some(sweep.runs());
     // JSON cannot hold other paths.
     sources.files.retain(|path| path.to_str().is_some());

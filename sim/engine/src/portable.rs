@@ -12,7 +12,7 @@ use crate::{
 };
 use squall_report::CommandLine;
 use std::{
-    fmt, fs,
+    fmt,
     path::{Path, PathBuf},
 };
 
@@ -89,14 +89,13 @@ pub fn export(
     replay: impl FnOnce(&Path) -> Result<Results, Error>,
 ) -> Result<PathBuf, Error> {
     let path = bundle::destination(saved, out)?;
-    let (draft, _) =
-        bundle::write_draft(saved.dir(), Some(programs), &path).map_err(Error::io(&path))?;
+    let (draft, _) = bundle::write_draft(saved.dir(), Some(programs)).map_err(Error::io(&path))?;
     let found = replay(&draft)?;
     if found != *expected {
         return Err(Error::NonDeterminism(format!(
             "the archive was not written, because it gives {found} instead of {expected}"
         )));
     }
-    fs::rename(&draft, &path).map_err(Error::io(&path))?;
+    bundle::publish(&draft, &path)?;
     Ok(path)
 }

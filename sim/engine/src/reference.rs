@@ -8,6 +8,7 @@ mod tables;
 mod topics;
 
 use crate::{Error, Systems};
+use squall_input::atomic;
 use std::{fs, io, path::Path};
 use topics::{Page, slug};
 
@@ -52,7 +53,7 @@ pub fn write_pages(systems: &Systems, dir: &Path) -> Result<usize, Error> {
             _ => {}
         }
     }
-    fs::create_dir_all(dir).map_err(Error::io(dir))?;
+    let mut files = Vec::new();
     for (index, Page { file, text, .. }) in pages.iter().enumerate() {
         let footer = if index == 0 {
             String::new()
@@ -63,9 +64,10 @@ pub fn write_pages(systems: &Systems, dir: &Path) -> Result<usize, Error> {
             "{MARKER} --out DIR`. Do not edit: the source is in sim/engine/src/reference/. \
              -->\n\n{text}{footer}"
         );
-        let path = dir.join(file);
-        fs::write(&path, content).map_err(Error::io(&path))?;
+        files.push((dir.join(file), content));
     }
+    atomic::write_all(files.iter().map(|(path, text)| (&**path, &**text)))
+        .map_err(|(path, error)| Error::io(path)(error))?;
     Ok(pages.len())
 }
 

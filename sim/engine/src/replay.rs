@@ -30,6 +30,7 @@ use squall_history::{
     Entry, EntryKind, History, Party, SimTime, digest_of,
     stacks::{DumpReason, StackDump},
 };
+use squall_input::atomic;
 use squall_judge::Verdict;
 use squall_machine::StackLog;
 use squall_report::{CommandLine, Moment};
@@ -37,7 +38,6 @@ use squall_run::{CallDifference, Pack, Run, RunSnapshot, TraceEvent, causal_chai
 use squall_scenario::Plan;
 use std::{
     collections::BTreeSet,
-    fs,
     path::{Path, PathBuf},
     sync::Arc,
     time::Duration,
@@ -414,7 +414,7 @@ impl<'a> Replay<'a> {
     pub fn capture_packets(&self, file: &Path) -> Result<Capture, Error> {
         let (run, packets) = squall_run::run_captured(&self.plan, self.pack.clone())?;
         let pcapng = packets.write(Vec::new()).map_err(Error::io(file))?;
-        fs::write(file, &pcapng).map_err(Error::io(file))?;
+        atomic::write(file, &pcapng).map_err(Error::io(file))?;
         Ok(Capture {
             bytes: pcapng.len(),
             end: end_time(&run),

@@ -1,7 +1,8 @@
 //! Writes a starter scenario.
 
 use crate::{Error, Systems};
-use std::{fs::File, io::Write as _, path::Path};
+use squall_input::atomic;
+use std::path::Path;
 
 /// The starter scenario. Words in capitals are placeholders.
 const TEMPLATE: &str = include_str!("scaffold.yaml");
@@ -40,7 +41,5 @@ pub fn create_scenario(path: &Path, systems: &Systems) -> Result<(), Error> {
         .replace("TARGET", target)
         .replace("WORKLOAD", workload.example)
         .replace("NAME", &name);
-    File::create_new(path)
-        .and_then(|mut file| file.write_all(text.as_bytes()))
-        .map_err(Error::io(path))
+    atomic::create(path, text).map_err(Error::io(path))
 }

@@ -28,6 +28,7 @@ use candidate_errors::CandidateErrors;
 use oracle::TrialOracle;
 use serde::{Deserialize, Serialize};
 use squall_history::{ClientId, History, NodeId, Party, SimTime};
+use squall_input::atomic;
 use squall_report::CommandLine;
 use squall_scenario::{
     Plan, format_duration,
@@ -266,10 +267,7 @@ fn write_plan(shrunk: &Plan, failure: &Failure, rate: &str, out: &Path) -> Resul
         failure.summary,
         shrunk.to_yaml_text()
     );
-    let partial = out.with_extension("partial");
-    fs::write(&partial, text)
-        .and_then(|()| fs::rename(&partial, out))
-        .map_err(Error::io(out))
+    atomic::write(out, text).map_err(Error::io(out))
 }
 
 /// Runs the shrunk plan from scratch, and returns whether it did. The run is saved in `saved` if the

@@ -38,6 +38,7 @@ pub(crate) mod manifest;
 pub(crate) mod outcome;
 mod prepared;
 pub(crate) mod records;
+mod report_options;
 mod runner;
 pub(crate) mod schedule;
 pub(crate) mod seed_runner;
@@ -51,6 +52,8 @@ pub use error::SweepError;
 pub use event::SweepEvent;
 pub use outcome::SweepOutcome;
 pub use prepared::PreparedSweep;
+#[doc(hidden)]
+pub use report_options::ReportOptions;
 pub use selection::{DEFAULT_SEED_COUNT, MAX_SEEDS, Selection, seed_from_text};
 pub use settings::SweepOptions;
 pub use shard::{Shard, ShardError};

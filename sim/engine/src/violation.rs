@@ -11,11 +11,12 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{History, Incident, OpId, Party, SimTime, stream};
+use squall_input::atomic;
 use squall_judge::{Verdict, Witness, without_minimization};
 use squall_report::{KnownFailures, Record, crash_cause, fingerprint};
 use squall_run::{Exemption, Overrides};
 use squall_scenario::{Plan, Regression};
-use std::{fmt, fs, path::Path, sync::atomic::AtomicBool};
+use std::{fmt, path::Path, sync::atomic::AtomicBool};
 
 /// The identity of a violation. Two runs fail in the same way if both fields are equal.
 ///
@@ -203,7 +204,7 @@ pub(crate) fn save_target(
     }
     let (path, mut json) = (Path::new(dir).join(TARGET_FILE), serde_json::json!(target));
     json["format"] = 1.into();
-    fs::write(&path, format!("{json}\n")).map_err(Error::io(&path))
+    atomic::write(&path, format!("{json}\n")).map_err(Error::io(&path))
 }
 
 /// Returns the violation that a sweep found to be new in the saved run of this plan file, if

@@ -69,8 +69,7 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
             edit.path.display()
         );
     }
-    write_files(&root, &files)?;
-    write_files(&root, &edits)?;
+    write_files(files.iter().chain(&edits))?;
     for note in source.notes() {
         summary += &format!("Note: {note}\n");
     }
@@ -90,12 +89,10 @@ fn reject_existing(files: &[File]) -> Result<(), Error> {
     }
 }
 
-fn write_files(root: &Path, files: &[File]) -> Result<(), Error> {
-    files.iter().try_for_each(|File { path, contents }| {
-        fs::create_dir_all(path.parent().unwrap_or(root))
-            .and_then(|()| fs::write(path, contents))
-            .map_err(Error::io(path))
-    })
+/// Writes all of `files`, or none.
+fn write_files<'a>(files: impl Iterator<Item = &'a File>) -> Result<(), Error> {
+    squall_input::atomic::write_all(files.map(|file| (&*file.path, &*file.contents)))
+        .map_err(|(path, error)| Error::io(path)(error))
 }
 
 /// Returns the line of a summary that changes to `dir`, which is empty for the current directory.

@@ -12,6 +12,8 @@
 //! assert_eq!(error.position(), Some((1, 10)));
 //! ```
 
+#[doc(hidden)]
+pub mod atomic;
 mod binary;
 mod encoding;
 mod error;

@@ -284,6 +284,8 @@ pub struct NightlyHistory {
     consequences: BTreeSet<Consequence>,
     /// The violations of failed runs, whichever fingerprint the runs are filed under.
     violations: BTreeSet<FailureKey>,
+    /// The runs that each nightly run lacks, if any, by its start time and digest.
+    missing: BTreeMap<(u64, String), Option<String>>,
 }
 
 /// A scenario, a fingerprint, and the `CHECKER/KIND` of a violation that followed it in some run.
@@ -400,7 +402,17 @@ impl NightlyHistory {
             checkers.map(|checker| (&record.scenario, record.fingerprint_of(checker)))
         });
         line["night"]["violations"] = serde_json::json!(BTreeSet::from_iter(violations));
+        if let Some(missing) = &sweep.context.incomplete {
+            line["night"]["incomplete"] = missing.as_str().into();
+        }
         line.to_string()
+    }
+
+    /// Describes the runs that `night` lacks, if its sweep was interrupted or a shard was missing.
+    /// Its failures count, but it is no evidence that a finding is gone.
+    pub fn missing(&self, night: &NightlyRun) -> Option<&str> {
+        let missing = self.missing.get(&(night.at, night.digest.clone()));
+        missing?.as_deref()
     }
 
     /// Returns an entry for the violations that have followed those of `cause` in the same runs, if
@@ -423,6 +435,7 @@ impl NightlyHistory {
     /// Removes a nightly run, so that it can be read again with other known failures.
     pub fn remove(&mut self, night: &NightlyRun) {
         let is_other = |at: u64, digest: &str| (at, digest) != (night.at, &night.digest);
+        self.missing.remove(&(night.at, night.digest.clone()));
         self.issues
             .retain(|(at, digest, ..), _| is_other(*at, digest));
         self.lines.retain(|line| match line {
@@ -452,7 +465,7 @@ impl NightlyHistory {
         marks: &'n [KnownIssue],
         now: u64,
     ) -> Vec<Finding<'n>> {
-        let mut all = findings(nights, marks, now);
+        let mut all = findings_of(nights, marks, now, &|night| self.missing(night).is_none());
         for finding in &mut all {
             let NightlyFailure {
                 scenario,
@@ -546,6 +559,11 @@ impl NightlyHistory {
             return Ok(false);
         };
         if let NightlyEntry::Night(night) = &line {
+            // If any line has the sweep as complete, it is.
+            let missing = value["night"]["incomplete"].as_str().map(String::from);
+            let stored = self.missing.entry((night.at, night.digest.clone()));
+            let stored = stored.or_insert(missing.clone());
+            *stored = stored.take().min(missing);
             let violations = Vec::<(String, String)>::deserialize(&value["night"]["violations"]);
             for (scenario, fingerprint) in violations.unwrap_or_default() {
                 self.violations.insert(key(night, &scenario, &fingerprint));
@@ -572,9 +590,17 @@ impl NightlyHistory {
         Ok(true)
     }
 
-    /// Returns the nightly runs, sorted and without duplicates, and the known issues.
+    /// Returns the nightly runs, sorted and without duplicates, and the known issues. An incomplete
+    /// one is left out if its sweep was added again with more runs.
     pub fn sorted(&self) -> (Vec<NightlyRun>, Vec<KnownIssue>) {
-        sort_nightly_entries(self.lines.iter().cloned())
+        let (mut nights, known) = sort_nightly_entries(self.lines.iter().cloned());
+        let runs = |night: &NightlyRun| night.scenarios.values().map(|it| it.runs).sum::<u64>();
+        let sizes = Vec::from_iter(nights.iter().map(|night| (night.at, runs(night))));
+        nights.retain(|night| {
+            let has_more = |(at, count): &(u64, u64)| *at == night.at && *count > runs(night);
+            self.missing(night).is_none() || !sizes.iter().any(has_more)
+        });
+        (nights, known)
     }
 
     /// Returns the command that reproduces the latest occurrence of a finding.
@@ -622,6 +648,15 @@ pub fn findings<'n>(
     known: &'n [KnownIssue],
     now: u64,
 ) -> Vec<Finding<'n>> {
+    findings_of(nights, known, now, &|_| true)
+}
+
+fn findings_of<'n>(
+    nights: &'n [NightlyRun],
+    known: &'n [KnownIssue],
+    now: u64,
+    is_complete: &dyn Fn(&NightlyRun) -> bool,
+) -> Vec<Finding<'n>> {
     let all: BTreeSet<(&str, &str)> = nights
         .iter()
         .flat_map(|night| &night.found)
@@ -645,7 +680,7 @@ pub fn findings<'n>(
         .iter()
         .copied()
         .filter(|which| !is_superseded(which))
-        .filter_map(|which| finding(nights, known, now, which))
+        .filter_map(|which| finding(nights, known, now, is_complete, which))
         .collect();
     findings.sort_by(|a, b| a.status.cmp(&b.status).then_with(|| b.count.cmp(&a.count)));
     findings
@@ -655,6 +690,7 @@ fn finding<'n>(
     nights: &'n [NightlyRun],
     known: &'n [KnownIssue],
     now: u64,
+    is_complete: &dyn Fn(&NightlyRun) -> bool,
     (scenario, fingerprint): (&str, &str),
 ) -> Option<Finding<'n>> {
     let mut so_far: Option<Finding<'n>> = None;
@@ -670,6 +706,10 @@ fn finding<'n>(
             .iter()
             .filter(|found| found.scenario == scenario && covers(&found.fingerprint, fingerprint));
         let found = matching.max_by_key(|found| found.fingerprint.len());
+        // The runs that an interrupted sweep lacks may be those that fail.
+        if found.is_none() && !is_complete(night) {
+            continue;
+        }
         runs += if so_far.is_some() || found.is_some() {
             ran.runs
         } else {

@@ -196,6 +196,9 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
     if let (Command::Run(_) | Command::Sweep(_), Some(options)) = (&cli.command, options) {
         options.warn_about_host();
     }
+    if let Some(options) = options.filter(|_| simulates) {
+        options.warn_about_project();
+    }
     systems.on_cloning_disabled(|reason| {
         eprintln!(
             "note: each run repeats the setup phase, because cloning is not possible: {reason}"

@@ -4,11 +4,15 @@ use crate::{
     format::FormatOf,
     terminal::{columns, print_error, print_nondeterminism_causes, show},
 };
-use squall_engine::{Error, Exit, known::KnownSources, sweep::SweepOutcome};
+use squall_engine::{
+    Error, Exit,
+    known::KnownSources,
+    sweep::{ReportOptions, SweepOutcome},
+};
+use squall_input::atomic;
 use squall_report::{Format, ReportKind, Sweep};
 use std::{
-    fs::{self, File},
-    io::Write as _,
+    fs,
     path::{Path, PathBuf},
 };
 
@@ -17,11 +21,11 @@ const EMPTY_JUNIT: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
     <testsuites name=\"squall\" tests=\"0\" failures=\"0\" errors=\"0\"/>\n";
 
 /// The options that `sweep` and `merge` share.
-#[derive(clap::Args)]
+#[derive(clap::Args, Clone)]
 pub(crate) struct Output {
-    /// The output format (see `squall list formats`)
-    #[arg(long, value_name = "NAME", default_value = "text", value_parser = FormatOf(ReportKind::Sweep))]
-    format: &'static Format,
+    /// The output format (see `squall list formats`) [default: text]
+    #[arg(long, value_name = "NAME", value_parser = FormatOf(ReportKind::Sweep))]
+    format: Option<&'static Format>,
     /// Short for --format wide, which prints more columns
     #[arg(long, conflicts_with = "format")]
     wide: bool,
@@ -47,7 +51,7 @@ pub(crate) struct Output {
 }
 
 /// The options that choose the lists of known failures.
-#[derive(clap::Args)]
+#[derive(clap::Args, Clone)]
 pub(crate) struct KnownArgs {
     /// Apply this list of known failures, or the marks in this .jsonl history, in addition to
     /// ./known-failures.yaml; can be repeated
@@ -68,6 +72,27 @@ impl KnownArgs {
 }
 
 impl Output {
+    /// Returns the options that a resumed sweep inherits.
+    pub(crate) fn reports(&self) -> ReportOptions {
+        let mut reports = ReportOptions::default();
+        reports.format = self.chosen_format().map(|format| format.name.to_string());
+        reports.junit.clone_from(&self.junit);
+        (reports.github, reports.coverage) = (self.github, self.coverage);
+        reports
+    }
+
+    /// Returns a copy that writes these reports.
+    pub(crate) fn with_reports(&self, reports: ReportOptions) -> Output {
+        let mut formats = Format::all_for(ReportKind::Sweep);
+        Output {
+            format: formats.find(|format| Some(format.name) == reports.format.as_deref()),
+            junit: reports.junit,
+            github: reports.github,
+            coverage: reports.coverage,
+            ..self.clone()
+        }
+    }
+
     /// Writes a placeholder failure to the `--junit` file, and then calls `command`. If the command
     /// does not complete, for example because the process is killed, the file still reports a
     /// failure.
@@ -100,7 +125,7 @@ impl Output {
         let xml = Format::JUNIT.sweep(sweep)?;
         path.parent()
             .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| fs::write(path, xml))
+            .and_then(|()| atomic::write(path, xml))
             .map_err(Error::io(path))
     }
 
@@ -115,7 +140,7 @@ impl Output {
                 outcome.dir.display()
             );
             if let Some(path) = &self.junit {
-                fs::write(path, EMPTY_JUNIT).map_err(Error::io(path))?;
+                atomic::write(path, EMPTY_JUNIT).map_err(Error::io(path))?;
             }
             return Ok(Exit::Ok);
         }
@@ -132,12 +157,16 @@ impl Output {
         outcome.into_result()
     }
 
-    fn format(&self) -> &'static Format {
+    fn chosen_format(&self) -> Option<&'static Format> {
         match (self.wide, self.json) {
-            (_, true) => Format::JSON,
-            (true, _) => Format::WIDE,
+            (_, true) => Some(Format::JSON),
+            (true, _) => Some(Format::WIDE),
             _ => self.format,
         }
+    }
+
+    fn format(&self) -> &'static Format {
+        self.chosen_format().unwrap_or(Format::TEXT)
     }
 
     fn write_reports(&self, outcome: &SweepOutcome) -> Result<(), Error> {
@@ -174,9 +203,7 @@ impl Output {
             return Ok(());
         };
         let markdown = Format::MARKDOWN.sweep(sweep)?;
-        let file = File::options().append(true).create(true).open(&path);
-        file.and_then(|mut file| file.write_all(markdown.as_bytes()))
-            .map_err(Error::io(Path::new(&path)))
+        atomic::append(path.as_ref(), markdown).map_err(Error::io(Path::new(&path)))
     }
 }
 

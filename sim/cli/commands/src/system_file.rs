@@ -89,6 +89,9 @@ impl SystemOptions {
     /// Does nothing, because this build cannot run binaries.
     pub(crate) fn warn_about_host(&self) {}
 
+    /// Does nothing, because this build cannot run binaries.
+    pub(crate) fn warn_about_project(&self) {}
+
     /// Returns `builtin`, because this build cannot run binaries.
     pub(crate) fn apply(&self, builtin: &Systems, _will_run: bool) -> Result<Systems, Error> {
         Ok(builtin.clone())
@@ -146,6 +149,26 @@ impl SystemOptions {
             for problem in requirements.into_iter().filter_map(|it| it.problem) {
                 eprintln!("warning: {problem}");
             }
+        }
+    }
+
+    /// Warns if the system file tests a project that contains neither the file nor the current
+    /// directory. That happens in a copy of a project whose system file has not moved with it.
+    pub(crate) fn warn_about_project(&self) {
+        let other_project = || {
+            let path = self.system.as_ref()?;
+            let project = SystemFile::load(path).ok()?.test_project()?;
+            let project = project.canonicalize().ok()?;
+            let places = [path.canonicalize().ok()?, std::env::current_dir().ok()?];
+            let is_other = !places.iter().any(|it| it.starts_with(&project));
+            is_other.then_some(project)
+        };
+        if let Some(project) = other_project() {
+            eprintln!(
+                "warning: the system file tests the project in {}, not the current directory. To \
+                 test this one, change `test.project`, or repeat `squall test` here",
+                squall_report::CommandLine::quote(project)
+            );
         }
     }
 

@@ -1,6 +1,7 @@
 //! Creates report directories.
 
 use crate::{Error, clock};
+use squall_input::atomic;
 use squall_report::{Format, REGISTRY};
 use squall_scenario::Plan;
 use std::{
@@ -28,7 +29,9 @@ pub(crate) fn create_report_dir(reports: &Path) -> Result<PathBuf, Error> {
         let dir = runs.join(&name);
         match fs::create_dir(&dir) {
             Ok(()) => {
-                fs::write(dir.join("README.md"), readme()).map_err(Error::io(&dir))?;
+                atomic::write(&dir.join("README.md"), readme())
+                    .inspect_err(|_| _ = fs::remove_dir(&dir))
+                    .map_err(Error::io(&dir))?;
                 link_latest(reports, &name);
                 return Ok(dir);
             }

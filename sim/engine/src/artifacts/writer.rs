@@ -2,6 +2,7 @@
 
 use super::{
     directory::{create_report_dir, run_dir},
+    relative::from_current_dir,
     saved_run::{FORMAT, SavedRun},
 };
 use crate::{
@@ -11,6 +12,7 @@ use crate::{
 };
 use serde_json::{Value, json};
 use squall_history::stacks::StackDump;
+use squall_input::atomic;
 use squall_report::{
     BinaryDetails, FailureSummary, Format, RunReport, StackLimits, format_stacks, node_log_files,
     saved_run_files_detailed, trace_excerpt,
@@ -142,7 +144,6 @@ pub fn save_recorded_to(
         }
         // The log is by far the largest file, and the run can be replayed without it.
         if let Err(error) = recording.write_calls(&staging.calls_path()) {
-            _ = fs::remove_file(staging.calls_path());
             provenance["calls_not_saved"] = error.to_string().into();
         }
         fs::write(staging.provenance_path(), format!("{provenance:#}\n"))?;
@@ -174,7 +175,7 @@ fn write_summary(
     } else if summary.is_empty() {
         return Ok(());
     }
-    fs::write(saved.summary_path(), summary.with_stacks(stacks).to_json())
+    atomic::write(&saved.summary_path(), summary.with_stacks(stacks).to_json())
 }
 
 /// Writes files, each given as its path below `dir` and its content.
@@ -211,7 +212,7 @@ pub(crate) fn save_aborted(
 pub(crate) fn save_plan(plan: &Plan, dir: &Path) -> Result<SavedRun, Error> {
     let saved = SavedRun::new(dir);
     fs::create_dir_all(dir)
-        .and_then(|()| fs::write(saved.plan_path(), plan.to_yaml_text()))
+        .and_then(|()| atomic::write(&saved.plan_path(), plan.to_yaml_text()))
         .map_err(Error::io(dir))?;
     Ok(saved)
 }
@@ -249,7 +250,7 @@ pub fn replay_hint(saved: &Result<SavedRun, Error>) -> String {
 fn provenance(plan: &Plan, checked: &CheckedRun) -> Value {
     let build = build_info::current();
     let command: Vec<String> = std::env::args_os()
-        .map(|argument| argument.to_string_lossy().into_owned())
+        .map(|argument| from_current_dir(argument.as_ref()).display().to_string())
         .collect();
     json!({
         "format": FORMAT,

@@ -2,6 +2,7 @@
 
 use super::values::{Date, Fingerprint, List, Text, Values, parse_end_of_day};
 use crate::{Error, input};
+use squall_input::atomic;
 use squall_report::KnownFailure;
 use squall_scenario::{Number, language::arguments, yaml::flow};
 use std::{fs, path::Path};
@@ -106,7 +107,7 @@ pub fn append(path: &Path, entry: &KnownFailure) -> Result<(), Error> {
     if fs::read(path).is_ok_and(|bytes| bytes.ends_with(b"\r\n")) {
         text = text.lines().flat_map(|line| [line, "\r\n"]).collect();
     }
-    fs::write(path, text).map_err(Error::io(path))
+    atomic::write(path, text).map_err(Error::io(path))
 }
 
 /// Formats an entry as an item of a YAML list.

@@ -1,4 +1,4 @@
-//! Describes the runs that a merged sweep lacks.
+//! Describes the runs that a sweep lacks.
 
 use crate::sweep::{Shard, manifest::Manifest, records::is_done};
 use squall_report::Sweep;
@@ -16,11 +16,16 @@ struct MissingRuns {
 
 /// Describes the missing runs and shards, if there are any. Runs that a shard skipped because it
 /// reached a limit, such as its time budget, do not count as missing.
-pub(super) fn describe_missing(manifest: &Manifest, sweep: &Sweep) -> Option<String> {
+pub(crate) fn describe_missing(manifest: &Manifest, sweep: &Sweep) -> Option<String> {
+    let has_all_records = manifest.ended_after.is_none_or(|runs| sweep.runs() >= runs);
+    if manifest.ended.is_some() && has_all_records {
+        return None;
+    }
     let mut missing: BTreeMap<&str, MissingRuns> = BTreeMap::new();
-    for run in manifest.runs(None) {
+    for run in manifest.runs(manifest.shard) {
         let mut stopped = manifest.merged.iter().filter(|m| m.ended.is_some());
-        if stopped.any(|merged| run.is_in(merged.shard)) || is_done(sweep, &run) {
+        let is_skipped = has_all_records && stopped.any(|merged| run.is_in(merged.shard));
+        if is_skipped || is_done(sweep, &run) {
             continue;
         }
         let runs = missing.entry(run.scenario()).or_default();

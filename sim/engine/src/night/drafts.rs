@@ -2,6 +2,7 @@
 //! being resolved.
 
 use crate::{Error, artifacts::SavedRun, project::Project, violation::saved_target};
+use squall_input::atomic;
 use squall_report::{
     CommandLine, Finding, FindingStatus, NightlyHistory, escape_line, escape_markdown,
 };
@@ -61,7 +62,7 @@ pub fn write_drafts(
             name.push('+');
         }
         let path = dir.join(format!("{name}.md"));
-        fs::write(&path, render_draft(finding, history)).map_err(Error::io(&path))?;
+        atomic::write(&path, render_draft(finding, history)).map_err(Error::io(&path))?;
         files.push(path);
     }
     let skipped = findings

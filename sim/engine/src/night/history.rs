@@ -10,21 +10,23 @@ use crate::{
     build_info::checked_out_commit,
     clock::unix_ms,
     known::{self, KnownSources},
+    merge::completeness::describe_missing,
     sweep::{manifest::MANIFEST_FILE, records::read_sweep},
 };
+use squall_input::atomic;
 use squall_report::{
     KnownFailure, KnownIssue, NightlyEntry, NightlyHistory, NightlyRun, escape_line,
 };
 use std::{
     collections::BTreeSet,
-    fs::{self, File},
-    io::Write as _,
+    fs,
     path::{Path, PathBuf},
     time::UNIX_EPOCH,
 };
 
 /// Appends sweeps to the history file at `path`, which is created if necessary, and returns the
-/// whole history. A sweep that the history already has is skipped.
+/// whole history. A sweep that the history already has is skipped. One that lacks runs is recorded
+/// as incomplete, with a [`NightWarning::Incomplete`].
 ///
 /// Each of `sweeps` is a sweep's directory, or a reports directory, in which case its latest
 /// sweep is added. `commit` is the commit that was tested. It defaults to the one that is checked
@@ -41,9 +43,14 @@ pub fn add_sweeps(
     }
     history.apply(&KnownSources::default().load(vec![])?);
     for dir in sweeps.iter().map(|dir| resolve_latest(dir)) {
-        let (manifest, sweep) = read_sweep(&dir, history.sorted().1)?;
+        let (manifest, mut sweep, is_inferred) = read_sweep(&dir, history.sorted().1)?;
         if sweep.runs() == 0 {
             return Err(NightError::EmptySweep(dir).into());
+        }
+        sweep.context.incomplete = describe_missing(&manifest, &sweep).filter(|_| !is_inferred);
+        if let Some(missing) = sweep.context.incomplete.clone() {
+            let sweep = dir.clone();
+            on_warning(NightWarning::Incomplete { sweep, missing });
         }
         let file_of = |name: &str| {
             let mut entries = manifest.scenarios.iter();
@@ -63,17 +70,24 @@ pub fn add_sweeps(
             other.digest == night.digest && (is_undated || other.at == night.at)
         };
         let earlier = history.sorted().0.into_iter().find(is_same);
-        if let Some(earlier) = &earlier {
+        // A resumed sweep can be complete without having a new run.
+        let is_complete = sweep.context.incomplete.is_none();
+        let is_new = earlier
+            .as_ref()
+            .is_none_or(|earlier| is_complete && history.missing(earlier).is_some());
+        if !is_new {
             on_warning(NightWarning::AlreadyAdded {
                 sweep: dir,
                 history: path.to_path_buf(),
             });
+        }
+        if let Some(earlier) = &earlier {
             // The result reflects the current known failures, which may uncover other violations.
             (night.at, night.commit) = (earlier.at, earlier.commit.clone());
             history.remove(earlier);
         }
         let line = NightlyHistory::line(&night, &sweep);
-        if earlier.is_none() {
+        if is_new {
             append(path, &line)?;
         }
         let parsed = history.read(line.as_bytes());
@@ -170,7 +184,7 @@ pub fn write_page(
         return Err(NightError::EmptyHistory.into());
     }
     history.apply(&KnownSources::default().load(vec![])?);
-    fs::write(out, history.page(unix_ms())).map_err(Error::io(out))
+    atomic::write(out, history.page(unix_ms())).map_err(Error::io(out))
 }
 
 /// Returns `dir/latest` if it is a sweep directory and `dir` itself is not one. Otherwise returns
@@ -203,9 +217,7 @@ fn read_into(
 fn append(path: &Path, line: &str) -> Result<(), Error> {
     let is_torn = fs::read(path).is_ok_and(|text| !text.is_empty() && !text.ends_with(b"\n"));
     let text = format!("{}{line}\n", if is_torn { "\n" } else { "" });
-    let file = File::options().create(true).append(true).open(path);
-    file.and_then(|mut file| file.write_all(text.as_bytes()))
-        .map_err(Error::io(path))
+    atomic::append(path, text).map_err(Error::io(path))
 }
 
 /// Returns a file's modification time in milliseconds since the Unix epoch.

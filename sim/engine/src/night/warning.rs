@@ -78,6 +78,19 @@ pub enum NightWarning {
         /// The line number.
         line: usize,
     },
+    /// A sweep lacks runs, because it was interrupted or a shard is missing.
+    #[error(
+        "{} is incomplete: {}. Finish it with `sweep --resume`, or merge all its shards, and add \
+         it again",
+        sweep.display(),
+        squall_report::escape_line(missing)
+    )]
+    Incomplete {
+        /// The sweep's directory.
+        sweep: PathBuf,
+        /// A description of the missing runs.
+        missing: String,
+    },
     /// A sweep was not added because the history already has it.
     #[error("{} is already in {}", sweep.display(), history.display())]
     AlreadyAdded {

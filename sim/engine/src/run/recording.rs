@@ -117,7 +117,9 @@ impl Recording {
     /// Writes the compressed call log to `path`, if there is one.
     pub(crate) fn write_calls(&self, path: &Path) -> io::Result<()> {
         if let Some(recorder) = &self.binaries {
-            io::copy(&mut recorder.calls()?, &mut File::create(path)?)?;
+            // A run can be replayed without its log, but half of one is an error.
+            io::copy(&mut recorder.calls()?, &mut File::create(path)?)
+                .inspect_err(|_| _ = std::fs::remove_file(path))?;
         }
         Ok(())
     }

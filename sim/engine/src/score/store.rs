@@ -5,6 +5,7 @@
 use super::{OnEvent, ScoreEvent, ScoreOptions, Trial, selection::ScenarioSet};
 use crate::{Error, build_info, process, sweep::schedule::ScenarioEntry};
 use sha2::{Digest, Sha256};
+use squall_input::atomic;
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -47,11 +48,7 @@ impl Store {
             if entry.path.to_str().is_none() {
                 return Err(crate::sweep::SweepError::NonUtf8Path(dir).into());
             }
-            // Another process may be reading the copy, so it is replaced atomically.
-            let temporary = dir.join(format!(".copy-{}", std::process::id()));
-            fs::write(&temporary, source)
-                .and_then(|()| fs::rename(&temporary, &entry.path))
-                .map_err(Error::io(&entry.path))?;
+            atomic::write(&entry.path, source).map_err(Error::io(&entry.path))?;
         }
 
         let (path, mut bytes) = (dir.join("trials.jsonl"), Vec::new());

@@ -5,9 +5,10 @@
 //! result may not be minimal, and the harness has a bug that its author needs to see.
 
 use crate::Error;
+use squall_input::atomic;
 use squall_run::RunError;
 use squall_scenario::Plan;
-use std::{collections::BTreeMap, fs, path::Path, sync::Mutex};
+use std::{collections::BTreeMap, path::Path, sync::Mutex};
 
 /// The error message of each candidate without a verdict, keyed by the candidate's YAML.
 #[derive(Default)]
@@ -41,7 +42,7 @@ impl CandidateErrors {
         let Some((plan, error)) = errors.iter().min_by_key(|(plan, _)| plan.len()) else {
             return Ok(());
         };
-        fs::write(path, plan).map_err(Error::io(path))?;
+        atomic::write(path, plan).map_err(Error::io(path))?;
         Err(Error::harness(format!(
             "{error}. {} of the candidate plans could not be checked, so the shrunk plan may not \
              be minimal. One of those candidates is saved as {}",
@@ -78,7 +79,7 @@ mod tests {
             let reported = errors.check(&path).unwrap_err();
             assert_eq!(reported.exit(), Exit::Harness);
             assert!(reported.to_string().contains(message), "{reported}");
-            assert_eq!(fs::read_to_string(&path).unwrap(), plan.to_yaml_text());
+            assert_eq!(std::fs::read_to_string(&path).unwrap(), plan.to_yaml_text());
         }
     }
 }

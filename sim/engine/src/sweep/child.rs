@@ -172,7 +172,8 @@ fn execute(request: &RunRequest, charged_s: &mut f64, systems: &Systems) -> Resu
         result => result?,
     };
     if let Some(path) = request.history.as_ref().filter(|_| !is_cloned) {
-        history::write(&checked.run.history, Path::new(path))?;
+        history::write_file(&checked.run.history, Path::new(path))
+            .map_err(Error::io(Path::new(path)))?;
         let calls = calls_path(Path::new(path));
         recording.write_calls(&calls).map_err(Error::io(&calls))?;
     }

@@ -2,14 +2,16 @@
 
 use super::{
     error::SweepError,
+    report_options::ReportOptions,
     schedule::{ScenarioEntry, ScheduledRun, schedule},
     selection::Selection,
     settings::Settings,
     shard::Shard,
 };
-use crate::{Error, build_info, environment::Environment, known::KnownSources, process::hostname};
+use crate::{Error, build_info, environment::Environment, known::KnownSources};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use squall_input::atomic;
 use squall_report::SweepContext;
 use std::{
     fs,
@@ -64,6 +66,9 @@ pub(crate) struct Manifest {
     /// The sweep's settings, or `None` if the manifest was written by release 6ceb66f or earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) options: Option<Settings>,
+    /// The reports that the command line asked for.
+    #[serde(default, skip_serializing_if = "ReportOptions::is_default")]
+    pub(crate) reports: ReportOptions,
     /// The shards that were combined, if this manifest describes the result of a merge.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) merged: Vec<MergedShard>,
@@ -111,6 +116,7 @@ impl Manifest {
             ended: None,
             ended_after: None,
             options: None,
+            reports: ReportOptions::default(),
             merged: vec![],
         })
     }
@@ -156,11 +162,7 @@ impl Manifest {
     pub(crate) fn save(&self, dir: &Path) -> Result<(), Error> {
         let path = dir.join(MANIFEST_FILE);
         let text = serde_json::to_string_pretty(self).expect("a manifest serializes to JSON");
-        // Other processes, on this machine or another, may save the same sweep at the same time.
-        let temporary = dir.join(format!(".sweep-{}-{}.json", hostname(), std::process::id()));
-        fs::write(&temporary, text)
-            .and_then(|()| fs::rename(&temporary, &path))
-            .map_err(Error::io(&path))
+        atomic::write(&path, text).map_err(Error::io(&path))
     }
 
     /// Returns the runs of `shard`, or of the whole sweep, in order.

@@ -5,6 +5,7 @@ use super::{
     shard::Shard,
 };
 use crate::{Aborted, Error, Exit, artifacts::SavedRun};
+use squall_input::atomic;
 use squall_report::{FailureSummary, Format, RunStatus, ShrunkRun, Sweep};
 use std::{
     fs,
@@ -84,7 +85,7 @@ impl SweepOutcome {
 
 pub(super) fn write_html(sweep: &Sweep, dir: &Path) -> Result<(), Error> {
     let path = dir.join("report.html");
-    fs::write(&path, Format::HTML.sweep(sweep)?).map_err(Error::io(&path))
+    atomic::write(&path, Format::HTML.sweep(sweep)?).map_err(Error::io(&path))
 }
 
 /// Returns the directory of one saved run for each group of failures with the same fingerprint. The

@@ -7,6 +7,7 @@ use super::{
     manifest::Manifest,
     outcome::{SweepOutcome, load_shrunk_plans, load_summaries, write_html},
     records::RecordLog,
+    report_options::ReportOptions,
     runner::{self, BUDGET_SPENT, Execution, StopReason},
     schedule::{ScheduledRun, expectations},
     selection::{MAX_SEEDS, Selection, load_entries},
@@ -29,7 +30,6 @@ pub struct PreparedSweep {
     manifest: Manifest,
     settings: Settings,
     reports: PathBuf,
-    jobs: Option<u64>,
     /// The existing directory of a resumed sweep.
     resumed_dir: Option<PathBuf>,
     /// True if the sweep had used up its time budget, and was resumed without a new budget.
@@ -123,7 +123,6 @@ impl PreparedSweep {
             manifest,
             settings,
             reports: options.reports.clone(),
-            jobs: options.jobs,
             resumed_dir,
             is_budget_spent,
         })
@@ -149,6 +148,20 @@ impl PreparedSweep {
         self.manifest.known_failures = sources.or_recorded(&self.manifest.known_failures);
         self.manifest.known_failures.load(vec![])?;
         Ok(self)
+    }
+
+    /// Returns the reports to write when the sweep in `dir` is resumed with the options `given`.
+    #[doc(hidden)]
+    pub fn resumed_reports(dir: &Path, given: ReportOptions) -> Result<ReportOptions, Error> {
+        // `resume` reports a manifest that cannot be read.
+        given.or(Manifest::read(dir).map(|it| it.reports).unwrap_or_default())
+    }
+
+    /// Stores the choice of reports for [`PreparedSweep::resumed_reports`].
+    #[doc(hidden)]
+    pub fn with_reports(mut self, reports: &ReportOptions) -> PreparedSweep {
+        self.manifest.reports = reports.stored();
+        self
     }
 
     /// Returns the scenarios that have runs in this sweep or shard, with their numbers of runs.
@@ -261,7 +274,7 @@ impl PreparedSweep {
             can_fork: AtomicBool::new(true),
         };
         let cores = || std::thread::available_parallelism().map_or(1, |n| n.get() as u64);
-        let jobs = self.jobs.unwrap_or_else(cores).max(1);
+        let jobs = self.settings.jobs.unwrap_or_else(cores).max(1);
         for run in &runs {
             let stored = launcher
                 .regression(run)

@@ -50,8 +50,11 @@ fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
 }
 
 /// Reads the manifest and all records of the sweep in `dir`. `marks` are added to its known
-/// failures.
-pub(crate) fn read_sweep(dir: &Path, marks: Vec<KnownIssue>) -> Result<(Manifest, Sweep), Error> {
+/// failures. Also returns whether the scenarios had to be inferred from the records.
+pub(crate) fn read_sweep(
+    dir: &Path,
+    marks: Vec<KnownIssue>,
+) -> Result<(Manifest, Sweep, bool), Error> {
     let (mut manifest, files) = (Manifest::read(dir)?, record_files(dir)?);
     let is_legacy = manifest.scenarios.is_empty();
     if is_legacy {
@@ -72,7 +75,7 @@ pub(crate) fn read_sweep(dir: &Path, marks: Vec<KnownIssue>) -> Result<(Manifest
     let mut selected = expectations(manifest.runs(manifest.shard.filter(|_| !is_legacy)));
     selected.retain(|entry| !is_legacy || sweep.runs_of(&entry.scenario) > 0);
     (sweep.selected, sweep.context) = (selected, manifest.context());
-    Ok((manifest, sweep))
+    Ok((manifest, sweep, is_legacy))
 }
 
 /// The record log of a sweep: the file that this process appends to, and the totals of the records

@@ -10,10 +10,10 @@ use crate::{
     Error, Systems,
     environment::{self, Environment},
     input, known,
-    process::hostname,
     scenario::{self, find_files, is_plan},
 };
 use sha2::{Digest, Sha256};
+use squall_input::atomic;
 use squall_scenario::{Expect, Scenario};
 use std::{
     fs,
@@ -148,10 +148,8 @@ fn write_with_sensitivity(
     let dir = dir.join(format!("{:010x}", seed_from_text(&text)));
     let name = file.file_name().unwrap_or_default().to_string_lossy();
     let path = dir.join(name.strip_suffix(".gz").unwrap_or(&name));
-    let temporary = dir.join(format!(".{}-{}", hostname(), std::process::id()));
     fs::create_dir_all(&dir)
-        .and_then(|()| fs::write(&temporary, &text))
-        .and_then(|()| fs::rename(&temporary, &path))
+        .and_then(|()| atomic::write(&path, &text))
         .map_err(Error::io(&path))?;
     Ok(Some(path))
 }

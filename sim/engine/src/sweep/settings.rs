@@ -57,6 +57,7 @@ impl Default for SweepOptions {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(crate) struct Settings {
+    pub(super) jobs: Option<u64>,
     pub(super) time_budget_ms: Option<u64>,
     /// The start of the current time budget, in milliseconds since the Unix epoch. Runs that
     /// started earlier do not count against this budget.
@@ -73,6 +74,7 @@ pub(crate) struct Settings {
 impl Default for Settings {
     fn default() -> Settings {
         Settings {
+            jobs: None,
             time_budget_ms: None,
             budget_since: 0,
             until_quiet: None,
@@ -90,6 +92,7 @@ impl Settings {
     /// Returns these settings, with each value replaced by the one in `options` if that one is set.
     pub(super) fn with(self, options: &SweepOptions) -> Settings {
         Settings {
+            jobs: options.jobs.or(self.jobs),
             time_budget_ms: options.time_budget.map(millis).or(self.time_budget_ms),
             budget_since: self.budget_since,
             until_quiet: options.until_quiet.or(self.until_quiet),

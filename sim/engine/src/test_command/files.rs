@@ -1,13 +1,18 @@
 //! Writes the system file and the scenarios of a test command.
 
+mod paths;
+
 use super::{
     options::TestCommand,
     toolchain::{self, Program},
 };
 use crate::{Error, sweep::seed_from_text};
+use paths::{beside_copy, between, in_copy, is_in_project, project_root, relative, text_of};
 use serde_json::{Map, Value, json};
+use squall_input::atomic;
 use squall_scenario::format_duration;
 use std::{
+    collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
 };
@@ -59,7 +64,10 @@ impl TestCommand {
     /// Returns a name that is the same in every checkout and build, so that regressions keep applying.
     /// Other settings give another name, so that earlier runs keep their system file.
     fn system_name(&self, program: &Program) -> String {
-        let workdir = relative(&program.dir, project_root(&program.dir));
+        let root = project_root(&program.dir);
+        let (workdir, portable) = (relative(&program.dir, root), |it: &String| {
+            in_copy(it, root)
+        });
         let times = [self.timeout, self.max_stall].map(format_duration);
         let binary = self.words[0]
             .rsplit_once('/')
@@ -67,11 +75,11 @@ impl TestCommand {
             .filter(|it| !it.starts_with('/'));
         let key = json!([
             binary,
-            self.words[1..],
+            Vec::from_iter(self.words[1..].iter().map(portable)),
             workdir,
-            self.check,
-            self.prepare,
-            self.env,
+            self.check.as_ref().map(portable),
+            self.prepare.as_ref().map(portable),
+            BTreeMap::from_iter(self.env.iter().map(|(name, it)| (name, portable(it)))),
             self.is_like_ext4,
             times
         ]);
@@ -88,55 +96,24 @@ impl TestCommand {
     }
 }
 
-/// Returns the repository or the module that contains `dir`, or else `dir` itself.
-fn project_root(dir: &Path) -> &Path {
-    let is_module = |it: &&Path| {
-        ["go.mod", "Cargo.toml", "pyproject.toml"]
-            .iter()
-            .any(|name| it.join(name).exists())
-    };
-    let repository = dir.ancestors().find(|it| it.join(".git").exists());
-    repository
-        .or_else(|| dir.ancestors().filter(is_module).last())
-        .unwrap_or(dir)
-}
-
-/// Returns the part of `path` below `root`, if there is one.
-fn relative(path: &Path, root: &Path) -> Option<String> {
-    let path = std::path::absolute(path).ok()?;
-    let real = path.parent()?.canonicalize().ok()?.join(path.file_name()?);
-    Some(real.strip_prefix(root).ok()?.to_str()?.to_string()).filter(|it| !it.is_empty())
-}
-
-/// Returns where a relative path leads from the project's copy, if it leads to `real` from `root`.
-/// The copy is a top-level directory.
-fn beside_copy(real: &Path, root: &Path) -> Option<String> {
-    let rest = root.ancestors().find_map(|it| real.strip_prefix(it).ok())?;
-    let is_free = !Path::new("/").join(rest.iter().next()?).exists() && !rest.starts_with("data");
-    (is_free && !real.starts_with(root)).then(|| format!("/{}", rest.display()))
-}
-
-fn absolute_text(path: &Path) -> Result<String, Error> {
-    let absolute = std::path::absolute(path)
-        .map_err(Error::io(path))?
-        .into_os_string();
-    absolute
-        .into_string()
-        .map_err(|_| Error::invalid_file(path, "this path must be UTF-8; rename it"))
-}
-
 /// Escapes text in which a system file would replace placeholders.
 fn literal(text: &str) -> String {
     text.replace('{', "{{").replace('}', "}}")
 }
 
-/// Returns a program's name as a system file in any directory must give it.
-fn locate(binary: &str, dir: &Path) -> Result<String, Error> {
+/// Returns a program's name as a system file in the canonical directory `base` must give it.
+fn locate(binary: &str, dir: &Path, base: &Path) -> Result<String, Error> {
     let problem = match (
         which::which_in(binary, std::env::var_os("PATH"), dir),
         binary.contains('/'),
     ) {
-        (Ok(_), true) => return absolute_text(&dir.join(binary)),
+        (Ok(_), true) => {
+            let path = dir.join(binary);
+            return match binary.starts_with('/') && !is_in_project(&path, project_root(dir)) {
+                true => Ok(binary.to_string()),
+                false => between(base, &path),
+            };
+        }
         (Ok(_), false) => return Ok(binary.to_string()),
         (Err(_), true) => "it is not an executable file",
         (Err(_), false) => {
@@ -151,7 +128,8 @@ fn locate(binary: &str, dir: &Path) -> Result<String, Error> {
 
 /// Returns the words that run a shell command. A simple one needs no shell, and so finds its program
 /// even in a home directory or a virtual environment.
-fn shell_words(text: &str, dir: &Path) -> Vec<String> {
+fn shell_words(text: &str, dir: &Path, base: &Path) -> Vec<String> {
+    let portable = |text: &str| in_copy(text, project_root(dir));
     let is_simple = text
         .chars()
         .all(|c| c.is_alphanumeric() || " _-./=:,+".contains(c));
@@ -159,13 +137,14 @@ fn shell_words(text: &str, dir: &Path) -> Vec<String> {
     match words
         .next()
         .filter(|_| is_simple)
-        .and_then(|it| locate(it, dir).ok())
+        .and_then(|it| locate(it, dir, base).ok())
     {
-        Some(program) => [program]
-            .into_iter()
-            .chain(words.map(String::from))
-            .collect(),
-        None => vec!["/bin/sh".to_string(), "-c".to_string(), literal(text)],
+        Some(program) => [program].into_iter().chain(words.map(portable)).collect(),
+        None => vec![
+            "/bin/sh".to_string(),
+            "-c".to_string(),
+            literal(&portable(text)),
+        ],
     }
 }
 
@@ -204,17 +183,16 @@ impl TestFiles {
     }
 
     fn write(&self, program: &Program, reports: &Path) -> Result<(), Error> {
-        let binary = match program.copy {
-            Some(_) => format!("./{}", self.label),
-            None => locate(&program.binary, &program.dir)?,
-        };
+        if program.copy.is_none() {
+            // A command that cannot run leaves no directory behind.
+            locate(&program.binary, &program.dir, &program.dir)?;
+        }
         fs::create_dir_all(&self.dir).map_err(Error::io(&self.dir))?;
         if let Some(copy) = &program.copy {
-            self.replace(&self.dir.join(&self.label), |draft| {
-                fs::copy(copy, draft).map(drop)
-            })?;
+            let path = self.dir.join(&self.label);
+            atomic::copy_program(copy, &path).map_err(Error::io(&path))?;
         }
-        self.write_yaml("system", &to_yaml(&self.system(program, &binary, reports)?))?;
+        self.write_yaml("system", &to_yaml(&self.system(program, reports)?))?;
         let crashes = self.command.check.iter().map(|_| {
             (
                 CRASHES,
@@ -243,28 +221,26 @@ impl TestFiles {
     }
 
     fn write_yaml(&self, part: &str, text: &str) -> Result<(), Error> {
-        let text =
-            format!("# Written by `squall test`. Copy this file before you change it.\n{text}");
-        self.replace(&self.path(part), |draft| fs::write(draft, text))
+        let advice = match part {
+            "system" => "# Its paths are relative to this directory, so adjust them in a copy.\n",
+            _ => "",
+        };
+        let text = format!(
+            "# Written by `squall test`. Copy this file before you change it.\n{advice}{text}"
+        );
+        atomic::write(&self.path(part), text).map_err(Error::io(&self.path(part)))
     }
 
-    /// Replaces a file atomically, because another process may be testing the same command.
-    fn replace(
-        &self,
-        path: &Path,
-        write: impl FnOnce(&Path) -> std::io::Result<()>,
-    ) -> Result<(), Error> {
-        let draft = self.dir.join(format!(".{}", std::process::id()));
-        write(&draft)
-            .and_then(|()| fs::rename(&draft, path))
-            .map_err(Error::io(path))
-    }
-
-    fn system(&self, program: &Program, binary: &str, reports: &Path) -> Result<Value, Error> {
+    fn system(&self, program: &Program, reports: &Path) -> Result<Value, Error> {
         let (command, root) = (&self.command, project_root(&program.dir));
+        let base = self.dir.canonicalize().map_err(Error::io(&self.dir))?;
+        let binary = match program.copy {
+            Some(_) => format!("./{}", self.label),
+            None => locate(&program.binary, &program.dir, &base)?,
+        };
+        let portable = |text: &str| literal(&in_copy(text, root));
         let timeout = format_duration(command.timeout);
-        let run =
-            |text: &String| json!({ "run": shell_words(text, &program.dir), "timeout": timeout });
+        let run = |text: &String| json!({ "run": shell_words(text, &program.dir, &base), "timeout": timeout });
         let given = program
             .env
             .iter()
@@ -273,30 +249,35 @@ impl TestFiles {
         let env = DEFAULT_ENV
             .into_iter()
             .chain(given)
-            .map(|(name, value)| (name.to_string(), literal(value).into()));
+            .map(|(name, value)| (name.to_string(), portable(value).into()));
         let outputs = ["runs", "tests", "latest"].map(|it| reports.join(it));
         let excluded = outputs.iter().filter_map(|it| relative(it, root));
         let mut mounts = Map::new();
         for path in &command.mounts {
-            let real = absolute_text(&path.canonicalize().map_err(Error::io(path))?)?;
-            mounts.extend(
-                beside_copy(real.as_ref(), root)
-                    .filter(|_| path.is_relative())
-                    .map(|it| (it, real.clone().into())),
-            );
-            mounts.insert(real.clone(), real.into());
+            let real = path.canonicalize().map_err(Error::io(path))?;
+            if is_in_project(&real, root) {
+                continue;
+            }
+            let source = match path.is_relative() {
+                true => between(&base, &real)?,
+                false => text_of(&real)?,
+            };
+            let beside = beside_copy(&real, root).filter(|_| path.is_relative());
+            for at in beside.into_iter().chain([text_of(&real)?]) {
+                mounts.insert(at, source.clone().into());
+            }
         }
         Ok(json!({
             "format": 1,
             "name": self.name,
             "binary": binary,
-            "args": Vec::from_iter(program.args.iter().map(|it| literal(it))),
+            "args": Vec::from_iter(program.args.iter().map(|it| portable(it))),
             "env": Map::from_iter(env),
             "mounts": mounts,
             "cpus": 4,
             "disk": { "atomic_sectors": command.is_like_ext4, "journaled_names": command.is_like_ext4 },
             "test": {
-                "project": absolute_text(root)?,
+                "project": between(&base, root)?,
                 "workdir": relative(&program.dir, root),
                 "exclude": Vec::from_iter(excluded),
                 "timeout": timeout,

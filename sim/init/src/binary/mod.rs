@@ -7,11 +7,7 @@ mod tests;
 
 use crate::{Error, File, change_dir, reject_existing, resolve, write_files};
 use command::Command;
-use std::{
-    fs,
-    os::unix::fs::PermissionsExt,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 const FILES: [(&str, &str); 4] = [
     (
@@ -79,15 +75,12 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
     };
     let files = render(&root, service, &command, &clients);
     reject_existing(&files)?;
-    write_files(&root, &files)?;
+    write_files(files.iter())?;
     let advice = if service.test.is_some() {
         "The test runs on another host than the service. Check that `commands` in system.yaml \
          gives it the service's address"
             .to_string()
     } else {
-        let client = root.join("client.py");
-        fs::set_permissions(&client, fs::Permissions::from_mode(0o755))
-            .map_err(Error::io(&client))?;
         format!(
             "client.py sends GET and PUT requests for /kv/KEY to port {}. Edit it to match your \
              service, or use the faster request templates at the end of system.yaml",

@@ -2,9 +2,9 @@
 //! needs no checkout.
 
 use squall_engine::{Error, Exit, Systems, reference};
+use squall_input::atomic;
 use std::{
     fs, io,
-    os::unix::fs::PermissionsExt as _,
     path::{Path, PathBuf},
 };
 
@@ -43,7 +43,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
 
 /// Writes those of `files` that `dir` does not have yet, and prints a summary.
 fn write_missing(dir: &Path, files: &[(&str, &str)]) -> Result<(), Error> {
-    let (mut written, mut unchanged, mut edited) = (0, 0, 0);
+    let (mut missing, mut unchanged, mut edited) = (Vec::new(), 0, 0);
     for (name, contents) in files {
         let path = dir.join(name);
         match fs::read(&path) {
@@ -56,18 +56,14 @@ fn write_missing(dir: &Path, files: &[(&str, &str)]) -> Result<(), Error> {
                 edited += 1;
             }
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                let parent = path.parent().unwrap_or(dir);
-                fs::create_dir_all(parent).map_err(Error::io(parent))?;
-                fs::write(&path, contents).map_err(Error::io(&path))?;
-                if contents.starts_with("#!") {
-                    let executable = fs::Permissions::from_mode(0o755);
-                    fs::set_permissions(&path, executable).map_err(Error::io(&path))?;
-                }
-                written += 1;
+                missing.push((path, *contents));
             }
             Err(error) => return Err(Error::io(&path)(error)),
         }
     }
+    atomic::write_all(missing.iter().map(|(path, text)| (&**path, *text)))
+        .map_err(|(path, error)| Error::io(path)(error))?;
+    let written = missing.len();
     println!(
         "{}: {written} files written, {unchanged} up to date, {edited} edited and left unchanged",
         dir.display()

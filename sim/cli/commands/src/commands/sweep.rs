@@ -151,8 +151,13 @@ impl Args {
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
-    args.output.with_junit_guard(|| {
-        let printer = EventPrinter::new(&args.output);
+    let mut reports = args.output.reports();
+    if let Ok(Some(dir)) = args.resume_dir() {
+        reports = PreparedSweep::resumed_reports(&dir, reports)?;
+    }
+    let output = args.output.with_reports(reports);
+    output.with_junit_guard(|| {
+        let printer = EventPrinter::new(&output);
         let on_event = |event: SweepEvent<'_>| printer.print(event);
         let sweep = match args.resume_dir()? {
             Some(dir) => PreparedSweep::resume(&dir, &args.options(), systems)?,
@@ -165,7 +170,8 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
                 }
             }
         };
-        let sweep = sweep.with_known_failures(&args.output.known.sources())?;
+        let sweep = sweep.with_known_failures(&output.known.sources())?;
+        let sweep = sweep.with_reports(&output.reports());
         if systems.binary_system().is_some() {
             for selected in sweep.scenarios() {
                 let loaded = squall_engine::scenario::load_unmeasured(
@@ -184,7 +190,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             return Ok(Exit::Ok);
         }
         let outcome = sweep.run(systems, interrupt::flag(), &on_event)?;
-        args.output.finish(outcome)
+        output.finish(outcome)
     })
 }
 

@@ -111,6 +111,12 @@ impl SystemFile {
         )))
     }
 
+    /// Returns the path of `test.project`, if the file describes a test.
+    #[doc(hidden)]
+    pub fn test_project(&self) -> Option<PathBuf> {
+        Some(self.dir.join(&self.document.test.as_ref()?.project.0))
+    }
+
     /// Returns whether YAML text is meant to be a system file rather than a scenario.
     pub fn is_system_file(source: &str) -> bool {
         let has = |key| squall_scenario::has_top_level_key(source, key);

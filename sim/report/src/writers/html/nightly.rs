@@ -28,12 +28,13 @@ fn failed(night: &NightlyRun, finding: &Finding<'_>) -> Option<u64> {
     Some(found.map_or(0, |found| found.count))
 }
 
-fn over_time(nights: &[NightlyRun], finding: &Finding<'_>) -> Markup {
+fn over_time(history: &NightlyHistory, nights: &[NightlyRun], finding: &Finding<'_>) -> Markup {
     html! {
         svg width=(nights.len() * NIGHTLY_RUN_WIDTH) height="10" role="img"
             aria-label="Failures by nightly run" {
             @for (at, night) in nights.iter().enumerate() {
-                @if let Some(failed) = failed(night, finding) {
+                @let is_complete = history.missing(night).is_none();
+                @if let Some(failed) = failed(night, finding).filter(|n| *n > 0 || is_complete) {
                     @let (class, height) = if failed > 0 { ("failed", 9) } else { ("met", 3) };
                     rect class=(class) x=(at * NIGHTLY_RUN_WIDTH) y=(10 - height)
                         width=(NIGHTLY_RUN_WIDTH - 1) height=(height) {
@@ -95,7 +96,7 @@ fn findings_table(
                                 br; (date_and_commit(finding.nights.1))
                             }
                         }
-                        td { (over_time(nights, finding)) }
+                        td { (over_time(history, nights, finding)) }
                         td {
                             code { (history.command(finding).to_string()) }
                             @if let Some((run, sweep)) = links(finding) {
@@ -225,6 +226,8 @@ fn render(
         .iter()
         .filter(|finding| finding.status.is_seen())
         .count();
+    let with_missing = |night| Some((night, history.missing(night)?));
+    let incomplete = Vec::from_iter(shown.iter().rev().filter_map(with_missing));
     let body = html! {
         header {
             h1 { "Nightly runs" }
@@ -234,6 +237,16 @@ fn render(
             }
         }
         main {
+            @if !incomplete.is_empty() {
+                section {
+                    h2 { "Incomplete nightly runs" }
+                    ul {
+                        @for (night, missing) in &incomplete {
+                            li { (date_and_commit(night)) ": " (printable(missing)) }
+                        }
+                    }
+                }
+            }
             section {
                 h2 { "Findings" }
                 div class="wide" tabindex="0" role="region" aria-label="Findings" {

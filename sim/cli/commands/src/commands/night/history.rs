@@ -7,8 +7,8 @@ use squall_engine::{
     known,
     night::{self, MAX_DRAFTS, NightWarning, escape_line, short_commit},
 };
-use squall_report::{Finding, KnownFailure, KnownIssue, NightlyRun};
-use std::path::PathBuf;
+use squall_report::{Finding, KnownFailure, KnownIssue, NightlyHistory, NightlyRun};
+use std::{cell::Cell, path::PathBuf};
 use tabled::{builder::Builder, settings::Style};
 
 #[derive(clap::Args)]
@@ -31,7 +31,8 @@ pub(super) struct AddArgs {
     /// Write issue drafts for up to ten new or regressed findings into this directory
     #[arg(long, value_name = "DIR")]
     issues: Option<PathBuf>,
-    /// Exit with 0 even if there are open findings. Errors still give a nonzero code
+    /// Exit with 0 even if there are open findings or a sweep is incomplete. Errors still give a
+    /// nonzero code
     #[arg(long)]
     exit_zero: bool,
 }
@@ -81,10 +82,17 @@ fn parse_end_of_day(text: &str) -> Result<u64, String> {
 }
 
 pub(super) fn add(args: &AddArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, Error> {
-    let history = night::add_sweeps(&args.history, &args.sweeps, args.commit.as_deref(), warn)?;
+    let is_incomplete = Cell::new(false);
+    let warn = |warning| {
+        if matches!(warning, NightWarning::Incomplete { .. }) {
+            is_incomplete.set(true);
+        }
+        warn(warning)
+    };
+    let history = night::add_sweeps(&args.history, &args.sweeps, args.commit.as_deref(), &warn)?;
     let (nights, known) = history.sorted();
     let findings = history.findings(&nights, &known, unix_ms());
-    show(&findings_table(&findings, &nights));
+    show(&findings_table(&history, &findings, &nights));
     if let Some(dir) = &args.issues {
         let drafts = night::write_drafts(&findings, &history, dir)?;
         for path in &drafts.files {
@@ -98,16 +106,28 @@ pub(super) fn add(args: &AddArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, E
         }
     }
     let is_open = |finding: &Finding<'_>| finding.status.is_seen() && finding.known.is_none();
-    let fails = findings.iter().any(is_open) && !args.exit_zero;
-    Ok(if fails { Exit::Violation } else { Exit::Ok })
+    Ok(if args.exit_zero {
+        Exit::Ok
+    } else if findings.iter().any(is_open) {
+        Exit::Violation
+    } else if is_incomplete.get() {
+        Exit::Inconclusive
+    } else {
+        Exit::Ok
+    })
 }
 
 /// Renders the findings, followed by a summary of the latest nightly run.
-fn findings_table(findings: &[Finding<'_>], nights: &[NightlyRun]) -> String {
+fn findings_table(
+    history: &NightlyHistory,
+    findings: &[Finding<'_>],
+    nights: &[NightlyRun],
+) -> String {
     let summary = nights.last().map_or(String::new(), |night| {
         let runs: u64 = night.scenarios.values().map(|scenario| scenario.runs).sum();
         let (count, commit) = (nights.len(), escape_line(short_commit(&night.commit)));
-        format!("night {count} of {count}, commit {commit}: {runs} runs")
+        let state = history.missing(night).map_or("", |_| ", INCOMPLETE");
+        format!("night {count} of {count}, commit {commit}: {runs} runs{state}")
     });
     if findings.is_empty() {
         return format!("{summary}, no findings so far\n");

@@ -1,0 +1,163 @@
+//! Users' files survive a failed write, a moved project and an interrupted sweep.
+
+use crate::support::{binary, broken_store, expect_exit, files_below, quick, squall, text};
+use std::{
+    collections::BTreeMap,
+    fs::{self, Permissions},
+    os::unix::fs::{PermissionsExt, symlink},
+    path::{Path, PathBuf},
+    process::{Command, Output},
+};
+use tempfile::tempdir;
+
+/// Runs a command line without quotes, and returns both of its streams.
+#[track_caller]
+fn expect(dir: &Path, line: &str, code: i32) -> String {
+    let output = squall(dir, &Vec::from_iter(line.split(' ')));
+    expect_exit(&output, code) + &text(&output.stderr)
+}
+
+/// Runs a shell script in which `$0` is Squall.
+fn shell(dir: &Path, script: &str) -> Output {
+    let mut command = Command::new("sh");
+    command.args(["-c", script]).arg(binary()).current_dir(dir);
+    command.output().unwrap()
+}
+
+fn contents(dir: &Path) -> BTreeMap<PathBuf, Vec<u8>> {
+    let read = |path: PathBuf| (path.clone(), fs::read(path).unwrap());
+    files_below(dir).into_iter().map(read).collect()
+}
+
+fn read(dir: &Path, name: &str) -> String {
+    fs::read_to_string(dir.join(name)).unwrap()
+}
+
+fn mark(kind: &str) -> String {
+    format!("night mark-known tickets/{kind} --link TICKET-1 --until 2099-01-01")
+}
+
+#[test]
+fn a_failed_write_changes_no_file() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    fs::write(dir.join("quick.yaml"), quick("quick", "")).unwrap();
+    expect(dir, "sweep quick.yaml --count 1 --recheck 0%", 0);
+    expect(dir, "night add", 0);
+    expect(dir, "night page", 0);
+    expect(dir, &mark("first"), 0);
+    // The size limit below falls within the next entry of each of these files.
+    let list = read(dir, "known-failures.yaml");
+    let padded = format!("#{}\n{list}", " ".repeat(500 - list.len()));
+    fs::write(dir.join("known-failures.yaml"), padded).unwrap();
+    fs::write(dir.join("other.jsonl"), "\n".repeat(500)).unwrap();
+    let before = contents(dir);
+    for line in [
+        &mark("second"),
+        "night add --history other.jsonl",
+        "night page",
+        "new fresh.yaml",
+        "init project",
+        "examples more/examples",
+        "list reference --out pages",
+    ] {
+        // Like a full disk, the limit lets a write store its first bytes.
+        let output = shell(dir, &format!("trap '' XFSZ; ulimit -f 1; \"$0\" {line}"));
+        let error = text(&output.stderr);
+        assert!(error.contains("too large"), "{line}: {error}");
+        assert!(
+            !output.status.success() && contents(dir) == before,
+            "{line}"
+        );
+    }
+    for name in ["project", "more", "pages"] {
+        assert!(!dir.join(name).exists(), "{name}");
+    }
+}
+
+#[test]
+fn a_rewritten_file_keeps_its_links_and_permissions() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    fs::create_dir(dir.join("shared")).unwrap();
+    let (link, list) = (dir.join("known-failures.yaml"), dir.join("shared/list"));
+    symlink("shared/list", &link).unwrap();
+    expect(dir, &mark("first"), 0);
+    fs::set_permissions(&list, Permissions::from_mode(0o640)).unwrap();
+    let reader = fs::File::open(&list).unwrap();
+    expect(dir, &mark("second"), 0);
+    assert!(link.is_symlink() && read(dir, "shared/list").contains("second"));
+    assert_eq!(list.metadata().unwrap().permissions().mode() & 0o777, 0o640);
+    assert!(!std::io::read_to_string(reader).unwrap().contains("second"));
+    assert_eq!(files_below(dir), [list]);
+}
+
+#[test]
+fn a_report_can_go_to_a_stream() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    fs::write(dir.join("quick.yaml"), quick("quick", "")).unwrap();
+    expect(dir, "sweep quick.yaml --count 1 --recheck 0%", 0);
+    expect(dir, "night add", 0);
+    for script in [
+        "\"$0\" night page --out /dev/stdout",
+        "exec 3>page 4<page; \"$0\" night page --out /dev/fd/3 && cat <&4",
+        "mkfifo pipe; cat pipe & \"$0\" night page --out pipe; wait; test -p pipe",
+    ] {
+        let page = expect_exit(&shell(dir, script), 0);
+        assert!(page.contains("</html>"), "{script}: {page}");
+    }
+}
+
+#[test]
+fn a_resumed_sweep_writes_the_original_reports() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    fs::write(dir.join("quick.yaml"), quick("quick", "")).unwrap();
+    let options = "--count 2 --jobs 1 --time-budget 1ms --recheck 0% --junit j.xml --json";
+    expect(dir, &format!("sweep quick.yaml {options}"), 0);
+    let first = read(dir, "j.xml");
+    assert!(expect(dir, "sweep --resume --time-budget 1h", 0).starts_with('{'));
+    assert_ne!(read(dir, "j.xml"), first);
+    // A sweep's directory may come from elsewhere, so it must not get other files replaced.
+    fs::write(dir.join("j.xml"), "notes").unwrap();
+    assert!(expect(dir, "sweep --resume", 2).contains("is not a JUnit report"));
+    assert!(expect(dir, "sweep --resume --junit k.xml --format text", 0).contains("PASS"));
+    assert_eq!(read(dir, "j.xml"), "notes");
+    assert!(read(dir, "k.xml").contains("<testsuites"));
+}
+
+#[test]
+fn an_incomplete_night_is_not_clean_and_resolves_nothing() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    let sweep = |options: &str, code| {
+        expect(dir, &format!("sweep s.yaml --recheck 0% {options}"), code);
+    };
+    fs::write(dir.join("s.yaml"), broken_store("s", "")).unwrap();
+    sweep("--count 1", 1);
+    expect(dir, "night add", 1);
+    fs::write(dir.join("s.yaml"), quick("s", "")).unwrap();
+    sweep("--count 4 --shard 1/2 --reports parts/1", 0);
+    expect(dir, "merge parts", 4);
+    let table = expect(dir, "night add", 1);
+    assert!(table.contains("INCOMPLETE") && table.contains("no results from shard 2/2"));
+    assert!(!table.contains("resolved"), "{table}");
+    expect(dir, "night add --history other.jsonl", 4);
+    expect(dir, "night add --exit-zero", 0);
+    expect(dir, "night page", 0);
+    assert!(read(dir, "nights.html").contains("no results from shard 2/2"));
+
+    sweep("--count 4 --shard 2/2 --reports parts/2", 0);
+    expect(dir, "merge parts", 0);
+    let table = expect(dir, "night add", 0);
+    assert!(table.contains("resolved"), "{table}");
+    assert!(
+        table.contains("night 2 of 2") && !table.contains("INCOMPLETE"),
+        "{table}"
+    );
+
+    // A sweep that stops at its budget is complete.
+    sweep("--seeds 10..20 --jobs 1 --time-budget 1ms", 0);
+    assert!(!expect(dir, "night add", 0).contains("INCOMPLETE"));
+}
