@@ -170,3 +170,14 @@ pub(crate) fn below<'p>(path: &'p str, dir: &str) -> Option<&'p str> {
         rest => rest.strip_prefix('/'),
     }
 }
+
+/// Returns whether the host's directory `dir` holds Squall's saved runs and nothing else. It appears
+/// in a project between two runs that must be the same.
+pub(crate) fn is_reports(dir: &Path) -> bool {
+    let is_ours = |name: &String| {
+        ["runs", "latest", "tests"].contains(&name.as_str()) || name.starts_with('.')
+    };
+    dir.ends_with("reports")
+        && host::metadata(&dir.join("runs")).is_ok_and(|it| it.is_dir())
+        && host::list(dir).is_ok_and(|names| names.iter().all(is_ours))
+}

@@ -314,6 +314,7 @@ pub(super) fn open_dir(k: &mut Kernel, location: &Location) -> Result<Directory,
 pub(super) fn list(k: &mut Kernel, fd: i32) -> Result<Vec<DirEntry>, Errno> {
     let mut names = vec![".".to_string(), "..".to_string()];
     let dir = resolve(k, fd, ".", Last::Followed)?;
+    k.fs.log_listing(&dir);
     // Resolving the names would read each of the project's files.
     let is_copy = k.fs.has_project() && matches!(dir, Location::Writable(Volume::Disk, _));
     match dir.clone() {

@@ -7,7 +7,7 @@
 use super::{bytecode, generated, host_paths::HostPaths, sdk_paths::SdkPaths};
 use crate::{
     host,
-    layout::{Layout, SDK_LIBRARY, below, is_sdk_library},
+    layout::{Layout, SDK_LIBRARY, below, is_reports, is_sdk_library},
     linux::{
         objects::{Device, Directory, Object, ReadOnlyFile, Status, errno_of},
         sys::pages::PAGE,
@@ -174,6 +174,16 @@ impl Outside {
         Ok(self.status_of(path, &entry))
     }
 
+    /// Returns whether the entry at `path` is a directory. Unlike [`status`](Self::status), this
+    /// does not use up an inode number.
+    pub(crate) fn is_dir(&self, path: &str) -> Result<bool, Errno> {
+        Ok(match self.find(path)? {
+            Entry::Host(_, metadata) => metadata.is_dir(),
+            Entry::Ancestor => true,
+            Entry::Device(_) | Entry::Generated(_) | Entry::SdkLibrary => false,
+        })
+    }
+
     /// Opens the entry at `path` for reading.
     pub(crate) fn open(&mut self, path: &str) -> Result<Object, Errno> {
         let entry = self.find(path)?;
@@ -215,15 +225,4 @@ impl Outside {
         }
         Ok(names.into_iter().collect())
     }
-}
-
-/// Returns whether the host's directory `dir` holds Squall's saved runs and nothing else. It appears
-/// in a project between two runs that must be the same.
-fn is_reports(dir: &Path) -> bool {
-    let is_ours = |name: &String| {
-        ["runs", "latest", "tests"].contains(&name.as_str()) || name.starts_with('.')
-    };
-    dir.ends_with("reports")
-        && host::metadata(&dir.join("runs")).is_ok_and(|it| it.is_dir())
-        && host::list(dir).is_ok_and(|names| names.iter().all(is_ours))
 }

@@ -7,7 +7,7 @@ use crate::{
     linux::objects::{Object, Status},
     program::{DATA_DIR, PROJECT_DIR, Project},
 };
-use squall_machine::Volume;
+use squall_machine::{Process, Volume};
 use std::{io, os::unix::fs::FileExt};
 
 /// The directories that move from memory to the disk, and their parent there.
@@ -15,6 +15,13 @@ const TEMPORARY_DIRS: [&str; 2] = ["/tmp", "/var/tmp"];
 const TEMPORARY_ROOT: &str = ".squall";
 /// The size in bytes of the largest file that is copied.
 const COPY_MAX: u64 = 64 << 20;
+
+/// Adds a path to those that a saved run compares when it is replayed.
+fn log_input(path: &str) {
+    if let Some(process) = Process::running() {
+        process.log_code(path);
+    }
+}
 
 impl FileSystem {
     /// Puts `project` on the disk, unless an earlier program has.
@@ -28,13 +35,21 @@ impl FileSystem {
         self.aliases
             .extend(TEMPORARY_DIRS.map(|at| (at.to_string(), format!("{TEMPORARY_ROOT}{at}"))));
         let disk = self.volume(Volume::Disk);
+        disk.install_dir(TEMPORARY_ROOT)?;
         for dir in self
             .nested_mounts
             .iter()
             .map(String::as_str)
             .chain(TEMPORARY_DIRS)
         {
-            disk.install_dir(&format!("{TEMPORARY_ROOT}{dir}"))?;
+            // These depend on where the project is. As placeholders, they do not affect the inode
+            // numbers of other files.
+            let dir = format!("{TEMPORARY_ROOT}{dir}");
+            let ends = dir.match_indices('/').skip(1).map(|(at, _)| at);
+            for end in ends.chain([dir.len()]) {
+                disk.add_placeholder(&dir[..end], true, &dir[..end])?;
+                disk.take_origin(&dir[..end]);
+            }
         }
         disk.add_placeholder("", true, PROJECT_DIR)?;
         let dir = &project.workdir;
@@ -47,6 +62,16 @@ impl FileSystem {
 
     pub(crate) fn has_project(&self) -> bool {
         self.project.is_some()
+    }
+
+    /// Records that the run depends on the names in the project's directory at `location`.
+    pub(crate) fn log_listing(&self, location: &Location) {
+        if let (Some(_), Location::Writable(Volume::Disk, path)) = (&self.project, location) {
+            log_input(&format!(
+                "{}/",
+                format!("{PROJECT_DIR}/{path}").trim_end_matches('/')
+            ));
+        }
     }
 
     /// Reads the entry at `location` from the host, if that is still to be done.
@@ -66,6 +91,7 @@ impl FileSystem {
         let Object::ReadOnlyFile(source) = self.outside.open(&origin)? else {
             return self.fill_dir(path, &origin);
         };
+        log_input(&origin);
         // Stacks, breakpoints and gdb need the host's file of an executable.
         let mut magic = [0; 4];
         source.file.read_at(&mut magic, 0)?;
@@ -87,11 +113,11 @@ impl FileSystem {
             if excluded.any(|it| below(&origin, PROJECT_DIR) == Some(it)) {
                 continue;
             }
-            let Ok(status) = self.outside.status(&origin) else {
+            let Ok(is_dir) = self.outside.is_dir(&origin) else {
                 continue;
             };
             let link = self.outside.link_target(&origin, true);
-            disk.add_placeholder(path, status.is_dir() && link.is_none(), &origin)?;
+            disk.add_placeholder(path, is_dir && link.is_none(), &origin)?;
             if let Some(target) = link
                 && disk.take_origin(path).is_some()
             {
