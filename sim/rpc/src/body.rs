@@ -1,5 +1,6 @@
 //! The incoming and outgoing bodies of a call on its HTTP/2 stream.
 
+use crate::pacer::{PacedBody, UNPACED_BYTES};
 use bytes::Bytes;
 use h2::{Reason, RecvStream, SendStream};
 use http_body::{Body as _, Frame};
@@ -87,15 +88,17 @@ pub(crate) struct Outgoing {
     /// True until the first chunk is sent. That chunk is sent without waiting for HTTP/2
     /// flow-control capacity, because h2 buffers it.
     is_first: bool,
+    paced: Option<PacedBody>,
 }
 
 impl Outgoing {
-    pub(crate) fn new(body: Body, stream: SendStream<Bytes>) -> Outgoing {
+    pub(crate) fn new(body: Body, stream: SendStream<Bytes>, paced: Option<PacedBody>) -> Outgoing {
         Outgoing {
             body,
             stream,
             chunk: None,
             is_first: true,
+            paced,
         }
     }
 
@@ -119,6 +122,20 @@ impl Outgoing {
                         return Poll::Ready(());
                     };
                 }
+            }
+            if let (Some(paced), Some(chunk)) = (&mut self.paced, &mut self.chunk)
+                && chunk.len() > UNPACED_BYTES
+            {
+                let stream = &mut self.stream;
+                match paced.poll_send(cx, chunk.len(), |bytes| {
+                    stream.send_data(chunk.split_to(bytes), false)
+                }) {
+                    Poll::Ready(Ok(())) => self.is_first = false,
+                    Poll::Ready(Err(_)) => return Poll::Ready(()),
+                    Poll::Pending => return self.stream.poll_reset(cx).map(drop),
+                }
+                self.chunk.take_if(|chunk| chunk.is_empty());
+                continue;
             }
             let next = Pin::new(&mut self.body).poll_frame(cx);
             let is_last = matches!(next, Poll::Ready(None));

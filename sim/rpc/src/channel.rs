@@ -11,6 +11,7 @@ use crate::{
     deadline, format_timeout,
     options::{ChannelOptions, set_user_timeout},
     outcome::never_sent,
+    pacer::{Pacer, Pacing},
     parse_timeout,
     reply::{Reply, dropped},
 };
@@ -31,6 +32,8 @@ use tonic::{Code, Status, body::Body};
 
 struct Link {
     requests: Option<RequestSender>,
+    /// The pacer of the current or last connection.
+    pacer: Option<Arc<Pacer>>,
     failures: u32,
     not_before: LocalInstant,
 }
@@ -50,6 +53,8 @@ pub struct Channel<E: Env> {
     header: Option<(http::HeaderName, http::HeaderValue)>,
     /// A flag that is set when this handle, or a clone of it, passes a request to a connection.
     sent: Option<Arc<AtomicBool>>,
+    /// The pacing of the requests that are sent through this handle, if any.
+    pacing: Option<Pacing>,
 }
 
 impl<E: Env> Clone for Channel<E> {
@@ -65,6 +70,7 @@ impl<E: Env> Clone for Channel<E> {
             http2,
             header,
             sent,
+            pacing: self.pacing.clone(),
         }
     }
 }
@@ -74,6 +80,7 @@ impl<E: Env> Channel<E> {
     pub fn new(net: E::Net, addr: SocketAddr, options: ChannelOptions) -> Self {
         let link = Link {
             requests: None,
+            pacer: None,
             failures: 0,
             not_before: LocalInstant(0),
         };
@@ -90,6 +97,7 @@ impl<E: Env> Channel<E> {
             http2: E::http2(),
             header: None,
             sent: None,
+            pacing: None,
         }
     }
 
@@ -109,6 +117,22 @@ impl<E: Env> Channel<E> {
             sent: Some(sent),
             ..self.clone()
         }
+    }
+
+    /// Returns a channel that shares this one's connection and paces large requests.
+    #[doc(hidden)]
+    pub fn with_pacing(&self, pacing: Pacing) -> Self {
+        Channel {
+            pacing: Some(pacing),
+            ..self.clone()
+        }
+    }
+
+    /// Returns the time at which data last arrived from the server, or `None` if no connection is
+    /// open.
+    #[doc(hidden)]
+    pub fn last_received(&self) -> Option<LocalInstant> {
+        Some(self.current_connection()?.last_received())
     }
 
     /// Returns the server's address.
@@ -137,13 +161,15 @@ impl<E: Env> Channel<E> {
             ));
         }
         let limit = E::now() + self.options.dial_timeout;
-        let dialled = match timeout_at::<E, _>(limit, self.dial()).await {
+        let pacer = Pacer::new(E::now, link.pacer.as_deref());
+        let dialled = match timeout_at::<E, _>(limit, self.dial(pacer.clone())).await {
             Ok(dialled) => dialled,
             Err(_) => Err("timed out".to_string()),
         };
         match dialled {
             Ok(requests) => {
                 link.failures = 0;
+                link.pacer = Some(pacer);
                 link.requests = Some(requests.clone());
                 Ok(requests)
             }
@@ -156,7 +182,7 @@ impl<E: Env> Channel<E> {
         }
     }
 
-    async fn dial(&self) -> Result<RequestSender, String> {
+    async fn dial(&self, pacer: Arc<Pacer>) -> Result<RequestSender, String> {
         let stream = self
             .net
             .connect(self.addr)
@@ -164,7 +190,7 @@ impl<E: Env> Channel<E> {
             .map_err(|e| e.kind().to_string())?;
         set_user_timeout::<E::Net>(&stream, self.options.ping_timeout)
             .map_err(|e| e.to_string())?;
-        RequestSender::handshake::<E>(stream, self.options.clone())
+        RequestSender::handshake::<E>(stream, self.options.clone(), pacer)
             .await
             .map_err(|e| e.to_string())
     }
@@ -180,7 +206,7 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
     }
 
     fn call(&mut self, mut request: http::Request<Body>) -> Self::Future {
-        let channel = self.clone();
+        let mut channel = self.clone();
         let requested = request
             .headers()
             .get(&deadline::HEADER)
@@ -241,11 +267,12 @@ impl<E: Env> tower::Service<http::Request<Body>> for Channel<E> {
                 .http2
                 .as_ref()
                 .map(|http2| http2.register_call(E::now()));
+            let pacing = channel.pacing.take();
             let response = match &call {
-                None => within::<E, _>(deadline, requests.send::<E>(request)).await,
+                None => within::<E, _>(deadline, requests.send::<E>(request, pacing)).await,
                 Some(call) => Box::pin(within::<E, _>(
                     deadline,
-                    unless_dropped(call, requests.send::<E>(request)),
+                    unless_dropped(call, requests.send::<E>(request, pacing)),
                 ))
                 .await
                 .transpose()?,

@@ -7,16 +7,20 @@ use crate::{
     body::{Incoming, Outgoing},
     keepalive::{ActivityStream, Keepalive},
     options::ChannelOptions,
+    pacer::{PacedBody, Pacer, Pacing},
 };
 use bytes::Bytes;
 use h2::client::{self, SendRequest};
 use http_body::{Body as _, Frame};
-use squall_env::{ByteStream, Env};
+use squall_env::{ByteStream, Env, LocalInstant};
 use std::{
     convert::Infallible,
     future::Future,
     pin::Pin,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicU64, Ordering},
+    },
     task::{Context, Poll, Waker, ready},
 };
 use tokio::sync::oneshot;
@@ -31,13 +35,18 @@ const CONNECTION_WINDOW: u32 = 4 << 20;
 /// A handle that sends requests on one connection. The connection closes when all clones are
 /// dropped and all calls have ended.
 #[derive(Clone)]
-pub(crate) struct RequestSender(SendRequest<Bytes>);
+pub(crate) struct RequestSender {
+    requests: SendRequest<Bytes>,
+    pacer: Arc<Pacer>,
+    last_received: Arc<AtomicU64>,
+}
 
 impl RequestSender {
     /// Performs the HTTP/2 handshake on `stream`, and spawns the task that drives the connection.
     pub(crate) async fn handshake<E: Env>(
         stream: impl ByteStream,
         options: Arc<ChannelOptions>,
+        pacer: Arc<Pacer>,
     ) -> Result<Self, h2::Error> {
         let (stream, last_received) = ActivityStream::<E, _>::new(stream);
         let handshake = client::Builder::new()
@@ -52,23 +61,34 @@ impl RequestSender {
             .ping_pong()
             .expect("the ping handle is taken only once");
         let keepalive = Keepalive::new(
-            last_received,
+            last_received.clone(),
             pings,
             options.ping_after,
             options.ping_timeout,
+            pacer.clone(),
         );
         drop(E::spawn(Driver::<E, _> {
             connection,
             keepalive,
         }));
-        Ok(RequestSender(requests))
+        Ok(RequestSender {
+            requests,
+            pacer,
+            last_received,
+        })
+    }
+
+    /// Returns the time at which the connection last received data.
+    pub(crate) fn last_received(&self) -> LocalInstant {
+        LocalInstant(self.last_received.load(Ordering::Relaxed))
     }
 
     /// Returns whether the connection accepts no more requests, because it failed or the server
     /// sent GOAWAY.
     pub(crate) fn is_closed(&mut self) -> bool {
         matches!(
-            self.0.poll_ready(&mut Context::from_waker(Waker::noop())),
+            self.requests
+                .poll_ready(&mut Context::from_waker(Waker::noop())),
             Poll::Ready(Err(_))
         )
     }
@@ -78,13 +98,15 @@ impl RequestSender {
     pub(crate) async fn send<E: Env>(
         mut self,
         request: http::Request<Body>,
+        pacing: Option<Pacing>,
     ) -> Result<http::Response<ResponseBody>, h2::Error> {
-        std::future::poll_fn(|cx| self.0.poll_ready(cx)).await?;
+        std::future::poll_fn(|cx| self.requests.poll_ready(cx)).await?;
         let (head, body) = request.into_parts();
         let (pending_response, stream) = self
-            .0
+            .requests
             .send_request(http::Request::from_parts(head, ()), false)?;
-        let mut upload = Outgoing::new(body, stream);
+        let paced = pacing.map(|pacing| PacedBody::new(self.pacer, pacing));
+        let mut upload = Outgoing::new(body, stream, paced);
         // Send any message that is already available with the headers. For most calls that is the
         // whole request.
         let is_uploaded = std::future::poll_fn(|cx| Poll::Ready(upload.poll(cx).is_ready())).await;
@@ -137,10 +159,11 @@ impl<E: Env, S: ByteStream> Future for Driver<E, S> {
     type Output = ();
 
     fn poll(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
-        if self.keepalive.poll(cx).is_ready() {
-            return Poll::Ready(());
-        }
+        let Driver {
+            connection,
+            keepalive,
+        } = &mut *self;
         // The calls on the connection see its error, so it can be ignored here.
-        Pin::new(&mut self.connection).poll(cx).map(drop)
+        keepalive.drive(cx, |cx| Pin::new(connection).poll(cx).map(drop))
     }
 }

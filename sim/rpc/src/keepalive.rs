@@ -1,5 +1,7 @@
 //! HTTP/2 keepalive: pings a silent peer, and closes the connection if the peer does not respond.
+//! Also sends the pings of the [`Pacer`], because h2 allows only one ping at a time.
 
+use crate::pacer::Pacer;
 use h2::{Ping, PingPong};
 use squall_env::{ByteStream, Env, LocalInstant};
 use std::{
@@ -49,8 +51,13 @@ pub(crate) struct Keepalive<E: Env> {
     /// The time to wait for the response to a ping.
     ping_timeout: Duration,
     timer: E::Sleep,
-    /// True while a ping is outstanding. `timer` is then its deadline.
+    /// True while a silent peer must respond to a ping. `timer` is then its deadline.
     awaits_pong: bool,
+    pacer: Arc<Pacer>,
+    /// The send time of the outstanding ping, if it is the pacer's.
+    pacer_ping: Option<LocalInstant>,
+    /// True once the pacer can wake the connection's task.
+    is_registered: bool,
 }
 
 impl<E: Env> Keepalive<E> {
@@ -60,6 +67,7 @@ impl<E: Env> Keepalive<E> {
         pings: PingPong,
         ping_after: Duration,
         ping_timeout: Duration,
+        pacer: Arc<Pacer>,
     ) -> Keepalive<E> {
         Keepalive {
             last_received,
@@ -68,25 +76,69 @@ impl<E: Env> Keepalive<E> {
             ping_timeout,
             timer: E::sleep(ping_after),
             awaits_pong: false,
+            pacer,
+            pacer_ping: None,
+            is_registered: false,
         }
     }
 
-    /// Sends pings as needed. Returns `Ready` once a ping has timed out or cannot be sent.
-    pub(crate) fn poll(&mut self, cx: &mut Context<'_>) -> Poll<()> {
-        loop {
-            if self.awaits_pong && self.pings.poll_pong(cx).is_ready() {
-                self.awaits_pong = false;
-                self.timer = E::sleep(self.ping_after);
-            }
-            ready!(Pin::new(&mut self.timer).poll(cx));
-            if self.awaits_pong {
+    /// Polls the connection with `poll_connection`, and sends pings as needed. Returns `Ready` once
+    /// the connection has ended, or a ping has timed out or cannot be sent.
+    pub(crate) fn drive(
+        &mut self,
+        cx: &mut Context<'_>,
+        poll_connection: impl FnOnce(&mut Context<'_>) -> Poll<()>,
+    ) -> Poll<()> {
+        if !std::mem::replace(&mut self.is_registered, true) {
+            self.pacer.set_driver(cx.waker());
+        }
+        if self.poll_timer(cx).is_ready() {
+            return Poll::Ready(());
+        }
+        let needs_ping = self.pacer.needs_ping() && !self.awaits_pong && self.pacer_ping.is_none();
+        // h2 sends a ping ahead of buffered data, so write the data first.
+        if poll_connection(cx).is_ready() {
+            return Poll::Ready(());
+        }
+        if needs_ping {
+            if self.pings.send_ping(Ping::opaque()).is_err() {
                 return Poll::Ready(());
             }
-            let due = LocalInstant(self.last_received.load(Ordering::Relaxed)) + self.ping_after;
+            self.pacer_ping = Some(E::now());
+            cx.waker().wake_by_ref();
+        }
+        Poll::Pending
+    }
+
+    /// Handles the response to a ping, and pings a silent peer. Returns `Ready` if the peer is dead.
+    fn poll_timer(&mut self, cx: &mut Context<'_>) -> Poll<()> {
+        loop {
+            if (self.awaits_pong || self.pacer_ping.is_some())
+                && self.pings.poll_pong(cx).is_ready()
+            {
+                if let Some(sent) = self.pacer_ping.take() {
+                    self.pacer.confirm(E::now().since(sent));
+                }
+                if std::mem::take(&mut self.awaits_pong) {
+                    self.timer = E::sleep(self.ping_after);
+                }
+            }
+            ready!(Pin::new(&mut self.timer).poll(cx));
+            let last_received = LocalInstant(self.last_received.load(Ordering::Relaxed));
+            if self.awaits_pong {
+                // On a slow link, the response may be queued behind data that is still arriving.
+                let due = last_received + self.ping_timeout;
+                if due <= E::now() {
+                    return Poll::Ready(());
+                }
+                self.timer = E::sleep_until(due);
+                continue;
+            }
+            let due = last_received + self.ping_after;
             self.awaits_pong = due <= E::now();
             if !self.awaits_pong {
                 self.timer = E::sleep_until(due);
-            } else if self.pings.send_ping(Ping::opaque()).is_ok() {
+            } else if self.pacer_ping.is_some() || self.pings.send_ping(Ping::opaque()).is_ok() {
                 self.timer = E::sleep(self.ping_timeout);
             } else {
                 return Poll::Ready(());

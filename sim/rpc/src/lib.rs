@@ -16,6 +16,7 @@ mod deadline;
 mod keepalive;
 mod options;
 pub mod outcome;
+mod pacer;
 mod reply;
 mod routes;
 mod server;
@@ -29,6 +30,8 @@ pub use compat::*;
 pub use deadline::{GRPC_TIMEOUT, format_timeout, parse_timeout};
 pub use options::{ChannelOptions, ServerOptions};
 pub use outcome::{NeverSent, RejectionRules};
+#[doc(hidden)]
+pub use pacer::Pacing;
 pub use reply::Reply;
 pub use routes::{Routes, TonicService};
 pub use server::serve;

@@ -9,6 +9,7 @@ use crate::{
     deadline,
     keepalive::{ActivityStream, Keepalive},
     options::ServerOptions,
+    pacer::{PacedBody, Pacer, Pacing},
     parse_timeout,
     routes::Routes,
 };
@@ -22,8 +23,8 @@ use squall_env::{ByteStream, Env, Http2Registration, LocalInstant, timeout};
 use std::{
     future::{Future, poll_fn},
     pin::{Pin, pin},
-    sync::atomic::Ordering,
-    task::{Poll, ready},
+    sync::{Arc, atomic::Ordering},
+    task::{Context, Poll, ready},
     time::Duration,
 };
 use tonic::{Status, body::Body};
@@ -67,19 +68,18 @@ pub(crate) async fn connection<E: Env>(
     let pings = connection
         .ping_pong()
         .expect("the ping handle is taken only once");
+    let pacer = Pacer::new(E::now, None);
     let mut keepalive = Keepalive::<E>::new(
         last_received,
         pings,
         options.ping_after,
         options.ping_timeout,
+        pacer.clone(),
     );
     let mut shutdown = pin!(shutdown_requested(&options, registration.as_ref()));
     let mut is_ending = false;
     // Connection errors are ignored. They affect only this client, and the server continues.
-    poll_fn(|cx| {
-        if keepalive.poll(cx).is_ready() {
-            return Poll::Ready(());
-        }
+    let mut accept_calls = |cx: &mut Context<'_>| {
         if !is_ending && shutdown.as_mut().poll(cx).is_ready() {
             is_ending = true;
             connection.graceful_shutdown();
@@ -92,11 +92,12 @@ pub(crate) async fn connection<E: Env>(
                 routes.clone(),
                 options.deadline_max,
                 observed,
+                pacer.clone(),
             )));
         }
         Poll::Ready(())
-    })
-    .await;
+    };
+    poll_fn(|cx| keepalive.drive(cx, &mut accept_calls)).await;
 }
 
 /// Completes when the connection must stop accepting calls, because the server is shutting down or
@@ -119,6 +120,7 @@ async fn call<E: Env>(
     routes: Routes,
     deadline_max: Option<Duration>,
     observed: Option<ObservedCall>,
+    pacer: Arc<Pacer>,
 ) {
     // `handle_request` rejects a malformed header.
     let requested = timeout_in(request.headers(), &deadline::HEADER)
@@ -133,6 +135,10 @@ async fn call<E: Env>(
         response = handle_request::<E>(routes, request, deadline_max) => response,
         _ = poll_fn(|cx| respond.poll_reset(cx)) => return,
     };
+    let paced = response
+        .extensions()
+        .get::<Pacing>()
+        .map(|pacing| PacedBody::new(pacer, pacing.clone()));
     let (head, body) = match observed {
         Some(call) => call.observe_response(response),
         None => response,
@@ -141,7 +147,7 @@ async fn call<E: Env>(
     let is_complete = body.is_end_stream();
     match respond.send_response(http::Response::from_parts(head, ()), is_complete) {
         Ok(stream) if !is_complete => {
-            let mut sending = Outgoing::new(body, stream);
+            let mut sending = Outgoing::new(body, stream, paced);
             if !send_until::<E>(&mut sending, deadline).await {
                 expired.inspect(|expired| expired.store(true, Ordering::Relaxed));
                 sending.fail(&deadline_exceeded());
