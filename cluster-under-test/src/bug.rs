@@ -355,6 +355,12 @@ bugs! {
     StreamOutlivesLeader = "stream-outlives-leader",
     /// A leader takes the removal of another member for its own, and exits normally.
     WrongMemberLeaves = "wrong-member-leaves",
+    /// A batch of entries has a fixed deadline and is then sent again whole, so a member behind a
+    /// slow link or with a slow disk never catches up.
+    FixedAppendDeadline = "fixed-append-deadline",
+    /// A snapshot's deadline assumes a transfer at 4 MB/s, and each retry starts again, so a member
+    /// behind a slow link never installs a large snapshot.
+    FixedSnapshotDeadline = "fixed-snapshot-deadline",
 }
 
 #[cfg(test)]

@@ -17,6 +17,7 @@
 //! clock but the `Env`'s.
 
 mod backup;
+mod batch_size;
 mod bug;
 mod compat;
 mod failpoint;

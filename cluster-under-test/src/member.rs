@@ -101,6 +101,12 @@ pub(crate) fn round_trip_timeout(election_timeout: Duration) -> Duration {
     election_timeout.max(Duration::from_secs(1))
 }
 
+/// Returns the time for which bulk data may delay other traffic on a link. It leaves room for
+/// heartbeats and votes to arrive within the election timeout.
+pub(crate) fn pacing_delay(election_timeout: Duration) -> Duration {
+    election_timeout / 3
+}
+
 /// Returns the options for a channel to another member. `round_trip` is the timeout for connecting
 /// and for pings, and `deadline` is the default timeout for calls.
 pub(crate) fn channel_options(

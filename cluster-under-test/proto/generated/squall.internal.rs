@@ -156,7 +156,7 @@ pub struct SlotPiece {
     /// The cached session responses for the slot.
     #[prost(message, repeated, tag = "7")]
     pub answers: ::prost::alloc::vec::Vec<MovedAnswer>,
-    /// The source's running hash at the time of the export. It is equal in all pieces of one export.
+    /// Identifies one export and its division into pieces. It is equal in all of those pieces.
     #[prost(uint32, tag = "8")]
     pub whole: u32,
 }

@@ -154,6 +154,26 @@ impl Store {
         hash
     }
 
+    /// Returns whether this store needs no further copy of the piece `index` of the export `whole`,
+    /// because it holds that piece or has installed the slot.
+    pub(crate) fn has_piece(&self, slot: Slot, epoch: u64, whole: u32, index: u32) -> bool {
+        let incoming = self
+            .slots
+            .incoming
+            .get(&slot.0)
+            .filter(|(of, _)| *of == epoch);
+        let piece = incoming.and_then(|(_, pieces)| pieces.get(index as usize));
+        piece.is_some_and(|piece| piece.whole == whole) || self.has_installed(slot, epoch)
+    }
+
+    /// Returns whether the move numbered `epoch`, or a later one, has taken effect in this store.
+    fn has_installed(&self, slot: Slot, epoch: u64) -> bool {
+        self.slots
+            .states
+            .get(&slot.0)
+            .is_some_and(|state| state.epoch >= epoch && (state.here || state.epoch > epoch))
+    }
+
     /// Splits a hash slot's data into pieces to send to its new owner. Returns `None` unless this
     /// store has stopped serving the slot for the move numbered `epoch`.
     pub fn export(&self, slot: Slot, epoch: u64) -> Option<Vec<SlotPiece>> {
@@ -318,13 +338,7 @@ impl WriteBatch<'_> {
 
     /// Buffers one piece of an incoming slot, and installs the slot after the last piece.
     fn install(&mut self, slot: Slot, epoch: u64, piece: &SlotPiece) -> Result<(), RequestError> {
-        if self
-            .store
-            .slots
-            .states
-            .get(&slot.0)
-            .is_some_and(|state| state.epoch >= epoch && (state.here || state.epoch > epoch))
-        {
+        if self.store.has_installed(slot, epoch) {
             return Ok(());
         }
         let incoming = self

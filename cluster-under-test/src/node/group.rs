@@ -91,6 +91,8 @@ impl<E: Env> Group<E> {
             connections: resources.connections.clone(),
             group,
             append_timeout,
+            pacing_delay: crate::member::pacing_delay(config.election_timeout_min),
+            snapshot_transfers: machine.transfers().clone(),
             commit_delay: config.heartbeat,
             announced_commit: announced_commit.clone(),
         };

@@ -1,7 +1,8 @@
 //! openraft's network layer: Raft messages as gRPC calls over long-lived channels.
 //!
 //! Replication, heartbeats, votes and snapshots share one channel per peer, as separate HTTP/2
-//! streams. Replication uses a pipelined bidirectional stream.
+//! streams. Replication uses a pipelined bidirectional stream. Entries and snapshots are paced, so
+//! that heartbeats and votes do not wait long behind them, and are abandoned only if they stall.
 
 use super::{
     announced_commit::AnnouncedCommit,
@@ -11,14 +12,15 @@ use super::{
         transfer_to_pb, vote_from_pb, vote_reply_from_pb, vote_request_to_pb, vote_to_pb,
     },
     heartbeats::Heartbeats,
-    pipeline::Pipeline,
+    pipeline::{PeerLink, Pipeline},
     planted,
+    snapshot_transfers::SnapshotTransfers,
+    stall::StallDetector,
     transport::{Duplicator, PIPELINE_DEPTH, rpc_error},
     types::Types,
 };
-use crate::Bug;
 use crate::{
-    Limit,
+    Bug, ExtraBug, Limit,
     member::{PeerUrls, channel_options, with_deadline, with_group_header},
     pb::raft::{self as pb, raft_client::RaftClient},
 };
@@ -37,9 +39,9 @@ use openraft::{
     type_config::alias::SnapshotOf,
 };
 use squall_env::Env;
-use squall_rpc::Channel;
+use squall_rpc::{Channel, Pacing};
 use std::{
-    collections::{BTreeMap, VecDeque},
+    collections::BTreeMap,
     future::Future,
     net::SocketAddr,
     sync::{Arc, Mutex},
@@ -47,7 +49,7 @@ use std::{
 };
 use tonic::Status;
 
-/// A timeout so long that it never fires in practice. Used by a planted bug.
+/// A timeout so long that it never fires in practice.
 const NO_TIMEOUT: Duration = Duration::from_secs(86_400);
 
 /// The connections to peers for Raft traffic. All groups of a node share them.
@@ -143,8 +145,11 @@ impl<E: Env> Connections<E> {
 pub(crate) struct NetworkFactory<E: Env> {
     pub(crate) connections: Arc<Connections<E>>,
     pub(crate) group: u64,
-    /// The time to wait for an append's response before abandoning the stream.
+    /// The time for which an append to a silent peer may make no progress.
     pub(crate) append_timeout: Duration,
+    /// The time for which entries and snapshots may delay other traffic.
+    pub(crate) pacing_delay: Duration,
+    pub(crate) snapshot_transfers: SnapshotTransfers,
     /// The maximum time for which the leader may delay sending a new commit index to a peer that
     /// has not asked for immediate updates.
     pub(crate) commit_delay: Duration,
@@ -163,26 +168,30 @@ impl<E: Env> NetworkFactory<E> {
         } else {
             (self.append_timeout, PIPELINE_DEPTH)
         };
-        let client = RaftClient::new(with_group_header(
-            self.connections.channel(addr, no_deadline),
-            self.group,
-        ));
+        let channel = with_group_header(self.connections.channel(addr, no_deadline), self.group);
+        let pacing = Pacing::new(self.pacing_delay);
+        let paced = channel.with_pacing(pacing.clone());
+        let duplicate_channel = self
+            .connections
+            .duplicate_channel(addr)
+            .with_pacing(Pacing::new(self.pacing_delay));
         let duplicate = Duplicator {
             addr,
-            client: RaftClient::new(with_group_header(
-                self.connections.duplicate_channel(addr),
-                self.group,
-            )),
+            client: RaftClient::new(with_group_header(duplicate_channel, self.group)),
         };
         let heartbeats = heartbeat
             .then(|| Heartbeats::new(self.connections.beats(addr), self.group, append_timeout));
         Peer(Box::new(PeerState {
-            client,
-            duplicator: duplicate,
-            append_timeout,
-            commit_delay: self.commit_delay,
-            announced_commit: self.announced_commit.clone(),
-            pipeline_depth: pipeline,
+            link: PeerLink {
+                client: RaftClient::new(paced),
+                stall: StallDetector::new(channel, pacing, append_timeout),
+                duplicator: duplicate,
+                append_timeout,
+                commit_delay: self.commit_delay,
+                announced_commit: self.announced_commit.clone(),
+                pipeline_depth: pipeline,
+            },
+            snapshot_transfers: self.snapshot_transfers.clone(),
             heartbeats,
             snapshot_failed: false,
         }))
@@ -205,13 +214,8 @@ impl<E: Env> RaftNetworkFactory<Types<E>> for NetworkFactory<E> {
 pub(crate) struct Peer<E: Env>(Box<PeerState<E>>);
 
 struct PeerState<E: Env> {
-    client: RaftClient<Channel<E>>,
-    duplicator: Duplicator<E>,
-    append_timeout: Duration,
-    commit_delay: Duration,
-    announced_commit: AnnouncedCommit,
-    /// The maximum number of append requests in flight.
-    pipeline_depth: usize,
+    link: PeerLink<E>,
+    snapshot_transfers: SnapshotTransfers,
     /// The heartbeats in flight. This is `Some` only for a client that is dedicated to sending
     /// heartbeats.
     heartbeats: Option<Heartbeats<E>>,
@@ -227,15 +231,16 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         rpc: AppendEntriesRequest<Types<E>>,
         option: RPCOption,
     ) -> Result<AppendEntriesResponse<Types<E>>, RPCError<Types<E>>> {
-        self.0.duplicator.maybe_append(
-            || self.0.announced_commit.encode_append::<E>(&rpc),
+        self.0.link.duplicator.maybe_append(
+            || self.0.link.announced_commit.encode_append::<E>(&rpc),
             option.soft_ttl(),
         );
-        let append = self.0.announced_commit.encode_append::<E>(&rpc);
+        let append = self.0.link.announced_commit.encode_append::<E>(&rpc);
         let reply = match &mut self.0.heartbeats {
             Some(heartbeats) => heartbeats.send(append, option.soft_ttl()).await,
             None => self
                 .0
+                .link
                 .client
                 .append_once(with_deadline(append, option.soft_ttl()))
                 .await
@@ -272,22 +277,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         if self.0.heartbeats.is_some() || E::bug(Bug::OpenraftSequential) {
             return stream_append_sequential(self, input, option);
         }
-        let pipeline = Pipeline::<E, S> {
-            client: self.0.client.clone(),
-            duplicator: self.0.duplicator.clone(),
-            append_timeout: self.0.append_timeout,
-            depth: self.0.pipeline_depth,
-            input: Some(input),
-            stream: None,
-            sent_at: VecDeque::new(),
-            deferred: None,
-            peer_awaits_commit: false,
-            sent_membership: false,
-            commit_delay: self.0.commit_delay,
-            announced_commit: self.0.announced_commit.clone(),
-            timer: None,
-            finished: false,
-        };
+        let pipeline = Pipeline::new(&mut self.0.link, input);
         let output = stream::unfold(Box::new(pipeline), |mut pipeline| async move {
             pipeline.next().await.map(|item| (item, pipeline))
         });
@@ -303,11 +293,12 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             planted::overstate_log::<E>(&mut rpc);
         }
         let (duplicate, limit) = (vote_request_to_pb::<E>(&rpc), option.soft_ttl());
-        self.0.duplicator.maybe_send(|mut client| async move {
+        self.0.link.duplicator.maybe_send(|mut client| async move {
             client.vote(with_deadline(duplicate, limit)).await.map(drop)
         });
         let reply = self
             .0
+            .link
             .client
             .vote(with_deadline(
                 vote_request_to_pb::<E>(&rpc),
@@ -328,6 +319,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         }
         let reply = self
             .0
+            .link
             .client
             .pre_vote(with_deadline(
                 vote_request_to_pb::<E>(&rpc),
@@ -352,28 +344,37 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         }
         // This is reset when the response arrives.
         self.0.snapshot_failed = true;
-        // Allow time for the install, and for a transfer at 4 MB/s.
-        let deadline =
-            option.soft_ttl() + Duration::from_micros(snapshot.snapshot.len() as u64 / 4);
+        let delay = option.soft_ttl();
+        let deadline = match E::bug(ExtraBug::FixedSnapshotDeadline) {
+            true => delay + Duration::from_micros(snapshot.snapshot.len() as u64 / 4),
+            false => NO_TIMEOUT,
+        };
+        let link = &mut self.0.link;
+        // openraft creates a client for each snapshot, and reuses it for the retries.
+        link.stall.set_base(delay);
+        let _running = self
+            .0
+            .snapshot_transfers
+            .begin(E::now(), link.stall.pacing().clone());
         let chunks = snapshot_chunks::<E>(&vote, &snapshot.meta, snapshot.snapshot);
         // Delay the duplicate, so that the peer is already ahead of it.
         let duplicate = chunks.clone();
-        self.0.duplicator.maybe_send(|mut client| async move {
-            E::sleep(deadline).await;
+        link.duplicator.maybe_send(|mut client| async move {
+            E::sleep(delay).await;
             client
-                .install_snapshot(with_deadline(stream::iter(duplicate), deadline))
+                .install_snapshot(with_deadline(stream::iter(duplicate), delay))
                 .await
                 .map(drop)
         });
-        let sending = self
-            .0
+        let sending = link
             .client
             .install_snapshot(with_deadline(stream::iter(chunks), deadline));
         let reply = tokio::select! {
-            biased;
-            closed = cancel => return Err(StreamingError::Closed(closed)),
-            reply = sending => reply,
-        };
+                   biased;
+                   closed = cancel => return Err(StreamingError::Closed(closed)),
+                   reply = sending => reply,
+        () = link.stall.stalled() => Err(Status::deadline_exceeded("the snapshot transfer stalled")),
+               };
         let reply = reply.map_err(|status| match rpc_error::<E>(status) {
             RPCError::Unreachable(e) => StreamingError::Unreachable(e),
             other => StreamingError::Network(NetworkError::from_string(other.to_string())),
@@ -402,6 +403,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         }
         let reply = self
             .0
+            .link
             .client
             .transfer_leader(with_deadline(transfer_to_pb::<E>(&req), option.soft_ttl()))
             .await

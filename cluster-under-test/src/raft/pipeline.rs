@@ -2,16 +2,18 @@
 
 use super::{
     announced_commit::AnnouncedCommit,
-    convert::append_reply_from_pb,
+    convert::{Entry, append_reply_from_pb},
     runtime::with_now,
+    stall::StallDetector,
     transport::{AppendStream, Duplicator, open_append_stream, rpc_error},
     types::Types,
 };
 use crate::{
-    Bug,
+    Bug, ExtraBug,
+    batch_size::BatchSize,
     pb::raft::{self as pb, raft_client::RaftClient},
 };
-use futures_util::{Stream, StreamExt};
+use futures_util::{FutureExt, Stream, StreamExt};
 use openraft::{
     EntryPayload,
     errors::RPCError,
@@ -23,35 +25,53 @@ use std::{collections::VecDeque, future::poll_fn, task::Poll, time::Duration};
 use tokio::sync::mpsc;
 use tonic::Status;
 
+/// The client and the settings with which one Raft group sends to one peer.
+pub(super) struct PeerLink<E: Env> {
+    pub(super) client: RaftClient<Channel<E>>,
+    pub(super) duplicator: Duplicator<E>,
+    pub(super) stall: StallDetector<E>,
+    /// The time for which an append to a silent peer may make no progress.
+    pub(super) append_timeout: Duration,
+    /// The maximum number of append requests in flight.
+    pub(super) pipeline_depth: usize,
+    /// The maximum time for which a request that only updates the commit index is delayed.
+    pub(super) commit_delay: Duration,
+    pub(super) announced_commit: AnnouncedCommit,
+}
+
+/// An append request that has no response yet.
+struct InFlight {
+    sent: LocalInstant,
+    /// The size of its commands.
+    bytes: usize,
+}
+
 /// One replication stream.
 ///
 /// The pipeline polls openraft's `input` itself, so dropping the pipeline drops the input at once.
 /// A transport task that still held the input would take requests meant for the next stream. The
 /// pipeline waits for the first request before dialling, because openraft sleeps for its backoff
 /// inside `input`.
-pub(super) struct Pipeline<E: Env, S> {
-    pub(super) client: RaftClient<Channel<E>>,
-    pub(super) duplicator: Duplicator<E>,
-    pub(super) append_timeout: Duration,
-    pub(super) depth: usize,
+pub(super) struct Pipeline<'p, E: Env, S> {
+    link: &'p mut PeerLink<E>,
     /// The requests from openraft, or `None` once they have ended.
-    pub(super) input: Option<S>,
-    pub(super) stream: Option<AppendStream>,
-    /// The send time of each request in flight, oldest first.
-    pub(super) sent_at: VecDeque<LocalInstant>,
+    input: Option<S>,
+    /// The requests to send before the next one from `input`. They remain from splitting a batch.
+    backlog: VecDeque<AppendEntriesRequest<Types<E>>>,
+    batch_size: BatchSize,
+    stream: Option<AppendStream>,
+    /// The requests in flight, oldest first.
+    in_flight: VecDeque<InFlight>,
     /// A deferred request that only updates the commit index, and the time at which to send it. It
     /// is dropped if a request with entries is sent before then.
-    pub(super) deferred: Option<(AppendEntriesRequest<Types<E>>, LocalInstant)>,
+    deferred: Option<(AppendEntriesRequest<Types<E>>, LocalInstant)>,
     /// True if the peer's last response asked the leader to send each new commit index without
     /// delay.
-    pub(super) peer_awaits_commit: bool,
+    peer_awaits_commit: bool,
     /// True if the last request contained a membership entry.
-    pub(super) sent_membership: bool,
-    /// The maximum time for which a request that only updates the commit index is delayed.
-    pub(super) commit_delay: Duration,
-    pub(super) announced_commit: AnnouncedCommit,
-    pub(super) timer: Option<(LocalInstant, E::Sleep)>,
-    pub(super) finished: bool,
+    sent_membership: bool,
+    timer: Option<(LocalInstant, E::Sleep)>,
+    finished: bool,
 }
 
 enum Step<E: Env> {
@@ -60,13 +80,30 @@ enum Step<E: Env> {
     /// The delay of a request that only updates the commit index has elapsed, so the request must
     /// be sent now.
     DeferredDue,
-    TimedOut,
+    /// The oldest request in flight may have stalled.
+    CheckDue,
 }
 
-impl<E: Env, S> Pipeline<E, S>
+impl<'p, E: Env, S> Pipeline<'p, E, S>
 where
     S: Stream<Item = AppendEntriesRequest<Types<E>>> + Unpin,
 {
+    pub(super) fn new(link: &'p mut PeerLink<E>, input: S) -> Self {
+        Pipeline {
+            batch_size: BatchSize::new(link.append_timeout / 4),
+            link,
+            input: Some(input),
+            backlog: VecDeque::new(),
+            stream: None,
+            in_flight: VecDeque::new(),
+            deferred: None,
+            peer_awaits_commit: false,
+            sent_membership: false,
+            timer: None,
+            finished: false,
+        }
+    }
+
     /// Sends append requests until the peer's next response arrives, and returns that response.
     /// Returns `None` at the end of the stream.
     pub(super) async fn next(
@@ -77,10 +114,7 @@ where
         }
         if self.stream.is_none() {
             let first = self.input.as_mut()?.next().await?;
-            if let Err(error) = self
-                .open(self.announced_commit.encode_append::<E>(&first))
-                .await
-            {
+            if let Err(error) = self.open(first).await {
                 self.finished = true;
                 return Some(Err(error));
             }
@@ -91,13 +125,13 @@ where
                     let until = self
                         .deferred
                         .take()
-                        .map_or_else(|| E::now() + self.commit_delay, |(_, until)| until);
+                        .map_or_else(|| E::now() + self.link.commit_delay, |(_, until)| until);
                     self.deferred = Some((request, until));
                 }
                 Step::Request(Some(request)) => {
                     // This request carries the commit index too, so it supersedes the deferred one.
                     self.deferred = None;
-                    if let Err(error) = self.send(&request).await {
+                    if let Err(error) = self.send(request).await {
                         return Some(Err(error));
                     }
                 }
@@ -110,18 +144,17 @@ where
                     if let Err(error) = self.send_deferred().await {
                         return Some(Err(error));
                     }
-                    self.input = None;
-                    // Close the request stream. The server responds to the remaining requests and
-                    // then closes its side.
-                    if let Some(stream) = &mut self.stream {
-                        stream.requests = mpsc::channel(1).0;
-                    }
+                    self.close_input();
                 }
                 Step::Reply(Ok(Some(reply))) => {
-                    self.sent_at.pop_front();
+                    let now = E::now();
+                    let previous = self.link.stall.record_response(now);
+                    if let Some(InFlight { sent, bytes }) = self.in_flight.pop_front() {
+                        self.batch_size.record(bytes, now.since(sent.max(previous)));
+                    }
                     self.peer_awaits_commit = reply.awaited;
                     if let Some((_, until)) = self.deferred.as_mut().filter(|_| reply.awaited) {
-                        *until = E::now();
+                        *until = now;
                     }
                     let result = append_reply_from_pb::<E>(&reply).map_err(rpc_error::<E>);
                     self.finished = !matches!(result, Ok(Ok(_)));
@@ -129,7 +162,7 @@ where
                 }
                 Step::Reply(Ok(None)) => {
                     self.finished = true;
-                    let outstanding = !self.sent_at.is_empty();
+                    let outstanding = !self.in_flight.is_empty();
                     return outstanding.then(|| {
                         Err(rpc_error::<E>(Status::unavailable(
                             "the stream ended without a response",
@@ -140,14 +173,55 @@ where
                     self.finished = true;
                     return Some(Err(rpc_error::<E>(status)));
                 }
-                Step::TimedOut => {
+                Step::CheckDue if !self.has_stalled() => {}
+                Step::CheckDue => {
                     self.finished = true;
                     return Some(Err(rpc_error::<E>(Status::deadline_exceeded(
-                        "the append request timed out",
+                        "the append request stalled",
                     ))));
                 }
             }
         }
+    }
+
+    /// Closes the request stream. The server responds to the remaining requests and then closes its
+    /// side.
+    fn close_input(&mut self) {
+        self.input = None;
+        if let Some(stream) = &mut self.stream {
+            stream.requests = mpsc::channel(1).0;
+        }
+    }
+
+    fn has_stalled(&mut self) -> bool {
+        let oldest = self.in_flight.front();
+        E::bug(ExtraBug::FixedAppendDeadline)
+            || oldest.is_some_and(|oldest| self.link.stall.has_stalled(oldest.sent))
+    }
+
+    /// Moves the entries of `request` that exceed the batch size to the backlog, and records the
+    /// rest as in flight.
+    fn start(&mut self, request: &mut AppendEntriesRequest<Types<E>>) {
+        let (mut bytes, mut count) = (0, 0);
+        for length in request.entries.iter().map(command_bytes::<E>) {
+            if count > 0
+                && bytes + length > self.batch_size.get()
+                && !E::bug(ExtraBug::FixedAppendDeadline)
+            {
+                break;
+            }
+            (bytes, count) = (bytes + length, count + 1);
+        }
+        if count < request.entries.len() {
+            self.backlog.push_front(AppendEntriesRequest {
+                vote: request.vote,
+                prev_log_id: Some(request.entries[count - 1].log_id),
+                entries: request.entries.split_off(count),
+                leader_commit: request.leader_commit,
+            });
+        }
+        let sent = E::now();
+        self.in_flight.push_back(InFlight { sent, bytes });
     }
 
     /// Returns whether sending `request` may be delayed. The request that commits a membership
@@ -158,16 +232,16 @@ where
 
     async fn send_deferred(&mut self) -> Result<(), RPCError<Types<E>>> {
         match self.deferred.take() {
-            Some((request, _)) => self.send(&request).await,
+            Some((request, _)) => self.send(request).await,
             None => Ok(()),
         }
     }
 
     async fn send(
         &mut self,
-        request: &AppendEntriesRequest<Types<E>>,
+        mut request: AppendEntriesRequest<Types<E>>,
     ) -> Result<(), RPCError<Types<E>>> {
-        self.sent_at.push_back(E::now());
+        self.start(&mut request);
         self.sent_membership = request
             .entries
             .iter()
@@ -176,34 +250,57 @@ where
             .stream
             .as_ref()
             .expect("the stream is opened before `send`");
-        self.duplicator.maybe_append(
-            || self.announced_commit.encode_append::<E>(request),
-            self.append_timeout,
+        self.link.duplicator.maybe_append(
+            || self.link.announced_commit.encode_append::<E>(&request),
+            self.link.append_timeout,
         );
         // The channel has capacity for a full pipeline, so this never blocks.
         let sent = stream
             .requests
-            .send(self.announced_commit.encode_append::<E>(request))
+            .send(self.link.announced_commit.encode_append::<E>(&request))
             .await;
         self.finished = sent.is_err();
         sent.map_err(|_| rpc_error::<E>(Status::unavailable("the stream ended")))
     }
 
-    async fn open(&mut self, first: pb::AppendRequest) -> Result<(), RPCError<Types<E>>> {
-        self.sent_at.push_back(E::now());
-        self.stream =
-            Some(open_append_stream::<E>(&mut self.client, first, self.append_timeout).await?);
+    async fn open(
+        &mut self,
+        mut first: AppendEntriesRequest<Types<E>>,
+    ) -> Result<(), RPCError<Types<E>>> {
+        self.start(&mut first);
+        // A stream with a single request searches for the end of the peer's log. openraft uses only
+        // the first response, so the rest of that batch would be sent in vain.
+        let following = match &mut self.input {
+            Some(input) if !self.backlog.is_empty() => input.next().now_or_never(),
+            _ => None,
+        };
+        let first = self.link.announced_commit.encode_append::<E>(&first);
+        let limit = self.link.stall.limit();
+        self.stream = Some(open_append_stream::<E>(&mut self.link.client, first, limit).await?);
+        match following {
+            Some(Some(request)) => self.backlog.push_back(request),
+            Some(None) => {
+                self.backlog.clear();
+                self.close_input();
+            }
+            None => {}
+        }
         Ok(())
     }
 
     /// Waits for the next event: the peer responds, a deadline passes, or openraft provides a new
     /// request. New requests are accepted only while the pipeline is not full.
     async fn step(&mut self) -> Step<E> {
+        let has_room = self.in_flight.len() < self.link.pipeline_depth;
+        if has_room && let Some(request) = self.backlog.pop_front() {
+            return Step::Request(Some(request));
+        }
+        let oldest_sent = self.in_flight.front().map(|request| request.sent);
+        let check_at = oldest_sent.map(|sent| self.link.stall.next_check(sent));
         let stream = self
             .stream
             .as_mut()
             .expect("the stream is opened before `step`");
-        let oldest_sent = self.sent_at.front().copied();
 
         // openraft records when it created each request, and treats the response to an earlier
         // request with the same last entry as contact since that time. A deposed leader could then
@@ -215,18 +312,24 @@ where
             None => Poll::Pending,
         });
 
-        let timeout_at = oldest_sent.map(|sent| sent + self.append_timeout);
         let deferred_until = self.deferred.as_ref().map(|(_, until)| *until);
-        let deadline = timeout_at.into_iter().chain(deferred_until).min();
+        let deadline = check_at.into_iter().chain(deferred_until).min();
 
         tokio::select! {
             biased;
             reply = stream.replies.next() => Step::Reply(reply.transpose()),
-            request = next_request, if self.sent_at.len() < self.depth => Step::Request(request),
+            request = next_request, if has_room => Step::Request(request),
             () = sleep_until::<E>(&mut self.timer, deadline) => {
-                if deadline == deferred_until { Step::DeferredDue } else { Step::TimedOut }
+                if deadline == deferred_until { Step::DeferredDue } else { Step::CheckDue }
             }
         }
+    }
+}
+
+fn command_bytes<E: Env>(entry: &Entry<E>) -> usize {
+    match &entry.payload {
+        EntryPayload::Normal(command) => command.0.len(),
+        EntryPayload::Blank | EntryPayload::Membership(_) => 0,
     }
 }
 

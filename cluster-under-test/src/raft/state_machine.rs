@@ -4,6 +4,7 @@
 //! directory is synced. A restart loads the newest snapshot and applies the log after it.
 
 use super::{
+    SnapshotTransfers,
     applied_state::AppliedState,
     convert::{LogId, SnapshotMeta, meta_to_pb},
     effective_membership::MembershipReporter,
@@ -60,6 +61,7 @@ struct Shared<E: Env> {
     observer: Arc<dyn Observer>,
     /// The reporter of the membership that Raft uses, once Raft has started.
     effective: Mutex<Option<MembershipReporter<E>>>,
+    transfers: SnapshotTransfers,
 }
 
 /// The state machine of one Raft group. Clones share the same state.
@@ -114,10 +116,16 @@ impl<E: Env> StateMachine<E> {
             disk,
             observer,
             effective: Mutex::default(),
+            transfers: SnapshotTransfers::default(),
         };
         Ok(StateMachine {
             shared: Arc::new(shared),
         })
+    }
+
+    /// Returns the transfers of this group's snapshots, which postpone new snapshots.
+    pub(crate) fn transfers(&self) -> &SnapshotTransfers {
+        &self.shared.transfers
     }
 
     /// Reports the state that was restored from disk to the observer.
@@ -447,6 +455,13 @@ impl<E: Env> RaftStateMachine<Types<E>> for StateMachine<E> {
             self.shared.progress.notify();
         }
         Ok(())
+    }
+
+    async fn try_create_snapshot_builder(&mut self, force: bool) -> Option<SnapshotBuilder<E>> {
+        if !self.transfers().admit_snapshot() && !force {
+            return None;
+        }
+        Some(self.get_snapshot_builder().await)
     }
 
     async fn get_snapshot_builder(&mut self) -> SnapshotBuilder<E> {

@@ -144,6 +144,7 @@ async fn step_down_if_stuck<E: Env>(replica: Replica<E>, term: u64, to: u64, tim
 pub(crate) async fn compact_log<E: Env>(replica: &Replica<E>) -> Result<(), Status> {
     let applied = replica.machine.state().last_applied;
     let failed = |e: &dyn std::fmt::Display| Status::unavailable(format!("etcdserver: {e}"));
+    replica.machine.transfers().request_snapshot();
     replica
         .raft
         .trigger()
@@ -306,7 +307,9 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
                 blob,
             }))
         });
-        Ok(Response::new(Box::pin(stream::iter(pieces))))
+        let mut response = Response::<Self::SnapshotStream>::new(Box::pin(stream::iter(pieces)));
+        response.extensions_mut().insert(replica.pacing());
+        Ok(response)
     }
 
     async fn move_leader(

@@ -23,6 +23,7 @@ mod require_leader;
 mod route;
 mod session;
 mod shards;
+mod slot_copy;
 mod wait_queue;
 mod watch;
 

@@ -4,9 +4,9 @@
 //! Pending moves are stored in group 0 and each step is idempotent, so a new leader resumes where
 //! its predecessor stopped.
 
-use super::{Shards, replica::LeaderError};
+use super::{Shards, replica::LeaderError, slot_copy::part_bytes};
 use crate::{
-    Bug, Failpoint, Limit,
+    Bug, Failpoint,
     mvcc::{FIRST_EPOCH, Move, RequestError},
     pb::{
         admin::shards_response::Shard,
@@ -166,39 +166,37 @@ impl<E: Env> Shards<E> {
 
     /// Performs the remaining steps of moving a slot to another Raft group.
     async fn finish_move(&self, m: Move) -> Result<(), Status> {
-        let step = |step: Step, piece| SlotStep {
+        let step = |step: Step| SlotStep {
             step: step.into(),
             slot: m.slot.0.into(),
             epoch: m.epoch,
             from: m.from,
             to: m.to,
-            piece,
+            piece: None,
             members: 0,
         };
         if !m.installed {
             self.checkpoint(Failpoint::BeforeShardFreeze).await?;
-            self.step(m.from, step(Step::Freeze, None)).await?;
+            self.step(m.from, step(Step::Freeze)).await?;
             let pieces = self.groups[m.from as usize]
                 .machine
                 .state()
                 .store
-                .export_pieces(m.slot, m.epoch, Limit::SHARD_PIECE_BYTES.get::<E>());
+                .export_pieces(m.slot, m.epoch, part_bytes::<E>());
             // The export fails if another leader has already completed this move.
             let pieces = pieces.ok_or_else(|| Status::from(RequestError::ShardMoved))?;
             if E::bug(Bug::ShardGcEarly) {
-                self.step(m.from, step(Step::Collect, None)).await?;
+                self.step(m.from, step(Step::Collect)).await?;
             }
             self.checkpoint(Failpoint::BeforeShardInstall).await?;
             self.note_leases(&pieces, m.to).await?;
-            for piece in pieces {
-                self.step(m.to, step(Step::Install, Some(piece))).await?;
-            }
+            self.copy_slot(&step(Step::Install), pieces).await?;
             self.checkpoint(Failpoint::BeforeShardMoved).await?;
-            self.step(0, step(Step::Moved, None)).await?;
+            self.step(0, step(Step::Moved)).await?;
         }
         self.checkpoint(Failpoint::BeforeShardCollect).await?;
-        self.step(m.from, step(Step::Collect, None)).await?;
-        self.step(0, step(Step::Collected, None)).await
+        self.step(m.from, step(Step::Collect)).await?;
+        self.step(0, step(Step::Collected)).await
     }
 
     /// Triggers the failpoint `at`, then returns an error if this node no longer leads group 0.
@@ -206,9 +204,13 @@ impl<E: Env> Shards<E> {
         E::failpoint(at)
             .await
             .map_err(|e| Status::unavailable(e.to_string()))?;
+        self.mover_term().map(drop)
+    }
+
+    /// Returns the term in which this node leads group 0, or an error if it does not.
+    pub(super) fn mover_term(&self) -> Result<u64, Status> {
         self.first()
             .leader_term()
-            .map(drop)
             .ok_or_else(|| LeaderError::NotLeader(None).into_status())
     }
 

@@ -32,9 +32,10 @@ impl<E: Env> peer_server::Peer for PeerService<E> {
         &self,
         request: Request<Streaming<Question>>,
     ) -> Result<Response<ResponseStream>, Status> {
-        Ok(Response::new(Box::pin(
-            self.replica.clone().responses(request.into_inner()),
-        )))
+        let responses = self.replica.clone().responses(request.into_inner());
+        let mut response = Response::<ResponseStream>::new(Box::pin(responses));
+        response.extensions_mut().insert(self.replica.pacing());
+        Ok(response)
     }
 
     async fn lease_renew(

@@ -26,7 +26,7 @@ use openraft_rt::WatchReceiver as _;
 use prost::Message;
 use squall_env::{Env, timeout, timeout_at};
 use squall_rpc::{
-    Channel,
+    Channel, Pacing,
     outcome::{Certainty, classify},
 };
 use std::{
@@ -201,9 +201,16 @@ impl<E: Env> Replica<E> {
         };
         let channel = channels
             .entry(addr)
-            .or_insert_with(|| Channel::new(self.net.clone(), addr, options()))
+            .or_insert_with(|| {
+                Channel::new(self.net.clone(), addr, options()).with_pacing(self.pacing())
+            })
             .clone();
         member::with_group_header(channel, self.group)
+    }
+
+    /// Returns the pacing for large requests and responses, which must not delay heartbeats.
+    pub(crate) fn pacing(&self) -> Pacing {
+        Pacing::new(member::pacing_delay(self.election_timeout))
     }
 
     /// Returns a client for another member's Peer service.
@@ -315,7 +322,9 @@ impl<E: Env> Replica<E> {
         ))
     }
 
-    async fn write(&self, command: internal::Command) -> Result<AppliedEntry, Status> {
+    /// Replicates `command`, and waits until it is applied. A command that the state machine
+    /// rejects is not an error here.
+    pub(super) async fn write(&self, command: internal::Command) -> Result<AppliedEntry, Status> {
         let bytes = Bytes::from(command.encode_to_vec());
         // The pieces of a moving slot have their own size limit.
         let is_piece = matches!(
