@@ -1,7 +1,7 @@
 //! The `preempt` fault and busy waits, on a small counter with switchable races.
 
 use crate::support::{expect_exit, root};
-use std::{fs, process::Command};
+use std::{fs, path::Path, process::Command};
 use tempfile::TempDir;
 
 struct Counter(TempDir);
@@ -23,6 +23,12 @@ impl Counter {
     /// Runs the server in `mode`, expects the exit code `code`, and returns the report.
     #[track_caller]
     fn run(&self, mode: &str, faults: &str, code: i32) -> String {
+        self.run_with_stress(mode, faults, code, Path::new(""))
+    }
+
+    /// Like [`Counter::run`], but the supervisor's timer fires at random unless `log` is empty.
+    #[track_caller]
+    fn run_with_stress(&self, mode: &str, faults: &str, code: i32, log: &Path) -> String {
         let system = format!(
             "format: 1\nname: counter\nbinary: ./server\nargs: ['{{system_dir}}', {mode}]\n\
              ports: {{ client: 80 }}\nnodes: {{ main: {{ count: 1 }} }}\nprotocol: http\n\
@@ -37,6 +43,7 @@ impl Counter {
         let mut squall = Command::new(env!("CARGO_BIN_EXE_squall"));
         squall.args(["run", "x.yaml", "--system", "system.yaml", "--save"]);
         squall.current_dir(&self.0).env("SQUALL_WATCHDOG", "1");
+        squall.env("SQUALL_TIMER_STRESS", log);
         expect_exit(&squall.output().unwrap(), code)
     }
 
@@ -137,6 +144,22 @@ fn spin_locks_survive_stalls_which_end_with_the_fault() {
             during.contains("stalled for") && !after.contains("stalled for"),
             "{log}"
         );
+    }
+}
+
+#[test]
+fn timers_that_fire_at_random_do_not_change_the_digest() {
+    let counter = Counter::new(&["-o server"]);
+    let log = counter.0.path().join("checks");
+    for faults in [String::new(), preempt("at: [atomics, stores, calls]")] {
+        let calm = counter.run("flags", &faults, 0);
+        assert_eq!(counter.log().contains("stalled for"), !faults.is_empty());
+        fs::write(&log, "").unwrap();
+        let stressed = counter.run_with_stress("flags", &faults, 0, &log);
+        assert_eq!(line(&calm, "digest"), line(&stressed, "digest"));
+        let checks = fs::read_to_string(&log).unwrap();
+        let stepped = checks.lines().filter(|it| !it.ends_with(" 0"));
+        assert!(stepped.count() >= 5, "{checks}");
     }
 }
 

@@ -53,6 +53,8 @@ struct State {
     /// The turns that never ended, each with its number.
     known: Vec<(u64, Turn, Precaution)>,
     is_abandoned: bool,
+    /// The place of the latest turn.
+    place: [u64; 3],
 }
 
 impl BusyWaits {
@@ -75,7 +77,7 @@ impl BusyWaits {
     /// Counts a turn. One that only resembles a busy wait is delayed by at most `allowance`.
     pub fn begin_turn(&self, turn: Turn, allowance: Duration) -> Option<Precaution> {
         let mut state = self.lock();
-        state.turns += 1;
+        (state.turns, state.place) = (state.turns + 1, turn.place);
         let mut reached = state.known.iter().rev().filter(|it| it.0 <= state.turns);
         let found = reached.find(|(number, stuck, precaution)| match *precaution {
             _ if *number == state.turns => true,
@@ -85,6 +87,14 @@ impl BusyWaits {
             Precaution::AwaitStalls => turn.has_stall,
         });
         found.map(|it| it.2)
+    }
+
+    /// Returns whether the latest turn began at the place of a busy wait that this attempt has reached.
+    #[doc(hidden)]
+    pub fn is_at_known_place(&self) -> bool {
+        let state = self.lock();
+        let mut reached = state.known.iter().filter(|it| it.0 <= state.turns);
+        reached.any(|it| it.1.place == state.place)
     }
 
     /// Notes that the latest turn never ended, if another attempt could get past it.

@@ -65,12 +65,20 @@ static void add_across_edge(void) {
     state->count = seen + 1;
 }
 
+// Saves and restores the flags, as the JVM's stubs do.
+static void add_after_computing(void) {
+    for (int i = 0; i < 20000; i++)
+        __asm__ volatile("sub $128, %%rsp; pushf; .rept 20; imul %%rax, %%rax; .endr; popf; add $128, %%rsp" ::: "rax", "cc");
+    __atomic_fetch_add(&state->count, 1, __ATOMIC_SEQ_CST);
+}
+
 static void add(void) {
     if (IS("sections")) add_in_two_sections(state);
     else if (IS("library")) ((void (*)(void *))dlsym(dlopen("/opt/system/late.so", RTLD_NOW), "add_in_two_sections"))(state);
     else if (IS("plain") || IS("single")) add_without_lock();
     else if (IS("forks")) add_by_exchange();
     else if (IS("call")) add_around_call();
+    else if (IS("flags")) add_after_computing();
     else if (pass_edge) add_across_edge();
     else add_under_spin_lock();
 }

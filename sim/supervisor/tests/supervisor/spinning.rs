@@ -1,12 +1,66 @@
-//! Threads that run for long without a system call.
+//! Threads that run for long without a system call, and the real timer that interrupts them.
 
 use crate::{
     programs::program,
     reexecute::{assert_passes, child_argument, command},
-    simulation::{abort_of, run, run_twice, simulate},
+    simulation::{abort_of, assert_same_calls, run, run_twice, simulate},
 };
 use squall_effect::Signal;
 use squall_machine::AbortKind;
+use squall_supervisor::Exit;
+use std::{fs, path::Path};
+
+/// Runs a case of `interrupted.c` with and without the timer's test mode, which must make no
+/// difference. `test` is the calling test. Enough checks for spinning must have `result`.
+fn assert_unaffected(test: &str, result: &str, count: usize) {
+    let record = || {
+        let (output, calls) = run(1, &program("interrupted", test));
+        assert_eq!(output.exit, Exit::Code(0), "{output:?}");
+        [output.lines, calls].concat()
+    };
+    let Some(dir) = child_argument() else {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("expected"), record().join("\n")).unwrap();
+        let name = format!("spinning::random_interruptions_do_not_affect::{test}");
+        let mut child = command(&name, dir.path().to_str().unwrap());
+        return assert_passes(child.env("SQUALL_TIMER_STRESS", dir.path().join("checks")));
+    };
+    let lines = |name: &str| {
+        let text = fs::read_to_string(Path::new(&dir).join(name)).unwrap_or_default();
+        Vec::from_iter(text.lines().map(String::from))
+    };
+    for _ in 0..200 {
+        assert_same_calls(&lines("expected"), &record());
+        let checks = lines("checks");
+        if checks.iter().filter(|it| it.starts_with(result)).count() >= count {
+            return;
+        }
+    }
+    panic!("too few checks were `{result}`: {:?}", lines("checks"));
+}
+
+mod random_interruptions_do_not_affect {
+    macro_rules! cases {
+        ($($case:ident: $count:literal $result:literal),*) => {$(
+            #[test]
+            fn $case() {
+                super::assert_unaffected(stringify!($case), $result, $count);
+            }
+        )*};
+    }
+
+    cases!(
+        saves_flags: 20 "working",
+        restores_flags: 20 "working",
+        calls_the_kernel: 20 "working",
+        steps_itself: 3 "working",
+        blocks_traps: 5 "working",
+        ignores_traps: 5 "working",
+        reads_frames: 5 "working",
+        traps_and_threads: 10 "working",
+        spins: 5 "parked"
+    );
+}
 
 #[test]
 fn spinning_thread_is_parked_at_a_repeatable_point() {

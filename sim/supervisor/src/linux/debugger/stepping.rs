@@ -2,31 +2,12 @@
 
 use super::{points::Inserted, remote::Reason, session::Session, target::tid};
 use crate::linux::{
-    abi::Ptr,
     end::End,
     sys::trace::{Event, Resume},
     tracee::{Inspector, Interposer},
 };
 use gdbstub::{common::Signal, target::ext::breakpoints::WatchKind};
 use std::io;
-
-/// The position of the interrupted instruction's address in a signal frame.
-const SAVED_RIP: usize =
-    std::mem::offset_of!(libc::ucontext_t, uc_mcontext) + 8 * libc::REG_RIP as usize;
-
-/// Returns the address that follows the thread's next instruction, if a single step would show the
-/// trap flag to the program: for `syscall`, `pushf` and `popf`.
-fn end_of_unsteppable(thread: Inspector) -> Option<u64> {
-    let (registers, memory) = (thread.registers().ok()?, thread.memory());
-    match memory.read(registers.rip, 2).ok()?[..] {
-        [0x0f, 0x05] if registers.rax == libc::SYS_rt_sigreturn as u64 => memory
-            .get(Ptr::new(registers.rsp.wrapping_add(SAVED_RIP as u64)))
-            .ok(),
-        [0x0f, 0x05] | [0x66, 0x9c | 0x9d] => Some(registers.rip + 2),
-        [0x9c | 0x9d, _] => Some(registers.rip + 1),
-        _ => None,
-    }
-}
 
 /// The origin of a `SIGTRAP`.
 enum Cause {
@@ -101,7 +82,7 @@ impl Interposer for Session {
             {
                 self.signal(self.current, Signal::SIGTRAP)?;
             }
-            self.resumed.step_end = self.step_start().and_then(|_| end_of_unsteppable(thread));
+            self.resumed.step_end = self.step_start().and_then(|_| thread.end_of_unsteppable());
         }
         if !self.controls_current_thread() {
             return Ok(how);

@@ -1,5 +1,9 @@
 //! A debugger's access to a stopped thread. It bypasses the supervisor's own copies and logs.
 
+mod steps;
+
+pub(super) use steps::Step;
+
 use super::{
     memory::{Memory, Region},
     thread::TracedThread,

@@ -6,8 +6,9 @@ use super::{
     host_limits,
     inspect::Inspector,
     process::Tracee,
-    spin::{Probe, probe},
+    spin::{LOOP_MAX, Probe, RESUME_FLAG, probe},
     thread::{TracedThread, next_event, next_event_or_tick, unexpected, unsupported_architecture},
+    tracer::{has_extra_tick, stress_check},
     watchdog::Watchdog,
 };
 use crate::{
@@ -98,6 +99,8 @@ struct Stopwatch {
     start: Option<Duration>,
     used: Duration,
     next_probe: Duration,
+    /// True once the thread has been checked for spinning at the watchdog's limit.
+    has_had_last_probe: bool,
 }
 
 impl Stopwatch {
@@ -105,7 +108,24 @@ impl Stopwatch {
         start: None,
         used: Duration::ZERO,
         next_probe: FIRST_PROBE,
+        has_had_last_probe: false,
     };
+
+    /// Takes a reading of the thread's CPU time, and returns whether a check for spinning is due.
+    fn advance(&mut self, cpu: Duration, watchdog: &mut Watchdog) -> Result<bool, End> {
+        let used = cpu - *self.start.get_or_insert(cpu);
+        let since_check = used - std::mem::replace(&mut self.used, used);
+        // The thread may have begun to spin since the last check.
+        if watchdog.is_endless(used) && !std::mem::replace(&mut self.has_had_last_probe, true) {
+            return Ok(true);
+        }
+        watchdog.check(used, since_check)?;
+        let is_due = used >= self.next_probe;
+        if is_due {
+            self.next_probe = 2 * used;
+        }
+        Ok(is_due)
+    }
 }
 
 impl Tracee {
@@ -117,9 +137,26 @@ impl Tracee {
         watchdog: &mut Watchdog,
         traps_returns: bool,
         breakpoints: Option<&Breakpoints>,
-        mut debugger: Option<&mut impl Interposer>,
+        debugger: Option<&mut impl Interposer>,
     ) -> Result<Trap, End> {
         let mut stopwatch = Stopwatch::NEW;
+        let timers = (&mut stopwatch, &mut *watchdog);
+        let trap = self.run_to_trap(thread, timers, traps_returns, breakpoints, debugger);
+        if matches!(trap, Ok(_) | Err(End::Exited(_))) {
+            let is_at_site = matches!(trap, Ok(Trap::Breakpoint(_) | Trap::Edge));
+            watchdog.end_turn(thread.tid, stopwatch.used, is_at_site)?;
+        }
+        trap
+    }
+
+    fn run_to_trap(
+        &self,
+        thread: &mut TracedThread,
+        (stopwatch, watchdog): (&mut Stopwatch, &mut Watchdog),
+        traps_returns: bool,
+        breakpoints: Option<&Breakpoints>,
+        mut debugger: Option<&mut impl Interposer>,
+    ) -> Result<Trap, End> {
         let how = if self.has_outer_filter {
             Resume::ToSkippedSyscall
         } else if traps_returns || host_limits::is_memory_limited() {
@@ -134,11 +171,11 @@ impl Tracee {
                 .as_mut()
                 .map(|it| it.before_resume(Inspector::of(thread), how));
             thread.resume(prepared.unwrap_or(Ok(how))?, std::mem::take(&mut signal))?;
-            let (event, is_parked) = self.wait_and_probe(thread, &mut stopwatch, watchdog)?;
+            let (event, is_parked) = self.wait_and_probe(thread, stopwatch, watchdog)?;
             if let Some(debugger) = &mut debugger
                 && debugger.after_stop(Inspector::of(thread), event)?
             {
-                stopwatch = Stopwatch::NEW;
+                *stopwatch = Stopwatch::NEW;
                 continue;
             }
             match event {
@@ -200,38 +237,29 @@ impl Tracee {
         stopwatch: &mut Stopwatch,
         watchdog: &mut Watchdog,
     ) -> Result<(Event, bool), End> {
-        let event = self.wait(thread.tid, stopwatch, watchdog)?;
-        if event != Event::Interrupted {
-            return Ok((event, false));
-        }
-        Ok(match probe(self, thread)? {
-            Probe::Parked => (event, true),
-            Probe::Working => (event, false),
-            Probe::Stopped(other) => (other, false),
+        let loop_max = loop {
+            if !has_extra_tick() {
+                match next_event_or_tick(thread.tid)? {
+                    Event::Tick => {}
+                    event => return Ok((event, false)),
+                }
+            }
+            let cpu = self.cpu_time(thread.tid).ok_or_else(End::killed)?;
+            let due = stopwatch.advance(cpu, watchdog)?.then_some(LOOP_MAX);
+            if let Some(loop_max) = due.or(stress_check()?) {
+                break loop_max;
+            }
+        };
+        // If the thread has just stopped by itself, it reports the interruption when it is resumed.
+        ptrace::interrupt(thread.tid).map_err(End::failed("interrupt a thread"))?;
+        Ok(match next_event(thread.tid)? {
+            Event::Interrupted => match probe(self, thread, loop_max)? {
+                Probe::Parked => (Event::Interrupted, true),
+                Probe::Working => (Event::Interrupted, false),
+                Probe::Stopped(other) => (other, false),
+            },
+            other => (other, false),
         })
-    }
-
-    /// Waits for a running thread to stop, and interrupts it whenever a check for spinning is due.
-    fn wait(
-        &self,
-        tid: Pid,
-        stopwatch: &mut Stopwatch,
-        watchdog: &mut Watchdog,
-    ) -> Result<Event, End> {
-        loop {
-            match next_event_or_tick(tid)? {
-                Event::Tick => {}
-                event => return Ok(event),
-            }
-            let cpu = self.cpu_time(tid).ok_or_else(End::killed)?;
-            let used = cpu - *stopwatch.start.get_or_insert(cpu);
-            watchdog.check(used, used - stopwatch.used)?;
-            stopwatch.used = used;
-            if used >= stopwatch.next_probe {
-                stopwatch.next_probe = 2 * used;
-                ptrace::interrupt(tid).map_err(End::failed("interrupt a thread"))?;
-            }
-        }
     }
 
     fn cpu_time(&self, tid: Pid) -> Option<Duration> {
@@ -291,7 +319,9 @@ impl Tracee {
             if signal == libc::SIGSEGV {
                 host_limits::check_stack(thread.tid)?;
             }
-            return match self.has_handler(signal)? {
+            // The kernel removes the handler of a fault that cannot be handled.
+            let [caught] = thread.signal_sets(["SigCgt"])?;
+            return match caught >> (signal - 1) & 1 == 1 {
                 true => Ok(signal),
                 false => Err(End::Exited(Exit::Signal(signal))),
             };
@@ -305,29 +335,42 @@ impl Tracee {
         };
         let info = thread.sent_signals.remove(index);
         trace::set_signal_info(thread.tid, &info).map_err(End::failed("change a signal"))?;
-        let Some(mask) = thread.mask_after_handler.take() else {
-            return Ok(signal);
-        };
-        // A single step stops at the start of the handler, whose third argument is its context.
-        thread.resume(Resume::Step, signal)?;
-        next_event(thread.tid)?;
-        thread.load_registers()?;
-        let saved_mask = field!(Ptr::new(thread.regs.rdx), libc::ucontext_t, uc_sigmask);
-        self.memory
-            .set(saved_mask.cast(), mask)
-            .map_err(End::failed("change a signal frame"))?;
+        self.enter_handler(thread, signal)?;
         Ok(0)
     }
 
-    /// Returns whether the kernel would run a handler for `signal`. It removes the handler of a
-    /// fault that cannot be handled.
-    fn has_handler(&self, signal: i32) -> Result<bool, End> {
-        let status = std::fs::read(format!("/proc/{}/status", self.pid))
-            .map_err(End::failed("list signal handlers"))?;
-        let status = String::from_utf8_lossy(&status);
-        let caught = status.lines().find_map(|line| line.strip_prefix("SigCgt:"));
-        let caught = caught.and_then(|mask| u64::from_str_radix(mask.trim(), 16).ok());
-        Ok(caught.is_some_and(|mask| mask >> (signal - 1) & 1 == 1))
+    /// Delivers a simulated signal, and corrects its frame before the handler runs.
+    fn enter_handler(&self, thread: &mut TracedThread, signal: i32) -> Result<(), End> {
+        let (stack, mask) = (thread.regs.rsp, thread.mask_after_handler.take());
+        // The kernel builds the frame, and then reports the interruption.
+        ptrace::interrupt(thread.tid).map_err(End::failed("interrupt a thread"))?;
+        thread.resume(Resume::Continue, signal)?;
+        match next_event(thread.tid)? {
+            Event::Interrupted => thread.load_registers()?,
+            Event::Exiting => return Err(describe_death(thread.tid)),
+            other => return Err(unexpected(other)),
+        }
+        // The handler has been removed since the signal was sent, or the stack is full.
+        if thread.regs.rsp == stack {
+            return Ok(());
+        }
+        // The handler's third argument is its context.
+        let context = Ptr::new(thread.regs.rdx);
+        let saved = |register: i32| {
+            let offset = std::mem::offset_of!(libc::ucontext_t, uc_mcontext) as u64;
+            Ptr::<u64>::new(thread.regs.rdx + offset + 8 * register as u64)
+        };
+        let correct = || {
+            // These describe the thread's last exception, which may be a step of a check for spinning.
+            self.memory.set(saved(libc::REG_TRAPNO), 0)?;
+            self.memory.set(saved(libc::REG_ERR), 0)?;
+            let flags = self.memory.get(saved(libc::REG_EFL))?;
+            self.memory
+                .set(saved(libc::REG_EFL), flags & !RESUME_FLAG)?;
+            let saved_mask = field!(context, libc::ucontext_t, uc_sigmask);
+            mask.map_or(Ok(()), |mask| self.memory.set(saved_mask.cast(), mask))
+        };
+        correct().map_err(End::failed("change a signal frame"))
     }
 }
 

@@ -5,11 +5,14 @@
 //! registers and all memory unchanged, the thread is in a cycle that it can never leave by itself.
 //! It is parked at the cycle's smallest state, which is the same wherever it was interrupted. In
 //! every other case it continues, and stepping has had no effect.
+//!
+//! Whether a loop is recognized does not depend on the place of the interruption either.
 
 use super::{
-    inspect::Inspector,
+    inspect::{Inspector, Step},
     process::Tracee,
     thread::{TracedThread, next_event},
+    tracer::record_check,
 };
 use crate::linux::{
     end::End,
@@ -26,7 +29,15 @@ use std::{
 };
 
 /// The longest loop that is recognized, in instructions.
-const LOOP_MAX: usize = 2_000;
+pub(super) const LOOP_MAX: usize = 2_000;
+
+const TRAP_FLAG: u64 = 0x100;
+
+/// The flag that the CPU sets in the saved state of an interrupted instruction.
+pub(super) const RESUME_FLAG: u64 = 0x1_0000;
+
+/// The signal of a single step, as a set.
+const STEP_SIGNAL: u64 = 1 << (libc::SIGTRAP - 1);
 
 /// The result of checking a thread for spinning.
 pub(super) enum Probe {
@@ -50,37 +61,11 @@ impl From<End> for Interruption {
     }
 }
 
-type Registers = [u64; 18];
+type Registers = [u64; 20];
 
-/// Returns whether a `SIGTRAP` comes from an `int3` that ran just before the thread was interrupted,
-/// or from a debugger's watchpoint.
-fn is_breakpoint(thread: &TracedThread) -> bool {
-    trace::signal_info(thread.tid).is_ok_and(|info| info.code == libc::SI_KERNEL)
-        || Inspector::of(thread).triggered_watchpoint().is_some()
-}
-
-/// Executes one instruction, and returns the registers after it.
-fn step(tracee: &Tracee, thread: &mut TracedThread) -> Result<Registers, Interruption> {
-    const TRAP_AND_RESUME_FLAGS: u64 = 0x1_0100;
-    // `syscall` and `pushf` would show the trap flag to the program, and `int3` looks like a step.
-    let code = tracee.memory.read(thread.regs.rip, 2).unwrap_or_default();
-    if matches!(
-        code[..],
-        [] | [0x0f, 0x05] | [0x9c | 0xcc, _] | [0x66, 0x9c]
-    ) {
-        return Err(Interruption::Result(Probe::Working));
-    }
-    thread.resume(Resume::Step, 0)?;
-    match next_event(thread.tid)? {
-        Event::Signal(libc::SIGTRAP) if !is_breakpoint(thread) => thread.load_registers()?,
-        Event::Interrupted => return Err(Interruption::Result(Probe::Working)),
-        other => return Err(Interruption::Result(Probe::Stopped(other))),
-    }
-    let (r, flags) = (&thread.regs, thread.regs.eflags & !TRAP_AND_RESUME_FLAGS);
-    Ok([
-        r.rip, r.rsp, r.rbp, r.rax, r.rbx, r.rcx, r.rdx, r.rsi, r.rdi, r.r8, r.r9, r.r10, r.r11,
-        r.r12, r.r13, r.r14, r.r15, flags,
-    ])
+/// Returns the shortest period of `states`, if they cover it at least twice.
+fn period(states: &[Registers]) -> Option<usize> {
+    (1..=states.len() / 2).find(|shift| states.starts_with(&states[*shift..]))
 }
 
 /// Returns a hash of the thread's vector registers and of the writable pages that are in use.
@@ -89,6 +74,8 @@ fn hash_state(tracee: &Tracee, thread: &TracedThread) -> io::Result<u64> {
     const BATCH: u64 = 4096;
     let mut hasher = DefaultHasher::new();
     trace::vector_registers(thread.tid)?.hash(&mut hasher);
+    let memory = Inspector::of(thread).open_memory()?;
+    let mut bytes = [0; PAGE as usize];
     let page_map = File::open(format!("/proc/{}/pagemap", tracee.pid))?;
     for region in tracee
         .memory
@@ -101,8 +88,11 @@ fn hash_state(tracee: &Tracee, thread: &TracedThread) -> io::Result<u64> {
             let mut entries = vec![0; 8 * BATCH.min(pages.end - first) as usize];
             page_map.read_exact_at(&mut entries, 8 * first)?;
             for (page, entry) in (first..).zip(entries.as_chunks().0) {
-                if u64::from_le_bytes(*entry) & PRESENT_OR_SWAPPED != 0 {
-                    (page, tracee.memory.read(page * PAGE, PAGE as usize)?).hash(&mut hasher);
+                // A guard page counts as swapped, but nothing can access it.
+                if u64::from_le_bytes(*entry) & PRESENT_OR_SWAPPED != 0
+                    && memory.read_exact_at(&mut bytes, page * PAGE).is_ok()
+                {
+                    (page, &bytes).hash(&mut hasher);
                 }
             }
         }
@@ -110,37 +100,140 @@ fn hash_state(tracee: &Tracee, thread: &TracedThread) -> io::Result<u64> {
     Ok(hasher.finish())
 }
 
-fn park(tracee: &Tracee, thread: &mut TracedThread) -> Result<Probe, Interruption> {
-    thread.load_registers()?;
-    let mut cycle = vec![step(tracee, thread)?];
-    loop {
-        match step(tracee, thread)? {
-            registers if registers == cycle[0] => break,
-            _ if cycle.len() == LOOP_MAX => return Ok(Probe::Working),
-            registers => cycle.push(registers),
-        }
-    }
-    let before = hash_state(tracee, thread).map_err(End::failed("inspect a loop"))?;
-    for expected in cycle.iter().cycle().skip(1).take(cycle.len()) {
-        if step(tracee, thread)? != *expected {
-            return Ok(Probe::Working);
-        }
-    }
-    if hash_state(tracee, thread).map_err(End::failed("inspect a loop"))? != before {
-        return Ok(Probe::Working);
-    }
-    let rotation = |start: usize| cycle[start..].iter().chain(&cycle[..start]);
-    let smallest = (0..cycle.len()).min_by(|a, b| rotation(*a).cmp(rotation(*b)));
-    for _ in 0..smallest.unwrap_or(0) {
-        step(tracee, thread)?;
-    }
-    Ok(Probe::Parked)
+struct Stepper<'a> {
+    tracee: &'a Tracee,
+    thread: &'a mut TracedThread,
+    steps: usize,
 }
 
-/// Checks whether an interrupted thread spins, and parks it if so.
-pub(super) fn probe(tracee: &Tracee, thread: &mut TracedThread) -> Result<Probe, End> {
-    match park(tracee, thread) {
-        Ok(probe) | Err(Interruption::Result(probe)) => Ok(probe),
-        Err(Interruption::Failed(end)) => Err(end),
+impl Stepper<'_> {
+    fn registers(&self) -> Registers {
+        let r = &self.thread.regs;
+        let flags = r.eflags & !RESUME_FLAG;
+        [
+            r.rip, r.rsp, r.rbp, r.rax, r.rbx, r.rcx, r.rdx, r.rsi, r.rdi, r.r8, r.r9, r.r10,
+            r.r11, r.r12, r.r13, r.r14, r.r15, flags, r.fs_base, r.gs_base,
+        ]
     }
+
+    fn state(&self) -> Result<(Registers, u64), End> {
+        let hash = hash_state(self.tracee, self.thread).map_err(End::failed("inspect a loop"))?;
+        Ok((self.registers(), hash))
+    }
+
+    /// Returns whether a `SIGTRAP` comes only from the step, and not from a debugger's watchpoint
+    /// or another process.
+    fn is_own_trap(&self) -> bool {
+        let thread = Inspector::of(self.thread);
+        matches!(thread.signal_code(), Ok(libc::TRAP_TRACE))
+            && thread.triggered_watchpoint().is_none()
+    }
+
+    /// Executes one instruction, and returns the registers after it.
+    fn step(&mut self) -> Result<Registers, Interruption> {
+        if Step::at(&self.thread.regs, &self.tracee.memory) != Step::Invisible {
+            return Err(Interruption::Result(Probe::Working));
+        }
+        loop {
+            self.thread.resume(Resume::Step, 0)?;
+            match next_event(self.thread.tid)? {
+                Event::Signal(libc::SIGTRAP) if self.is_own_trap() => break,
+                // The step's trap may already be pending, and must not reach the program.
+                Event::Interrupted => {}
+                other => return Err(Interruption::Result(Probe::Stopped(other))),
+            }
+        }
+        self.steps += 1;
+        self.thread.load_registers()?;
+        Ok(self.registers())
+    }
+
+    fn steps(&mut self, count: usize) -> Result<Vec<Registers>, Interruption> {
+        (0..count).map(|_| self.step()).collect()
+    }
+
+    /// Parks the thread if its next `len` instructions change nothing.
+    fn park_in_cycle(&mut self, len: usize) -> Result<bool, Interruption> {
+        let before = self.state()?;
+        let mut cycle = self.steps(len)?;
+        // The registers must identify the smallest state.
+        if period(&cycle.repeat(2)) != Some(len) || self.state()? != before {
+            return Ok(false);
+        }
+        cycle.rotate_right(1);
+        let rotation = |start: usize| cycle[start..].iter().chain(&cycle[..start]);
+        let smallest = (0..len).min_by(|a, b| rotation(*a).cmp(rotation(*b)));
+        self.steps(smallest.unwrap_or(0))?;
+        Ok(true)
+    }
+
+    /// Returns whether the thread has been parked in a loop of at most `loop_max` instructions.
+    fn park(&mut self, loop_max: usize) -> Result<bool, Interruption> {
+        let (first, mut len) = (self.step()?, 1);
+        while self.step()? != first {
+            len += 1;
+            if len > loop_max {
+                return Ok(false);
+            }
+        }
+        if self.park_in_cycle(len)? {
+            return Ok(true);
+        }
+        // At some places of a loop, such as a function that it calls twice, the registers repeat
+        // before the pass is complete.
+        match period(&self.steps(2 * loop_max)?) {
+            Some(longer) if longer > len => self.park_in_cycle(longer),
+            _ => Ok(false),
+        }
+    }
+
+    /// Like [`Stepper::park`], but keeps the signal of the steps apart from the program's own.
+    fn probe(&mut self, loop_max: usize) -> Result<Probe, End> {
+        self.thread.load_registers()?;
+        // The kernel would merge that signal with a pending one, and would reset its action if it
+        // is ignored or blocked.
+        let [pending, ignored, blocked] =
+            self.thread.signal_sets(["SigPnd", "SigIgn", "SigBlk"])?;
+        if (pending | ignored) & STEP_SIGNAL != 0 || self.thread.regs.eflags & TRAP_FLAG != 0 {
+            return Ok(Probe::Working);
+        }
+        let is_blocked = blocked & STEP_SIGNAL != 0;
+        if is_blocked {
+            self.thread.set_real_signal_mask(blocked & !STEP_SIGNAL)?;
+        }
+        let probe = match self.park(loop_max) {
+            Ok(true) => Probe::Parked,
+            Ok(false) => Probe::Working,
+            Err(Interruption::Result(probe)) => probe,
+            Err(Interruption::Failed(end)) => return Err(end),
+        };
+        if is_blocked {
+            // A fault may have unblocked its own signal since.
+            let mask = self.thread.real_signal_mask()?;
+            self.thread.set_real_signal_mask(mask | STEP_SIGNAL)?;
+        }
+        Ok(probe)
+    }
+}
+
+/// Checks whether an interrupted thread spins in a loop of at most `loop_max` instructions, and
+/// parks it if so.
+pub(super) fn probe(
+    tracee: &Tracee,
+    thread: &mut TracedThread,
+    loop_max: usize,
+) -> Result<Probe, End> {
+    let mut stepper = Stepper {
+        tracee,
+        thread,
+        steps: 0,
+    };
+    let probe = stepper.probe(loop_max)?;
+    let result = match probe {
+        Probe::Parked => "parked",
+        Probe::Working => "working",
+        Probe::Stopped(_) => "stopped",
+    };
+    record_check(result, stepper.steps)?;
+    Ok(probe)
 }

@@ -262,11 +262,23 @@ impl TracedThread {
         self.set_real_signal_mask(mask & !TRAP_SIGNALS)
     }
 
-    fn set_real_signal_mask(&self, mask: u64) -> Result<(), End> {
+    pub(super) fn set_real_signal_mask(&self, mask: u64) -> Result<(), End> {
         trace::set_signal_mask(self.tid, mask).map_err(End::failed("set a signal mask"))
     }
 
-    fn real_signal_mask(&self) -> Result<u64, End> {
+    /// Returns the real sets of signals with these names in `/proc/TID/status`.
+    pub(super) fn signal_sets<const N: usize>(&self, names: [&str; N]) -> Result<[u64; N], End> {
+        let status = std::fs::read(format!("/proc/{}/status", self.tid))
+            .map_err(End::failed("read the state of signals"))?;
+        let status = String::from_utf8_lossy(&status);
+        Ok(names.map(|name| {
+            let set = status.lines().find_map(|line| line.strip_prefix(name));
+            set.and_then(|it| u64::from_str_radix(it.trim_start_matches([':', '\t']), 16).ok())
+                .unwrap_or(0)
+        }))
+    }
+
+    pub(super) fn real_signal_mask(&self) -> Result<u64, End> {
         trace::signal_mask(self.tid).map_err(End::failed("read a signal mask"))
     }
 

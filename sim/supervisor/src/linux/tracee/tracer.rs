@@ -1,5 +1,7 @@
 //! Prepares the simulation's thread for tracing programs.
 
+mod stress;
+
 use super::{code::prepare_decoder, filter::FILTER, host_limits};
 use crate::linux::{
     end::End,
@@ -29,6 +31,7 @@ use std::{
     sync::LazyLock,
     time::Duration,
 };
+use stress::Stress;
 
 /// The real time between two interruptions of a wait for a running thread.
 const TICK: Duration = Duration::from_millis(50);
@@ -43,6 +46,7 @@ const CLAIMS_PER_CORE: usize = 8;
 struct Tracer {
     faulting: Faulting,
     ticks: Timer,
+    stress: Option<Stress>,
     /// The cores that the thread could use before it was pinned.
     cores: Vec<usize>,
     claim: Option<UnixDatagram>,
@@ -82,7 +86,15 @@ pub(super) fn share_core_with(tid: Pid) {
     _ = sched_getcpu().and_then(|core| pin(tid, core));
 }
 
-fn start_ticks() -> Result<Timer, Errno> {
+fn set_interval(timer: &mut Timer, stress: Option<&mut Stress>) -> Result<(), Errno> {
+    let interval = stress.map_or(TICK, Stress::interval);
+    timer.set(
+        Expiration::Interval(interval.into()),
+        TimerSetTimeFlags::empty(),
+    )
+}
+
+fn start_ticks(stress: Option<&mut Stress>) -> Result<Timer, Errno> {
     trace::interrupt_waits_on(TICK_SIGNAL)?;
     SigSet::from(TICK_SIGNAL).thread_unblock()?;
     let event = SigEvent::new(SigevNotify::SigevThreadId {
@@ -91,11 +103,30 @@ fn start_ticks() -> Result<Timer, Errno> {
         si_value: 0,
     });
     let mut timer = Timer::new(ClockId::CLOCK_MONOTONIC, event)?;
-    timer.set(
-        Expiration::Interval(TICK.into()),
-        TimerSetTimeFlags::empty(),
-    )?;
+    set_interval(&mut timer, stress)?;
     Ok(timer)
+}
+
+/// Returns whether the [test mode](stress) adds a tick before the next wait for a running thread.
+pub(super) fn has_extra_tick() -> bool {
+    with_tracer(|tracer| tracer.stress.as_mut().is_some_and(Stress::ticks_at_once))
+}
+
+/// In the [test mode](stress), draws the time of the next tick, and returns the longest loop that a
+/// check for spinning must look for now.
+pub(super) fn stress_check() -> Result<Option<usize>, End> {
+    with_tracer(|tracer| {
+        let Some(stress) = &mut tracer.stress else {
+            return Ok(None);
+        };
+        set_interval(&mut tracer.ticks, Some(stress)).map_err(End::failed("set a timer"))?;
+        Ok(Some(stress.begin_check()))
+    })
+}
+
+/// In the [test mode](stress), records the result of a check for spinning.
+pub(super) fn record_check(result: &str, steps: usize) -> Result<(), End> {
+    with_tracer(|tracer| (tracer.stress.as_ref()).map_or(Ok(()), |it| it.record(result, steps)))
 }
 
 /// Prepares the calling thread to start and run programs. Later calls are cheap, and restore any
@@ -114,10 +145,12 @@ pub(crate) fn prepare_thread() -> Result<(), End> {
                 allow_most_files();
                 detect_file_size_limit().map_err(failed)?;
                 let cores = cores::allowed().unwrap_or_default();
+                let mut stress = Stress::from_environment();
                 *tracer = Some(Tracer {
                     claim: pin_to_core(&cores),
                     cores,
-                    ticks: start_ticks().map_err(failed)?,
+                    ticks: start_ticks(stress.as_mut()).map_err(failed)?,
+                    stress,
                     faulting: Faulting::enable().map_err(failed)?,
                 });
             }
@@ -142,7 +175,8 @@ pub(crate) fn prepare_clone() -> Result<(), Errno> {
     with_tracer(|tracer| {
         tracer.claim = pin_to_core(&tracer.cores);
         // A fork inherits no timer, so the old id must not be deleted.
-        std::mem::forget(std::mem::replace(&mut tracer.ticks, start_ticks()?));
+        let ticks = start_ticks(tracer.stress.as_mut())?;
+        std::mem::forget(std::mem::replace(&mut tracer.ticks, ticks));
         Ok(())
     })
 }
