@@ -13,6 +13,14 @@ const C: &str = "cc -g -shared -fPIC -DLIBRARY -o libscale.so \"$0.c\" && \
                  cc -g -pthread -o server \"$0.c\" -L. -lscale '-Wl,-rpath,$ORIGIN'";
 const SAME: &str = "the same as the saved run";
 
+fn packet(body: &str) -> String {
+    format!("${body}#{:02x}", body.bytes().fold(0, u8::wrapping_add))
+}
+
+fn hex(text: &str) -> String {
+    text.bytes().map(|byte| format!("{byte:02x}")).collect()
+}
+
 struct Counter(TempDir);
 
 impl Counter {
@@ -54,6 +62,30 @@ impl Counter {
 
     fn debug(&self, options: &str) -> Command {
         self.command(&format!("debug reports/latest/x/0 {options}"))
+    }
+
+    /// Sends `input` as a debugger would, detaches at the next stop, and returns all responses.
+    #[track_caller]
+    fn converse(&self, options: &str, input: &str) -> String {
+        let mut command = self.debug(&format!("--listen ./gdb.sock {options}"));
+        let mut child = command
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn()
+            .unwrap();
+        let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
+        assert!(lines.any(|line| line.unwrap().ends_with("target remote ./gdb.sock")));
+        let mut socket = UnixStream::connect(self.0.path().join("gdb.sock")).unwrap();
+        socket.write_all(input.as_bytes()).unwrap();
+        let (mut responses, mut byte) = (String::new(), [0]);
+        while !responses.contains("$T") {
+            socket.read_exact(&mut byte).unwrap();
+            responses.push(byte[0].into());
+        }
+        socket.write_all(packet("D").as_bytes()).unwrap();
+        socket.read_to_string(&mut responses).unwrap();
+        assert!(expect_exit(&child.wait_with_output().unwrap(), 0).contains(SAME));
+        responses
     }
 
     /// Runs gdb's commands, each of which must print the text that follows it.
@@ -234,20 +266,17 @@ fn an_editor_can_connect_and_interrupt() {
             .save("args: [forgets]", "", 1)
             .contains("\ndebug       ")
     );
-    let mut command = counter.debug("--listen ./gdb.sock");
-    let mut child = command
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .unwrap();
-    let mut lines = BufReader::new(child.stderr.take().unwrap()).lines();
-    assert!(lines.any(|line| line.unwrap().ends_with("target remote ./gdb.sock")));
-    let mut socket = UnixStream::connect(counter.0.path().join("gdb.sock")).unwrap();
-    socket.write_all(b"$vCont;c#a8\x03$D#44").unwrap();
-    let mut responses = String::new();
-    socket.read_to_string(&mut responses).unwrap();
+    let responses = counter.converse("", "$vCont;c#a8\x03");
+    assert!(responses.contains(&hex("is stopped")), "{responses}");
     assert!(responses.contains("$T02thread:"), "{responses}");
-    assert!(expect_exit(&child.wait_with_output().unwrap(), 0).contains(SAME));
+
+    // lldb continues after a stop with signal 0, which only gdb may therefore receive.
+    let goto = packet(&format!("qRcmd,{}", hex("goto 0.05s"))) + &packet("vCont;c");
+    for (greeting, stop) in [("qHostInfo", "$T02"), ("vMustReplyEmpty", "$T00")] {
+        let responses = counter.converse("--at 0s", &(packet(greeting) + &goto));
+        assert!(responses.contains(&hex("at 0.050000s")), "{responses}");
+        assert!(responses.contains(stop), "{responses}");
+    }
 
     for (options, expected) in [
         ("--listen 0.0.0.0:0", "use a loopback address"),

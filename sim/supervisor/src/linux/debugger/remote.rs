@@ -6,6 +6,7 @@ use super::{
     target::Target,
 };
 use gdbstub::{
+    common::Signal,
     conn::Connection as _,
     stub::{
         GdbStub, MultiThreadStopReason,
@@ -73,6 +74,11 @@ pub(super) fn converse(
         let body = String::from_utf8_lossy(&packet[1..packet.len() - 3]);
         match body.split_once([':', ',', ';']).unwrap_or((&body, "")) {
             ("k" | "vKill", _) => return connection.respond(None, "OK").map(|()| Departure::Kill),
+            // gdb begins with this packet. It would describe the usual signal as one of the program.
+            ("vMustReplyEmpty", _) => {
+                target.pause_signal = Signal::SIGZERO;
+                connection.respond(None, "")?;
+            }
             // The CPU cannot monitor only reads. gdb emulates that if the packet is unsupported.
             ("Z3", _) => connection.respond(None, "")?,
             ("qGetTLSAddr", arguments) => match thread_local_address(target, arguments) {

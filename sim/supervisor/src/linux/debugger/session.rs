@@ -135,7 +135,7 @@ impl Session {
             Moment::Blamed(reason) => self.observe_blame(reason),
             Moment::Abort(reason) => {
                 self.has_shown_end = true;
-                self.pause(Signal::SIGZERO, &format!("aborts the run: {reason}"))
+                self.pause(&format!("aborts the run: {reason}"))
             }
             Moment::Shutdown => self.stop_at_destination().and_then(|()| self.observe_end()),
         }
@@ -155,7 +155,7 @@ impl Session {
                 true => format!("is stopped at its start, because it was not running at {at}"),
                 false => "is stopped".to_string(),
             };
-            self.pause(Signal::SIGZERO, &predicate)?;
+            self.pause(&predicate)?;
         }
         Ok(())
     }
@@ -163,7 +163,7 @@ impl Session {
     pub(super) fn stop_if_interrupted(&mut self) -> Result<(), End> {
         if let Link::Attached(gdb) = &mut self.link {
             match gdb.borrow_conn().take_interrupt() {
-                Ok(true) => return self.pause(Signal::SIGINT, "is stopped"),
+                Ok(true) => return self.pause_with(Signal::SIGINT, "is stopped"),
                 Ok(false) => {}
                 Err(_) => self.link = Link::Detached,
             }
@@ -193,7 +193,7 @@ impl Session {
         {
             Some(id) if request.is_exclusive => self.signal(id, Signal::SIGTRAP),
             Some(id) if request.step_from.is_some() && self.target.destination.is_none() => {
-                self.pause(Signal::SIGZERO, &format!("no longer has thread {id}"))
+                self.pause(&format!("no longer has thread {id}"))
             }
             _ => Ok(()),
         }
@@ -206,7 +206,7 @@ impl Session {
         let is_due =
             destination.is_none_or(|(Destination::Time(at) | Destination::Failure(at))| at <= now);
         match is_due && self.target.thread(self.current).is_some() {
-            true => self.pause(Signal::SIGZERO, reason),
+            true => self.pause(reason),
             false => Ok(()),
         }
     }
@@ -231,7 +231,7 @@ impl Session {
             Some(signal) if is_due => {
                 self.has_shown_end |= is_last;
                 self.target.fatal_signal = Some(gdb_signal(signal));
-                self.pause(
+                self.pause_with(
                     gdb_signal(signal),
                     &format!("crashes with {signal} in process {pid}"),
                 )
@@ -248,16 +248,14 @@ impl Session {
         }
         if self.target.now >= self.target.subject.end {
             self.has_shown_end = true;
-            return self.pause(
-                Signal::SIGZERO,
-                "is at its end. Go to an earlier time, or continue to finish the run",
-            );
+            return self
+                .pause("is at its end. Go to an earlier time, or continue to finish the run");
         }
         const RESTARTS: &str = "ends, and will start again";
         match (self.target.destination, self.target.request.step_from) {
             (Some(_), _) => {}
             (None, Some(_)) if !self.target.request.is_exclusive => {
-                return self.pause(Signal::SIGZERO, RESTARTS);
+                return self.pause(RESTARTS);
             }
             (None, _) => self.announce(RESTARTS),
         }
@@ -283,7 +281,11 @@ impl Session {
     }
 
     /// Stops for a reason that gdb does not know of, and explains it.
-    fn pause(&mut self, signal: Signal, predicate: &str) -> Result<(), End> {
+    fn pause(&mut self, predicate: &str) -> Result<(), End> {
+        self.pause_with(self.target.pause_signal, predicate)
+    }
+
+    fn pause_with(&mut self, signal: Signal, predicate: &str) -> Result<(), End> {
         self.announce(predicate);
         self.target.destination = None;
         let thread = self

@@ -83,6 +83,8 @@ pub(super) struct Target {
     pub(super) stopped_at: SimTime,
     /// The last signal that has been reported as fatal, which gdb passes back.
     pub(super) fatal_signal: Option<Signal>,
+    /// The signal of a stop that no signal has caused. Only gdb stops for signal 0.
+    pub(super) pause_signal: Signal,
     libraries: RefCell<Libraries>,
     print: fn(&str),
 }
@@ -111,6 +113,7 @@ impl Target {
             now: SimTime(0),
             stopped_at: SimTime(0),
             fatal_signal: None,
+            pause_signal: Signal::SIGINT,
             libraries: RefCell::default(),
             print,
         }
