@@ -16,8 +16,6 @@ use crate::{
 };
 use squall_report::CommandLine;
 use std::{
-    fs, io,
-    os::unix::fs::PermissionsExt as _,
     path::{Component, Path, PathBuf},
     time::Duration,
 };
@@ -124,9 +122,8 @@ fn write_job(options: &JobOptions, values: &Values) -> Result<GeneratedJob, Erro
         let include = format!("include:\n  - local: squall-{mode}.gitlab-ci.yml\n");
         files.push((gitlab_main, include));
     }
-    for (path, text) in &files {
-        write(path, text).map_err(Error::io(path))?;
-    }
+    squall_input::atomic::write_all(files.iter().map(|(path, text)| (&**path, &**text)))
+        .map_err(|(path, error)| Error::io(path)(error))?;
     let (main_path, main_text) = &files[0];
     let mut crontab_line = None;
     if scheduler.is_script() && options.kind != JobKind::PullRequest {
@@ -386,16 +383,6 @@ fn validate_selection(scenarios: &[PathBuf], systems: &Systems) -> Result<(), Er
         Ok(_) => Ok(()),
         Err(cause) => Err(Error::JobNotWritten(Box::new(cause))),
     }
-}
-
-/// Writes a file, and makes it executable if it is a script.
-fn write(path: &Path, text: &str) -> io::Result<()> {
-    path.parent().map_or(Ok(()), fs::create_dir_all)?;
-    fs::write(path, text)?;
-    if text.starts_with("#!") {
-        fs::set_permissions(path, fs::Permissions::from_mode(0o755))?;
-    }
-    Ok(())
 }
 
 /// Returns the comment at the top of a job file, which explains how to use the file.
