@@ -6,7 +6,19 @@ use super::{
     tracee::{Backing, Launch, host_limits},
 };
 use crate::program::Requirement;
+use nix::{errno::Errno, sys::ptrace, unistd::Pid};
 use std::fs::File;
+
+const EMULATED: &str = "the `ptrace` system call is not implemented, so Squall is probably running \
+    under an emulator such as QEMU or Rosetta, as in an amd64 container on Apple silicon. No \
+    permission helps there: use a Linux x86-64 computer, or a virtual machine that emulates a \
+    whole one";
+
+/// Returns whether `ptrace` is missing. A kernel rejects this request with `ESRCH`, because a
+/// process cannot trace itself, and a security policy with `EPERM`.
+fn lacks_ptrace() -> bool {
+    ptrace::getevent(Pid::this()) == Err(Errno::ENOSYS)
+}
 
 /// Starts this program as a traced child, maps a file in it and kills it. None of its code runs.
 fn try_supervision() -> Result<(), End> {
@@ -40,6 +52,7 @@ fn try_supervision() -> Result<(), End> {
 /// Checks everything that [`run`](crate::run) needs from this computer. No privileges are required.
 pub fn check_requirements() -> Vec<Requirement> {
     let supervision = try_supervision().err().map(|end| match end {
+        _ if lacks_ptrace() => EMULATED.to_string(),
         End::Unsupported(reason) | End::Stuck(reason) | End::Internal(reason) => reason,
         End::Exited(exit) => format!("a child process {exit}"),
     });
