@@ -1,4 +1,7 @@
-//! Tests of the real memory that binaries use, and of the warnings about a limited host.
+//! Tests of the real memory that binaries use, of the warnings about a limited host, and of hosts
+//! other than Linux.
+
+mod other_platforms;
 
 use crate::support::{binary, expect_exit, squall, text};
 use serde_json::Value;

@@ -4,6 +4,7 @@
 //! It therefore includes planning, saving, worker processes and supervised programs.
 
 use crate::{clock::unix_ms, supervise::children_cpu_time};
+use squall_machine::platform;
 use std::{
     sync::atomic::{AtomicBool, AtomicU64, Ordering},
     time::Duration,
@@ -17,26 +18,13 @@ static IDLE_PROGRAMS_MS: AtomicU64 = AtomicU64::new(0);
 pub fn process_cpu_s() -> f64 {
     let idle = Duration::from_millis(IDLE_PROGRAMS_MS.load(Ordering::Relaxed));
     let own = cpu_time::ProcessTime::now().as_duration();
-    (own + idle + rusage_cpu(libc::RUSAGE_CHILDREN)).as_secs_f64()
+    (own + idle + platform::reaped_cpu_time()).as_secs_f64()
 }
 
 /// Updates the CPU time of the programs that are kept for cloning.
 pub(crate) fn note_idle_programs() {
     let total = children_cpu_time(std::process::id());
     IDLE_PROGRAMS_MS.store(total.as_millis() as u64, Ordering::Relaxed);
-}
-
-/// Returns the CPU time that `getrusage` reports. Unlike clocks, it is real inside a simulation.
-pub(crate) fn rusage_cpu(who: libc::c_int) -> Duration {
-    // SAFETY: `rusage` holds only integers, so zeros are valid, and the call only writes to it.
-    #[allow(unsafe_code, reason = "rustix has no `getrusage`")]
-    let usage = unsafe {
-        let mut usage: libc::rusage = std::mem::zeroed();
-        libc::getrusage(who, &mut usage);
-        usage
-    };
-    let micros = |time: libc::timeval| time.tv_sec as u64 * 1_000_000 + time.tv_usec as u64;
-    Duration::from_micros(micros(usage.ru_utime) + micros(usage.ru_stime))
 }
 
 /// Rounds CPU-seconds to the milliseconds that records store.

@@ -4,6 +4,7 @@ use signal_hook::{
     consts::{SIGHUP, SIGINT, SIGPIPE, SIGTERM},
     flag::{register, register_conditional_default, register_conditional_shutdown},
 };
+use squall_machine::platform::ignores_signal;
 use std::sync::{
     Arc, OnceLock,
     atomic::{AtomicBool, Ordering},
@@ -20,7 +21,7 @@ pub fn flag() -> &'static Arc<AtomicBool> {
         let flag = Arc::new(AtomicBool::new(false));
         for signal in [SIGINT, SIGTERM, SIGHUP]
             .into_iter()
-            .filter(|signal| *signal != SIGHUP || !is_ignored(SIGHUP))
+            .filter(|signal| *signal != SIGHUP || !ignores_signal(SIGHUP))
         {
             // If a handler cannot be installed, the signal keeps its default action.
             _ = register_conditional_shutdown(signal, 128 + signal, flag.clone());
@@ -39,14 +40,4 @@ pub fn ignoring_sigpipe<T>(work: impl FnOnce() -> T) -> T {
     let result = work();
     is_done.store(true, Ordering::Relaxed);
     result
-}
-
-/// Returns true if this process ignores the signal, as it does under `nohup`. The answer is read
-/// from `/proc`.
-fn is_ignored(signal: i32) -> bool {
-    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
-    let mask = status
-        .lines()
-        .find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-    mask.is_some_and(|mask| mask >> (signal - 1) & 1 == 1)
 }

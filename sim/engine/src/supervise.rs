@@ -1,9 +1,6 @@
 //! Runs a child process with limits on its time and memory.
 
-mod usage;
-
-pub(crate) use usage::{children_cpu_time, resident_bytes};
-
+use squall_machine::platform;
 use std::{
     io::{self, Read},
     os::unix::process::CommandExt,
@@ -14,7 +11,6 @@ use std::{
     },
     time::Duration,
 };
-use usage::{cpu_time, descendants, exceeds_memory};
 
 /// The interval at which a child's limits are checked.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
@@ -145,15 +141,17 @@ pub(crate) fn enforce_limits(
     finished: &AtomicBool,
     cancel: &AtomicBool,
 ) -> (Option<Termination>, Duration) {
+    let platform = platform::current();
     let (mut waited, mut cpu) = (Duration::ZERO, Duration::ZERO);
     // A reused process has already spent CPU time on earlier runs.
     let mut cpu_at_start = None;
     let (mut programs, mut listed_at) = (Vec::new(), Duration::ZERO);
     while !finished.load(Ordering::Relaxed) {
         if waited >= listed_at + LIST_INTERVAL {
-            (programs, listed_at) = (pid().map(descendants).unwrap_or_default(), waited);
+            let listed = pid().map(|pid| platform.descendants(pid));
+            (programs, listed_at) = (listed.unwrap_or_default(), waited);
         }
-        if let Some(total) = pid().and_then(cpu_time) {
+        if let Some(total) = pid().and_then(|pid| platform.cpu_time(pid)) {
             cpu = total.saturating_sub(*cpu_at_start.get_or_insert(total));
         }
         let reason = if cancel.load(Ordering::Relaxed) {
@@ -173,4 +171,22 @@ pub(crate) fn enforce_limits(
         waited += POLL_INTERVAL;
     }
     (None, cpu)
+}
+
+/// Returns the CPU time of the children that a process has not waited for.
+pub(crate) fn children_cpu_time(pid: u32) -> Duration {
+    let platform = platform::current();
+    let children = platform.children(pid).into_iter();
+    children.filter_map(|child| platform.cpu_time(child)).sum()
+}
+
+/// Returns whether a process and its `children` together use more than `limit` bytes.
+fn exceeds_memory(pid: u32, children: &[u32], limit: u64) -> bool {
+    let platform = platform::current();
+    let own = platform.resident_bytes(pid).unwrap_or(0);
+    let total = |measure: &dyn Fn(u32) -> Option<u64>| {
+        own + children.iter().copied().filter_map(measure).sum::<u64>()
+    };
+    total(&|child| platform.resident_bytes(child)) > limit
+        && total(&|child| platform.proportional_bytes(child)) > limit
 }

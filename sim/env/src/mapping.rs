@@ -9,7 +9,6 @@
 use crate::disk::Mapped;
 use bytes::Bytes;
 use memmap2::{Mmap, UncheckedAdvice};
-use rustix::fs::{Mode, OFlags, copy_file_range};
 use std::{fs::File, io, path::Path, sync::Arc};
 
 struct Shared(Arc<Mmap>);
@@ -20,8 +19,10 @@ impl AsRef<[u8]> for Shared {
     }
 }
 
-/// Copies `file` to an unnamed file in `dir`, and maps the copy.
-pub(crate) fn map_copy(file: &File, dir: &Path) -> io::Result<Mapped> {
+/// Copies `file` to an unnamed file in `dir`.
+#[cfg(target_os = "linux")]
+fn unnamed_copy(file: &File, dir: &Path) -> io::Result<File> {
+    use rustix::fs::{Mode, OFlags, copy_file_range};
     let copy = File::from(rustix::fs::open(
         dir,
         OFlags::TMPFILE | OFlags::EXCL | OFlags::RDWR | OFlags::CLOEXEC,
@@ -29,6 +30,18 @@ pub(crate) fn map_copy(file: &File, dir: &Path) -> io::Result<Mapped> {
     )?);
     let mut offset = 0;
     while copy_file_range(file, Some(&mut offset), &copy, None, 1 << 30)? > 0 {}
+    Ok(copy)
+}
+
+/// Fails, because only Linux can create a file that never has a name.
+#[cfg(not(target_os = "linux"))]
+fn unnamed_copy(_file: &File, _dir: &Path) -> io::Result<File> {
+    Err(io::ErrorKind::Unsupported.into())
+}
+
+/// Copies `file` to an unnamed file in `dir`, and maps the copy.
+pub(crate) fn map_copy(file: &File, dir: &Path) -> io::Result<Mapped> {
+    let copy = unnamed_copy(file, dir)?;
     // SAFETY: the copy has no name, `O_EXCL` prevents linking it, and its only descriptor is closed
     // when this function returns. Nothing can write to it or truncate it.
     let map = Arc::new(unsafe { Mmap::map(&copy) }?);

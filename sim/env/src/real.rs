@@ -136,6 +136,7 @@ impl Net for RealNet {
         Ok(stream)
     }
 
+    #[cfg(target_os = "linux")]
     fn set_user_timeout(stream: &TcpStream, timeout: Option<Duration>) -> io::Result<()> {
         socket2::SockRef::from(stream).set_tcp_user_timeout(timeout)
     }

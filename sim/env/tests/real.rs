@@ -54,6 +54,7 @@ async fn files_and_directories() {
     conformance::directory_operations_are_listed::<TokioEnv>(disk).await;
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_user_timeout_reaches_the_kernel() {
     use squall_env::{Listener, Net};
@@ -71,6 +72,7 @@ async fn a_user_timeout_reaches_the_kernel() {
     }
 }
 
+#[cfg(target_os = "linux")]
 #[tokio::test]
 async fn a_mapping_is_unaffected_by_other_writers() {
     use squall_env::{Disk, File, OpenMode};

@@ -81,6 +81,8 @@ mod inspection;
 mod logs;
 mod machine;
 mod net;
+#[doc(hidden)]
+pub mod platform;
 mod preemption;
 mod process;
 mod process_table;

@@ -4,12 +4,12 @@
 use crate::{
     abort::{Abort, AbortKind},
     ids::HostId,
+    platform::ThreadClock,
 };
 use squall_history::SimTime;
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
-    path::{Path, PathBuf},
     sync::{
         Mutex, MutexGuard, OnceLock, PoisonError,
         atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering::Relaxed},
@@ -54,8 +54,8 @@ pub(crate) struct Progress {
     child_memory: Mutex<BTreeMap<usize, u64>>,
     busy_samples_max: u64,
     busy: Mutex<Busy>,
-    /// The `/proc` directories of the run's threads.
-    threads: Mutex<Vec<PathBuf>>,
+    /// The CPU clocks of the run's threads.
+    threads: Mutex<Vec<ThreadClock>>,
     abort: OnceLock<Abort>,
     /// The reason for aborting the run, given by a thread that can neither return nor unwind. The
     /// thread may set the reason in a signal handler, which must not allocate.
@@ -208,15 +208,13 @@ impl Progress {
 
     /// Adds the calling thread to the run's threads, which the watchdog monitors.
     pub(crate) fn add_thread(&self) {
-        lock(&self.threads).extend(
-            std::fs::read_link("/proc/thread-self")
-                .ok()
-                .map(|thread| Path::new("/proc").join(thread)),
-        );
+        lock(&self.threads).extend(ThreadClock::current());
     }
 
-    pub(crate) fn threads(&self) -> Vec<PathBuf> {
-        lock(&self.threads).clone()
+    /// Returns the CPU time of the run's threads that have not exited.
+    pub(crate) fn cpu_time(&self) -> Duration {
+        let threads = lock(&self.threads).clone();
+        threads.into_iter().filter_map(ThreadClock::read).sum()
     }
 }
 

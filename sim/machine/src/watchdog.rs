@@ -6,12 +6,10 @@
 
 use crate::{
     abort::{Abort, AbortKind},
-    heartbeat,
+    heartbeat, platform,
     progress::Progress,
 };
 use std::{
-    fs,
-    path::Path,
     sync::{
         atomic::Ordering,
         mpsc::{Receiver, RecvTimeoutError},
@@ -21,8 +19,6 @@ use std::{
 
 const DEFAULT_LIMIT: Duration = Duration::from_secs(5);
 const TICK: Duration = Duration::from_millis(100);
-/// The unit of CPU times in `/proc`.
-const CLOCK_TICK: Duration = Duration::from_millis(10);
 /// The factor by which the watchdog's limit is multiplied for code that runs outside of tasks, such
 /// as hashing the final state.
 const OUTSIDE_FACTOR: u32 = 4;
@@ -105,12 +101,7 @@ struct Stall {
 
 impl Stall {
     fn check(&mut self, progress: &Progress, limit: Duration) -> Option<String> {
-        let cpu: Duration = progress
-            .threads()
-            .iter()
-            .filter_map(|thread| status(thread))
-            .map(|(_, cpu)| cpu)
-            .sum();
+        let cpu = progress.cpu_time();
         let allowed = if self.position.1.is_some() {
             limit
         } else {
@@ -124,7 +115,9 @@ impl Stall {
                  SQUALL_WATCHDOG (seconds)"
             ));
         }
-        if all_threads_sleep() == Some(true) {
+        // A running thread may be a checker that the run is waiting for. A thread that waits for
+        // another process may wait for a pager, or for a supervised binary, which has its own limit.
+        if platform::current().other_threads_sleep() {
             self.blocked += TICK;
         }
         (self.blocked >= (limit / 2).max(5 * TICK)).then(|| {
@@ -134,38 +127,4 @@ impl Stall {
                 .to_string()
         })
     }
-}
-
-/// Returns whether a thread is asleep, and the CPU time that it has used. `thread` is its directory
-/// in `/proc`.
-fn status(thread: &Path) -> Option<(bool, Duration)> {
-    let stat = fs::read_to_string(thread.join("stat")).ok()?;
-    // Skip the thread's name, which may contain anything. Field 0 is then the state, and fields 11
-    // and 12 are the user and system time.
-    let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
-    let ticks = |index: usize| fields.get(index)?.parse::<u32>().ok();
-    Some((
-        *fields.first()? == "S",
-        CLOCK_TICK * (ticks(11)? + ticks(12)?),
-    ))
-}
-
-/// Returns whether all other threads of this OS process are asleep. A running thread may be a
-/// checker that the run is waiting for. A thread that is blocked in a write does not count as
-/// asleep, because it may be waiting for a pager such as `less`. Neither does a thread that waits
-/// for a supervised binary, because the supervisor enforces its own time limit.
-fn all_threads_sleep() -> Option<bool> {
-    // `write`, `writev` and `wait4`.
-    const WAITS_FOR_OTHERS: [&str; 3] = ["1", "20", "61"];
-    let own = fs::read_link("/proc/thread-self").ok()?;
-    for thread in fs::read_dir("/proc/self/task").ok()? {
-        let thread = thread.ok()?.path();
-        if thread.file_name() != own.file_name() {
-            let syscall = fs::read_to_string(thread.join("syscall")).ok()?;
-            if !status(&thread)?.0 || WAITS_FOR_OTHERS.contains(&syscall.split(' ').next()?) {
-                return Some(false);
-            }
-        }
-    }
-    Some(true)
 }

@@ -32,6 +32,11 @@
 //! calls that affect its own memory and threads reach the kernel. It therefore cannot send a real
 //! packet or change a real file. Any call that is not simulated ends the run.
 
+#![cfg_attr(
+    not(all(target_os = "linux", target_arch = "x86_64")),
+    allow(dead_code, reason = "only the `linux` module uses some shared items")
+)]
+
 mod blame;
 mod command;
 mod fingerprint;
@@ -39,6 +44,7 @@ pub mod host;
 mod layout;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
+mod platform;
 mod program;
 mod script;
 mod traffic;
@@ -55,6 +61,8 @@ pub use linux::{
     Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,
     flush_mappings, run, run_counting, run_with, run_with_input,
 };
+#[doc(hidden)]
+pub use platform::check_platform;
 pub use program::{
     CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver,
     Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,

@@ -1,14 +1,12 @@
 //! The crate's functions on platforms that cannot run programs.
 
-use crate::program::{
-    CpuModel, Exit, OutputStream, Program, Requirement, RunOptions, UnavailableCalls,
+use crate::{
+    platform::PROBLEM,
+    program::{CpuModel, Exit, OutputStream, Program, Requirement, RunOptions, UnavailableCalls},
 };
 use squall_machine::Process;
 use std::{convert::Infallible, io, process::ExitStatus};
 use tokio::sync::mpsc::UnboundedReceiver;
-
-const PROBLEM: &str = "unmodified binaries run only on Linux on x86-64: use such a computer, or \
-                       a virtual machine";
 
 /// Aborts the run as unsupported, because this platform cannot run programs.
 pub async fn run(

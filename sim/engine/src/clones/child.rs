@@ -1,6 +1,6 @@
 //! The clone's side of a run. It sends one JSON [`Message`] per line to the original process.
 
-use crate::{budget::rusage_cpu, history};
+use crate::history;
 use serde::{Deserialize, Serialize};
 use signal_hook::low_level::exit;
 use squall_history::Entry;
@@ -69,7 +69,7 @@ pub(super) fn connect(
                 history: lines,
                 digest: run.digest,
                 sim: run.sim,
-                cpu: run.cpu + rusage_cpu(libc::RUSAGE_SELF),
+                cpu: run.cpu + squall_machine::platform::own_cpu_time(),
                 overflowed: run.overflowed,
                 stopped: run.stopped,
                 memory,

@@ -6,7 +6,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use squall_run::{Branch, BranchEnd, ContinueFn, Pack, Run, run_template};
 use squall_scenario::Plan;
 use std::{
-    fmt, fs,
+    fmt,
     io::{self, BufRead, BufReader, ErrorKind, Write},
     os::unix::net::UnixStream,
     sync::{
@@ -218,6 +218,5 @@ fn receive(pid: u32, reader: &mut impl BufRead) -> Option<Message> {
 /// Returns whether a clone waits for a lock. Another thread must have held it during the fork, and
 /// that thread does not exist in the clone.
 fn is_deadlocked(pid: u32) -> bool {
-    const FUTEX: &str = "202 ";
-    fs::read_to_string(format!("/proc/{pid}/syscall")).is_ok_and(|call| call.starts_with(FUTEX))
+    squall_machine::platform::current().waits_for_lock(pid)
 }

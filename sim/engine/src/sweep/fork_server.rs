@@ -11,9 +11,10 @@
 
 use crate::{
     process::die_with_parent,
-    supervise::{Limits, MAX_STDERR_BYTES, Output, Termination, enforce_limits, resident_bytes},
+    supervise::{Limits, MAX_STDERR_BYTES, Output, Termination, enforce_limits},
 };
 use rustix::process::{Pid, Signal, WaitOptions, getpid, getppid, kill_process_group, waitpid};
+use squall_machine::platform;
 use std::{
     io::{self, Read, Write},
     os::unix::process::CommandExt,
@@ -47,8 +48,7 @@ const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 /// In the server process, it returns `None` when standard input ends, or immediately if the process
 /// cannot fork.
 pub(super) fn serve() -> io::Result<Option<String>> {
-    // Only the forking thread exists in the child, so locks of other threads would stay locked.
-    if std::fs::read_dir("/proc/self/task").map_or(0, Iterator::count) != 1 {
+    if !platform::current().can_fork() {
         return Ok(None);
     }
     write_status("ready")?;
@@ -82,32 +82,7 @@ pub(super) fn serve() -> io::Result<Option<String>> {
 /// Requests huge pages for the heap. This pays off only in a process that executes several runs,
 /// because zeroing the pages costs more time than a single run saves.
 pub(super) fn use_huge_pages() {
-    #[cfg(target_os = "linux")]
-    {
-        let maps = std::fs::read_to_string("/proc/self/maps").unwrap_or_default();
-        let address_range = |line: &str| {
-            let mut bounds = line
-                .split(['-', ' '])
-                .map(|hex| usize::from_str_radix(hex, 16).ok());
-            Some(bounds.next()??..bounds.next()??)
-        };
-        let Some(heap) = maps
-            .lines()
-            .filter_map(address_range)
-            .find(|range| range.contains(&maps.as_ptr().addr()))
-        else {
-            return;
-        };
-        // SAFETY: this advice does not change the contents of memory. The kernel may reject it.
-        #[allow(unsafe_code, reason = "std has no `madvise`")]
-        unsafe {
-            libc::madvise(
-                std::ptr::without_provenance_mut(heap.start),
-                heap.len(),
-                libc::MADV_HUGEPAGE,
-            );
-        }
-    }
+    platform::current().use_huge_pages();
 }
 
 /// In a forked process, reports that the run is complete and waits for the next request. Returns
@@ -118,7 +93,7 @@ pub(super) fn wait_for_reuse() -> io::Result<Option<String>> {
         return Ok(None);
     };
     // Reset the peak resident memory, so that it covers only the next run.
-    _ = std::fs::write("/proc/self/clear_refs", "5");
+    platform::current().reset_peak_resident_bytes();
     write_pid()?;
     Ok(Some(request))
 }
@@ -227,8 +202,9 @@ impl ForkServer {
         // Memory left over from earlier runs must not use up much of this run's limit.
         let max_bytes = MAX_REUSE_BYTES.min(limits.memory / 4);
         let is_reusable = |idle: IdleProcess| {
-            let is_fresh = idle.runs < MAX_RUNS_PER_PROCESS
-                && resident_bytes(idle.pid).is_some_and(|bytes| bytes < max_bytes);
+            let resident = platform::current().resident_bytes(idle.pid);
+            let is_fresh =
+                idle.runs < MAX_RUNS_PER_PROCESS && resident.is_some_and(|bytes| bytes < max_bytes);
             may_reuse && (is_fresh || idle.has_cloned)
         };
         if !self.idle.is_none_or(is_reusable) && !self.stop_idle_process()? {

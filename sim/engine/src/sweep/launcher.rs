@@ -25,6 +25,7 @@ use crate::{
     supervise::{self, Output, Termination},
 };
 use squall_history::{Codec, read_jsonl};
+use squall_machine::platform::process_exists;
 use squall_report::{CanaryResult, KnownFailures, Provenance, Record, RunStatus, TestResult};
 use squall_run::CallDifference;
 use squall_scenario::{Plan, Regression};
@@ -422,7 +423,7 @@ pub(super) fn remove_orphaned_histories(dir: &Path) {
     let is_orphaned = |name: &str| {
         let rest = name.strip_prefix(".a-").or(name.strip_prefix(".b-"));
         let pid = rest.and_then(|rest| rest.split('-').next());
-        pid.is_some_and(|pid| !Path::new("/proc").join(pid).exists())
+        pid.is_some_and(|pid| !pid.parse().is_ok_and(process_exists))
     };
     for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
         if entry.file_name().to_str().is_some_and(is_orphaned) {

@@ -56,6 +56,9 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         "{}",
         summary.map_err(|error| Error::Usage(error.to_string()))?
     );
+    if !cfg!(all(target_os = "linux", target_arch = "x86_64")) {
+        eprintln!("note: simulating your own service needs Linux on x86-64");
+    }
     Ok(Exit::Ok)
 }
 
