@@ -2,7 +2,7 @@
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 use crate::linux::run_with;
-use crate::program::{CommandRequest, Exit, OutputStream, Program, RunOptions};
+use crate::program::{CommandRequest, Exit, OutputStream, Program, RunOptions, UnavailableCalls};
 use crate::traffic::Traffic;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 use crate::unavailable::run_with;
@@ -64,11 +64,24 @@ impl CommandRunner {
         program: Program,
         on_output: impl FnMut(OutputStream, &str) + Send + 'static,
     ) -> Option<Exit> {
+        self.run_counting(program, UnavailableCalls::default(), on_output)
+            .await
+    }
+
+    /// Like [`CommandRunner::run`], but counts in `unavailable` the command's calls that fail because
+    /// Squall lacks them.
+    pub async fn run_counting(
+        &self,
+        program: Program,
+        unavailable: UnavailableCalls,
+        on_output: impl FnMut(OutputStream, &str) + Send + 'static,
+    ) -> Option<Exit> {
         let (requests, traffic) = match &self.0 {
             Mode::Beside(requests, traffic) => (requests, traffic.clone()),
             Mode::Alone(options) => {
                 let options = RunOptions {
                     is_command: true,
+                    unavailable,
                     ..options()
                 };
                 return Some(run_with(program, options, on_output).await);
@@ -81,6 +94,7 @@ impl CommandRunner {
                 program,
                 on_output,
                 traffic,
+                unavailable,
                 exit,
             })
             .ok()?;

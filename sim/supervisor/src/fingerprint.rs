@@ -3,7 +3,7 @@
 use crate::{
     cpu_profile, host,
     layout::{Layout, SDK_LIBRARY},
-    program::Program,
+    program::{PORTABLE_CPU, Program},
     script::{Entry, SCRIPT_PATH},
 };
 use elf::{ElfStream, abi, endian::AnyEndian, string_table::StringTable};
@@ -35,7 +35,7 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
 /// | `script interpreter` | the same for the program that runs a script, also through `env` |
 /// | `interpreter` | the same for the dynamic loader, if there is one |
 /// | `library NAME` | the same for each shared library that Squall does not supply, or `not found` |
-/// | `cpu` | the result of [`cpu_profile`] |
+/// | `cpu` | the result of [`cpu_profile`], with the program's level if the CPU is portable |
 /// | `kernel` | the kernel's release |
 ///
 /// The result does not depend on where the program is installed. It omits libraries that the
@@ -51,9 +51,13 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
 pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease");
     let kernel = kernel.as_deref().map_or(std::env::consts::OS, str::trim);
+    let mut cpu = cpu_profile(program.cpu);
+    if cpu.starts_with(PORTABLE_CPU) {
+        cpu = format!("{PORTABLE_CPU}{}", program.cpu_level);
+    }
     let mut parts = BTreeMap::from([
         ("executable".to_string(), hash(&program.executable)),
-        ("cpu".to_string(), cpu_profile(program.cpu)),
+        ("cpu".to_string(), cpu),
         ("kernel".to_string(), kernel.to_string()),
     ]);
     let mut loader = Loader::new(program);

@@ -46,6 +46,9 @@ pub struct Program {
     pub cpus: u32,
     /// The CPU that the `cpuid` instruction describes.
     pub cpu: CpuModel,
+    /// The x86-64 level of a [`CpuModel::Portable`] CPU: 2, or 3 for AVX2, BMI2 and FMA. At level 3,
+    /// the program does not start unless the host has those instructions.
+    pub cpu_level: u8,
     /// The guarantees of the node's disk.
     pub disk: DiskGuarantees,
     /// The wall time that the program sees at the start of the simulation, from 1970 to 2199.
@@ -68,6 +71,7 @@ impl Program {
             mounts: Vec::new(),
             cpus: 1,
             cpu: CpuModel::Portable,
+            cpu_level: 2,
             disk: DiskGuarantees::default(),
             date: None,
             host_aliases: Vec::new(),
@@ -75,6 +79,9 @@ impl Program {
         }
     }
 }
+
+/// The description of the [`CpuModel::Portable`] CPU, up to its level.
+pub(crate) const PORTABLE_CPU: &str = "portable x86-64-v";
 
 /// The read-only mount point of a [`Project`].
 pub(crate) const PROJECT_DIR: &str = "/opt/project";
@@ -115,9 +122,10 @@ impl Project {
 /// CPU unchanged.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CpuModel {
-    /// A fixed x86-64-v2 CPU with AES instructions, so that runs repeat on other computers.
+    /// A fixed CPU of the program's [level](Program::cpu_level) with AES instructions, so that runs
+    /// repeat on other computers.
     Portable,
-    /// The host's CPU without its sources of randomness, for programs that need AVX.
+    /// The host's CPU without its sources of randomness, for programs that need AVX-512.
     Host,
 }
 
@@ -200,6 +208,8 @@ pub struct ProcessEnd<'a> {
     pub ends_program: bool,
     /// The function in which the process crashed, if the files that it has loaded name it.
     pub function: Option<&'a str>,
+    /// The unavailable calls of the whole program, or of the command that the process belongs to.
+    pub unavailable: &'a UnavailableCalls,
     pub(crate) signals_from_others: u64,
 }
 
@@ -246,6 +256,7 @@ pub(crate) struct CommandRequest {
     pub(crate) program: Program,
     pub(crate) on_output: OutputFn,
     pub(crate) traffic: Option<Traffic>,
+    pub(crate) unavailable: UnavailableCalls,
     pub(crate) exit: oneshot::Sender<Exit>,
 }
 

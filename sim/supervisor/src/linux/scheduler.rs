@@ -58,7 +58,6 @@ pub(super) struct Scheduler {
     turns: u64,
     /// The buffer for one line of the call log, if calls are logged.
     call_line: Option<String>,
-    unavailable: UnavailableCalls,
     debugger: Option<Attachment>,
 }
 
@@ -73,13 +72,13 @@ impl Drop for Scheduler {
 }
 
 impl Scheduler {
-    pub(super) fn new(kernel: Kernel, unavailable: UnavailableCalls) -> Scheduler {
+    pub(super) fn new(mut kernel: Kernel, unavailable: UnavailableCalls) -> Scheduler {
+        kernel.commands.unavailable = unavailable;
         Scheduler {
             timer: None,
             turns: 0,
             busy_waits: BusyWaits::current(),
             allowance: DELAY_ALLOWANCE,
-            unavailable,
             listeners: HOST_SIGNALS.map(SignalListener::new),
             signal_edges: (kernel.new_edges(), None),
             watchdog: Watchdog::new(kernel.process.watchdog_limit()),
@@ -150,7 +149,17 @@ impl Scheduler {
             let next_timer_fd = self.kernel.timer_fds.expire(self.kernel.clock.readings());
             let next_scan = self.kernel.mappings().scan_if_due(self.kernel.clock.now());
             let next_scan = next_scan.map_err(End::of_mapping)?;
-            let deadlines = [self.end_waits(), next_timer, next_timer_fd, next_scan];
+            let next_io = self.kernel.complete_io_requests();
+            if self.kernel.process.is_held() {
+                continue;
+            }
+            let deadlines = [
+                self.end_waits(),
+                next_timer,
+                next_timer_fd,
+                next_scan,
+                next_io,
+            ];
             let next_deadline = deadlines.into_iter().flatten().min();
             if self.kernel.clock.is_too_far_ahead() {
                 self.sleep_until(Some(self.kernel.clock.now()), cx);
@@ -380,7 +389,7 @@ impl Scheduler {
             return;
         }
         let call = format!("{}({option}) = {errno:?}", calls::name(number));
-        let mut counts = self.unavailable.counts();
+        let mut counts = self.kernel.commands.current_unavailable().counts();
         if counts.len() < UNAVAILABLE_MAX || counts.contains_key(&call) {
             *counts.entry(call).or_default() += 1;
         }

@@ -41,19 +41,20 @@ fn addresses_and_times_are_the_same_in_a_container() {
             "headers 0x7ffff7",
         ),
     ] {
+        // The path ends one word below the top of the stack.
+        let path = format!(
+            "/opt/service/bin/{}\0",
+            executable.file_name().unwrap().display()
+        );
+        let name = format!("name {:#x}", 0x7fff_ffff_eff8 - path.len());
         let program = printer(executable);
         let (output, calls) = run(1, &program);
         assert_eq!(output.exit, Exit::Code(0), "{output:#?}");
-        for expected in [
-            headers,
-            "name 0x7fffffffefee",
-            "low 0x40000000",
-            "[heap]",
-            "[stack]",
-        ] {
+        for expected in [headers, "low 0x40000000", "[heap]", "[stack]"] {
             let found = output.lines.iter().filter(|line| line.contains(expected));
             assert_eq!(found.count(), 2, "{expected} in {output:#?}");
         }
+        assert!(output.lines.contains(&name), "{name} in {output:#?}");
         assert!(output.lines.contains(&"huge 0".to_string()), "{output:#?}");
         let contained = thread::spawn(move || {
             deny(libc::SYS_personality, libc::EPERM);

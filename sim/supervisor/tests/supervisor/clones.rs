@@ -103,6 +103,14 @@ exact_clones!(
 );
 
 #[test]
+fn kernel_aio() {
+    executable("aio");
+    isolated("kernel_aio", || {
+        assert_clones_are_exact(program("aio", "snapshot"))
+    });
+}
+
+#[test]
 fn sdk_library_and_file() {
     isolated("sdk_library_and_file", || {
         assert_clones_are_exact(crate::sdk::sdk("random"))

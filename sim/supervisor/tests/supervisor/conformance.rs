@@ -75,6 +75,78 @@ cases! { "files":
     access_beyond_mapped_file => Exit::Signal(libc::SIGBUS),
 }
 
+cases! { "aio":
+    aio_contexts,
+    aio_transfers,
+    aio_polls,
+    transfers_with_flags,
+}
+
+cases! { "runtimes":
+    auxiliary_vector,
+    executed_paths,
+    own_memory,
+    copying_ranges,
+}
+
+/// Checks the end of each line of a case whose native results depend on the host. `expected` is
+/// from a recent Linux on ext4.
+fn assert_results(name: &str, case: &str, expected: &[&str]) {
+    let output = run_twice(1, &program(name, case));
+    assert_eq!(
+        (output.exit, output.lines.len()),
+        (Exit::Code(0), expected.len()),
+        "{output:#?}"
+    );
+    for (line, end) in output.lines.iter().zip(expected) {
+        assert!(line.ends_with(end), "`{line}` does not end with `{end}`");
+    }
+}
+
+#[test]
+fn direct_aio() {
+    let expected = [
+        "fails: Resource temporarily unavailable",
+        "= 4096",
+        "fails: Invalid argument",
+        "= 4096",
+        "new",
+        "fails: Operation not supported",
+    ];
+    assert_results("aio", "direct", &expected);
+}
+
+#[test]
+fn auxiliary_vector_by_prctl() {
+    let expected = ["= 1", "= 1", "= Invalid argument"];
+    assert_results("runtimes", "auxiliary_vector_by_prctl", &expected);
+}
+
+#[test]
+fn first_program_sees_its_simulated_path() {
+    assert_results("runtimes", "show_path", &["/opt/service/bin/runtimes"]);
+}
+
+#[test]
+fn memory_of_a_child() {
+    let expected = ["= 3", "old", "= 3", "new", "= No such process"];
+    assert_results("runtimes", "memory_of_a_child", &expected);
+}
+
+#[test]
+fn sharing_blocks() {
+    let expected = [
+        "Operation not supported",
+        "Operation not supported",
+        "Operation not supported",
+        "Bad file descriptor",
+        "Bad file descriptor",
+        "Is a directory",
+        "Invalid cross-device link",
+    ];
+    assert_results("runtimes", "sharing_blocks", &expected);
+}
+
 cases! { "streams":
     pipes,
     eventfds,

@@ -2,9 +2,9 @@
 
 use crate::{
     programs::program,
-    simulation::{assert_same_calls, run, run_twice},
+    simulation::{abort_of, assert_same_calls, run, run_twice},
 };
-use squall_supervisor::{CpuModel, check_requirements};
+use squall_supervisor::{CpuModel, check_requirements, fingerprint};
 use std::collections::BTreeSet;
 
 #[test]
@@ -102,6 +102,26 @@ fn cpuid_describes_the_chosen_cpu() {
     }
     assert_eq!(portable, "Squall portable CPU, SSE 4.2 1, RDRAND 0");
     assert!(host != portable && host.ends_with("RDRAND 0"), "{host}");
+}
+
+#[test]
+fn level_3_adds_avx2_on_a_host_that_has_it() {
+    let mut program = program("runtimes", "cpu_level");
+    let level_2 = run(1, &program).0.lines;
+    program.cpu_level = 3;
+    if !is_x86_feature_detected!("avx2") {
+        return assert!(abort_of(program).message.contains("avx2"));
+    }
+    let level_3 = run_twice(1, &program).lines;
+    assert!(
+        level_2[1].ends_with("= 0") && level_3[1].ends_with("= 1"),
+        "{level_3:?}"
+    );
+    if intercepts_cpuid() {
+        assert_eq!(level_2[0], "AVX2 0, FMA 0, BMI2 0, AVX-512 0");
+        assert_eq!(level_3[0], "AVX2 1, FMA 1, BMI2 1, AVX-512 0");
+        assert_eq!(fingerprint(&program)["cpu"], "portable x86-64-v3");
+    }
 }
 
 fn intercepts_cpuid() -> bool {

@@ -85,7 +85,7 @@ macro_rules! opaque {
 }
 
 opaque! {
-    (), libc::itimerspec, libc::itimerval, libc::mmsghdr, libc::rusage, libc::shmid_ds,
+    (), [u64; 4], libc::itimerspec, libc::itimerval, libc::mmsghdr, libc::rusage, libc::shmid_ds,
     libc::sigevent, libc::statfs64, libc::sysinfo, libc::tms, libc::utimbuf,
     raw::kernel_sigaction, raw::robust_list_head, SignalInfo
 }

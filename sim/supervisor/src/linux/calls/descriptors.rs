@@ -1,6 +1,6 @@
 //! Creating, duplicating, configuring and closing descriptors.
 
-use super::{interfaces, linger, locks, notify::report_descriptor};
+use super::{copies, interfaces, linger, locks, notify::report_descriptor};
 use crate::linux::{
     abi::{Command, FdFlags, Flags, Ptr, Symbolic, pack},
     kernel::{Kernel, Reply, unavailable, unsupported},
@@ -166,6 +166,11 @@ pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: Command, argument: u64) ->
 }
 
 pub(super) fn ioctl(k: &mut Kernel, fd: i32, request: Flags, argument: Ptr<u32>) -> Reply {
+    if let code @ (copies::FICLONE | copies::FICLONERANGE | copies::FIDEDUPERANGE) =
+        request.0 as u32
+    {
+        return copies::share_blocks(k, fd, code, argument);
+    }
     let (id, tracee) = (k.file_id(fd)?, k.tracee().clone());
     let (open, memory) = (k.usable_file(fd)?, &tracee.memory);
     match request.0 as u32 as _ {

@@ -159,22 +159,30 @@ pub(super) fn execveat(
     if args.is_empty() {
         args.push(CString::default());
     }
-    let name = match dir == libc::AT_FDCWD || path.starts_with('/') {
-        true => path,
-        false => image.path.clone(),
+    let (name, given_path) = match path.chars().next() {
+        Some(first) if dir == libc::AT_FDCWD || first == '/' => (path.clone(), path),
+        Some(_) => (image.path.clone(), format!("/dev/fd/{dir}/{path}")),
+        None => (image.path.clone(), format!("/dev/fd/{dir}")),
     };
     let thread_name = ThreadName::of_program(&name);
     let image = find_interpreter(k, image, name, &mut args)?;
     if !k.call().has_waited {
         return Err(Wait::delay(k.clock.after(k.timing.exec_delay())).into());
     }
-    replace_program(k, image, args, env)?;
+    replace_program(k, image, &given_path, args, env)?;
     k.thread().settings.name = thread_name;
     Ok(0)
 }
 
-/// Replaces the current process's threads and memory with a new program.
-fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CString>) -> Reply {
+/// Replaces the current process's threads and memory with a new program, which was executed by
+/// `given_path`.
+fn replace_program(
+    k: &mut Kernel,
+    image: Image,
+    given_path: &str,
+    args: Vec<CString>,
+    env: Vec<CString>,
+) -> Reply {
     k.fs.outside.sdk_paths.add(&env);
     let launch = Launch {
         name: &image.path,
@@ -189,7 +197,7 @@ fn replace_program(k: &mut Kernel, image: Image, args: Vec<CString>, env: Vec<CS
         },
         will_run: true,
     };
-    let (tracee, mut traced) = launch.try_start()??;
+    let (tracee, mut traced) = launch.try_start(given_path)??;
     if let (pid, Some(observer)) = (k.pid(), &mut k.output.observer) {
         let (path, file) = (&*image.path, &image.file);
         observer(pid, ProcessEvent::Executed { path, file });

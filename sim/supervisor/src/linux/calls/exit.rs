@@ -33,6 +33,7 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
         executable: &k.processes[&pid].executable,
         exit,
         ends_program,
+        unavailable: k.commands.current_unavailable(),
         signals_from_others: k.processes[&pid].signals.from_others,
     };
     k.output.observe_end(pid, end);

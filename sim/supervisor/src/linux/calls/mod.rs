@@ -1,8 +1,10 @@
 //! The system calls, with one module per family. `table` classifies every call.
 
 mod addresses;
+mod aio;
 mod argument;
 mod control;
+mod copies;
 mod describe;
 mod descriptors;
 mod epoll;
@@ -26,6 +28,7 @@ mod paths;
 mod poll;
 mod proc_files;
 mod proc_process;
+mod process_memory;
 mod processes;
 mod robust;
 mod scheduling;

@@ -1,7 +1,7 @@
 //! The files in `/proc` that change while a program runs.
 
 use super::proc_process::{self as process, Task};
-use super::socket_tables;
+use super::{aio, socket_tables};
 use crate::linux::{
     kernel::{Kernel, Reply, TICK, ThreadName},
     objects::Object,
@@ -12,7 +12,8 @@ use nix::errno::Errno;
 type Generator = fn(&mut Kernel, Task) -> Result<Vec<u8>, Errno>;
 
 /// The files in the directory of each process and thread.
-const PROCESS_FILES: [(&str, Generator); 14] = [
+const PROCESS_FILES: [(&str, Generator); 15] = [
+    ("auxv", |k, task| process::auxiliary_vector(k, task)),
     ("cgroup", |_, _| Ok("0::/\n".into())),
     ("cmdline", |k, task| process::command_line(k, task)),
     ("comm", |k, task| {
@@ -45,7 +46,7 @@ const PROCESS_OTHERS: [&str; 9] = [
 ];
 
 /// The files that describe the whole node.
-const NODE_FILES: [(&str, Generator); 8] = [
+const NODE_FILES: [(&str, Generator); 10] = [
     ("net/tcp", |k, _| Ok(socket_tables::tcp(k, false))),
     ("net/tcp6", |k, _| Ok(socket_tables::tcp(k, true))),
     ("net/udp", |k, _| Ok(socket_tables::udp(k, false))),
@@ -55,6 +56,12 @@ const NODE_FILES: [(&str, Generator); 8] = [
     ("uptime", |k, _| {
         let ticks = k.clock.now() / TICK;
         Ok(format!("{0}.{1:02} {0}.{1:02}\n", ticks / 100, ticks % 100).into())
+    }),
+    ("sys/fs/aio-max-nr", |_, _| {
+        Ok(format!("{}\n", aio::REQUESTS_MAX).into())
+    }),
+    ("sys/fs/aio-nr", |k, _| {
+        Ok(format!("{}\n", k.reserved_io_requests()).into())
     }),
     ("sys/kernel/random/uuid", |k, _| {
         let hex = hex::encode(k.random_bytes(16));

@@ -83,6 +83,10 @@ impl Task {
     }
 }
 
+pub(super) fn auxiliary_vector(k: &Kernel, task: Task) -> Result<Vec<u8>, Errno> {
+    task.read(k, Memory::auxiliary_vector)
+}
+
 pub(super) fn command_line(k: &Kernel, task: Task) -> Result<Vec<u8>, Errno> {
     task.read(k, Memory::command_line)
 }

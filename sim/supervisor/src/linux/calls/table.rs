@@ -1,12 +1,13 @@
 //! The classification of every system call.
 
 use super::{
+    aio,
     argument::Show,
-    descriptors, epoll, exec, exit, files, futex,
+    copies, descriptors, epoll, exec, exit, files, futex,
     handler::{Handler, IntoHandler},
-    identity, inotify, locks, memory, messages, metadata, names, open, poll, processes, scheduling,
-    sdk, segments, signal_fd, signals, socket_options, sockets, threads, time, timerfd, timers,
-    transfer,
+    identity, inotify, locks, memory, messages, metadata, names, open, poll, process_memory,
+    processes, scheduling, sdk, segments, signal_fd, signals, socket_options, sockets, threads,
+    time, timerfd, timers, transfer,
 };
 use crate::linux::{
     abi::{AtFlags, ClockId, Dir, FdFlags, Flags, Ptr},
@@ -111,6 +112,8 @@ fn classify(call: Sysno) -> Class {
         S::setpgid => simulated(processes::setpgid),
         S::getsid => simulated(processes::getsid),
         S::setsid => simulated(processes::setsid),
+        S::process_vm_readv => simulated(process_memory::readv),
+        S::process_vm_writev => simulated(process_memory::writev),
         S::pidfd_send_signal | S::pidfd_getfd | S::kcmp => Unavailable(Errno::ENOSYS),
 
         // Signals.
@@ -196,10 +199,13 @@ fn classify(call: Sysno) -> Class {
         S::readv => simulated(transfer::readv),
         S::pread64 => simulated(transfer::pread),
         S::preadv => simulated(transfer::preadv),
+        S::preadv2 => simulated(transfer::preadv2),
         S::write => simulated(transfer::write),
         S::writev => simulated(transfer::writev),
         S::pwrite64 => simulated(transfer::pwrite),
         S::pwritev => simulated(transfer::pwritev),
+        S::pwritev2 => simulated(transfer::pwritev2),
+        S::copy_file_range => simulated(copies::copy_file_range),
         S::recvfrom => simulated(messages::recvfrom),
         S::recvmsg => simulated(messages::recvmsg),
         S::recvmmsg => simulated(messages::recvmmsg),
@@ -207,6 +213,16 @@ fn classify(call: Sysno) -> Class {
         S::sendto => simulated(messages::sendto),
         S::sendmsg => simulated(messages::sendmsg),
         S::sendmmsg => simulated(messages::sendmmsg),
+
+        // Kernel AIO.
+        S::io_setup => simulated(aio::setup),
+        S::io_destroy => simulated(aio::destroy),
+        S::io_submit => simulated(aio::submit),
+        S::io_cancel => simulated(aio::cancel),
+        S::io_getevents => simulated(|k: K, context, least, most, out, timeout| {
+            aio::getevents(k, context, least, most, out, timeout, Ptr::NULL)
+        }),
+        S::io_pgetevents => simulated(aio::getevents),
 
         // Waiting for descriptors.
         S::epoll_create => simulated(epoll::epoll_create),
@@ -315,15 +331,14 @@ fn classify(call: Sysno) -> Class {
         S::inotify_rm_watch => simulated(inotify::unsubscribe),
 
         // Newer or optional calls, for which libraries fall back to older ones.
-        S::clone3 | S::rseq | S::statx | S::membarrier | S::openat2 | S::fchmodat2 | S::preadv2
-        | S::pwritev2 | S::copy_file_range | S::futex_waitv | S::mseal | S::pidfd_open
+        S::clone3 | S::rseq | S::statx | S::membarrier | S::openat2 | S::fchmodat2
+        | S::futex_waitv | S::mseal | S::pidfd_open
         | S::io_uring_setup | S::io_uring_enter | S::io_uring_register
-        | S::io_setup | S::get_mempolicy | S::set_mempolicy | S::mbind
+        | S::get_mempolicy | S::set_mempolicy | S::mbind
         | S::pkey_alloc | S::map_shadow_stack | S::perf_event_open | S::userfaultfd
         | S::mincore | S::seccomp
         | S::landlock_create_ruleset => Unavailable(Errno::ENOSYS),
-        S::io_destroy | S::io_getevents | S::io_pgetevents | S::io_submit | S::io_cancel
-        | S::migrate_pages | S::move_pages | S::set_mempolicy_home_node | S::pkey_mprotect
+        S::migrate_pages | S::move_pages | S::set_mempolicy_home_node | S::pkey_mprotect
         | S::pkey_free | S::landlock_add_rule | S::landlock_restrict_self | S::add_key
         | S::request_key | S::keyctl | S::quotactl | S::quotactl_fd | S::memfd_secret
         | S::process_madvise | S::process_mrelease | S::cachestat | S::futex_wake | S::futex_wait
@@ -359,7 +374,7 @@ fn classify(call: Sysno) -> Class {
         S::msgget | S::msgsnd | S::msgrcv | S::msgctl | S::mq_open | S::mq_unlink | S::mq_timedsend
         | S::mq_timedreceive | S::mq_notify | S::mq_getsetattr => Unsupported("message queues"),
         S::remap_file_pages => Unsupported("nonlinear mappings"),
-        S::ptrace | S::process_vm_readv | S::process_vm_writev => Unsupported("debugging"),
+        S::ptrace => Unsupported("debugging"),
         // `Sysno` is not exhaustive. A test checks that none of its calls arrives here.
         _ => Unsupported(UNKNOWN),
     }
@@ -392,9 +407,13 @@ fn handle(kernel: &mut Kernel, number: u64, args: [u64; 6]) -> Reply {
     if let Some((fd, id)) = kernel.call().descriptor
         && kernel.file_id(fd) != Ok(id)
     {
-        return match kernel.call().transferred {
+        let done = match number as i64 {
+            libc::SYS_io_submit => kernel.call().submitted,
+            _ => kernel.call().transferred,
+        };
+        return match done {
             0 => Err(Errno::EBADF.into()),
-            transferred => Ok(transferred as i64),
+            _ => Ok(done as i64),
         };
     }
     match class_of(number) {

@@ -18,6 +18,8 @@ const THREADS_MAX: usize = 4_096;
 /// The number of consecutive yields after which the pause stops growing, at about a millisecond.
 const YIELD_BACKOFF_MAX: u32 = 8;
 
+const PR_GET_AUXV: i32 = 0x4155_5856;
+
 pub(super) fn clone(
     k: &mut Kernel,
     flags: Flags,
@@ -122,6 +124,18 @@ pub(super) fn arch_prctl(k: &mut Kernel, request: u64, _address: Ptr) -> Reply {
     }
 }
 
+/// Copies the start of the auxiliary vector, and returns the size of the kernel's array for it.
+fn get_auxiliary_vector(k: &mut Kernel) -> Reply {
+    const ARRAY_LEN: usize = 448;
+    let (_, [_, out, len, 0, 0, _]) = k.thread().traced.call() else {
+        return Err(Errno::EINVAL.into());
+    };
+    let mut vector = k.memory().auxiliary_vector()?;
+    vector.resize(ARRAY_LEN.min(len as usize), 0);
+    k.memory().write(out, &vector)?;
+    Ok(ARRAY_LEN as i64)
+}
+
 pub(super) fn prctl(k: &mut Kernel, option: i32, value: u64) -> Reply {
     match option {
         libc::PR_SET_NAME => {
@@ -137,6 +151,7 @@ pub(super) fn prctl(k: &mut Kernel, option: i32, value: u64) -> Reply {
             k.memory().write(value, &name.0)?;
             Ok(0)
         }
+        PR_GET_AUXV => get_auxiliary_vector(k),
         libc::PR_SET_THP_DISABLE => k.forward(),
         libc::PR_SET_PDEATHSIG if value <= 64 => {
             k.own_process().parent_death_signal = value as i32;

@@ -8,9 +8,9 @@ use super::{
     sockets::{is_read_closed, socket_of, would_block},
 };
 use crate::linux::{
-    abi::Ptr,
+    abi::{Flags, Ptr},
     fs::SDK_FILE,
-    kernel::{Kernel, Reply, Stop},
+    kernel::{Kernel, Reply, Stop, unavailable},
     objects::{Address, DataFile, Device, Incoming, Object, Outgoing, PassedFile, flags::ERR},
     tracee::Buffers,
 };
@@ -34,6 +34,11 @@ pub(super) struct Request {
     offset: Option<u64>,
     /// The message flags of a socket call.
     flags: i32,
+    /// The `RWF` flags.
+    options: i32,
+    /// The descriptor and the offset from which a write to a file takes its data. `buffers` then
+    /// gives only the length.
+    pub(super) source: Option<(i32, u64)>,
     /// The address that a socket call sends to, and the files that it passes.
     pub(super) to: Option<Address>,
     pub(super) files: Vec<Arc<PassedFile>>,
@@ -49,6 +54,8 @@ impl Request {
             buffers,
             offset: None,
             flags,
+            options: 0,
+            source: None,
             to: None,
             files: Vec::new(),
             hops: None,
@@ -64,7 +71,34 @@ impl Request {
         Ok(Request::new(fd, k.memory().read_buffers(list, count)?, 0))
     }
 
-    fn at(self, k: &mut Kernel, offset: u64) -> Result<Request, Errno> {
+    /// Adds the `RWF` flags `options`.
+    pub(super) fn with_options(mut self, k: &mut Kernel, options: i32) -> Reply<Request> {
+        const KNOWN: i32 = libc::RWF_HIPRI
+            | libc::RWF_DSYNC
+            | libc::RWF_SYNC
+            | libc::RWF_NOWAIT
+            | libc::RWF_APPEND;
+        if options & !KNOWN != 0 {
+            return Err(unavailable(Errno::EOPNOTSUPP, Flags(options & !KNOWN)));
+        }
+        if options & libc::RWF_NOWAIT != 0 {
+            if k.file(self.fd)?.status(0)?.volume == Some(Volume::Memory) {
+                return Err(Errno::EOPNOTSUPP.into());
+            }
+            self.flags |= libc::MSG_DONTWAIT;
+        }
+        Ok(Request { options, ..self })
+    }
+
+    /// Like [`Request::at`], but -1 means the descriptor's offset.
+    fn optionally_at(self, k: &mut Kernel, offset: i64) -> Result<Request, Errno> {
+        match offset {
+            -1 => Ok(self),
+            _ => self.at(k, offset as u64),
+        }
+    }
+
+    pub(super) fn at(self, k: &mut Kernel, offset: u64) -> Result<Request, Errno> {
         if (offset as i64) < 0 {
             return Err(Errno::EINVAL);
         }
@@ -81,12 +115,40 @@ impl Request {
         self.flags & flag != 0
     }
 
-    /// Fails if the file is on the disk and has `O_DIRECT`, unless the transfer is of whole sectors.
-    fn check_alignment(&self, k: &mut Kernel, offset: u64) -> Result<(), Errno> {
+    fn has_option(&self, option: i32) -> bool {
+        self.options & option != 0
+    }
+
+    /// Returns whether the file is on the disk and has `O_DIRECT`.
+    pub(super) fn is_direct(&self, k: &mut Kernel) -> Result<bool, Errno> {
         let open = k.file(self.fd)?;
-        let is_direct = open.has_flag(libc::O_DIRECT)
-            && matches!(&open.object, Object::DataFile(file) if file.volume == Volume::Disk);
-        match is_direct
+        Ok(open.has_flag(libc::O_DIRECT)
+            && matches!(&open.object, Object::DataFile(file) if file.volume == Volume::Disk))
+    }
+
+    /// Fails for a write with `RWF_NOWAIT`, unless it is direct and does not extend the file.
+    fn check_no_wait(&self, k: &mut Kernel, file: &DataFile, offset: u64) -> Result<(), Errno> {
+        match self.has_option(libc::RWF_NOWAIT) {
+            true if !self.is_direct(k)? => Err(Errno::EOPNOTSUPP),
+            true if offset + self.buffers.len() as u64 > file.status()?.len => Err(Errno::EAGAIN),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the bytes of a write to a file at `offset`.
+    fn data(&self, k: &mut Kernel, offset: u64) -> Reply<Vec<u8>> {
+        let Some((fd, start)) = self.source else {
+            return gather_data(k, offset, &self.buffers);
+        };
+        // This applies the limit on the size of files.
+        let end = offset + self.buffers.len() as u64;
+        gather_data(k, end, &Buffers::single(0u64, 0))?;
+        read_at(k, fd, start, self.buffers.len())
+    }
+
+    /// Fails if the transfer is direct, unless it is of whole sectors.
+    fn check_alignment(&self, k: &mut Kernel, offset: u64) -> Result<(), Errno> {
+        match self.is_direct(k)?
             && !(offset.is_multiple_of(SECTOR as u64) && self.buffers.is_aligned(SECTOR))
         {
             true => Err(Errno::EINVAL),
@@ -136,7 +198,7 @@ fn read_file(k: &mut Kernel, request: &Request) -> Reply {
     Ok(bytes.len() as i64)
 }
 
-fn receive(k: &mut Kernel, request: Request) -> Reply {
+pub(super) fn receive(k: &mut Kernel, request: Request) -> Reply {
     let (open, len) = (k.files.get(k.file_id(request.fd)?), request.buffers.len());
     match open {
         _ if !open.is_readable() => return Err(Errno::EBADF.into()),
@@ -229,16 +291,14 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
         k.wait_on(request.fd);
         wait_for(k, file.volume)?;
         let open = k.file(request.fd)?;
-        let offset = match open.has_flag(libc::O_APPEND) {
+        let offset = match open.has_flag(libc::O_APPEND) || request.has_option(libc::RWF_APPEND) {
             true => file.status()?.len,
             false => request.offset.unwrap_or(open.offset),
         };
+        request.check_no_wait(k, &file, offset)?;
         request.check_alignment(k, offset)?;
         k.announce_file(FileCall::Write, &file)?;
-        let (bytes, id) = (
-            gather_data(k, offset, &request.buffers)?,
-            k.file_id(request.fd)?,
-        );
+        let (bytes, id) = (request.data(k, offset)?, k.file_id(request.fd)?);
         match k.file(request.fd)?.path.as_deref() {
             Some(SDK_FILE) => k.write_messages(id, &bytes),
             _ => k.find_messages(id, &bytes),
@@ -252,8 +312,9 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
         }
     }
     let written = k.call().written.clone();
-    if !written.is_empty() && k.call().sync.is_none() && k.file(request.fd)?.has_flag(libc::O_DSYNC)
-    {
+    let syncs = k.file(request.fd)?.has_flag(libc::O_DSYNC)
+        || request.has_option(libc::RWF_DSYNC | libc::RWF_SYNC);
+    if !written.is_empty() && k.call().sync.is_none() && syncs {
         start_sync(k, vec![(file, written.clone())])?;
     }
     await_sync(k)?;
@@ -272,7 +333,7 @@ pub(super) fn send(k: &mut Kernel, request: Request) -> Reply {
     Ok(sent)
 }
 
-fn send_buffers(k: &mut Kernel, mut request: Request) -> Reply {
+pub(super) fn send_buffers(k: &mut Kernel, mut request: Request) -> Reply {
     let open = k.file(request.fd)?;
     match &open.object {
         _ if !open.is_writable() => return Err(Errno::EBADF.into()),
@@ -435,4 +496,40 @@ pub(super) fn pwrite(k: &mut Kernel, fd: i32, data: Ptr<u8>, len: u64, offset: u
 pub(super) fn pwritev(k: &mut Kernel, fd: i32, list: Ptr<iovec>, count: u64, offset: u64) -> Reply {
     let request = Request::vectored(k, fd, list, count)?.at(k, offset)?;
     send(k, request)
+}
+
+pub(super) fn preadv2(
+    k: &mut Kernel,
+    fd: i32,
+    list: Ptr<iovec>,
+    count: u64,
+    offset: i64,
+    _unused: u64,
+    options: Flags,
+) -> Reply {
+    match Request::vectored(k, fd, list, count)?.optionally_at(k, offset)? {
+        request if request.buffers.len() == 0 && k.file(fd)?.is_readable() => Ok(0),
+        request => {
+            let request = request.with_options(k, options.0)?;
+            receive(k, request)
+        }
+    }
+}
+
+pub(super) fn pwritev2(
+    k: &mut Kernel,
+    fd: i32,
+    list: Ptr<iovec>,
+    count: u64,
+    offset: i64,
+    _unused: u64,
+    options: Flags,
+) -> Reply {
+    match Request::vectored(k, fd, list, count)?.optionally_at(k, offset)? {
+        request if request.buffers.len() == 0 && k.file(fd)?.is_writable() => Ok(0),
+        request => {
+            let request = request.with_options(k, options.0)?;
+            send(k, request)
+        }
+    }
 }

@@ -4,7 +4,7 @@ use super::{KERNEL_RELEASE, MEMORY_SIZE};
 use crate::{
     linux::{
         objects::{Interface, NAME_SERVER, interfaces},
-        tracee::USER_ID,
+        tracee::{Cpu, USER_ID, cpu_flags},
     },
     program::{DATA_DIR, Program},
 };
@@ -94,10 +94,10 @@ fn ipv6_addresses(ip: Ipv4Addr) -> String {
     interfaces(ip).map(line).concat()
 }
 
-fn cpu_info(cpu: u32, cpus: u32) -> String {
+fn cpu_info(cpu: u32, cpus: u32, flags: &str) -> String {
     format!(
         "processor\t: {cpu}\nmodel name\t: Squall\ncpu MHz\t\t: 1000.000\nphysical id\t: 0\n\
-         siblings\t: {cpus}\ncore id\t\t: {cpu}\ncpu cores\t: {cpus}\n\n"
+         siblings\t: {cpus}\ncore id\t\t: {cpu}\ncpu cores\t: {cpus}\n{flags}\n"
     )
 }
 
@@ -134,7 +134,8 @@ pub(super) fn files(
         1 => "0\n".to_string(),
         _ => format!("0-{}\n", cpus - 1),
     };
-    let cpu_info = (0..cpus).map(|cpu| cpu_info(cpu, cpus)).collect();
+    let flags = cpu_flags(Cpu::of(program));
+    let cpu_info = (0..cpus).map(|cpu| cpu_info(cpu, cpus, &flags)).collect();
     let (total, free) = (MEMORY_SIZE >> 10, MEMORY_SIZE >> 11);
     let memory_info = format!(
         "MemTotal: {total} kB\nMemFree: {free} kB\nMemAvailable: {free} kB\n\

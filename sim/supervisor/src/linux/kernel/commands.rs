@@ -3,7 +3,7 @@
 use super::output::Output;
 use crate::{
     linux::fs::Outside,
-    program::{CommandRequest, Exit},
+    program::{CommandRequest, Exit, UnavailableCalls},
     traffic::Traffic,
 };
 use std::{
@@ -20,6 +20,7 @@ pub(super) struct Command {
     /// The way in which the first process ended.
     pub(super) exit: Option<Exit>,
     pub(super) traffic: Option<Traffic>,
+    pub(super) unavailable: UnavailableCalls,
     pub(super) caller: oneshot::Sender<Exit>,
 }
 
@@ -30,6 +31,8 @@ pub(crate) struct Commands {
     pub(crate) is_program_a_command: bool,
     /// The value of `RunOptions::is_test`.
     pub(crate) is_program_a_test: bool,
+    /// The unavailable calls of the program itself.
+    pub(crate) unavailable: UnavailableCalls,
     pub(super) running: BTreeMap<u32, Command>,
     /// The command that has exchanged its files and its output for those of the program.
     current: Option<u32>,
@@ -66,6 +69,12 @@ impl Commands {
     /// Returns the record of the current command's traffic, if it has one.
     pub(crate) fn traffic(&self) -> Option<Traffic> {
         self.running.get(&self.current?)?.traffic.clone()
+    }
+
+    /// Returns the unavailable calls of the current command, or else those of the program.
+    pub(crate) fn current_unavailable(&self) -> &UnavailableCalls {
+        let command = self.current.and_then(|id| self.running.get(&id));
+        command.map_or(&self.unavailable, |it| &it.unavailable)
     }
 
     pub(super) fn next_request(&mut self, cx: &mut Context<'_>) -> Option<CommandRequest> {

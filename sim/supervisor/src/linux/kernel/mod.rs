@@ -1,6 +1,7 @@
 //! The state of one running program and its processes, which its system calls share.
 
 mod actions;
+mod aio;
 mod clock;
 mod commands;
 mod coverage;
@@ -31,6 +32,7 @@ mod timing;
 mod triggers;
 
 pub(crate) use actions::Action;
+pub(crate) use aio::{IoContext, IoEvent, IoRequest, Progress, Ring};
 pub(crate) use clock::{Deadline, NANOS_PER_SECOND, Readings, TICK};
 pub(crate) use family::{Change, INIT, Member};
 pub(crate) use process::UserProcess;

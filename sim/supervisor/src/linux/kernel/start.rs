@@ -23,7 +23,7 @@ use crate::{
         objects::{
             Device, Directory, Edges, FileTable, Network, Object, Pipe, SignalBoard, TimerFds,
         },
-        tracee::{Launch, PROCESS_ID, TracedThread, Tracee, sdk_environment},
+        tracee::{Cpu, Launch, PROCESS_ID, TracedThread, Tracee, check_cpu_level, sdk_environment},
     },
     program::{CommandRequest, DATA_DIR, OutputFn, OutputStream, Program},
     script::{Entry, SCRIPT_PATH},
@@ -94,7 +94,7 @@ fn launch(
         will_run: true,
     };
     outside.sdk_paths.add(&launch.env);
-    let (tracee, main) = launch.start()?;
+    let (tracee, main) = launch.start_as(&layout.command)?;
     Ok((tracee, main, entry.path))
 }
 
@@ -111,6 +111,7 @@ impl Kernel {
             let reason = format!("it must have 1 to 64 CPUs, not {}", program.cpus);
             return Err(cannot_start(program, reason));
         }
+        check_cpu_level(program.cpu_level).map_err(|reason| cannot_start(program, reason))?;
         let clock = program
             .date
             .map_or(Some(Clock::default()), Clock::starting_at);
@@ -151,7 +152,7 @@ impl Kernel {
             current: 0,
             last_thread_id: PROCESS_ID,
             cpus: program.cpus,
-            cpu: program.cpu,
+            cpu: Cpu::of(program),
             clock,
             timing: Timing::new(streams.threads(&process)),
             preemption: Preemption::new(streams.preemption(&process)),
@@ -161,6 +162,7 @@ impl Kernel {
             files: FileTable::default(),
             fs,
             locks: Locks::default(),
+            io_contexts: BTreeMap::new(),
             segments: Segments::default(),
             mappings: Arc::default(),
             net,
@@ -227,6 +229,7 @@ impl Kernel {
             output: Output::new(self.process.clone(), request.on_output, false),
             exit: None,
             traffic: request.traffic,
+            unavailable: request.unavailable,
             caller: request.exit,
         };
         self.commands.running.insert(pid, command);

@@ -1,6 +1,7 @@
 //! The [`Kernel`] type.
 
 use super::{
+    aio::{IoContext, IoContextId},
     clock::{Clock, Deadline},
     commands::Commands,
     family::Member,
@@ -15,17 +16,14 @@ use super::{
     thread::{Call, Thread, Wait},
     timing::Timing,
 };
-use crate::{
-    linux::{
-        end::End,
-        fs::{FileSystem, Locks, Mappings},
-        objects::{
-            Descriptors, Edges, FileId, FileTable, Network, Object, OpenFile, SignalBoard,
-            TimerFds, Wakeups,
-        },
-        tracee::{Memory, Region, TracedThread, Tracee},
+use crate::linux::{
+    end::End,
+    fs::{FileSystem, Locks, Mappings},
+    objects::{
+        Descriptors, Edges, FileId, FileTable, Network, Object, OpenFile, SignalBoard, TimerFds,
+        Wakeups,
     },
-    program::CpuModel,
+    tracee::{Cpu, Memory, Region, TracedThread, Tracee},
 };
 use nix::errno::Errno;
 use squall_history::SeededStream;
@@ -57,7 +55,7 @@ pub(crate) struct Kernel {
     pub(crate) current: usize,
     pub(crate) last_thread_id: u32,
     pub(crate) cpus: u32,
-    pub(crate) cpu: CpuModel,
+    pub(crate) cpu: Cpu,
     pub(crate) clock: Clock,
     pub(crate) timing: Timing,
     pub(crate) preemption: Preemption,
@@ -68,6 +66,7 @@ pub(crate) struct Kernel {
     pub(crate) files: FileTable,
     pub(crate) fs: FileSystem,
     pub(crate) locks: Locks,
+    pub(crate) io_contexts: BTreeMap<IoContextId, IoContext>,
     pub(crate) segments: Segments,
     /// Shared with the host event listener, which flushes them before the process ends.
     pub(crate) mappings: Arc<Mutex<Mappings>>,

@@ -146,6 +146,7 @@ impl Kernel {
         self.process.add_cpu_time(self.tracee().kill());
         let pid = self.pid;
         self.threads.retain(|thread| thread.pid != pid);
+        self.io_contexts.retain(|(owner, _), _| *owner != pid);
         for thread in &mut self.threads {
             if thread.vfork_child.take_if(|child| *child == pid).is_some() {
                 thread.wait = None;

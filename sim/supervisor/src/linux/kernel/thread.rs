@@ -81,6 +81,8 @@ pub(crate) struct Call {
     pub(crate) deadline: Option<Deadline>,
     /// The number of bytes transferred so far.
     pub(crate) transferred: usize,
+    /// The number of requests that `io_submit` has accepted so far.
+    pub(crate) submitted: usize,
     /// The descriptor on which the call waits, and the open file that it referred to then.
     pub(crate) descriptor: Option<(i32, FileId)>,
     pub(crate) futex: Option<FutexWait>,

@@ -1,14 +1,51 @@
 //! The results of the `cpuid` instruction.
 
-use crate::{linux::sys::faulting::can_intercept_cpuid, program::CpuModel};
-use std::arch::x86_64::__cpuid_count;
+use crate::{
+    linux::sys::faulting::can_intercept_cpuid,
+    program::{CpuModel, PORTABLE_CPU, Program},
+};
+use std::{arch::x86_64::__cpuid_count, sync::OnceLock};
 
 /// The `ecx` and `edx` feature bits of leaf 1 for the portable CPU: SSE up to 4.2, POPCNT,
 /// CMPXCHG16B, AES and PCLMULQDQ.
-///
-/// XSAVE is left out, and AVX with it. The size of its state depends on the real CPU, and the
-/// instruction that reports it cannot be intercepted.
 pub(super) const PORTABLE_FEATURES: [u32; 2] = [0x0298_2203, 0x078b_fbff];
+
+/// The features that x86-64-v3 adds, each with its name in `/proc/cpuinfo`, its leaf, the index of
+/// its register and its bit.
+const LEVEL_3: [(&str, u32, usize, u32); 10] = [
+    ("fma", 1, 2, 12),
+    ("movbe", 1, 2, 22),
+    ("xsave", 1, 2, 26),
+    ("osxsave", 1, 2, 27),
+    ("avx", 1, 2, 28),
+    ("f16c", 1, 2, 29),
+    ("bmi1", 7, 1, 3),
+    ("avx2", 7, 1, 5),
+    ("bmi2", 7, 1, 8),
+    ("abm", 0x8000_0001, 2, 5),
+];
+
+/// The size in bytes that level 3 reports for the buffer of `xsave`. That instruction cannot be
+/// intercepted, and saves the real CPU's registers, so this is enough for AVX-512 and AMX.
+const XSAVE_LEN: u32 = 11_008;
+
+/// The CPU that a program sees.
+#[derive(Clone, Copy)]
+pub(crate) enum Cpu {
+    Level2,
+    Level3,
+    Host,
+}
+
+impl Cpu {
+    pub(crate) fn of(program: &Program) -> Cpu {
+        match (program.cpu, program.cpu_level) {
+            (CpuModel::Portable, 3) => Cpu::Level3,
+            (CpuModel::Portable, _) => Cpu::Level2,
+            (CpuModel::Host, _) => Cpu::Host,
+        }
+    }
+}
 
 /// Returns four bytes of `text`, which is padded with zeros.
 fn word(text: &[u8], index: usize) -> u32 {
@@ -43,6 +80,71 @@ fn portable(leaf: u32, subleaf: u32) -> [u32; 4] {
     }
 }
 
+/// Describes a Haswell that is otherwise like [`portable`].
+fn level_3(leaf: u32, subleaf: u32) -> [u32; 4] {
+    let mut values = portable(leaf, subleaf);
+    match (leaf, subleaf) {
+        (0, _) => values[0] = 0xd,
+        (1, _) => values[0] = 0x0003_06c3,
+        (7, 1..) => return values,
+        // The registers of x87, SSE and AVX, and then the size and offset of the last.
+        (0xd, 0) => values = [0b111, XSAVE_LEN, XSAVE_LEN, 0],
+        (0xd, 2) => values = [256, 576, 0, 0],
+        _ => {}
+    }
+    for (_, _, register, bit) in LEVEL_3.into_iter().filter(|it| it.1 == leaf) {
+        values[register] |= 1 << bit;
+    }
+    values
+}
+
+/// Returns why the CPU that `real` describes cannot run programs at level 3, if it cannot.
+fn level_3_problem(real: impl Fn(u32, u32) -> [u32; 4]) -> Option<String> {
+    let has = |leaf: u32, register: usize, bit: u32| {
+        leaf <= real(leaf & 0x8000_0000, 0)[0] && real(leaf, 0)[register] >> bit & 1 == 1
+    };
+    let missing = LEVEL_3.into_iter().filter(|it| !has(it.1, it.2, it.3));
+    let missing = Vec::from_iter(missing.map(|it| it.0)).join(", ");
+    match real(0xd, 0)[1] {
+        _ if !missing.is_empty() => Some(format!(
+            "its CPU model is x86-64-v3, but this computer's CPU lacks {missing}. Use a newer \
+             computer, let the virtual machine see the host's CPU, or choose the model `portable`"
+        )),
+        len if len > XSAVE_LEN => Some(format!(
+            "its CPU model is x86-64-v3, which has at most {XSAVE_LEN} bytes of registers, but \
+             this computer's CPU has {len}. Choose the model `host`"
+        )),
+        _ => None,
+    }
+}
+
+/// Fails with the reason if programs cannot run at this x86-64 level here.
+pub(crate) fn check_cpu_level(level: u8) -> Result<(), String> {
+    static PROBLEM: OnceLock<Option<String>> = OnceLock::new();
+    match level {
+        2 => Ok(()),
+        3 => PROBLEM
+            .get_or_init(|| level_3_problem(host))
+            .clone()
+            .map_or(Ok(()), Err),
+        _ => Err(format!("its CPU's level must be 2 or 3, not {level}")),
+    }
+}
+
+/// Returns the line of `/proc/cpuinfo` in which scripts look for the features of level 3. No other
+/// CPU has that line.
+pub(crate) fn cpu_flags(cpu: Cpu) -> String {
+    const LEVEL_2: &str = "fpu tsc cx8 cmov mmx fxsr sse sse2 syscall nx rdtscp lm pni pclmulqdq \
+                           ssse3 cx16 sse4_1 sse4_2 popcnt aes lahf_lm";
+    match cpu {
+        Cpu::Level3 => format!(
+            "flags\t\t: {LEVEL_2} {}\n",
+            LEVEL_3.map(|it| it.0).join(" ")
+        ),
+        Cpu::Level2 | Cpu::Host => String::new(),
+    }
+}
+
 /// Describes the real CPU, without the core's id and the instructions whose results vary.
 fn host(leaf: u32, subleaf: u32) -> [u32; 4] {
     const RDRAND: u32 = 1 << 30;
@@ -60,10 +162,11 @@ fn host(leaf: u32, subleaf: u32) -> [u32; 4] {
 }
 
 /// Returns `eax`, `ebx`, `ecx` and `edx` for a leaf and subleaf.
-pub(crate) fn cpuid(model: CpuModel, leaf: u32, subleaf: u32) -> [u32; 4] {
-    match model {
-        CpuModel::Portable => portable(leaf, subleaf),
-        CpuModel::Host => host(leaf, subleaf),
+pub(crate) fn cpuid(cpu: Cpu, leaf: u32, subleaf: u32) -> [u32; 4] {
+    match cpu {
+        Cpu::Level2 => portable(leaf, subleaf),
+        Cpu::Level3 => level_3(leaf, subleaf),
+        Cpu::Host => host(leaf, subleaf),
     }
 }
 
@@ -71,7 +174,7 @@ pub(crate) fn cpuid(model: CpuModel, leaf: u32, subleaf: u32) -> [u32; 4] {
 /// on another computer only if the description is the same there.
 pub fn cpu_profile(model: CpuModel) -> String {
     let kind = match (can_intercept_cpuid(), model) {
-        (true, CpuModel::Portable) => return "portable x86-64-v2".to_string(),
+        (true, CpuModel::Portable) => return format!("{PORTABLE_CPU}2"),
         (true, CpuModel::Host) => "host",
         (false, _) => "host, not intercepted",
     };
@@ -86,4 +189,26 @@ pub fn cpu_profile(model: CpuModel) -> String {
         String::from_utf8_lossy(&brand).trim(),
         crc32c::crc32c(features.as_flattened().as_flattened())
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn host_without_level_3_is_rejected_with_what_it_lacks() {
+        assert_eq!(level_3_problem(level_3), None);
+        let ivy_bridge = |leaf, subleaf| match leaf {
+            7 => [0; 4],
+            _ => level_3(leaf, subleaf),
+        };
+        let problem = level_3_problem(ivy_bridge).unwrap();
+        assert!(problem.contains("lacks bmi1, avx2, bmi2."), "{problem}");
+        let larger = |leaf, subleaf| match leaf {
+            0xd => [7, 20_000, 20_000, 0],
+            _ => level_3(leaf, subleaf),
+        };
+        assert!(level_3_problem(larger).unwrap().contains("has 20000"));
+        assert!(check_cpu_level(4).unwrap_err().contains("2 or 3"));
+    }
 }

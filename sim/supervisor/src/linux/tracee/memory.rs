@@ -183,6 +183,22 @@ impl Memory {
         Ok(())
     }
 
+    /// Like [`Memory::gather`], but stops at the first bad address.
+    pub(crate) fn gather_some(&self, buffers: &Buffers, len: usize) -> Vec<u8> {
+        let mut bytes = vec![0; len];
+        let read = process_vm_readv(self.pid, &mut [IoSliceMut::new(&mut bytes)], &buffers.0);
+        bytes.truncate(read.unwrap_or(0));
+        self.record(buffers, &bytes);
+        bytes
+    }
+
+    /// Like [`Memory::scatter`], but stops at the first bad address. Returns the number of bytes.
+    pub(crate) fn scatter_some(&self, buffers: &Buffers, bytes: &[u8]) -> usize {
+        let len = process_vm_writev(self.pid, &[IoSlice::new(bytes)], &buffers.0).unwrap_or(0);
+        self.record(buffers, &bytes[..len]);
+        len
+    }
+
     pub(crate) fn read(&self, address: impl Into<u64>, len: usize) -> Result<Vec<u8>, Errno> {
         self.gather(&Buffers::single(address, len as u64), len)
     }
@@ -292,6 +308,11 @@ impl Memory {
     /// Returns the process's initial environment, in the format of [`Memory::command_line`].
     pub(crate) fn environment(&self) -> io::Result<Vec<u8>> {
         std::fs::read(format!("/proc/{}/environ", self.pid))
+    }
+
+    /// Returns the auxiliary vector that the loader has given the process and the kernel.
+    pub(crate) fn auxiliary_vector(&self) -> io::Result<Vec<u8>> {
+        std::fs::read(format!("/proc/{}/auxv", self.pid))
     }
 
     /// Returns the most real memory that the process has used, in bytes.

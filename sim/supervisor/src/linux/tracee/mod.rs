@@ -33,7 +33,7 @@ pub(crate) use address_space::Backing;
 pub(crate) use breakpoints::{Breakpoints, Location, Selection};
 pub(crate) use copy::{AnonymousFiles, NewIds, SavedProcess};
 pub use cpuid::cpu_profile;
-pub(crate) use cpuid::cpuid;
+pub(crate) use cpuid::{Cpu, check_cpu_level, cpu_flags, cpuid};
 pub(crate) use inspect::{Inspector, Watchpoint};
 pub(crate) use loader::is_native_executable;
 pub(crate) use memory::{Accesses, Buffers, Excerpts, Memory, Region};

@@ -116,7 +116,12 @@ fn describe_ptrace(errno: Errno) -> String {
 impl Launch<'_> {
     /// Starts the program, and returns it with its main thread stopped at the entry point.
     pub(crate) fn start(&self) -> Result<(Tracee, TracedThread), End> {
-        self.try_start()?.map_err(|errno| {
+        self.start_as(self.name)
+    }
+
+    /// Like [`Launch::start`], for a program that sees `path`, and not its name, in `AT_EXECFN`.
+    pub(crate) fn start_as(&self, path: &str) -> Result<(Tracee, TracedThread), End> {
+        self.try_start(path)?.map_err(|errno| {
             self.error(format_args!(
                 "cannot execute it ({}): check that it is executable, and that its dynamic \
                  loader is installed",
@@ -125,9 +130,12 @@ impl Launch<'_> {
         })
     }
 
-    /// Like [`Launch::start`], but the inner error is the one with which `execve` would reject the
+    /// Like [`Launch::start_as`], but the inner error is the one with which `execve` would reject the
     /// executable or its dynamic loader.
-    pub(crate) fn try_start(&self) -> Result<Result<(Tracee, TracedThread), Errno>, End> {
+    pub(crate) fn try_start(
+        &self,
+        path: &str,
+    ) -> Result<Result<(Tracee, TracedThread), Errno>, End> {
         let mut header = [0; 20];
         _ = self.executable.read_exact_at(&mut header, 0);
         if !is_native_executable(&header) {
@@ -146,6 +154,7 @@ impl Launch<'_> {
         let mut main = self.wait_for_stub(&tracee)?;
         self.check_memory_access(&tracee, main.regs.rsp)?;
         let arguments = Arguments {
+            path,
             args: &self.args,
             env: &env,
             random: self.random,

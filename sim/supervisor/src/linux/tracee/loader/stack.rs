@@ -18,6 +18,8 @@ const AT_RSEQ_ALIGN: u64 = 28;
 
 /// The values that a program receives on its stack.
 pub(crate) struct Arguments<'a> {
+    /// The path by which the program or its script was executed, as the program sees it.
+    pub(crate) path: &'a str,
     pub(crate) args: &'a [CString],
     pub(crate) env: &'a [CString],
     pub(crate) random: [u8; 16],
@@ -44,8 +46,7 @@ impl Stack {
             auxiliary_vector: (0, 0),
         };
         stack.push_words(&[0]);
-        // The real path would make all addresses depend on where the program is installed.
-        let name = stack.push(b"/dev/fd/4\0");
+        let name = stack.push(&[arguments.path.as_bytes(), b"\0"].concat());
         let (env, env_start) = (stack.push_strings(arguments.env), stack.pointer);
         let args = stack.push_strings(arguments.args);
         stack.strings = [stack.pointer, env_start, env_start, name];
