@@ -243,3 +243,63 @@ fn an_exception_extends_the_fingerprint_of_an_exit() {
     assert_has(&report, "a.IOException: no log");
     assert_has(&report, "used differs from byte");
 }
+
+/// A program that complains about the CPU and crashes. With an argument, it first tries `io_uring`.
+const FRAGILE: &str = r#"
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int main(int argc, char **argv) {
+    if (argc > 1) syscall(SYS_io_uring_setup, 1, NULL);
+    puts("Fatal glibc error: CPU does not support x86-64-v3");
+    fflush(stdout);
+    abort();
+}
+"#;
+
+#[test]
+fn a_death_lists_the_unavailable_calls_and_keeps_its_fingerprint() {
+    const CALL: &str = "calls that Squall does not provide: io_uring_setup() = ENOSYS (1x)";
+    const HINT: &str = "`cpu_model: x86-64-v3`";
+    let store = Store::new();
+    store.write("fragile.c", FRAGILE);
+    let mut cc = Command::new("cc");
+    cc.args(["-o", "fragile", "fragile.c"]);
+    assert!(cc.current_dir(&store.0).status().unwrap().success());
+    store.scenario(LOAD, "checkers: [no-panic]");
+    let fingerprints = ["", "call"].map(|argument| {
+        let script = format!("serve & sleep 1; exec /opt/system/fragile {argument}");
+        store.system(&script, "");
+        store.record(1)["fingerprint"].clone()
+    });
+    assert_eq!(fingerprints[0], fingerprints[1]);
+    let report = store.expect("run x.yaml", 1);
+    assert!(
+        report.contains(CALL) && report.contains(HINT) && !report.contains("accepted  "),
+        "{report}"
+    );
+
+    store.system("serve & sleep 1; /opt/system/fragile call; wait", "");
+    assert_has(&store.expect("run x.yaml", 1), CALL);
+
+    for (script, step) in [
+        ("exec /opt/system/fragile call", "true"),
+        ("serve", "./fragile, call"),
+    ] {
+        store.system(script, "");
+        let system = fs::read_to_string(store.0.path().join("system.yaml")).unwrap();
+        store.write(
+            "system.yaml",
+            &format!("{system}setup: [{{ run: [{step}] }}]\n"),
+        );
+        let error = store.expect("run x.yaml", 6);
+        assert!(error.contains(CALL) && error.contains(HINT), "{error}");
+    }
+
+    let test = |args: &[&str]| expect_exit(&squall(store.0.path(), &[&["test"], args].concat()), 1);
+    let report = test(&["--", "./fragile", "call"]);
+    assert!(report.contains(CALL) && report.contains(HINT), "{report}");
+    let report = test(&["--cpu-model=host", "--check=./fragile call", "--", "true"]);
+    assert!(report.contains(CALL) && !report.contains(HINT), "{report}");
+}

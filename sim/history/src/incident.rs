@@ -45,6 +45,9 @@ pub enum IncidentKind {
     Aborted,
     /// A command failed, either because of an outage or because of wrong data. The run is then not valid.
     UnclearFailure,
+    /// A possible cause of the node's exit that follows, such as system calls that Squall does not
+    /// provide. It is never a violation, and no part of a fingerprint.
+    ExitNote,
 }
 
 impl IncidentKind {
@@ -67,6 +70,7 @@ impl IncidentKind {
             IncidentKind::InvalidMessage => ("invalid-message", "sent an invalid SDK message"),
             IncidentKind::Aborted => ("aborted", "stopped because the run was aborted"),
             IncidentKind::UnclearFailure => ("unclear-failure", "had an unclear failure"),
+            IncidentKind::ExitNote => ("exit-note", "is about to exit"),
             IncidentKind::DataRace => ("data-race", "has a data race"),
             IncidentKind::FailedCheck => ("failed-check", "failed a check"),
             IncidentKind::Unfinished => ("unfinished", "did not finish a command"),
@@ -179,7 +183,8 @@ impl From<Incident> for Observation {
 
 impl fmt::Display for Incident {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let note = if self.is_expected { " (expected)" } else { "" };
+        let is_excused = self.is_expected && self.kind != IncidentKind::ExitNote;
+        let note = if is_excused { " (expected)" } else { "" };
         write!(f, "{}{note}: {}", self.kind.words().1, self.message)
     }
 }

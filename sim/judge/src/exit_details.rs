@@ -1,12 +1,12 @@
 //! The evidence that accompanies a node's panic or fatal exit.
 
 use crate::{Verdict, Witness};
-use squall_history::{FileLoss, Incident, NodeId, Observation, SimTime, View};
+use squall_history::{FileLoss, Incident, IncidentKind, NodeId, Observation, SimTime, View};
 
 /// The number of damaged files that are listed.
 const FILES_SHOWN: usize = 8;
 
-/// Returns the violation for an exit, with its underlying error and the files that the node lost.
+/// Returns the violation for an exit, with its underlying error, its notes and the files that the node lost.
 pub(crate) fn exit_violation(
     view: &View<'_>,
     kind: &'static str,
@@ -19,6 +19,12 @@ pub(crate) fn exit_violation(
     if let Some((_, error)) = message.split_once(Incident::ROOT_CAUSE) {
         witness.details.push(error.to_string());
     }
+    let simultaneous = view.observations().filter(|it| (it.0, it.1) == (at, node));
+    let incidents = simultaneous.filter_map(|it| Incident::of(it.2));
+    let notes = incidents.filter(|it| it.kind == IncidentKind::ExitNote);
+    witness
+        .details
+        .extend(notes.map(|it| format!("[{}]", it.message)));
     witness.details.extend(lost_files(view, node, at));
     witness.into()
 }

@@ -124,7 +124,9 @@ fn incident(
 ) -> Option<Witness> {
     let incident = Incident::of(observation).filter(|it| !it.is_expected)?;
     let summary = match incident.kind {
-        IncidentKind::Unfinished | IncidentKind::UnclearFailure => return None,
+        IncidentKind::Unfinished | IncidentKind::UnclearFailure | IncidentKind::ExitNote => {
+            return None;
+        }
         IncidentKind::Assertion | IncidentKind::InvalidMessage | IncidentKind::Aborted => {
             return None;
         }

@@ -20,6 +20,9 @@ pub struct CommandFailure {
     pub may_be_wrong_data: bool,
     /// The lines that may report wrong data, unless the command also prints them when it passes.
     pub unexplained: Vec<String>,
+    /// The lines that name possible causes, such as system calls that Squall does not provide.
+    /// Reports show them after the output, and fingerprints ignore them.
+    pub notes: Vec<String>,
 }
 
 impl CommandFailure {
@@ -28,6 +31,7 @@ impl CommandFailure {
         CommandFailure {
             reason: reason.into(),
             output: Vec::new(),
+            notes: Vec::new(),
             is_conclusive: false,
             has_hung: false,
             outage: None,
@@ -50,6 +54,7 @@ impl fmt::Display for CommandFailure {
         match &self.output[..] {
             [] => f.write_str(&self.reason),
             lines => write!(f, "{}. Its output: {}", self.reason, lines.join(" | ")),
-        }
+        }?;
+        self.notes.iter().try_for_each(|note| write!(f, " {note}"))
     }
 }

@@ -173,8 +173,8 @@ impl Commands<'_> {
                 Ok(()) => {}
                 Err(failure) if failure.is_conclusive => {
                     let message = format!("{} {}", check.name, failure.summary());
-                    let incident =
-                        Incident::new(IncidentKind::FailedCheck, message, failure.output);
+                    let output = [failure.output, failure.notes].concat();
+                    let incident = Incident::new(IncidentKind::FailedCheck, message, output);
                     return self.record(node, incident);
                 }
                 Err(failure) => {
@@ -385,8 +385,18 @@ impl Commands<'_> {
             },
             _ => None,
         };
-        let recorder = &self.context.recorder;
-        let last = recorder.inspect(|history| history.iter().rev().find_map(|it| cause(&it.what)));
+        let note = |what: &EntryKind| match what {
+            EntryKind::Node { node, saw } if *node == id => Incident::of(saw)
+                .filter(|it| it.kind == IncidentKind::ExitNote)
+                .map(|it| format!(" [{}]", it.message)),
+            _ => None,
+        };
+        let last = self.context.recorder.inspect(|history| {
+            let mut latest = history.iter().rev();
+            let (at, text) = latest.find_map(|it| Some((it.t, cause(&it.what)?)))?;
+            let simultaneous = latest.take_while(|it| it.t == at);
+            Some(text + &String::from_iter(simultaneous.filter_map(|it| note(&it.what))))
+        });
         last.unwrap_or_else(|| format!("{id} stopped"))
     }
 }

@@ -18,6 +18,8 @@ pub struct TestCommand {
     pub mounts: Vec<PathBuf>,
     /// Whether the disk has the guarantees of ext4, instead of only those of POSIX.
     pub is_like_ext4: bool,
+    /// The `cpu_model` of the system file, unless it is the default.
+    pub cpu_model: Option<String>,
     /// The number of disk states at each crash point, from 1 to 8.
     pub states: u64,
     /// The seeds of the thread schedules.
@@ -39,6 +41,7 @@ impl TestCommand {
             env: BTreeMap::new(),
             mounts: vec![],
             is_like_ext4: false,
+            cpu_model: None,
             states: 6,
             timeout: Duration::from_secs(120),
             max_stall: Duration::from_millis(8),

@@ -4,6 +4,7 @@ use crate::{
     file::Command,
     output::shorten,
     programs::Launch,
+    startup::{note_line, notes},
     template::{Template, Values},
     transcript::Transcript,
 };
@@ -12,7 +13,7 @@ use squall_history::OpId;
 use squall_machine::Process;
 use squall_run::{CommandFailure, SimEnv};
 use squall_scenario::format_duration;
-use squall_supervisor::{CommandRunner, Exit, Program};
+use squall_supervisor::{CommandRunner, Exit, Program, UnavailableCalls};
 use std::{
     sync::{Arc, Mutex},
     time::Duration,
@@ -87,8 +88,8 @@ impl Invocation {
             let attempt = timeout_at::<SimEnv, _>(deadline, self.attempt(runner, output.clone()));
             match attempt.await {
                 Ok(Exit::Code(0)) => return Ok(()),
-                Ok(exit) if !self.repeats => return Err(output.failure(exit)),
-                Ok(exit) => last = Some(output.failure(exit)),
+                Ok(exit) if !self.repeats => return Err(output.failure(&self.program, exit)),
+                Ok(exit) => last = Some(output.failure(&self.program, exit)),
                 Err(_) => return Err(self.timed_out(last, &output)),
             }
             if timeout_at::<SimEnv, _>(deadline, SimEnv::sleep(pause))
@@ -107,8 +108,9 @@ impl Invocation {
         let runner = transcript
             .as_ref()
             .map_or_else(|| runner.clone(), |it| runner.watching(&it.begin()));
-        let running = runner.run(
+        let running = runner.run_counting(
             self.program.clone(),
+            output.unavailable.clone(),
             move |stream, line| match &transcript {
                 Some(transcript) => transcript.push(stream, line),
                 None => output.push(line),
@@ -143,13 +145,17 @@ impl Invocation {
     }
 }
 
-/// The first and the last lines that one attempt has printed.
+/// The evidence from one attempt.
 #[derive(Clone, Default)]
-struct Output(Arc<Mutex<Vec<String>>>);
+struct Output {
+    /// The first and the last lines that it has printed.
+    lines: Arc<Mutex<Vec<String>>>,
+    unavailable: UnavailableCalls,
+}
 
 impl Output {
     fn lines(&self) -> std::sync::MutexGuard<'_, Vec<String>> {
-        self.0.lock().expect("this mutex is never poisoned")
+        self.lines.lock().expect("this mutex is never poisoned")
     }
 
     fn push(&self, line: &str) {
@@ -161,9 +167,11 @@ impl Output {
         }
     }
 
-    fn failure(&self, exit: Exit) -> CommandFailure {
+    fn failure(&self, program: &Program, exit: Exit) -> CommandFailure {
         let mut failure = CommandFailure::new(exit.to_string());
         failure.output = self.lines().clone();
+        let notes = notes(program, &self.unavailable, &failure.output);
+        failure.notes.extend(notes.into_iter().map(note_line));
         // With these codes, a shell or the dynamic loader reports that a program cannot start.
         failure.is_conclusive = !matches!(exit, Exit::Code(126 | 127));
         failure

@@ -7,6 +7,7 @@ use crate::{
     outage::Period,
     sanitizer::{Reports, is_signal},
     sdk::Sender,
+    startup::{note_line, unavailable_note},
 };
 use squall_env::{Env, LocalInstant};
 use squall_history::{Incident, IncidentKind};
@@ -256,6 +257,9 @@ impl Monitor {
         };
         let mut incident = Incident::new(kind, message, crash.output);
         incident.is_expected = is_expected;
+        incident
+            .output
+            .extend(unavailable_note(end.unavailable).map(note_line));
         if !matches!(self.host, Host::Node(_, Restart::Always)) {
             return self.record(incident);
         }

@@ -20,7 +20,7 @@ use squall_run::{
     protocol::{Member, Ports, Protocol, Readiness},
 };
 use squall_scenario::CommandSpec;
-use squall_supervisor::{CommandRunner, Exit, RunOptions, UnavailableCalls};
+use squall_supervisor::{CommandRunner, Exit, Program, RunOptions, UnavailableCalls};
 use std::{
     io,
     net::SocketAddr,
@@ -284,7 +284,7 @@ impl Launcher {
         let exit = squall_supervisor::run_with(program.clone(), options, on_output).await;
         let is_early = SimEnv::now().since(started) < EARLY_EXIT && self.is_calm(lifecycle);
         let hint = || startup::hidden_path(&program, &launch.dir, &node.disk);
-        finish(&progress, kind, node.joins, exit, is_early, hint).await
+        finish(&progress, kind, &program, node.joins, exit, is_early, hint).await
     }
 
     /// Returns whether no fault has fired yet, or the service has had time to recover from all.
@@ -406,6 +406,7 @@ fn install_files(kind: &NodeKind, values: &Values, disk: &SimDisk) -> io::Result
 async fn finish(
     progress: &Progress,
     kind: &NodeKind,
+    program: &Program,
     joins: bool,
     exit: Exit,
     is_early: bool,
@@ -440,6 +441,15 @@ async fn finish(
     let message = progress
         .output()
         .with_function(message, function.as_deref());
+    let printed = [progress.output().excerpt()];
+    let record_notes = || {
+        let process = Process::running().expect("a node runs in a simulated process");
+        for note in startup::notes(program, &progress.unavailable, &printed) {
+            let mut incident = Incident::new(IncidentKind::ExitNote, note, vec![]);
+            incident.is_expected = true;
+            process.report_incident(incident);
+        }
+    };
     match conclusion {
         Conclusion::Expected => Ok(()),
         Conclusion::DiskFailure { restart } => {
@@ -466,19 +476,26 @@ async fn finish(
             Ok(())
         }
         Conclusion::JoinFailure if lifecycle.restart_after_exit() => Ok(()),
-        Conclusion::JoinFailure | Conclusion::Fatal => Err(message),
+        Conclusion::JoinFailure | Conclusion::Fatal => {
+            record_notes();
+            Err(message)
+        }
         Conclusion::StartFailure if progress.monitor.has_failed() => Err(message),
         Conclusion::StartFailure => {
-            let excerpt =
-                describe_unavailable(&progress.unavailable) + &progress.output().excerpt();
-            let (program, check) = (describe(kind), "Check `args` and `env` in the system file.");
-            let hint = hint().unwrap_or_else(|| check.to_string());
+            let excerpt = describe_unavailable(&progress.unavailable) + &printed[0];
+            let check = "Check `args` and `env` in the system file.";
+            let hint = startup::cpu_note(program, &printed)
+                .map(|note| format!("Note that {note}."))
+                .or_else(hint)
+                .unwrap_or_else(|| check.to_string());
+            let program = describe(kind);
             abort(&format!(
                 "{program} {exit} before it was ready. {hint} {excerpt}"
             ))
             .await
         }
         Conclusion::Panic => {
+            record_notes();
             Process::crash(message);
             std::future::pending().await
         }

@@ -104,6 +104,7 @@ impl Launch {
     /// Gives the program the mounts, CPUs and disk of the nodes of `kind`.
     fn place_on(&mut self, file: &SystemFile, kind: &NodeKind) -> Result<(), String> {
         self.mount(file, &kind.mounts)?;
+        self.use_cpu(kind.cpu_model);
         let program = &mut self.program;
         program.project = file
             .document
@@ -112,15 +113,19 @@ impl Launch {
             .map(|test| project(file, test))
             .transpose()?;
         program.cpus = kind.cpus;
-        program.cpu = match kind.cpu_model {
-            CpuModelName::Portable => CpuModel::Portable,
-            CpuModelName::Host => CpuModel::Host,
-        };
         program.disk = DiskGuarantees {
             atomic_sectors: kind.disk.atomic_sectors,
             journaled_names: kind.disk.journaled_names,
         };
         Ok(())
+    }
+
+    fn use_cpu(&mut self, model: CpuModelName) {
+        (self.program.cpu, self.program.cpu_level) = match model {
+            CpuModelName::Portable => (CpuModel::Portable, 2),
+            CpuModelName::Level3 => (CpuModel::Portable, 3),
+            CpuModelName::Host => (CpuModel::Host, 2),
+        };
     }
 
     fn mount_system_dir(&mut self) {
@@ -241,6 +246,10 @@ pub(crate) fn client_program(
     })?;
     launch.mount_system_dir();
     launch.mount(file, &mounts.0)?;
+    // The host's C library may need this level. Under `host`, the client keeps the portable CPU.
+    if file.document.cpu_model == CpuModelName::Level3 {
+        launch.use_cpu(CpuModelName::Level3);
+    }
     Ok(launch)
 }
 
@@ -284,9 +293,7 @@ pub(crate) fn client_command_program(
     let mut launch = command_program(file, program, args)?;
     launch.mount(file, mounts)?;
     launch.report_each_test();
-    if file.document.cpu_model == CpuModelName::Host {
-        launch.program.cpu = CpuModel::Host;
-    }
+    launch.use_cpu(file.document.cpu_model);
     Ok(launch)
 }
 

@@ -1,12 +1,52 @@
-//! Explains why a program may have failed to start.
+//! Explains why a program may have failed to start, or died.
 
 use crate::interpreter::is_system_path;
+use regex_lite::Regex;
 use squall_run::SimDisk;
-use squall_supervisor::{Program, host};
-use std::path::Path;
+use squall_supervisor::{CpuModel, Program, UnavailableCalls, host};
+use std::{path::Path, sync::LazyLock};
 
 /// The directories that the simulation provides itself.
 const SIMULATED_DIRS: [&str; 6] = ["/data", "/dev", "/opt/service", "/proc", "/sys", "/tmp"];
+
+/// The errors with which glibc, Go and other runtimes reject an x86-64-v2 CPU.
+static NEEDS_NEWER_CPU: LazyLock<Regex> = LazyLock::new(|| {
+    let level = r"x86.64.v[34]|v[34] microarchitecture|CPU ISA level is lower";
+    let feature = r"(requires?|needs?|lacks?|not support|without)\b.{0,60}\b(AVX|BMI2|FMA\b)";
+    Regex::new(&format!("(?i){level}|{feature}")).expect("the pattern is valid")
+});
+
+const CPU_HINT: &str = "the simulated CPU is x86-64-v2. For a newer one, set `cpu_model: x86-64-v3` \
+    in the system file, or pass `--cpu-model x86-64-v3` to `squall test`";
+
+/// Lists the calls that failed because Squall lacks them, if there were any.
+pub(crate) fn unavailable_note(calls: &UnavailableCalls) -> Option<String> {
+    Some(format!(
+        "calls that Squall does not provide: {}",
+        calls.summary()?
+    ))
+}
+
+/// Returns a hint if the `output` of a program that has failed suggests that it needs a newer CPU.
+pub(crate) fn cpu_note(program: &Program, output: &[String]) -> Option<String> {
+    let is_oldest = (program.cpu, program.cpu_level) == (CpuModel::Portable, 2);
+    (is_oldest && output.iter().any(|it| NEEDS_NEWER_CPU.is_match(it)))
+        .then(|| CPU_HINT.to_string())
+}
+
+/// Returns the possible causes of a program's failure that lie in the simulation.
+pub(crate) fn notes(program: &Program, calls: &UnavailableCalls, output: &[String]) -> Vec<String> {
+    Vec::from_iter(
+        [unavailable_note(calls), cpu_note(program, output)]
+            .into_iter()
+            .flatten(),
+    )
+}
+
+/// Formats a note as a line that follows a program's own output.
+pub(crate) fn note_line(note: String) -> String {
+    format!("[{note}]")
+}
 
 /// Returns a hint about the first argument that names a path of the host which the program
 /// cannot see. `dir` is the directory of the system file.
@@ -44,4 +84,25 @@ pub(crate) fn hidden_path(program: &Program, dir: &Path, disk: &SimDisk) -> Opti
             )
         })
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn newer_cpu_is_suggested_only_to_a_program_that_complains_about_the_oldest() {
+        let mut program = Program::new("server");
+        let hints = |program: &Program, line: &str| cpu_note(program, &[line.into()]).is_some();
+        let complaints = [
+            "Fatal glibc error: CPU does not support x86-64-v3",
+            "./server: CPU ISA level is lower than required",
+            "This program can only be run on AMD64 processors with v3 microarchitecture support.",
+            "WARNING: MongoDB 5.0+ requires a CPU with AVX support",
+        ];
+        assert!(complaints.iter().all(|it| hints(&program, it)));
+        assert!(!hints(&program, "checksums use AVX2: false"));
+        program.cpu_level = 3;
+        assert!(!hints(&program, complaints[0]));
+    }
 }

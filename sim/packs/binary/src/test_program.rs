@@ -7,6 +7,7 @@ use crate::{
     file::NodeKind,
     incidents::Monitor,
     output::{generalize, observations},
+    startup::{cpu_note, note_line, unavailable_note},
     test_counts::TestCounts,
     test_output::summarize,
 };
@@ -213,7 +214,7 @@ impl TestRun<'_> {
             observer.iter_mut().for_each(|it| it(pid, event));
         }));
         let mut running = Box::pin(squall_supervisor::run_with(
-            program,
+            program.clone(),
             options,
             self.follower(transcript.clone()),
         ));
@@ -248,12 +249,16 @@ impl TestRun<'_> {
                 Incident::new(IncidentKind::HungTest, message, transcript.excerpt())
             }
         };
-        incident.output.extend(
-            unavailable
-                .summary()
-                .filter(|_| !self.node.lifecycle.has_had_faults())
-                .map(|it| format!("[calls that Squall does not provide: {it}]")),
-        );
+        // A test that reports a failure only under faults has coped with the same calls before.
+        let is_relevant =
+            matches!(exit, Some(Exit::Signal(_))) || !self.node.lifecycle.has_had_faults();
+        let notes = [
+            unavailable_note(&unavailable).filter(|_| is_relevant),
+            cpu_note(&program, &incident.output),
+        ];
+        incident
+            .output
+            .extend(notes.into_iter().flatten().map(note_line));
         self.monitor.record(incident);
         false
     }

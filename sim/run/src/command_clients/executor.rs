@@ -262,6 +262,7 @@ impl Executor {
             self.note_unfinished(command, &failure.reason);
         } else if excuse.is_none() {
             fail("command-failed");
+            failure.output.append(&mut failure.notes);
             failure.output.extend(
                 hint(&failure, is_disturbed && command.phase.is_load(), is_strict)
                     .map(String::from),

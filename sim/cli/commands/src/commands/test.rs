@@ -58,6 +58,9 @@ pub(crate) struct Args {
     /// Longest stall of a thread [default: 8ms]
     #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
     max_stall: Option<Duration>,
+    /// The CPU that the command sees [default: portable, which is x86-64-v2]
+    #[arg(long, value_name = "MODEL", value_parser = ["portable", "x86-64-v3", "host"])]
+    cpu_model: Option<String>,
     /// Directory in which to save the generated files and the failed runs
     #[arg(long, value_name = "DIR", default_value = "reports")]
     reports: PathBuf,
@@ -96,6 +99,7 @@ impl Args {
         command.env.extend(self.env.clone());
         command.mounts.clone_from(&self.mount);
         command.is_like_ext4 = self.disk == Some(Disk::Ext4);
+        command.cpu_model = self.cpu_model.clone().filter(|it| it != "portable");
         command.states = self.states.unwrap_or(command.states);
         command.timeout = self.timeout.unwrap_or(command.timeout);
         command.max_stall = self.max_stall.unwrap_or(command.max_stall);

@@ -57,6 +57,8 @@ words! {
     pub(crate) enum CpuModelName, "a CPU model" {
         /// A fixed x86-64-v2 CPU.
         Portable = "portable",
+        /// A fixed x86-64-v3 CPU, which adds AVX2, BMI2 and FMA.
+        Level3 = "x86-64-v3",
         /// The host's CPU.
         Host = "host",
     }

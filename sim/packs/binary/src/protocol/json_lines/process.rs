@@ -1,11 +1,16 @@
 //! One process of a client program.
 
 use super::messages::is_outcome;
-use crate::protocol::sender::shorten;
+use crate::{
+    protocol::sender::shorten,
+    startup::{note_line, notes},
+};
 use squall_env::Env;
 use squall_machine::{AbortKind, Process};
 use squall_run::{BoxFuture, SimEnv};
-use squall_supervisor::{Exit, OutputStream, ProcessObserver, Program, RunOptions, run_with};
+use squall_supervisor::{
+    Exit, OutputStream, ProcessObserver, Program, RunOptions, UnavailableCalls, run_with,
+};
 use std::{
     collections::VecDeque,
     future::{pending, poll_fn},
@@ -43,6 +48,8 @@ pub(super) struct ClientProcess {
     input: Option<UnboundedSender<Vec<u8>>>,
     events: UnboundedReceiver<Event>,
     output: Arc<Mutex<Output>>,
+    program: Program,
+    unavailable: UnavailableCalls,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
@@ -83,7 +90,9 @@ impl ClientProcess {
         };
         let mut options = RunOptions::default();
         (options.input, options.observer) = (Some(stdin), Some(observer));
-        let future: BoxFuture<'static, Exit> = Box::pin(run_with(program, options, on_output));
+        let unavailable = options.unavailable.clone();
+        let future: BoxFuture<'static, Exit> =
+            Box::pin(run_with(program.clone(), options, on_output));
         let supervisor = Arc::new(Mutex::new(Some(future)));
         let (polled, shared) = (supervisor.clone(), output.clone());
         drop(SimEnv::spawn(async move {
@@ -117,6 +126,8 @@ impl ClientProcess {
             input: Some(input),
             events,
             output,
+            program,
+            unavailable,
         }
     }
 
@@ -149,18 +160,16 @@ impl ClientProcess {
         last.unwrap_or_else(|| "it printed no error".to_string())
     }
 
-    /// Describes the end of standard error.
+    /// Describes the end of standard error, and the possible causes of an exit.
     pub(super) fn log_excerpt(&self) -> String {
-        let output = lock(&self.output);
-        let lines: String = output
-            .log
-            .iter()
-            .map(|line| format!("\n    {line}"))
-            .collect();
-        match lines.is_empty() {
-            true => "It printed nothing to standard error.".to_string(),
-            false => format!("Its standard error ended with:{lines}"),
-        }
+        let log = Vec::from_iter(lock(&self.output).log.iter().cloned());
+        let notes = notes(&self.program, &self.unavailable, &log);
+        let heading = match log.is_empty() {
+            true => "It printed nothing to standard error.",
+            false => "Its standard error ended with:",
+        };
+        let lines = log.into_iter().chain(notes.into_iter().map(note_line));
+        lines.fold(heading.to_string(), |text, line| text + "\n    " + &line)
     }
 }
 
