@@ -4,6 +4,7 @@
 #include <linux/fs.h>
 #include <sys/auxv.h>
 #include <sys/prctl.h>
+#include <sys/sendfile.h>
 #include <sys/wait.h>
 
 // Returns whether `vector` is the auxiliary vector on the stack, which follows the environment.
@@ -108,6 +109,19 @@ CASE(copying_ranges) {
     SHOW(copy_file_range(from, NULL, open("to", O_WRONLY | O_APPEND), NULL, 1, 0));
     SHOW(copy_file_range(open(".", O_RDONLY), NULL, to, NULL, 1, 0));
     SHOW(copy_file_range(-1, NULL, -1, NULL, 1, 0));
+}
+
+CASE(sending_to_a_file) {
+    int from = create("from", "0123456789"), to = create("to", "ab");
+    off_t start = 7;
+    SHOW(sendfile(to, from, NULL, 5));
+    SHOW(sendfile(to, from, &start, 1L << 30));
+    SHOW(lseek(from, 1, SEEK_SET));
+    SHOW(sendfile(to, from, NULL, 2));
+    printf("%ld %ld %ld\n", start, lseek(from, 0, SEEK_CUR), lseek(to, 0, SEEK_CUR));
+    SHOW(sendfile(to, open("/proc/self/exe", O_RDONLY), &(off_t){1}, 3));
+    SHOW(sendfile(open("to", O_WRONLY | O_APPEND), from, NULL, 1));
+    show_file("to");
 }
 
 // The output is that of ext4. Other file systems can share blocks.

@@ -87,6 +87,7 @@ cases! { "runtimes":
     executed_paths,
     own_memory,
     copying_ranges,
+    sending_to_a_file,
 }
 
 /// Checks the end of each line of a case whose native results depend on the host. `expected` is

@@ -1,20 +1,16 @@
 //! Copies between files. As on ext4, files cannot share their blocks.
 
-use super::transfer::{self, Request};
+use super::transfer::copy_to_file;
 use crate::linux::{
     abi::{Flags, Ptr},
     kernel::{Kernel, Reply},
     objects::Status,
-    tracee::Buffers,
 };
 use nix::errno::Errno;
 
 pub(super) const FICLONE: u32 = 0x4004_9409;
 pub(super) const FICLONERANGE: u32 = 0x4020_940d;
 pub(super) const FIDEDUPERANGE: u32 = 0xc018_9436;
-
-/// The most bytes that one call copies.
-const CHUNK_MAX: u64 = 1 << 20;
 
 fn status(k: &mut Kernel, fd: i32) -> Result<Status, Errno> {
     k.usable_file(fd)?.status(0)
@@ -93,10 +89,7 @@ pub(super) fn copy_file_range(
     if (start as i64) < 0 || (source.id() == target.id() && overlaps) {
         return Err(Errno::EINVAL.into());
     }
-    let len = len.min(CHUNK_MAX);
-    let mut request = Request::new(to, Buffers::single(0u64, len), 0).at(k, offset)?;
-    request.source = Some((from, start));
-    let copied = transfer::send_buffers(k, request)?;
+    let copied = copy_to_file(k, to, Some(offset), (from, start), len)?;
     for (fd, address, position) in [(from, from_address, start), (to, to_address, offset)] {
         match address.is_null() {
             true => k.file(fd)?.offset = position + copied as u64,

@@ -38,7 +38,7 @@ pub(super) struct Request {
     options: i32,
     /// The descriptor and the offset from which a write to a file takes its data. `buffers` then
     /// gives only the length.
-    pub(super) source: Option<(i32, u64)>,
+    source: Option<(i32, u64)>,
     /// The address that a socket call sends to, and the files that it passes.
     pub(super) to: Option<Address>,
     pub(super) files: Vec<Arc<PassedFile>>,
@@ -333,7 +333,7 @@ pub(super) fn send(k: &mut Kernel, request: Request) -> Reply {
     Ok(sent)
 }
 
-pub(super) fn send_buffers(k: &mut Kernel, mut request: Request) -> Reply {
+fn send_buffers(k: &mut Kernel, mut request: Request) -> Reply {
     let open = k.file(request.fd)?;
     match &open.object {
         _ if !open.is_writable() => return Err(Errno::EBADF.into()),
@@ -423,11 +423,47 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
     Ok(sent?)
 }
 
-/// Copies as much of a file as fits to a stream. A copy to another file fails with `EINVAL`, after
-/// which libraries read and write instead.
+/// Sends as many of `len` bytes at `offset` of `source` as the stream `fd` takes at once.
+fn send_from_file(k: &mut Kernel, fd: i32, source: i32, offset: u64, len: u64) -> Reply {
+    let (request, len) = (
+        Request::plain(fd, Ptr::NULL, 0),
+        chunk_len(k, fd, len as usize)?,
+    );
+    let bytes = read_at(k, source, offset, len)?;
+    if bytes.is_empty() {
+        return Ok(0);
+    }
+    match write_stream(k, &request, &bytes) {
+        Err(Stop::Failed(Errno::EAGAIN)) => request.wait(k, libc::SO_SNDTIMEO),
+        sent => Ok(sent? as i64),
+    }
+}
+
+/// Writes up to `len` bytes at `start` of `source` to the file `fd`, at `offset` if that is given.
+pub(super) fn copy_to_file(
+    k: &mut Kernel,
+    fd: i32,
+    offset: Option<u64>,
+    (source, start): (i32, u64),
+    len: u64,
+) -> Reply {
+    let status = k.file(source)?.status(0)?;
+    let available = match status.kind() {
+        libc::S_IFREG => status.len.saturating_sub(start),
+        libc::S_IFCHR => u64::MAX,
+        _ => return Err(Errno::EINVAL.into()),
+    };
+    let mut request = Request::plain(fd, Ptr::NULL, len.min(available).min(CHUNK_MAX as u64));
+    if let Some(offset) = offset {
+        request = request.at(k, offset)?;
+    }
+    request.source = Some((source, start));
+    send_buffers(k, request)
+}
+
+/// Copies part of a file to another one, or as much as fits to a stream.
 pub(super) fn sendfile(k: &mut Kernel, fd: i32, source: i32, start: Ptr<u64>, len: u64) -> Reply {
-    let request = Request::plain(fd, Ptr::NULL, 0);
-    let is_writable = k.file(request.fd)?.is_writable();
+    let is_writable = k.file(fd)?.is_writable();
     let offset = match k.file(source)? {
         open if !open.is_readable() || !is_writable => return Err(Errno::EBADF.into()),
         open if !open.is_seekable() => return Err(Errno::EINVAL.into()),
@@ -435,19 +471,16 @@ pub(super) fn sendfile(k: &mut Kernel, fd: i32, source: i32, start: Ptr<u64>, le
         _ => k.memory().get(start)?,
     };
     let target = k.file(fd)?;
-    let appends = target.has_flag(libc::O_APPEND) && matches!(target.object, Object::Socket(_));
+    let is_file = matches!(target.object, Object::DataFile(_));
+    let appends =
+        target.has_flag(libc::O_APPEND) && (is_file || matches!(target.object, Object::Socket(_)));
     if (offset as i64) < 0 || appends {
         return Err(Errno::EINVAL.into());
     }
-    let len = chunk_len(k, request.fd, len as usize)?;
-    let bytes = read_at(k, source, offset, len)?;
-    if bytes.is_empty() {
-        return Ok(0);
-    }
-    let sent = match write_stream(k, &request, &bytes) {
-        Err(Stop::Failed(Errno::EAGAIN)) => return request.wait(k, libc::SO_SNDTIMEO),
-        sent => sent? as u64,
-    };
+    let sent = match is_file {
+        true => copy_to_file(k, fd, None, (source, offset), len)?,
+        false => send_from_file(k, fd, source, offset, len)?,
+    } as u64;
     match start.is_null() {
         true => k.file(source)?.offset = offset + sent,
         false => k.memory().set(start, offset + sent)?,
