@@ -104,8 +104,13 @@ pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
     parts
 }
 
-/// Returns the hash of each file of the host that one of `programs` sees at `path`.
+/// Returns the hash of each file of the host that one of `programs` sees at `path`. For a
+/// directory of a project, whose path ends with a slash, returns its names joined by slashes.
 pub fn file_hashes<'a>(programs: impl Iterator<Item = &'a Program>, path: &str) -> Vec<String> {
+    if path.ends_with('/') {
+        let listing = |it: &Program| crate::layout::project_listing(it.project.as_ref()?, path);
+        return programs.filter_map(listing).collect();
+    }
     let files = programs.map(|program| Loader::new(program).host_path(path.as_ref()));
     let files = BTreeSet::from_iter(files).into_iter();
     files

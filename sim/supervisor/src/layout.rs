@@ -2,7 +2,7 @@
 
 use crate::{
     host,
-    program::{INSTALL_DIR, PROJECT_DIR, Program},
+    program::{INSTALL_DIR, PROJECT_DIR, Program, Project},
 };
 use std::{
     collections::BTreeMap,
@@ -161,6 +161,19 @@ fn installed_path(executable: &Path) -> Option<PathBuf> {
         true => Some(dir.join(absolute.file_name()?)),
         false => host::canonicalize(&absolute).ok(),
     }
+}
+
+/// Returns the names that the copy of `project` gets from the directory at `path`, which is below
+/// [`PROJECT_DIR`]. They are joined by slashes.
+pub(crate) fn project_listing(project: &Project, path: &str) -> Option<String> {
+    let dir = Path::new(below(path, PROJECT_DIR)?);
+    let mut names = host::list(&project.root.join(dir)).ok()?;
+    names.retain(|name| {
+        let path = dir.join(name);
+        !project.excluded.iter().any(|it| path == Path::new(it))
+            && !is_reports(&project.root.join(path))
+    });
+    Some(names.join("/"))
 }
 
 /// Returns the part of `path` below `dir`, which is empty if they are the same.

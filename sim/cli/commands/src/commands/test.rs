@@ -127,7 +127,7 @@ impl Args {
         };
         path.parent()
             .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| fs::write(path, combined_junit(sweeps)))
+            .and_then(|()| squall_input::atomic::write(path, combined_junit(sweeps)))
             .map_err(Error::io(path))
     }
 }
