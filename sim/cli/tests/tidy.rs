@@ -296,6 +296,72 @@ fn the_engine_does_not_print() {
     );
 }
 
+/// The crates whose code writes the files of users.
+const WRITING_CRATES: &[&str] = &[
+    "sim/bench/",
+    "sim/cli/",
+    "sim/engine/",
+    "sim/harness/",
+    "sim/init/src/",
+    "sim/packs/",
+    "sim/report/",
+    "sim/scenario/",
+];
+
+/// The files that write without `squall_input::atomic`: the number of places, and the reason.
+const MAY_WRITE_DIRECTLY: &[(&str, usize, &str)] = &[
+    ("bench/src/checker.rs", 2, "temporary files"),
+    ("engine/src/artifacts/writer.rs", 6, "a staging directory"),
+    ("engine/src/bisect.rs", 2, "temporary files"),
+    ("engine/src/bundle.rs", 1, "a temporary file"),
+    ("engine/src/bundle/unpack.rs", 1, "temporary files"),
+    ("engine/src/history.rs", 1, "a staging directory"),
+    ("engine/src/isolate.rs", 2, "temporary files"),
+    ("engine/src/merge.rs", 1, "a new report directory"),
+    ("engine/src/merge/copy.rs", 2, "a new report directory"),
+    ("engine/src/replay/file_tree.rs", 1, "a new directory"),
+    ("engine/src/run/recording.rs", 1, "a staging directory"),
+    ("engine/src/scenario/probes.rs", 2, "temporary files"),
+    ("engine/src/score/store.rs", 1, "readers skip a torn line"),
+    ("engine/src/sweep/records.rs", 1, "readers skip a torn line"),
+    (
+        "engine/src/test_command/toolchain.rs",
+        1,
+        "a temporary file",
+    ),
+    ("harness/src/test/worker.rs", 2, "temporary files"),
+];
+
+#[test]
+fn the_files_of_users_are_written_atomically() {
+    let calls = [
+        "fs::write(",
+        "fs::copy(",
+        "File::create",
+        "File::options(",
+        "OpenOptions::new(",
+    ];
+    let writes =
+        |line: &&str| calls.iter().any(|it| line.contains(it)) && !line.contains("\"/proc/");
+    let is_checked = |name: &str| WRITING_CRATES.iter().any(|dir| name.starts_with(dir));
+    let found = SOURCES
+        .iter()
+        .filter(|(name, _)| is_checked(name))
+        .map(|(name, source)| {
+            (
+                &name["sim/".len()..],
+                source.code().lines().filter(writes).count(),
+            )
+        })
+        .filter(|(_, count)| *count > 0);
+    let allowed = MAY_WRITE_DIRECTLY.iter().map(|it| (it.0, it.1));
+    assert_eq!(
+        BTreeMap::from_iter(found),
+        BTreeMap::from_iter(allowed),
+        "write with `squall_input::atomic`, or give the reason in MAY_WRITE_DIRECTLY"
+    );
+}
+
 #[test]
 fn the_library_without_features_links_no_pack() {
     let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());

@@ -161,3 +161,77 @@ fn an_incomplete_night_is_not_clean_and_resolves_nothing() {
     sweep("--seeds 10..20 --jobs 1 --time-budget 1ms", 0);
     assert!(!expect(dir, "night add", 0).contains("INCOMPLETE"));
 }
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod projects {
+    use super::*;
+
+    /// Runs a test that fails in a new project, and returns the printed `replay` command.
+    fn fail_in(project: &Path, script: &str) -> String {
+        fs::create_dir_all(project).unwrap();
+        fs::write(project.join("run.sh"), format!("#!/bin/sh\n{script}\n")).unwrap();
+        fs::set_permissions(project.join("run.sh"), Permissions::from_mode(0o755)).unwrap();
+        let root = project.canonicalize().unwrap().display().to_string();
+        let options = format!("--count 1 --jobs 1 --env DB={root}/db --prepare /bin/true");
+        let report = expect(
+            project,
+            &format!("test {options} -- {root}/run.sh {root}/x"),
+            1,
+        );
+        let line = report.lines().find(|it| it.contains("squall replay "));
+        line.unwrap().split_once("squall ").unwrap().1.to_string()
+    }
+
+    #[test]
+    fn a_moved_project_replays_and_tests_itself() {
+        let dir = tempdir().unwrap();
+        let (old, new) = (dir.path().join("old-place"), dir.path().join("a/b/new"));
+        let replay = fail_in(&old, "echo \"$1 $DB\"; . ./result");
+        for (path, bytes) in contents(&old) {
+            let has_path = bytes.windows(9).any(|it| it == b"old-place");
+            assert!(!has_path, "{}", path.display());
+        }
+        fs::create_dir_all(new.parent().unwrap()).unwrap();
+        fs::rename(&old, &new).unwrap();
+        let report = expect(&new, &replay, 1);
+        assert!(report.contains("/data/x /data/db"), "{report}");
+        assert!(
+            !report.contains("warning") && !report.contains("DIFFERENT"),
+            "{report}"
+        );
+
+        // The copy is fixed, while the original still fails.
+        expect_exit(&shell(dir.path(), "cp -a a/b/new copy; : >copy/result"), 0);
+        let plan = replay.replacen("replay", "run", 1) + "/plan.yaml";
+        expect(&dir.path().join("copy"), &plan, 0);
+
+        // Earlier releases wrote the absolute path, which still works.
+        let copy = dir.path().join("copy");
+        let system = plan.split(' ').nth(2).unwrap();
+        let absolute = format!("\"project\":{new:?}");
+        let old_text = read(&copy, system).replace("\"project\":\"../../..\"", &absolute);
+        fs::write(copy.join(system), old_text).unwrap();
+        assert!(expect(&copy, &plan, 1).contains("not the current directory"));
+    }
+
+    #[test]
+    fn a_replay_names_the_changed_files_that_the_run_used() {
+        let dir = tempdir().unwrap();
+        let dir = dir.path();
+        fs::create_dir(dir.join("listed")).unwrap();
+        fs::write(dir.join("input"), "old\n").unwrap();
+        let replay = fail_in(dir, "read x <input; : >new; echo $x listed/*; exit 1");
+        fs::write(dir.join("a-note"), "").unwrap();
+        fs::create_dir(dir.join("a-directory")).unwrap();
+        let report = expect(dir, &replay, 1);
+        assert!(!report.contains("warning"), "{report}");
+        fs::write(dir.join("input"), "new\n").unwrap();
+        fs::write(dir.join("listed/extra"), "").unwrap();
+        let report = text(&squall(dir, &Vec::from_iter(replay.split(' '))).stderr);
+        assert!(report.contains("/opt/project/input: sha256:"), "{report}");
+        assert!(
+            report.contains("/opt/project/listed/: `extra` is new"),
+            "{report}"
+        );
+    }
+}
