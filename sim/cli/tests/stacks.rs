@@ -109,7 +109,7 @@ fn a_crash_has_its_stack_and_a_fingerprint_with_its_function() {
         );
     }
     let line = node.position("node.c", "*nowhere = 1");
-    let parts = ["crashed with SIGSEGV", "store (inlined) at ", &line];
+    let parts = ["crashed with SIGSEGV", "store (inlined) at node.c:", &line];
     assert_has(
         &node.run("segfault", "sweep x.yaml --count 1 --jobs 1", 1),
         &parts,

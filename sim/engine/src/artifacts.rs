@@ -19,7 +19,6 @@
 //! ```
 
 mod directory;
-pub(crate) mod relative;
 mod saved_run;
 mod writer;
 

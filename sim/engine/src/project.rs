@@ -1,4 +1,4 @@
-//! Describes how to rebuild the running program from the sources in the current directory.
+//! The project in the current directory: how it rebuilds the running program, and paths within it.
 
 use crate::Error;
 use std::path::{Path, PathBuf};
@@ -80,4 +80,15 @@ pub fn require_sources(command: &str) -> Result<(), Error> {
         manifest,
         expected_in,
     })
+}
+
+/// Returns `path` relative to the current directory if it is below that, and otherwise unchanged.
+/// A stored path then stays valid when the project moves.
+pub(crate) fn from_current_dir(path: &Path) -> &Path {
+    let current = std::env::current_dir().ok();
+    let current = current.filter(|dir| dir.parent().is_some());
+    match current.and_then(|dir| path.strip_prefix(dir).ok()) {
+        Some(rest) if rest.as_os_str().is_empty() => Path::new("."),
+        rest => rest.unwrap_or(path),
+    }
 }

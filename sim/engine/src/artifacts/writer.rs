@@ -2,12 +2,12 @@
 
 use super::{
     directory::{create_report_dir, run_dir},
-    relative::from_current_dir,
     saved_run::{FORMAT, SavedRun},
 };
 use crate::{
     Error, build_info, environment, history,
     process::hostname,
+    project::from_current_dir,
     run::{CheckedRun, Recording},
 };
 use serde_json::{Value, json};

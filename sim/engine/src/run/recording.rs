@@ -1,7 +1,7 @@
 //! Holds the information about one run that is not in its history.
 
 use super::stacks::explaining;
-use crate::{Error, Systems};
+use crate::{Error, Systems, project::from_current_dir};
 use squall_history::{
     LostOperation, SimTime,
     stacks::{DumpReason, StackDump},
@@ -80,17 +80,17 @@ impl Recording {
 
     /// Returns the stacks that explain the verdicts in `report`.
     pub(crate) fn stacks(&self, report: &RunReport) -> Vec<StackDump> {
-        self.binaries
-            .as_ref()
-            .map_or(vec![], |it| explaining(report, it.stacks()))
+        self.binaries.as_ref().map_or(vec![], |it| {
+            with_relative_paths(explaining(report, it.stacks()))
+        })
     }
 
     /// Returns the stacks of the program because of which the run was aborted.
     pub(crate) fn stacks_at_abort(&self) -> Vec<StackDump> {
         let is_abort = |dump: &StackDump| dump.reason == DumpReason::Aborted;
-        self.binaries
-            .as_ref()
-            .map_or(vec![], |it| it.stacks().dumps(&is_abort))
+        self.binaries.as_ref().map_or(vec![], |it| {
+            with_relative_paths(it.stacks().dumps(&is_abort))
+        })
     }
 
     /// Adds those stacks to the error of the run.
@@ -123,6 +123,16 @@ impl Recording {
         }
         Ok(())
     }
+}
+
+/// Makes the source files below the current directory relative to it.
+fn with_relative_paths(mut dumps: Vec<StackDump>) -> Vec<StackDump> {
+    let stacks = dumps.iter_mut().flat_map(|dump| &mut dump.stacks);
+    let frames = stacks.flat_map(|stack| &mut stack.frames);
+    for file in frames.filter_map(|frame| frame.file.as_mut()) {
+        *file = from_current_dir(file.as_ref()).display().to_string();
+    }
+    dumps
 }
 
 /// Opens the call log at `path`, if that file exists.

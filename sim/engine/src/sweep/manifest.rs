@@ -66,7 +66,7 @@ pub(crate) struct Manifest {
     /// The sweep's settings, or `None` if the manifest was written by release 6ceb66f or earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) options: Option<Settings>,
-    /// The reports that the command line asked for.
+    /// The reports that the command line requested.
     #[serde(default, skip_serializing_if = "ReportOptions::is_default")]
     pub(crate) reports: ReportOptions,
     /// The shards that were combined, if this manifest describes the result of a merge.

@@ -1,6 +1,6 @@
-//! The reports that a sweep was asked for, which a resumed sweep also writes.
+//! The requested reports of a sweep, which a resumed sweep also writes.
 
-use crate::{Error, artifacts::relative::from_current_dir};
+use crate::{Error, project::from_current_dir};
 use serde::{Deserialize, Serialize};
 use std::{
     fs::{self, File},
@@ -39,7 +39,7 @@ impl ReportOptions {
     }
 
     /// Adds the options in `recorded` that these leave open. Fails if the recorded JUnit file now
-    /// holds something else, because the user has not asked to replace that.
+    /// holds something else, because the user has not chosen to replace that.
     pub(super) fn or(self, recorded: ReportOptions) -> Result<ReportOptions, Error> {
         if let (None, Some(path)) = (&self.junit, &recorded.junit)
             && !may_hold_junit(path)
