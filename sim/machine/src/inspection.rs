@@ -2,7 +2,7 @@
 
 use crate::{
     boot::HostEvent,
-    disk::{FileImage, FileView, Volume},
+    disk::{FileImage, FileView, LossChooser, Volume},
     ids::HostId,
     machine::Machine,
 };
@@ -23,6 +23,16 @@ impl Machine {
             (Volume::Memory, FileView::Current) => host.memory.image(view),
             (Volume::Memory, FileView::Durable) => Vec::new(),
         }
+    }
+
+    /// Copies the files that a power loss would leave on a host's disk, without changing it. With
+    /// `chooser`, a test can search the possible results. The host's process must have ended.
+    #[doc(hidden)]
+    pub fn files_after_power_loss(&self, host: HostId, chooser: LossChooser<'_>) -> Vec<FileImage> {
+        let (now, mut state) = self.lock();
+        let disk = &mut state.hosts[host.0].disk;
+        disk.write_back(now);
+        disk.image_after_loss(now, chooser)
     }
 
     /// Takes the file operations that a node has lost in power losses so far.

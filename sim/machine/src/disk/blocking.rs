@@ -6,7 +6,7 @@
 
 use super::{
     Blocking, DiskState, SyncTarget,
-    inode::{Inode, Undo},
+    inode::{Inode, Metadata, Undo},
 };
 use crate::queue::Queue;
 use squall_history::FileChange;
@@ -25,7 +25,12 @@ impl DiskState {
         let now = self.now;
         self.record(inode, |file| file.undo_of(now, offset..offset + data.len()));
         self.dirty.insert(inode);
-        self.inode(inode).write_as(call, now, offset, data);
+        let (is_journaled, names) = (self.guarantees.journaled_names, self.names.changes);
+        let file = self.inode(inode);
+        if is_journaled {
+            file.journal_write(offset..offset + data.len(), names);
+        }
+        file.write_as(call, now, offset, data);
     }
 
     pub(super) fn truncate(&mut self, inode: u64, len: usize) {
@@ -41,8 +46,15 @@ impl DiskState {
     pub(super) fn resize(&mut self, inode: u64, change: impl FnOnce(&mut Inode)) {
         self.dirty.insert(inode);
         let before = self.space_of(inode);
+        let (is_journaled, names) = (self.guarantees.journaled_names, self.names.changes);
         let (may_revert, file) = (self.has_blocking_syncs(), self.inode(inode));
+        let (len, allocated) = (file.len(), file.allocated());
         change(file);
+        if (len, allocated) != (file.len(), file.allocated()) {
+            file.journal_layout(names);
+        }
+        // ext4 does this for a file that is being rewritten, and XFS after any truncation.
+        file.writes_on_close |= file.len() == 0 || (file.len() < len && !is_journaled);
         if !may_revert {
             file.limit_truncations();
         }
@@ -53,11 +65,18 @@ impl DiskState {
     /// Starts a sync of the file `inode`, and returns the [`SyncTarget`] that identifies the data
     /// to make durable: all changes to `bytes` so far. Later changes are tracked separately, and
     /// this sync does not cover them.
-    pub(super) fn file_target(&mut self, inode: u64, bytes: Range<usize>) -> SyncTarget {
+    pub(super) fn file_target(
+        &mut self,
+        inode: u64,
+        bytes: Range<usize>,
+        metadata: Metadata,
+    ) -> SyncTarget {
         self.record(inode, |_| Undo::SyncBegan);
+        let file = self.inode(inode);
         SyncTarget::File {
             inode,
-            coverage: self.inode(inode).begin_sync(bytes),
+            upto: file.names_committed_by(&bytes, metadata),
+            coverage: file.begin_sync(bytes),
         }
     }
 

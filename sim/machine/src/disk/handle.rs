@@ -2,7 +2,8 @@
 //! effect.
 
 use super::{
-    DiskState, SyncTarget, WHOLE_FILE, sync_errors::ErrorCursor, tree::Node, volume::Volume,
+    DiskState, SyncTarget, WHOLE_FILE, inode::Metadata, sync_errors::ErrorCursor, tree::Node,
+    volume::Volume,
 };
 use crate::{host::Host, machine::State, process::Process, tap::DeviceEvent};
 use squall_effect::{DiskAccess, Errno};
@@ -183,6 +184,10 @@ impl SimFile {
     /// # Errors
     /// If a fault makes this sync fail, or has failed another that this handle has not reported.
     pub async fn sync_range(&self, bytes: Range<u64>) -> io::Result<()> {
+        self.sync(bytes, Metadata::Needed).await
+    }
+
+    pub(super) async fn sync(&self, bytes: Range<u64>, metadata: Metadata) -> io::Result<()> {
         if self.volume == Volume::Memory {
             return Ok(());
         }
@@ -191,7 +196,7 @@ impl SimFile {
             &self.process,
             Node::File(self.inode),
             Some(&self.errors),
-            |disk| disk.file_target(self.inode, bytes),
+            |disk| disk.file_target(self.inode, bytes, metadata),
         )
         .await
     }
@@ -207,7 +212,7 @@ impl SimFile {
             self.volume,
             Node::File(self.inode),
             Some(self.errors.clone()),
-            |disk| disk.file_target(self.inode, WHOLE_FILE),
+            |disk| disk.file_target(self.inode, WHOLE_FILE, Metadata::All),
         )
     }
 
@@ -328,6 +333,9 @@ impl Drop for SimFile {
             .get_mut(&self.inode)
         {
             inode.handles -= 1;
+            if std::mem::take(&mut inode.writes_on_close) {
+                inode.start_writeback();
+            }
         }
     }
 }
@@ -495,7 +503,13 @@ impl Disk for SimDisk {
             let disk = state.hosts[host].volume(self.volume);
             let replaced = disk.names.rename(&self.path(from), &self.path(to))?;
             if let Ok(Node::File(inode)) = disk.names.current.get(&self.path(to)) {
-                disk.inode(inode).note_rename(&self.path(from));
+                let rename = disk.names.changes;
+                let file = disk.inode(inode);
+                file.note_rename(&self.path(from));
+                file.journal_attributes(rename);
+                if replaced.is_some() {
+                    file.note_replacement(rename);
+                }
             }
             replaced
                 .into_iter()
@@ -509,6 +523,7 @@ impl Disk for SimDisk {
         on_disk(&self.process, |_, state, host| {
             let disk = state.hosts[host].volume(self.volume);
             let removed = disk.names.remove(&self.path(path), false)?;
+            disk.journal_attributes(removed);
             free_space_of(disk, removed);
             disk.after_removal(self.volume);
             Ok(())
@@ -600,13 +615,13 @@ impl File for SimFile {
             if disk.inode(self.inode).len() < len {
                 disk.truncate(self.inode, len);
             }
-            disk.inode(self.inode).fill_holes(0..len);
+            disk.inode(self.inode).reserve(0..len);
             Ok(())
         })
     }
 
     async fn sync_data(&self) -> io::Result<()> {
-        self.sync_range(0..u64::MAX).await
+        self.sync(0..u64::MAX, Metadata::Needed).await
     }
 
     async fn len(&self) -> io::Result<u64> {

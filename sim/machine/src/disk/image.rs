@@ -1,7 +1,8 @@
 //! Copies of a host's files, for inspection outside the simulation.
 
-use super::{DiskState, FileAttributes, inode::Loss, tree::Node};
+use super::{DiskState, FileAttributes, LossChooser, tree::Node};
 use squall_effect::PowerLoss;
+use squall_history::SimTime;
 use std::collections::BTreeMap;
 
 /// The version of a host's files to copy.
@@ -71,15 +72,35 @@ impl DiskState {
             .collect()
     }
 
+    /// Copies the files that a power loss at the time `now` would leave, if `chooser` made its choices.
+    pub(crate) fn image_after_loss(
+        &self,
+        now: SimTime,
+        chooser: LossChooser<'_>,
+    ) -> Vec<FileImage> {
+        let mut copy = DiskState {
+            inodes: self.inodes.clone(),
+            names: self.names.clone(),
+            guarantees: self.guarantees,
+            attributes: self.attributes.clone(),
+            link_targets: self.link_targets.clone(),
+            origins: self.origins.clone(),
+            ..DiskState::new(
+                self.profile.clone(),
+                [self.rng.clone(), self.fault_rng.clone()],
+            )
+        };
+        let mut loss = self.begin_loss(now, PowerLoss::Chance);
+        loss.chooser = Some(chooser);
+        let kept = copy.draw_surviving_names(&mut loss);
+        copy.cut_power(loss, kept);
+        copy.image(FileView::Current)
+    }
+
     fn contents(&self, inode: u64, view: FileView) -> FileContents {
         let mut file = self.inodes[&inode].clone();
         if view == FileView::Durable {
-            file.power_loss(&mut Loss {
-                mode: PowerLoss::Everything,
-                guarantees: self.guarantees,
-                // In this mode, the numbers drawn do not matter.
-                rng: &mut self.rng.clone(),
-            });
+            file.power_loss(&mut self.begin_loss(self.now, PowerLoss::Everything));
         }
         let len = file.len() as u64;
         FileContents::Data(file.into_data(), len)

@@ -29,22 +29,23 @@ impl DiskState {
         // Syncs in flight never complete.
         let syncs = std::mem::take(&mut self.syncs);
         let syncs = Vec::from_iter(syncs.values().filter(|sync| !sync.done).map(|sync| &**sync));
-        let kept = self.draw_surviving_names(mode);
+        let mut loss = self.begin_loss(now, mode);
+        let kept = self.draw_surviving_names(&mut loss);
         let mut lost = self.names.lost_operations(kept, |dir, change| {
             let sync = syncs
                 .iter()
                 .find(|sync| self.covers_name(sync, dir, change));
             sync.map(|sync| sync.requested_at)
         });
-        let truncations = self.cut_power(mode, kept);
+        let truncations = self.cut_power(loss, kept);
         for (id, (path, before)) in &files {
             // A file that has lost its name may lack a sync of its data too.
             let absent = Inode::default();
             let after = self.inodes.get(id).unwrap_or(&absent);
             let syncs = syncs.iter().filter_map(|sync| match &sync.target {
-                SyncTarget::File { inode, coverage } if inode == id => {
-                    Some((sync.requested_at, coverage))
-                }
+                SyncTarget::File {
+                    inode, coverage, ..
+                } if inode == id => Some((sync.requested_at, coverage)),
                 SyncTarget::File { .. } | SyncTarget::Dir { .. } => None,
             });
             let comparison = Comparison {
@@ -64,7 +65,7 @@ impl DiskState {
     /// Returns whether `sync` would have made the change with this number to `dir` durable.
     fn covers_name(&self, sync: &PendingSync, dir: u64, change: u64) -> bool {
         let is_of_dir = matches!(sync.target, SyncTarget::Dir { dir: synced, .. } if synced == dir);
-        change <= sync.name_changes && (is_of_dir || self.guarantees.journaled_names)
+        change <= sync.target.journal_position() && (is_of_dir || self.guarantees.journaled_names)
     }
 
     /// Compares the disk with the paths and the unsynced `files` that it had `before` a power loss.

@@ -5,7 +5,7 @@
 //!            │ unsynced sectors keep their old contents, in layers between syncs and truncations
 //!            └─ power loss: each such sector is independently kept, lost or torn
 //! create / rename / remove ─► current names ── sync_dir ─► durable names
-//!                               └─ power loss: a prefix of the unsynced changes is kept
+//!                               └─ power loss: some of the unsynced changes are kept, mostly a prefix
 //! ```
 //!
 //! Killing a process loses no data, because the kernel keeps its page cache. Syncs are served in
@@ -26,6 +26,7 @@ mod loss_report;
 mod names;
 mod placeholders;
 mod posix;
+mod power_loss;
 mod sync_errors;
 mod tree;
 mod volume;
@@ -34,13 +35,14 @@ mod writeback;
 pub use dir::SimDir;
 pub use handle::{BlockingSync, SimDisk, SimFile};
 pub use image::{FileContents, FileImage, FileView};
+pub(crate) use inode::LossChooser;
 pub use posix::FileStatus;
 pub use volume::Volume;
 
 use crate::queue::{Key, Queue, TimerEvent};
-use inode::{Coverage, Inode, Loss, Undo};
+use inode::{Coverage, Inode, Undo};
 use names::{Names, matches_pattern};
-use squall_effect::{Damage, DiskAccess, DiskChange, Errno, PowerLoss, Probability};
+use squall_effect::{Damage, DiskAccess, DiskChange, Errno, Probability};
 use squall_env::WallTime;
 use squall_history::{LostOperation, SeededStream, SimTime, stream};
 use std::{
@@ -72,8 +74,9 @@ pub struct DiskGuarantees {
     /// If true, a power loss keeps or loses each sector as a whole. A write of several sectors can
     /// still be torn between them.
     pub atomic_sectors: bool,
-    /// If true, every sync also makes all earlier creations, renames and removals durable, as a
-    /// journal commit of ext4 does, and a power loss keeps a prefix of the data appended to a file.
+    /// If true, metadata is journaled as on ext4. Creations, renames and removals survive in order.
+    /// A sync of a directory makes them all durable, and a sync of a file those that preceded the
+    /// last change to its own metadata.
     pub journaled_names: bool,
 }
 
@@ -99,13 +102,20 @@ enum SyncTarget {
     File {
         inode: u64,
         coverage: Coverage,
+        /// The number of the last change to the directory tree that a journal would commit.
+        upto: u64,
     },
     /// A sync of the directory `dir`. `upto` is the sequence number of the last change to the
     /// directory tree that the sync covers.
-    Dir {
-        dir: u64,
-        upto: u64,
-    },
+    Dir { dir: u64, upto: u64 },
+}
+
+impl SyncTarget {
+    /// Returns the number of the last change to names that the sync commits, if they are journaled.
+    fn journal_position(&self) -> u64 {
+        let (SyncTarget::File { upto, .. } | SyncTarget::Dir { upto, .. }) = self;
+        *upto
+    }
 }
 
 struct PendingSync {
@@ -191,6 +201,8 @@ pub(crate) struct DiskState {
     next_ticket: u64,
     /// The ticket (id) of the latest sync that completed, or 0 if none has.
     last_completed: u64,
+    /// The time at which the latest successful sync completed.
+    last_sync: Option<SimTime>,
     /// The operations that power losses have undone.
     pub(crate) lost_operations: Vec<LostOperation>,
 }
@@ -235,6 +247,7 @@ impl DiskState {
             syncs: BTreeMap::new(),
             next_ticket: 1,
             last_completed: 0,
+            last_sync: None,
             lost_operations: Vec::new(),
         }
     }
@@ -281,8 +294,17 @@ impl DiskState {
         let inode = self.next_inode;
         self.names.link(path, Node::File(inode))?;
         self.next_inode += 1;
-        self.inodes.insert(inode, Inode::default());
+        let mut file = Inode::default();
+        file.journal_layout(self.names.changes);
+        self.inodes.insert(inode, file);
         Ok(inode)
+    }
+
+    /// Notes that `node` has gained, lost or changed a name, or has other new attributes.
+    fn journal_attributes(&mut self, node: Node) {
+        if let Some(file) = node.inode().and_then(|id| self.inodes.get_mut(&id)) {
+            file.journal_attributes(self.names.changes);
+        }
     }
 
     /// Returns whether the completed sync whose id is `ticket` failed.
@@ -438,13 +460,19 @@ impl DiskState {
         if let Some(waker) = sync.waker.take() {
             waker.wake();
         }
-        if self.guarantees.journaled_names && sync.failure.is_none() && self.names.pending() > 0 {
-            self.names.commit_journal(sync.name_changes);
-            self.drop_unreachable_inodes();
+        if sync.failure.is_none() {
+            self.last_sync = Some(sync.started_at + sync.max_duration());
+            self.names.last_synced = sync.name_changes;
+            if self.guarantees.journaled_names && self.names.pending() > 0 {
+                self.names.commit_journal(sync.target.journal_position());
+                self.drop_unreachable_inodes();
+            }
         }
         let sync = &self.syncs[&ticket];
         match &sync.target {
-            SyncTarget::File { inode, coverage } => {
+            SyncTarget::File {
+                inode, coverage, ..
+            } => {
                 let (inode, coverage, began) = (*inode, coverage.clone(), sync.requested_at);
                 let errno = sync.failure.as_ref().map(|(_, errno)| *errno);
                 let distance = if errno.is_some() {
@@ -517,41 +545,6 @@ impl DiskState {
     /// Makes all creations, renames and removals durable.
     pub(crate) fn commit_names(&mut self) {
         self.names.commit_journal(self.names.changes);
-    }
-
-    /// Decides how many of the pending changes to names survive a power loss.
-    fn draw_surviving_names(&mut self, mode: PowerLoss) -> usize {
-        let drawn = self.rng.below(self.names.pending() as u64 + 1) as usize;
-        if mode == PowerLoss::Everything {
-            0
-        } else {
-            drawn
-        }
-    }
-
-    /// Applies a power loss, which the first `kept` changes to names survive. `mode` decides what
-    /// happens to unsynced sectors. Returns the number of truncations that each file lost.
-    fn cut_power(&mut self, mode: PowerLoss, kept: usize) -> BTreeMap<u64, usize> {
-        assert!(
-            self.blocking.is_empty(),
-            "{} blocking syncs were not reverted before a power loss",
-            self.blocking.len()
-        );
-        self.free_at = SimTime(0);
-        self.names.power_loss(kept);
-        let is_lost = |id: &u64| self.names.current.links(Node::File(*id)) == 0;
-        for id in Vec::from_iter(self.inodes.keys().copied().filter(is_lost)) {
-            self.drop_inode(id);
-        }
-        let mut loss = Loss {
-            mode,
-            guarantees: self.guarantees,
-            rng: &mut self.rng,
-        };
-        let files = self.inodes.iter_mut();
-        files
-            .map(|(id, file)| (*id, file.power_loss(&mut loss)))
-            .collect()
     }
 }
 

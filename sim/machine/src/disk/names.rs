@@ -10,6 +10,7 @@ use std::{
 
 /// A change to the directory tree that is not durable yet: a creation (`from` is `None`), a removal
 /// (`to` is `None`) or a rename.
+#[derive(Clone)]
 struct Change {
     ordinal: u64,
     at: SimTime,
@@ -21,6 +22,8 @@ struct Change {
     /// The directories that must be durable before this change becomes durable. Otherwise a power
     /// loss could lose a file or directory that was moved into one of them.
     needs_dirs: Vec<u64>,
+    /// True for a move of a file to another directory, until the one that it left is synced.
+    needs_source_sync: bool,
 }
 
 impl Change {
@@ -36,14 +39,19 @@ impl Change {
 
 /// The directory tree as processes see it, the durable tree on the device, and the pending changes
 /// that separate the two.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(super) struct Names {
     pub(super) current: Tree,
     pub(super) durable: Tree,
     pending: Vec<Change>,
+    /// The removals of the old names of moved files whose new names are durable. A power loss rarely
+    /// undoes these, so `durable` includes them.
+    old_names: Vec<Change>,
     /// The number of changes to the directory tree so far, which is also the sequence number of the
     /// latest change.
     pub(super) changes: u64,
+    /// The number of changes that preceded the latest completed sync of anything.
+    pub(super) last_synced: u64,
     last_dir: u64,
     /// The time of the next change.
     pub(super) now: SimTime,
@@ -66,7 +74,9 @@ impl Names {
             .as_ref()
             .map_or(Some(node), |to| self.current.node_at(to));
         self.unlinked.extend(removed.and_then(Node::inode));
+        let changes_dir = matches!((&from, &to), (Some(from), Some(to)) if from.0 != to.0);
         let change = Change {
+            needs_source_sync: changes_dir && node.inode().is_some(),
             ordinal: self.changes,
             at: self.now,
             node,
@@ -91,12 +101,9 @@ impl Names {
 
     /// Adds an entry for a new file, or for a new directory if `inode` is `None`, as if it had always
     /// existed. No other change becomes durable.
-    pub(super) fn preinstall(&mut self, entry: &Entry, inode: Option<u64>) -> Node {
-        self.last_dir += u64::from(inode.is_none());
-        let node = inode.map_or(Node::Dir(self.last_dir), Node::File);
+    pub(super) fn preinstall(&mut self, entry: &Entry, node: Node) {
         self.current.insert(entry, node);
         self.durable.insert(entry, node);
-        node
     }
 
     /// Creates one directory, like `mkdir`.
@@ -186,13 +193,20 @@ impl Names {
     }
 
     /// Completes a sync of `dir`, making its changes durable up to change number `upto`. A rename
-    /// counts as a change to the destination directory.
+    /// counts as a change to the destination directory, but can leave the old name behind.
     pub(super) fn synced(&mut self, dir: u64, upto: u64) {
         assert!(
             upto <= self.changes,
             "a directory sync covers {upto} name changes, but only {} were made",
             self.changes
         );
+        let has_left = |change: &Change| {
+            change.ordinal <= upto && change.from.as_ref().is_some_and(|entry| entry.0 == dir)
+        };
+        self.old_names.retain(|change| !has_left(change));
+        for change in self.pending.iter_mut().filter(|change| has_left(change)) {
+            change.needs_source_sync = false;
+        }
         self.commit(|change| {
             change.ordinal <= upto
                 && change
@@ -205,6 +219,7 @@ impl Names {
 
     /// Makes all changes durable up to change number `upto`, as a journal commit does.
     pub(super) fn commit_journal(&mut self, upto: u64) {
+        self.old_names.retain(|change| change.ordinal > upto);
         self.commit_first(
             self.pending
                 .partition_point(|change| change.ordinal <= upto),
@@ -213,6 +228,7 @@ impl Names {
 
     /// Makes the changes before `time` durable.
     pub(super) fn write_back(&mut self, time: SimTime) {
+        self.old_names.retain(|change| change.at >= time);
         self.commit_first(self.pending.partition_point(|change| change.at < time));
     }
 
@@ -222,10 +238,15 @@ impl Names {
         }
     }
 
-    /// Makes the selected changes durable, together with the earlier changes that they depend on. A
-    /// change depends on earlier changes to the same file, directory or entry. The removal of a
-    /// directory also depends on the changes that emptied it.
-    fn commit(&mut self, selected: impl Fn(&Change) -> bool) {
+    /// Returns for each pending change whether it is selected, or a selected one depends on it. A
+    /// change depends on earlier changes to the same directory or entry, and if `by_file` is true, to
+    /// other names of the same file. The removal of a directory also depends on the changes that
+    /// emptied it.
+    fn with_dependencies(
+        &self,
+        by_file: bool,
+        mut selected: impl FnMut(&Change) -> bool,
+    ) -> Vec<bool> {
         let (mut nodes, mut entries, mut emptied) =
             (BTreeSet::new(), BTreeSet::new(), BTreeSet::new());
         let mut is_committed = vec![false; self.pending.len()];
@@ -240,22 +261,79 @@ impl Names {
                         .needs_dirs
                         .iter()
                         .map(|dir| Node::Dir(*dir))
-                        .chain([change.node]),
+                        .chain(Some(change.node).filter(|it| by_file || it.dir().is_some())),
                 );
                 entries.extend(touched());
                 emptied.extend(change.removes_dir);
             }
         }
+        is_committed
+    }
+
+    /// Makes the selected changes durable, together with the earlier changes that they depend on.
+    fn commit(&mut self, selected: impl FnMut(&Change) -> bool) {
+        let is_committed = self.with_dependencies(false, selected);
         for (change, is_committed) in std::mem::take(&mut self.pending)
             .into_iter()
             .zip(is_committed)
         {
             if is_committed {
-                change.apply(&mut self.durable)
+                change.apply(&mut self.durable);
+                if change.needs_source_sync {
+                    self.old_names.push(Change { to: None, ..change });
+                }
             } else {
                 self.pending.push(change)
             }
         }
+    }
+
+    /// Lets `chance` pick changes that survive a power loss although the one after the first `kept`
+    /// does not. Moves them behind that prefix, and returns its new length.
+    ///
+    /// This needs a sync, with which btrfs logs only the changes that it considers related.
+    pub(super) fn reorder(&mut self, kept: usize, mut chance: impl FnMut() -> bool) -> usize {
+        let candidates = match self.pending.get(kept + 1) {
+            Some(next) if next.ordinal <= self.last_synced && chance() => {
+                next.ordinal..=self.last_synced
+            }
+            _ => return kept,
+        };
+        let mut survives =
+            self.with_dependencies(true, |it| candidates.contains(&it.ordinal) && chance());
+        if survives[kept] {
+            return kept;
+        }
+        survives[..kept].fill(true);
+        let mut changes = Vec::from_iter(self.pending.drain(..).zip(&survives));
+        changes.sort_by_key(|(_, survives)| !**survives);
+        self.pending
+            .extend(changes.into_iter().map(|(change, _)| change));
+        survives.into_iter().filter(|survives| *survives).count()
+    }
+
+    /// Lets `chance` pick moved files that have their old name too after a power loss, as on btrfs.
+    /// The removals of those names become pending changes, after the `kept` ones.
+    pub(super) fn restore_old_names(&mut self, kept: usize, mut chance: impl FnMut() -> bool) {
+        for removal in std::mem::take(&mut self.old_names) {
+            let mut surviving = self.pending[..kept].iter();
+            if let Some(entry) = &removal.from
+                && self.durable.links(removal.node) > 0
+                && self.durable.node_at(entry).is_none()
+                && !surviving.any(|change| change.to == removal.from)
+                && chance()
+            {
+                self.durable.insert(entry, removal.node);
+                self.pending.push(removal);
+            }
+        }
+    }
+
+    /// Returns the number of the change up to which all are durable, or among the first `kept`
+    /// pending ones.
+    pub(super) fn durable_upto(&self, kept: usize) -> u64 {
+        let first_lost = self.pending.get(kept);
+        first_lost.map_or(self.changes, |change| change.ordinal - 1)
     }
 
     /// Reverts the pending changes whose sequence number is greater than `upto`.
@@ -332,6 +410,7 @@ impl Names {
     pub(super) fn power_loss(&mut self, kept: usize) {
         self.commit_first(kept);
         self.pending.clear();
+        self.old_names.clear();
         self.durable.remove_unreachable();
         self.current = self.durable.clone();
     }
@@ -427,7 +506,10 @@ mod tests {
                 before,
                 "seed {seed}: the pending changes must lead to the current tree"
             );
-            names.power_loss(rng.below(names.pending() as u64 + 1) as usize);
+            names.last_synced = names.changes;
+            let prefix = rng.below(names.pending() as u64 + 1) as usize;
+            let kept = names.reorder(prefix, || rng.ratio(1, 2));
+            names.power_loss(kept);
             let after = names.current.paths();
             for node in durable.values() {
                 assert_eq!(

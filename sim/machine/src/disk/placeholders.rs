@@ -1,8 +1,13 @@
 //! Files and directories that are on a disk from the start, but get their contents at their first
 //! use. Neither step makes any other change durable.
 
-use super::{WHOLE_FILE, handle::SimDisk, inode::Inode};
+use super::{WHOLE_FILE, handle::SimDisk, inode::Inode, tree::Node};
+use squall_history::stream;
 use std::io;
+
+/// The lowest id of a placeholder. Its id follows from its origin, so that a placeholder which is
+/// never used has no effect on the ids of other files.
+const FIRST_ID: u64 = 1 << 44;
 
 impl SimDisk {
     /// Adds an empty file or directory whose contents are at `origin`, which only the caller
@@ -18,12 +23,17 @@ impl SimDisk {
                 Ok(_) => return Ok(()),
                 Err(_) => {
                     let (entry, _) = disk.names.current.entry(&self.path(path))?;
-                    let inode = (!is_dir).then_some(disk.next_inode);
-                    disk.next_inode += u64::from(!is_dir);
-                    if let Some(inode) = inode {
+                    let kind = if is_dir { Node::Dir } else { Node::File };
+                    let first = FIRST_ID + stream(0, origin).bits() % FIRST_ID;
+                    let node = (first..)
+                        .map(kind)
+                        .find(|node| !disk.origins.contains_key(node))
+                        .expect("a disk has fewer placeholders than ids");
+                    if let Some(inode) = node.inode() {
                         disk.inodes.insert(inode, Inode::default());
                     }
-                    disk.names.preinstall(&entry, inode)
+                    disk.names.preinstall(&entry, node);
+                    node
                 }
             };
             disk.origins

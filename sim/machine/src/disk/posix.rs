@@ -5,12 +5,16 @@ use super::{
     DiskGuarantees, DiskState, FileAttributes, SyncTarget, WHOLE_FILE,
     dir::SimDir,
     handle::{SimDisk, SimFile, on_disk, sync},
+    inode::Metadata,
     tree::Node,
     volume::Volume,
 };
 use squall_env::WallTime;
 use squall_history::FileChange;
 use std::{io, ops::Range};
+
+/// The longest time in nanoseconds for which Linux gives changes to files the same timestamp.
+const TIMESTAMP_TICK: u64 = 10_000_000;
 
 /// The metadata of a file or directory.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,6 +56,13 @@ fn node_of(id: u64) -> Node {
 }
 
 impl DiskState {
+    /// Starts to write a file's data, as XFS and btrfs do before they change its length.
+    fn before_resize(&mut self, inode: u64) {
+        if !self.guarantees.journaled_names {
+            self.inode(inode).start_writeback();
+        }
+    }
+
     fn status(&self, volume: Volume, node: Node) -> FileStatus {
         let tree = &self.names.current;
         let (len, allocated, links) = match node {
@@ -59,6 +70,8 @@ impl DiskState {
                 let file = &self.inodes[&inode];
                 (file.len(), file.allocated(), tree.links(node))
             }
+            // As on overlayfs, a copied directory does not count its subdirectories.
+            Node::Dir(_) if self.origins.contains_key(&node) => (0, 0, 1),
             Node::Dir(dir) => (0, 0, 2 + tree.subdirs(dir)),
         };
         FileStatus {
@@ -123,7 +136,15 @@ impl SimDisk {
     /// If the process is dead.
     pub fn set_attributes(&self, id: u64, attributes: FileAttributes) -> io::Result<()> {
         self.with_state(|disk| {
-            disk.attributes.insert(node_of(id), attributes);
+            // A write within the tick of the previous one leaves the inode as it is.
+            let is_same = |old: FileAttributes| {
+                old.mode == attributes.mode
+                    && old.modified.0.abs_diff(attributes.modified.0) < TIMESTAMP_TICK
+            };
+            let old = disk.attributes.insert(node_of(id), attributes);
+            if !old.is_some_and(is_same) {
+                disk.journal_attributes(node_of(id));
+            }
             Ok(())
         })
     }
@@ -196,7 +217,11 @@ impl SimDisk {
     pub fn hard_link(&self, from: &str, to: &str) -> io::Result<()> {
         self.with_state(|disk| match disk.names.current.get(&self.path(from))? {
             Node::Dir(_) => Err(io::ErrorKind::PermissionDenied.into()),
-            file => disk.names.link(&self.path(to), file),
+            file => {
+                disk.names.link(&self.path(to), file)?;
+                disk.journal_attributes(file);
+                Ok(())
+            }
         })
     }
 
@@ -229,15 +254,19 @@ impl SimDisk {
     /// # Errors
     /// If a fault makes one of the syncs fail. The others still take place.
     pub async fn sync_all(&self) -> io::Result<()> {
-        let (files, dirs) = on_disk(&self.process, |_, state, host| {
+        let (files, dirs, names) = on_disk(&self.process, |_, state, host| {
             let disk = &mut state.hosts[host].disk;
             disk.dirty.retain(|id| disk.inodes[id].is_at_risk());
-            Ok((disk.dirty.clone(), disk.names.changed_dirs()))
+            Ok((
+                disk.dirty.clone(),
+                disk.names.changed_dirs(),
+                disk.names.changes,
+            ))
         })?;
         let mut syncs = Vec::new();
         for inode in files {
             syncs.push(sync(&self.process, None, |disk| {
-                disk.file_target(inode, WHOLE_FILE)
+                disk.file_target(inode, WHOLE_FILE, Metadata::All)
             })?);
         }
         for dir in dirs {
@@ -250,7 +279,11 @@ impl SimDisk {
         for syncing in syncs {
             result = result.and(syncing.await);
         }
-        result
+        result?;
+        on_disk(&self.process, |_, state, host| {
+            state.hosts[host].disk.names.commit_journal(names);
+            Ok(())
+        })
     }
 
     /// Returns the number of bytes that can still be allocated, or `None` unless a fault limits
@@ -316,6 +349,7 @@ impl SimFile {
         }
         self.modify(|disk| {
             let now = disk.now;
+            disk.before_resize(self.inode);
             disk.resize(self.inode, |file| file.resize_sparse(now, len as usize));
             Ok(())
         })
@@ -330,10 +364,62 @@ impl SimFile {
         self.modify(|disk| {
             let (now, bytes) = (disk.now, bytes.start as usize..bytes.end as usize);
             disk.allocate(self.inode, bytes.clone())?;
+            disk.before_resize(self.inode);
             disk.resize(self.inode, |file| {
                 file.resize_sparse(now, bytes.end.max(file.len()));
-                file.fill_holes(bytes);
+                file.reserve(bytes);
             });
+            Ok(())
+        })
+    }
+
+    /// Like [`SimFile::sync_range`], but also syncs the file's attributes, as `fsync` does.
+    ///
+    /// # Errors
+    /// As for [`SimFile::sync_range`].
+    #[doc(hidden)]
+    pub async fn sync_with_attributes(&self, bytes: Range<u64>) -> io::Result<()> {
+        self.sync(bytes, Metadata::All).await
+    }
+
+    /// Starts to write the file's data, like `sync_file_range`. Nothing becomes durable.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    #[doc(hidden)]
+    pub fn start_writeback(&self) -> io::Result<()> {
+        on_disk(&self.process, |_, state, host| {
+            let disk = state.hosts[host].volume(self.volume);
+            disk.inode(self.inode).start_writeback();
+            Ok(())
+        })
+    }
+
+    /// Returns the wall time of the file's host, even outside its process.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    #[doc(hidden)]
+    pub fn host_time(&self) -> io::Result<WallTime> {
+        on_disk(&self.process, |now, state, host| {
+            Ok(state.hosts[host].clock.wall(now))
+        })
+    }
+
+    /// Sets the attributes and the change time after stores to a mapping. Those may be much older, so
+    /// this does not count as the latest change in the journal.
+    ///
+    /// # Errors
+    /// If the process is dead.
+    #[doc(hidden)]
+    pub fn note_stores(&self, attributes: FileAttributes) -> io::Result<()> {
+        on_disk(&self.process, |_, state, host| {
+            let (disk, node) = (
+                state.hosts[host].volume(self.volume),
+                Node::File(self.inode),
+            );
+            disk.attributes.insert(node, attributes);
+            disk.change_times.insert(node, attributes.modified);
             Ok(())
         })
     }

@@ -8,7 +8,7 @@ use squall_history::SimTime;
 use std::time::Duration;
 
 /// The time for which a change stays only in the cache, like Linux's `dirty_expire_centisecs`.
-const EXPIRY: Duration = Duration::from_secs(30);
+pub(super) const EXPIRY: Duration = Duration::from_secs(30);
 
 impl DiskState {
     /// Sets the time of the changes that follow. An occasional writeback frees their predecessors.

@@ -130,7 +130,7 @@ fn rename_is_durable_only_after_directory_sync() {
 }
 
 #[test]
-fn journaled_names_are_durable_after_any_sync() {
+fn journaled_rename_is_durable_after_a_sync_of_the_file() {
     let mut writer = program("faults", "replace_file file");
     writer.disk.journaled_names = true;
     assert_eq!(contents_after_crash(&writer, true, "file"), set(&["new"]));

@@ -55,8 +55,9 @@ fn rename_is_atomic_and_durable_only_after_sync_dir() {
 #[test]
 fn syncing_the_target_directory_persists_a_rename_across_directories() {
     for seed in 0..20 {
+        let syncs_source = seed % 2 == 0;
         on_machine(seed, move |machine| async move {
-            run_on(&machine, 1, || async {
+            run_on(&machine, 1, move || async move {
                 let disk = SimDisk::current();
                 disk.create_dir("a").await.unwrap();
                 disk.create_dir("b").await.unwrap();
@@ -65,6 +66,9 @@ fn syncing_the_target_directory_persists_a_rename_across_directories() {
                 file.sync_data().await.unwrap();
                 disk.rename("a/x", "b/y").await.unwrap();
                 disk.sync_dir("b").await.unwrap();
+                if syncs_source {
+                    disk.sync_dir("a").await.unwrap();
+                }
             })
             .await;
             machine.end_process(n(&machine, 1), true);
@@ -77,7 +81,8 @@ fn syncing_the_target_directory_persists_a_rename_across_directories() {
                 )
             })
             .await;
-            assert_eq!(found, (vec![], b"kept".to_vec()), "seed {seed}");
+            assert_eq!(found.1, b"kept", "seed {seed}");
+            assert!(found.0.is_empty() || !syncs_source, "seed {seed}");
         });
     }
 }

@@ -2,11 +2,11 @@
 
 use super::{
     Inode,
-    layer::{Layer, OldSectors, clip, merge},
+    layer::{CutBlock, Layer, OldSectors, clip, merge},
     operations::Operation,
 };
 use crate::disk::{BLOCK, SECTOR, WHOLE_FILE, WRITEBACK_INTERVAL};
-use squall_history::SimTime;
+use squall_history::{FileChange, SimTime};
 use std::{mem::take, ops::Range};
 
 /// The most truncations of one file that a power loss can undo. Each holds the data that it removed.
@@ -84,9 +84,19 @@ impl Inode {
         is_misdirected
     }
 
+    /// Starts to write the changes so far. Nothing becomes durable, but the file's present contents
+    /// can now survive a power loss even if they are overwritten.
+    pub(crate) fn start_writeback(&mut self) {
+        let layers = self.layers.iter_mut().rev();
+        for layer in layers.take_while(|layer| !layer.is_submitted) {
+            layer.is_submitted = true;
+        }
+    }
+
     /// Makes the layers that began before `time` durable.
     pub(crate) fn write_back(&mut self, time: SimTime) {
         let count = self.layers.partition_point(|layer| layer.since < time);
+        self.cut_block.take_if(|cut| cut.since < time);
         let written = self.flush(count, WHOLE_FILE);
         self.repair(written);
     }
@@ -120,6 +130,7 @@ impl Inode {
         let count = self
             .layers
             .partition_point(|layer| layer.syncs_before < sync);
+        self.track_cut_block(count, &bytes);
         self.flush(count, bytes)
     }
 
@@ -158,6 +169,7 @@ impl Inode {
         let end = flushed
             .last_key_value()
             .map_or(0, |(n, _)| stored.min((n + 1) * SECTOR));
+        let end = self.end_of_writes(sectors.start * SECTOR..end);
         self.layers.retain_mut(|layer| {
             layer.stored_before = layer.stored_before.max(end);
             layer.padded_len_before = None;
@@ -167,7 +179,7 @@ impl Inode {
         });
         // Otherwise every sync of a range could leave one more layer behind.
         self.layers.dedup_by(|newer, older| {
-            let is_close = newer.since < older.since + WRITEBACK_INTERVAL;
+            let is_close = newer.since < older.since + WRITEBACK_INTERVAL && !older.is_submitted;
             if is_close {
                 merge(&mut older.before, take(&mut newer.before));
                 for operation in take(&mut newer.operations.0) {
@@ -178,6 +190,44 @@ impl Inode {
         });
         self.layers.extend(later);
         flushed
+    }
+
+    /// Returns the end of the last pending write within `bytes`, or 0 if there is none.
+    fn end_of_writes(&self, bytes: Range<usize>) -> usize {
+        let end_of = |it: &Operation| {
+            let (start, end) = (it.bytes.start.max(bytes.start), it.bytes.end.min(bytes.end));
+            match it.call == FileChange::Store {
+                // A store is recorded with its whole sector.
+                true => {
+                    Some(start + self.data.get(start..end)?.iter().rposition(|it| *it != 0)? + 1)
+                }
+                false => (start < end).then_some(end),
+            }
+        };
+        let operations = self.layers.iter().flat_map(|layer| &layer.operations.0);
+        operations.filter_map(end_of).max().unwrap_or(0)
+    }
+
+    /// Remembers the block that the last truncation among the first `count` layers cut, unless a sync
+    /// of `bytes` writes it.
+    fn track_cut_block(&mut self, count: usize, bytes: &Range<usize>) {
+        let blocks = bytes.start / BLOCK..bytes.end.div_ceil(BLOCK);
+        self.cut_block
+            .take_if(|cut| blocks.contains(&(cut.offset / BLOCK)));
+        let mut layers = self.layers[..count].iter().rev();
+        if let Some((since, cut)) = layers.find_map(|it| Some((it.since, it.truncation.as_ref()?)))
+        {
+            let len = cut
+                .tail
+                .len()
+                .min(cut.len.next_multiple_of(BLOCK) - cut.len);
+            let is_unwritten = len > 0 && !blocks.contains(&(cut.len / BLOCK));
+            self.cut_block = is_unwritten.then(|| CutBlock {
+                since,
+                offset: cut.len,
+                bytes: cut.tail[..len].to_vec(),
+            });
+        }
     }
 
     /// Makes the truncations among the first `count` layers durable.
@@ -197,6 +247,7 @@ impl Inode {
             layer.stored_before = layer.stored_before.min(len);
             layer.padded_len_before = None;
         }
+        self.cut_block.take_if(|cut| len < cut.offset);
         clip(&mut self.failed, len);
         clip(&mut self.misplaced, len);
         self.stray.split_off(&len.div_ceil(SECTOR));

@@ -40,6 +40,14 @@ impl Holes {
         }
     }
 
+    /// Adds the blocks of `other`.
+    pub(super) fn extend(&mut self, other: Holes) {
+        for (end, start) in other.ranges {
+            self.take(start..end);
+            self.add(start..end);
+        }
+    }
+
     /// Removes and returns the holes among `blocks`.
     pub(super) fn take(&mut self, blocks: Range<usize>) -> Holes {
         let mut taken = Holes::default();
@@ -59,9 +67,7 @@ impl Holes {
     /// Replaces the holes from block `first` on with `tail`, and returns the previous ones.
     pub(super) fn replace_from(&mut self, first: usize, tail: Holes) -> Holes {
         let previous = self.take(first..usize::MAX);
-        for (end, start) in tail.ranges {
-            self.add(start..end);
-        }
+        self.extend(tail);
         previous
     }
 }

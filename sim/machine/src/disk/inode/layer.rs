@@ -45,8 +45,17 @@ pub(super) struct Truncation {
     pub(super) holes: Holes,
 }
 
+/// Bytes that a durable truncation removed, but that remain in their block until it is written.
+#[derive(Clone)]
+pub(super) struct CutBlock {
+    /// The time of the truncation.
+    pub(super) since: SimTime,
+    pub(super) offset: usize,
+    pub(super) bytes: Vec<u8>,
+}
+
 /// Either one truncation, or writes and extensions that were made at about the same time, with no
-/// sync between them.
+/// sync or writeback between them.
 #[derive(Clone, Default)]
 pub(super) struct Layer {
     /// The number of the file's syncs that began earlier, and so do not cover this layer.
@@ -60,9 +69,19 @@ pub(super) struct Layer {
     pub(super) before: OldSectors,
     pub(super) truncation: Option<Box<Truncation>>,
     pub(super) operations: Operations,
+    /// True if the kernel has started to write these changes without a sync.
+    pub(super) is_submitted: bool,
+    /// The number of a change to names that cannot survive without the length after this layer.
+    pub(super) resized_before_name: Option<u64>,
 }
 
 impl Layer {
+    /// Returns whether the device may have received this layer, once `syncs` syncs of the file have
+    /// begun.
+    pub(super) fn is_being_written(&self, syncs: u64) -> bool {
+        self.is_submitted || self.syncs_before != syncs
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.before.is_empty() && self.padded_len_before.is_none()
     }

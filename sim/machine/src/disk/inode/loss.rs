@@ -1,82 +1,8 @@
 //! The effect of a power loss on the contents of a file.
 
-use super::{
-    Inode,
-    holes::Holes,
-    layer::{Layer, OldSector},
-};
-use crate::disk::{BLOCK, DiskGuarantees, SECTOR};
-use squall_effect::PowerLoss;
-use squall_history::SeededStream;
+use super::{Inode, choices::Loss, holes::Holes, layer::Layer};
+use crate::disk::{BLOCK, SECTOR};
 use std::{collections::BTreeMap, mem::take};
-
-/// The random choices of one power loss.
-pub(crate) struct Loss<'r> {
-    pub(crate) mode: PowerLoss,
-    pub(crate) guarantees: DiskGuarantees,
-    pub(crate) rng: &'r mut SeededStream,
-}
-
-#[derive(Clone, Copy)]
-enum Fate {
-    Kept,
-    Lost,
-    Torn,
-}
-
-impl Loss<'_> {
-    fn fate(&mut self) -> Fate {
-        let drawn = [Fate::Kept, Fate::Lost, Fate::Torn][self.rng.below(3) as usize];
-        match self.mode {
-            PowerLoss::Chance => drawn,
-            PowerLoss::Everything => Fate::Lost,
-            PowerLoss::Torn => Fate::Torn,
-        }
-    }
-
-    /// Decides whether a change of the file's length is lost.
-    fn loses_resize(&mut self) -> bool {
-        self.rng.ratio(1, 2) || self.mode == PowerLoss::Everything
-    }
-
-    /// Returns how many of the `len` new bytes of a sector survive.
-    fn surviving_bytes(&mut self, old: &OldSector, len: usize, loses_resize: bool) -> usize {
-        let fate = match self.fate() {
-            Fate::Torn if self.guarantees.atomic_sectors => {
-                [Fate::Kept, Fate::Lost][self.rng.below(2) as usize]
-            }
-            fate => fate,
-        };
-        match (old.by_extension, fate) {
-            (true, _) if loses_resize => 0,
-            (true, _) | (false, Fate::Kept) => len,
-            (false, Fate::Lost) => 0,
-            (false, Fate::Torn) => self.rng.below(len as u64 + 1) as usize,
-        }
-    }
-
-    /// Returns the new length of a file that appends have grown from `durable` to `len` bytes.
-    fn surviving_prefix(&mut self, durable: usize, len: usize) -> usize {
-        if len <= durable {
-            return len;
-        }
-        let unit = if self.guarantees.atomic_sectors {
-            SECTOR
-        } else {
-            1
-        };
-        match self.fate() {
-            Fate::Kept => len,
-            Fate::Lost => durable,
-            Fate::Torn => {
-                let units = self
-                    .rng
-                    .in_range((durable / unit) as u64..=len.div_ceil(unit) as u64);
-                (units as usize * unit).clamp(durable, len)
-            }
-        }
-    }
-}
 
 /// The part of a file that lies beyond a truncation which survives.
 struct Tail {
@@ -90,12 +16,26 @@ impl Inode {
     pub(crate) fn power_loss(&mut self, loss: &mut Loss<'_>) -> usize {
         self.sync_error = None;
         self.failed_operations.0.clear();
+        self.writes_on_close = false;
+        if loss.guarantees.journaled_names {
+            self.commit_length_before(loss.durable_names);
+        }
         let truncations = self
             .layers
             .iter()
             .filter(|it| it.truncation.is_some())
             .count();
         let surviving = self.lose_cache(loss);
+        // XFS can record a greater length before it has written the zeros that replace these bytes.
+        if let Some(cut) = self.cut_block.take()
+            && !loss.guarantees.journaled_names
+            && surviving == 0
+            && loss.reorders(1, 4)
+        {
+            for (byte, old) in self.data.iter_mut().skip(cut.offset).zip(cut.bytes) {
+                *byte = old;
+            }
+        }
         self.clip_holes();
         let mut overwritten = take(&mut self.stray);
         for (n, before) in take(&mut self.misplaced) {
@@ -134,7 +74,10 @@ impl Inode {
                 });
                 holes.get_or_insert_with(|| take(&mut self.holes));
             }
-            self.undo_truncation(layer);
+            match tails.is_empty() && layer.is_being_written(self.syncs) && loss.reorders(1, 2) {
+                true => self.undo_truncation_but_keep_last_block(layer),
+                false => self.undo_truncation(layer),
+            }
         }
         let failed = Layer {
             before: take(&mut self.failed),
@@ -167,11 +110,25 @@ impl Inode {
             .replace_from(truncation.len.div_ceil(BLOCK), truncation.holes);
     }
 
+    /// Like [`Inode::undo_truncation`], if the block in which the file then ended has been written
+    /// in place. The rest of that block has the later data, or zeros.
+    fn undo_truncation_but_keep_last_block(&mut self, layer: Layer) {
+        let len = layer.truncation.as_ref().map_or(0, |it| it.len);
+        let rest = len.next_multiple_of(BLOCK) - len;
+        let later = self.read(len, rest);
+        self.undo_truncation(layer);
+        let new = later.into_iter().chain(std::iter::repeat(0)).take(rest);
+        for (byte, new) in self.data.iter_mut().skip(len).zip(new) {
+            *byte = new;
+        }
+    }
+
     /// Keeps, loses or tears each sector of `layers`, which have no truncation, and then of `failed`.
     fn lose_writes(&mut self, failed: Layer, layers: Vec<Layer>, loss: &mut Loss<'_>) {
         let stored = layers
             .first()
             .map_or(self.data.len(), |oldest| oldest.stored_before);
+        let recorded = self.draw_recorded_length(&layers, loss);
         let mut lengths = BTreeMap::new();
         for layer in layers
             .into_iter()
@@ -181,13 +138,20 @@ impl Inode {
         {
             self.lose_layer(layer, &mut lengths, loss);
         }
-        // A journal records a greater length only after the data below it has been written.
-        let (zeros_end, end) = if loss.guarantees.journaled_names {
+        // Writeback extends a file on ext4 from the front, and elsewhere in any order.
+        let (mut zeros_end, mut end) = if loss.guarantees.journaled_names {
             let durable = stored.max(self.padded_len);
             (durable, loss.surviving_prefix(durable, self.data.len()))
         } else {
             (usize::MAX, last_surviving_byte(stored, &lengths))
         };
+        if let Some(recorded) = recorded {
+            (zeros_end, end) = (recorded.written_from, recorded.len);
+            self.padded_len = match end > self.data.len() {
+                true => end,
+                false => self.padded_len.min(end),
+            };
+        }
         self.data.truncate(end);
         for (n, len) in lengths {
             let zeros = n * SECTOR + len..((n + 1) * SECTOR).min(zeros_end).min(self.data.len());

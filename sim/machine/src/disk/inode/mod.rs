@@ -1,7 +1,10 @@
 //! The contents of one file, and the changes to them that are not durable.
 
+mod choices;
 mod flush;
+mod growth;
 mod holes;
+mod journal;
 mod layer;
 mod loss;
 mod lost;
@@ -11,14 +14,17 @@ mod space;
 mod tests;
 mod undo;
 
+pub(super) use choices::Loss;
+pub(crate) use choices::LossChooser;
 pub(super) use flush::Coverage;
-pub(super) use loss::Loss;
+pub(super) use journal::Metadata;
 pub(super) use lost::Comparison;
 pub(super) use undo::Undo;
 
 use super::{SECTOR, WRITEBACK_INTERVAL, sync_errors::SyncError};
 use holes::Holes;
-use layer::{Layer, OldSector, OldSectors, Truncation};
+use journal::Positions;
+use layer::{CutBlock, Layer, OldSector, OldSectors, Truncation};
 use operations::{Operation, Operations};
 use squall_history::{FileChange, SeededStream, SimTime};
 use std::{
@@ -37,8 +43,14 @@ pub(crate) struct Inode {
     /// zeros that take no memory, so that preallocating a large file is cheap.
     padded_len: usize,
     holes: Holes,
+    /// The blocks that are reserved, but have not been written.
+    unwritten: Holes,
+    positions: Positions,
+    /// True if closing the file starts to write its data, because it has been truncated.
+    pub(super) writes_on_close: bool,
     /// The changes that are not durable, oldest first.
     layers: Vec<Layer>,
+    cut_block: Option<CutBlock>,
     /// The number of syncs that have begun.
     syncs: u64,
     /// The start of the latest sync that has ended.
@@ -92,7 +104,8 @@ impl Inode {
             self.shorten(now, len);
             self.padded_len = len;
         } else if len > self.len() {
-            let operation = Operation::new(FileChange::Extend, now, self.len()..len);
+            let mut operation = Operation::new(FileChange::Extend, now, self.len()..len);
+            operation.grows = true;
             self.add_holes(len);
             let before = std::mem::replace(&mut self.padded_len, len);
             let at = self.layer_at(now);
@@ -103,7 +116,7 @@ impl Inode {
 
     /// Returns whether a power loss could change the file.
     pub(crate) fn is_at_risk(&self) -> bool {
-        !self.is_clean() || !self.layers.is_empty()
+        !self.is_clean() || !self.layers.is_empty() || self.cut_block.is_some()
     }
 
     /// Returns the size in bytes of the sectors whose changes are not durable.
@@ -130,7 +143,7 @@ impl Inode {
     /// Returns the latest layer, if a write at the time `now` belongs to it.
     fn open_layer(&self, now: SimTime) -> Option<&Layer> {
         self.layers.last().filter(|last| {
-            last.syncs_before == self.syncs
+            !last.is_being_written(self.syncs)
                 && last.truncation.is_none()
                 && now < last.since + WRITEBACK_INTERVAL
         })
@@ -161,7 +174,8 @@ impl Inode {
         }
         let at = self.layer_at(now);
         let by_extension = call == FileChange::Extend;
-        let operation = Operation::new(call, now, bytes.clone());
+        let mut operation = Operation::new(call, now, bytes.clone());
+        operation.grows = bytes.end > self.len();
         self.layers[at].operations.push(operation);
         for n in sectors {
             let old = self.layers[at]

@@ -1,4 +1,5 @@
-//! The calls behind a file's unsynced changes. They serve only to report what a power loss undid.
+//! The calls behind a file's unsynced changes, which show the lengths that it has had and what a power
+//! loss undid.
 
 use crate::disk::SECTOR;
 use squall_history::{FileChange, SimTime};
@@ -16,6 +17,8 @@ pub(super) struct Operation {
     pub(super) count: u64,
     /// The bytes that were written or added. For a truncation, this ends at the new length.
     pub(super) bytes: Range<usize>,
+    /// True if the file became longer.
+    pub(super) grows: bool,
     /// The file's path at the time, if it has been renamed since.
     pub(super) path: Option<Arc<str>>,
     /// The start of the failed sync that covered the calls.
@@ -30,6 +33,7 @@ impl Operation {
             last: at,
             count: 1,
             bytes,
+            grows: false,
             path: None,
             failed_sync: None,
         }
@@ -68,6 +72,7 @@ impl Operations {
                 old.bytes = old.bytes.start.min(new.bytes.start)..old.bytes.end.max(new.bytes.end);
                 old.last = new.last;
                 old.count += new.count;
+                old.grows |= new.grows;
             }
             _ => self.0.push(new),
         }

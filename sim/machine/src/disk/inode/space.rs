@@ -44,12 +44,13 @@ impl Inode {
         blocks.end.saturating_sub(first_new) + self.holes.count_in(blocks)
     }
 
-    /// Allocates the blocks that hold `bytes`.
-    pub(crate) fn fill_holes(&mut self, bytes: Range<usize>) {
-        if !bytes.is_empty() {
-            self.holes
-                .take(bytes.start / BLOCK..bytes.end.div_ceil(BLOCK));
+    /// Allocates the blocks that hold `bytes`, and returns those that were holes.
+    pub(super) fn fill_holes(&mut self, bytes: Range<usize>) -> Holes {
+        if bytes.is_empty() {
+            return Holes::default();
         }
+        self.holes
+            .take(bytes.start / BLOCK..bytes.end.div_ceil(BLOCK))
     }
 
     /// Marks the blocks as holes that the file is about to gain by growing to `len`.
@@ -60,6 +61,8 @@ impl Inode {
 
     /// Removes and returns the holes beyond the end of the file.
     pub(super) fn clip_holes(&mut self) -> Holes {
-        self.holes.take(self.len().div_ceil(BLOCK)..usize::MAX)
+        let beyond = self.len().div_ceil(BLOCK)..usize::MAX;
+        self.unwritten.take(beyond.clone());
+        self.holes.take(beyond)
     }
 }

@@ -16,12 +16,7 @@ const EXT4: DiskGuarantees = DiskGuarantees {
 };
 
 fn cut_power(inode: &mut Inode, mode: PowerLoss, guarantees: DiskGuarantees, seed: u64) {
-    let rng = &mut stream(seed, "disk");
-    inode.power_loss(&mut Loss {
-        mode,
-        guarantees,
-        rng,
-    });
+    inode.power_loss(&mut Loss::new(mode, guarantees, stream(seed, "disk")));
 }
 
 #[test]
@@ -354,12 +349,10 @@ fn every_byte_survives_in_a_version_since_its_last_sync() {
         for _ in 0..rng.below(40) {
             oracle.step(&mut inode, &mut syncs, rng);
         }
-        cut_power(
-            &mut inode,
-            PowerLoss::Chance,
-            *rng.pick(&[POSIX, EXT4]),
-            seed,
-        );
+        let guarantees = *rng.pick(&[POSIX, EXT4]);
+        let mut loss = Loss::new(PowerLoss::Chance, guarantees, stream(seed, "disk"));
+        loss.now = SimTime(oracle.versions.len() as u64 * 1_000_000_000);
+        inode.power_loss(&mut loss);
         let found = inode.read(0, usize::MAX);
         assert!(!inode.is_at_risk() && inode.allocated() <= found.len());
         for at in (0..4 * BLOCK).step_by(7) {

@@ -47,6 +47,12 @@ fn mark_modified(k: &Kernel, file: &DataFile) -> Result<(), Errno> {
     k.fs.store(file.status()?.modified_at(k.clock.wall()))
 }
 
+/// Passes the stores to the pages that hold `bytes` of a file to the disk.
+pub(super) fn collect_stores(k: &Kernel, inode: u64, bytes: Range<u64>) -> Result<(), End> {
+    let collected = k.mappings().write_back(inode, bytes, k.clock.wall());
+    collected.map_err(End::of_mapping)
+}
+
 pub(super) fn read_data(k: &Kernel, file: &DataFile, offset: u64, len: usize) -> Reply<Vec<u8>> {
     let mut bytes = at_once(file.file.read_at(offset, len))?;
     k.mappings()
@@ -78,6 +84,8 @@ pub(super) fn resize(k: &mut Kernel, file: &DataFile, len: u64) -> Reply {
         return Err(Errno::EFBIG.into());
     }
     k.announce_file(FileCall::Truncate, file)?;
+    // A power loss can undo a truncation, and bring back the stores beyond it.
+    collect_stores(k, file.inode, len..u64::MAX)?;
     file.file.resize_sparse(len, false)?;
     after_resize(k, file, len)
 }
@@ -90,21 +98,32 @@ fn after_resize(k: &Kernel, file: &DataFile, len: u64) -> Reply {
     Ok(0)
 }
 
-/// Makes the current call sync `ranges` of files, including stores to their mappings.
+/// Makes the current call sync `ranges` of files as `fdatasync` does, including stores to their
+/// mappings.
 pub(super) fn start_sync(k: &mut Kernel, ranges: Vec<(DataFile, Range<u64>)>) -> Reply<()> {
+    start_sync_of(k, ranges, false)
+}
+
+/// Like [`start_sync`]. If `with_attributes` is true, the sync is that of `fsync` or `O_SYNC`.
+pub(super) fn start_sync_of(
+    k: &mut Kernel,
+    ranges: Vec<(DataFile, Range<u64>)>,
+    with_attributes: bool,
+) -> Reply<()> {
     k.announce(|_| {
         ranges
             .iter()
             .find_map(|(it, _)| it.file.call(FileCall::Sync))
     })?;
     for (file, bytes) in &ranges {
-        k.mappings()
-            .write_back(file.inode, bytes.clone())
-            .map_err(End::of_mapping)?;
+        collect_stores(k, file.inode, bytes.clone())?;
     }
     let sync = async move {
         for (file, bytes) in ranges {
-            file.file.sync_range(bytes).await?;
+            match with_attributes {
+                true => file.file.sync_with_attributes(bytes).await?,
+                false => file.file.sync_range(bytes).await?,
+            }
         }
         Ok(())
     };
@@ -123,12 +142,14 @@ pub(super) fn await_sync(k: &mut Kernel) -> Reply {
     }
 }
 
+/// Handles `fsync` and `fdatasync`.
 pub(super) fn fsync(k: &mut Kernel, fd: i32) -> Reply {
     if !k.call().has_waited {
         match &k.usable_file(fd)?.object {
             Object::DataFile(file) => {
                 let ranges = vec![(file.clone(), DataFile::ALL)];
-                start_sync(k, ranges)?;
+                let (number, _) = k.thread().traced.call();
+                start_sync_of(k, ranges, number as i64 == libc::SYS_fsync)?;
             }
             Object::Directory(Directory::Writable(dir), _) => {
                 let dir = dir.clone();
@@ -167,11 +188,27 @@ fn sync_disk(k: &mut Kernel) -> Reply {
     await_sync(k)
 }
 
+/// Handles `fadvise64`, `readahead` and `sync_file_range`. They can start to write a file's data, but
+/// make nothing durable.
 pub(super) fn advise(k: &mut Kernel, fd: i32, _offset: i64, _len: i64) -> Reply {
-    match k.file(fd)?.is_seekable() {
-        true => Ok(0),
-        false => Err(Errno::ESPIPE.into()),
+    let (number, [_, _, _, how, ..]) = k.thread().traced.call();
+    let starts_writeback = match number as i64 {
+        libc::SYS_sync_file_range => how as u32 & libc::SYNC_FILE_RANGE_WRITE != 0,
+        libc::SYS_fadvise64 => how as i32 == libc::POSIX_FADV_DONTNEED,
+        _ => false,
+    };
+    let open = k.file(fd)?;
+    if !open.is_seekable() {
+        return Err(Errno::ESPIPE.into());
     }
+    if let Object::DataFile(file) = &open.object
+        && starts_writeback
+    {
+        let file = file.clone();
+        collect_stores(k, file.inode, DataFile::ALL)?;
+        file.file.start_writeback()?;
+    }
+    Ok(0)
 }
 
 pub(super) fn lseek(k: &mut Kernel, fd: i32, distance: i64, whence: Whence) -> Reply {

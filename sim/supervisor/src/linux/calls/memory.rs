@@ -1,16 +1,19 @@
 //! Mappings of files, and the memory calls whose effect could depend on the host.
 
-use super::files::{await_sync, start_sync};
+use super::files::{await_sync, collect_stores, start_sync};
 use crate::linux::{
     abi::{Flags, MapFlags, Protection, Ptr, Symbolic},
     end::End,
     fs::SDK_FILE,
     kernel::{Kernel, Reply, unavailable, unsupported},
-    objects::{Device, Object},
+    objects::{DataFile, Device, Object, Status},
     sys::pages::PAGE,
     tracee::Backing,
 };
 use nix::errno::Errno;
+
+/// The length in bytes up to which a mapped file is searched for stores whenever its times are read.
+const QUICK_SEARCH_MAX: u64 = 1 << 20;
 
 /// Brings the mirrors of mapped files up to date with the program's mappings.
 fn update_mappings(k: &mut Kernel) -> Result<(), End> {
@@ -18,7 +21,21 @@ fn update_mappings(k: &mut Kernel) -> Result<(), End> {
         return Ok(());
     }
     let regions = k.all_regions()?;
-    k.mappings().update(&regions).map_err(End::of_mapping)
+    let updated = k.mappings().update(&regions, k.clock.wall());
+    updated.map_err(End::of_mapping)
+}
+
+/// Makes the times of a file reflect stores to its mappings, unless it is large and still mapped.
+/// Returns false if `status` is certain to be current.
+pub(super) fn update_times(k: &mut Kernel, status: Status) -> Result<bool, End> {
+    if status.volume.is_none() || !k.mappings().may_have_stores(status.inode) {
+        return Ok(false);
+    }
+    match status.len <= QUICK_SEARCH_MAX {
+        true => collect_stores(k, status.inode, DataFile::ALL)?,
+        false => update_mappings(k)?,
+    }
+    Ok(true)
 }
 
 pub(super) fn mmap(
@@ -75,7 +92,9 @@ pub(super) fn mmap(
         }
         Object::DataFile(file) => {
             let mut mappings = k.mappings.lock().expect("this mutex is never poisoned");
-            let mirror = mappings.mirror(file).map_err(End::failed("map a file"))?;
+            let mirror = mappings
+                .mirror(file, k.clock.wall())
+                .map_err(End::failed("map a file"))?;
             let address =
                 tracee.map_file(thread, mirror, Backing::Shared, open.is_writable(), args(0))?;
             (address, file.inode)
@@ -119,12 +138,12 @@ pub(super) fn madvise(k: &mut Kernel, start: Ptr, len: u64, advice: i32) -> Repl
     }
 }
 
-/// Syncs the pages of files that the range maps.
+/// Syncs the pages of files that the range maps. Without `MS_SYNC`, only their times are updated.
 pub(super) fn msync(k: &mut Kernel, start: Ptr, len: u64, flags: Flags) -> Reply {
     if !k.call().has_waited {
         // The kernel checks the arguments. Syncing a mirror does nothing.
         let result = k.forward()?;
-        if result != 0 || len == 0 || !flags.has(libc::MS_SYNC) {
+        if result != 0 || len == 0 {
             return Ok(result);
         }
         let (end, mappings) = (start.0.saturating_add(len), k.mappings());
@@ -141,7 +160,13 @@ pub(super) fn msync(k: &mut Kernel, start: Ptr, len: u64, flags: Flags) -> Reply
             ))
         }));
         drop(mappings);
-        start_sync(k, ranges)?;
+        if flags.has(libc::MS_SYNC) {
+            start_sync(k, ranges)?;
+        } else {
+            for (file, bytes) in ranges {
+                collect_stores(k, file.inode, bytes)?;
+            }
+        }
     }
     await_sync(k)
 }

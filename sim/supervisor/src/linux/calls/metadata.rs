@@ -1,7 +1,9 @@
 //! The metadata of files and file systems. The program's user owns everything that is writable.
 
 use super::{
+    files::collect_stores,
     identity::set_ids,
+    memory::update_times,
     notify::report_change,
     paths::{locate_with_flags, status_of},
 };
@@ -9,7 +11,7 @@ use crate::linux::{
     abi::{AtFlags, Dir, Flags, Mode, Ptr, Text, Time, pack},
     fs::Location,
     kernel::{Kernel, NANOS_PER_SECOND, Reply},
-    objects::Status,
+    objects::{DataFile, Status},
     tracee::USER_ID,
 };
 use libc::{stat, timespec};
@@ -29,6 +31,15 @@ fn status_of_descriptor(k: &mut Kernel, fd: i32) -> Result<Status, Errno> {
 fn status_at(k: &mut Kernel, fd: i32, path: Text, flags: i32) -> Reply<Status> {
     let location = locate_with_flags(k, fd, path, flags)?;
     Ok(status_of(k, &location)?)
+}
+
+/// Returns the metadata at `location`, with times that include stores to mappings.
+fn current_status(k: &mut Kernel, location: &Location) -> Reply<Status> {
+    let status = status_of(k, location)?;
+    match update_times(k, status)? {
+        true => Ok(status_of(k, location)?),
+        false => Ok(status),
+    }
 }
 
 fn write_status(k: &Kernel, out: Ptr<stat>, status: Status) -> Reply {
@@ -61,7 +72,7 @@ fn write_status(k: &Kernel, out: Ptr<stat>, status: Status) -> Reply {
 }
 
 pub(super) fn fstat(k: &mut Kernel, fd: i32, out: Ptr<stat>) -> Reply {
-    let status = status_of_descriptor(k, fd)?;
+    let status = current_status(k, &Location::Descriptor(fd))?;
     write_status(k, out, status)
 }
 
@@ -73,7 +84,8 @@ pub(super) fn fstatat(k: &mut Kernel, dir: Dir, path: Text, out: Ptr<stat>, how:
     if how.0 & !KNOWN != 0 {
         return Err(Errno::EINVAL.into());
     }
-    let status = status_at(k, dir.0, path, how.0)?;
+    let location = locate_with_flags(k, dir.0, path, how.0)?;
+    let status = current_status(k, &location)?;
     write_status(k, out, status)
 }
 
@@ -225,6 +237,11 @@ fn set_times(k: &mut Kernel, dir: i32, path: Text, flags: i32, times: Option<Tim
     };
     let [accessed, modified] = times.unwrap_or([[0, libc::UTIME_NOW]; 2]);
     let (accessed, modified) = (convert(accessed)?, convert(modified)?);
+    // A store that is found later would replace the new time.
+    let status = status_of(k, &location)?;
+    if status.volume.is_some() {
+        collect_stores(k, status.inode, DataFile::ALL)?;
+    }
     update(k, &location, |status| {
         status.accessed = accessed.unwrap_or(status.accessed);
         status.modified = modified.unwrap_or(status.modified);

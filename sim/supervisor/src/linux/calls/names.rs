@@ -1,7 +1,7 @@
 //! Creating, renaming, removing and listing files, directories and links.
 
 use super::{
-    files::{at_once, open_data},
+    files::{at_once, collect_stores, open_data},
     notify::{report_entry, report_unlinked},
     paths::{
         Last, changeable, directory, host_error, list, locate, open_dir, prepare_change, read_path,
@@ -210,6 +210,10 @@ pub(super) fn renameat2(
         (0, Some(target)) if target.inode == source.inode => return Ok(0),
         (0 | libc::RENAME_NOREPLACE, _) => {
             k.announce_entries(FileCall::Rename, &[&from, &to])?;
+            // Replacing a file starts to write the new one.
+            if replaced.is_some() {
+                collect_stores(k, source.inode, DataFile::ALL)?;
+            }
             at_once(disk.rename(old, new))?;
         }
         _ => return Err(unavailable(Errno::EINVAL, flags)),

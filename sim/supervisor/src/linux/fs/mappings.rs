@@ -3,7 +3,7 @@
 //! The kernel cannot map a simulated file, so the program maps a *mirror*: a memfd with the same
 //! contents. Writes and truncations are applied to both. Stores through a shared mapping reach only
 //! the mirror, and are found by comparing the two before a sync, a crash or a corruption, and every
-//! few seconds. They then count as unsynced writes like any others.
+//! few seconds. They then count as unsynced writes like any others, and set the modification time.
 
 use crate::linux::{objects::DataFile, sys::pages::PAGE, tracee::Region};
 use nix::{
@@ -11,7 +11,8 @@ use nix::{
     sys::memfd::{MFdFlags, memfd_create},
     unistd::{Whence, lseek},
 };
-use squall_machine::{SECTOR, Volume};
+use squall_env::WallTime;
+use squall_machine::{FileAttributes, SECTOR, Volume};
 use std::{
     collections::{BTreeMap, btree_map::Entry},
     fs::File,
@@ -33,16 +34,19 @@ struct Mirror {
     memfd_inode: u64,
     /// True if the program has, or has had, a shared and writable mapping.
     is_writable: bool,
+    /// The program's wall time minus its host's, in nanoseconds.
+    clock_offset: i64,
 }
 
 impl Mirror {
-    fn new(source: &DataFile) -> io::Result<Mirror> {
+    fn new(source: &DataFile, wall: u64) -> io::Result<Mirror> {
         let memfd = File::from(memfd_create("squall-mirror", MFdFlags::MFD_CLOEXEC)?);
         let mirror = Mirror {
             source: source.clone(),
             memfd_inode: memfd.metadata()?.ino(),
             memfd,
             is_writable: false,
+            clock_offset: wall as i64 - source.file.host_time()?.0,
         };
         mirror.load()?;
         Ok(mirror)
@@ -58,11 +62,12 @@ impl Mirror {
 
     /// Copies the sectors that the program has stored to from the mirror to the file.
     fn write_back(&self) -> io::Result<()> {
-        self.write_back_range(DataFile::ALL)
+        self.write_back_range(DataFile::ALL, None)
     }
 
-    /// Like [`Mirror::write_back`], for the pages that hold `bytes`.
-    fn write_back_range(&self, bytes: Range<u64>) -> io::Result<()> {
+    /// Like [`Mirror::write_back`], for the pages that hold `bytes`. `wall` is the program's wall
+    /// time, if it is running.
+    fn write_back_range(&self, bytes: Range<u64>, wall: Option<u64>) -> io::Result<()> {
         if !self.is_writable {
             return Ok(());
         }
@@ -72,11 +77,21 @@ impl Mirror {
         );
         // A store beyond the limit must be rejected before the rest takes any memory.
         self.copy_stores(start.max(DataFile::DATA_MAX)..end)?;
-        self.copy_stores(start..end.min(DataFile::DATA_MAX))
+        if !self.copy_stores(start..end.min(DataFile::DATA_MAX))? {
+            return Ok(());
+        }
+        let modified = WallTime(match wall {
+            Some(wall) => wall as i64,
+            None => self.source.file.host_time()?.0 + self.clock_offset,
+        });
+        let mode = self.source.status()?.mode;
+        let attributes = FileAttributes { mode, modified };
+        self.source.file.note_stores(attributes)
     }
 
-    fn copy_stores(&self, mut bytes: Range<u64>) -> io::Result<()> {
-        let mut buffer = Vec::new();
+    /// Returns whether there were any stores to `bytes`.
+    fn copy_stores(&self, mut bytes: Range<u64>) -> io::Result<bool> {
+        let (mut buffer, mut has_stores) = (Vec::new(), false);
         while !bytes.is_empty() {
             // A search for the next hole would visit every page up to it, even beyond the range.
             let start = match lseek(&self.memfd, bytes.start as i64, Whence::SeekData) {
@@ -85,13 +100,13 @@ impl Mirror {
             };
             buffer.resize(CHUNK.min(bytes.end.saturating_sub(start)) as usize, 0);
             let len = self.memfd.read_at(&mut buffer, start)?;
-            self.copy_chunk(start, &buffer[..len])?;
+            has_stores |= self.copy_chunk(start, &buffer[..len])?;
             bytes.start = start + len as u64;
         }
-        Ok(())
+        Ok(has_stores)
     }
 
-    fn copy_chunk(&self, start: u64, mapped: &[u8]) -> io::Result<()> {
+    fn copy_chunk(&self, start: u64, mapped: &[u8]) -> io::Result<bool> {
         let changed: Vec<(usize, &[u8])> = self.source.file.with_cache(|cached, _| {
             if cached
                 .get(start as usize..)
@@ -106,13 +121,13 @@ impl Mirror {
                 .filter(|(offset, sector)| differs(cached, *offset, sector))
                 .collect()
         })?;
-        for (offset, sector) in changed {
+        for &(offset, sector) in &changed {
             if offset as u64 >= DataFile::DATA_MAX {
                 return Err(io::ErrorKind::FileTooLarge.into());
             }
             self.source.file.write_to_cache(offset as u64, sector)?;
         }
-        Ok(())
+        Ok(!changed.is_empty())
     }
 
     /// Returns whether stores to the mirror must reach a disk.
@@ -145,16 +160,21 @@ impl Mappings {
         self.mirrors.is_empty()
     }
 
+    /// Returns whether a file may have stores that have not been found yet.
+    pub(crate) fn may_have_stores(&self, inode: u64) -> bool {
+        self.mirrors.get(&inode).is_some_and(|it| it.is_writable)
+    }
+
     /// Returns the real files behind all mirrors.
     pub(crate) fn mirror_files(&self) -> impl Iterator<Item = &File> {
         self.mirrors.values().map(|mirror| &mirror.memfd)
     }
 
-    /// Returns the mirror of `file`, creating it if necessary.
-    pub(crate) fn mirror(&mut self, file: &DataFile) -> io::Result<&File> {
+    /// Returns the mirror of `file`, creating it if necessary. `wall` is the program's wall time.
+    pub(crate) fn mirror(&mut self, file: &DataFile, wall: u64) -> io::Result<&File> {
         Ok(match self.mirrors.entry(file.inode) {
             Entry::Occupied(entry) => &entry.into_mut().memfd,
-            Entry::Vacant(entry) => &entry.insert(Mirror::new(file)?).memfd,
+            Entry::Vacant(entry) => &entry.insert(Mirror::new(file, wall)?).memfd,
         })
     }
 
@@ -170,8 +190,8 @@ impl Mappings {
     }
 
     /// Notes which mirrors are writable among the program's `regions`, and drops the mirrors that
-    /// are no longer mapped.
-    pub(crate) fn update(&mut self, regions: &[Region]) -> io::Result<()> {
+    /// are no longer mapped. `wall` is the program's wall time.
+    pub(crate) fn update(&mut self, regions: &[Region], wall: u64) -> io::Result<()> {
         let mut can_store = BTreeMap::<u64, bool>::new();
         for region in regions
             .iter()
@@ -185,7 +205,7 @@ impl Mappings {
                 mirror.is_writable |= can_store;
                 self.mirrors.insert(inode, mirror);
             } else {
-                mirror.write_back()?;
+                mirror.write_back_range(DataFile::ALL, Some(wall))?;
             }
         }
         self.new_mappings = 0;
@@ -224,11 +244,12 @@ impl Mappings {
             .map_or(Ok(()), |mirror| mirror.memfd.set_len(len))
     }
 
-    /// Passes the stores to the pages that hold `bytes` of one file to the disk.
-    pub(crate) fn write_back(&self, inode: u64, bytes: Range<u64>) -> io::Result<()> {
+    /// Passes the stores to the pages that hold `bytes` of one file to the disk, at the program's
+    /// wall time `wall`.
+    pub(crate) fn write_back(&self, inode: u64, bytes: Range<u64>, wall: u64) -> io::Result<()> {
         self.mirrors
             .get(&inode)
-            .map_or(Ok(()), |mirror| mirror.write_back_range(bytes))
+            .map_or(Ok(()), |mirror| mirror.write_back_range(bytes, Some(wall)))
     }
 
     pub(crate) fn write_back_all(&self) -> io::Result<()> {
