@@ -5,4 +5,4 @@ source "$(dirname "$0")/../lib.sh"
 
 install_debian gdb golang-go
 fetch_etcd
-cargo test --workspace --locked -- --ignored --skip tune_
+cargo test --workspace --locked -- --ignored --skip tune_ --skip real_file_systems

@@ -1,5 +1,10 @@
 //! The behaviour of files at a power loss, on a full disk and after a failed sync.
 
+mod durability;
+mod outcomes;
+mod real_file_systems;
+mod sequences;
+
 use crate::{
     faults::{contents_after_crash, output_after, set},
     programs::program,
@@ -40,6 +45,17 @@ fn msync_and_synchronous_writes_sync_only_their_pages() {
             assert_eq!(durable_after(&case, 0, false, "file"), expected, "{case}");
         }
     }
+}
+
+#[test]
+fn stores_update_the_modification_time_as_on_linux() {
+    let program = program("durability", "times_of_stores");
+    let dir = tempfile::tempdir_in(env!("CARGO_TARGET_TMPDIR")).unwrap();
+    let mut native = std::process::Command::new(&program.executable);
+    let native = native.args(&program.args).current_dir(&dir).output();
+    let native = String::from_utf8(native.unwrap().stdout).unwrap();
+    assert_eq!(native.matches("changed").count(), 10, "{native}");
+    assert_eq!(run(1, &program).0.lines, Vec::from_iter(native.lines()));
 }
 
 #[test]
