@@ -166,6 +166,21 @@ CASE(overwrite) {
     pause();
 }
 
+// Renames `a` to `b`, and then overwrites and syncs another file in the way that the argument names.
+CASE(rename_and_sync) {
+    setup();
+    close(create("a", "moved")), close(create("file", "old")), sync();
+    sleep(1);
+    MUST(rename("a", "b"));
+    int fd = MUST(open("file", O_RDWR | (!strcmp(args[0], "O_SYNC") ? O_SYNC : !strcmp(args[0], "O_DSYNC") ? O_DSYNC : 0)));
+    MUST(SUBMIT(BLOCK(PWRITE, fd, AT("new", 3, 0), .aio_rw_flags = strcmp(args[0], "RWF_SYNC") ? 0 : RWF_SYNC)));
+    MUST(collect(1, 1, NULL));
+    if (!strcmp(args[0], "FSYNC")) MUST(SUBMIT(BLOCK(FSYNC, fd))), MUST(collect(1, 1, NULL));
+    if (!strcmp(args[0], "FDSYNC")) MUST(SUBMIT(BLOCK(FDSYNC, fd))), MUST(collect(1, 1, NULL));
+    puts("ready");
+    pause();
+}
+
 // Prints the milliseconds until two synchronous writes are submitted and complete, and their results.
 CASE(timed_writes) {
     setup();

@@ -41,6 +41,27 @@ fn write_is_durable_only_once_a_sync_has_completed() {
     }
 }
 
+#[test]
+fn only_a_full_sync_of_an_overwrite_saves_an_earlier_rename() {
+    for (how, expected) in [
+        ("FSYNC", "moved"),
+        ("O_SYNC", "moved"),
+        ("RWF_SYNC", "moved"),
+        ("FDSYNC", "missing"),
+        ("O_DSYNC", "missing"),
+    ] {
+        let mut writer = program("aio", &format!("rename_and_sync {how}"));
+        writer.disk.journaled_names = true;
+        let reader = program("faults", "print b");
+        let found = simulate(1, async move |node| {
+            node.start_until_ready(writer).await;
+            node.machine.end(node.host, Some(PowerLoss::Everything));
+            node.start(reader).finish().await.lines.concat()
+        });
+        assert_eq!(found.trim(), expected, "{how}");
+    }
+}
+
 /// Returns the milliseconds until two writes are submitted and complete, and their lowest result.
 fn timed_writes(fault: DiskChange) -> [i64; 3] {
     let program = program("aio", "timed_writes");

@@ -13,7 +13,7 @@ use crate::linux::{
     abi::Ptr,
     kernel::{IoContext, IoEvent, IoRequest, Kernel, OnSignal, Progress, Reply, Ring, Stop, Wait},
     objects::{
-        FileId, Object,
+        DataFile, FileId, Object,
         flags::{ERR, HUP},
     },
     tracee::Buffers,
@@ -191,7 +191,14 @@ fn start_sync(k: &mut Kernel, block: &Block) -> Reply<Progress> {
     if !is_file || block.buffer != 0 || block.has_transfer_fields() {
         return Err(Errno::EINVAL.into());
     }
-    let reply = files::fsync(k, block.fd);
+    let reply = match &k.file(block.fd)?.object {
+        Object::DataFile(file) => {
+            let ranges = vec![(file.clone(), DataFile::ALL)];
+            files::start_sync_of(k, ranges, block.command == FSYNC)?;
+            files::await_sync(k)
+        }
+        _ => files::fsync(k, block.fd),
+    };
     in_background(k, reply)
 }
 

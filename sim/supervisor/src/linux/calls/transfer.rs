@@ -1,7 +1,7 @@
 //! Reading and writing, for every kind of descriptor.
 
 use super::{
-    files::{await_sync, gather_data, read_data, start_sync, write_data},
+    files::{await_sync, gather_data, read_data, start_sync_of, write_data},
     notify::report_descriptor,
     paths::wait_for,
     signal_fd,
@@ -312,10 +312,11 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
         }
     }
     let written = k.call().written.clone();
-    let syncs = k.file(request.fd)?.has_flag(libc::O_DSYNC)
-        || request.has_option(libc::RWF_DSYNC | libc::RWF_SYNC);
+    let flags = k.file(request.fd)?.flags;
+    let is_full = flags & libc::O_SYNC == libc::O_SYNC || request.has_option(libc::RWF_SYNC);
+    let syncs = is_full || flags & libc::O_DSYNC != 0 || request.has_option(libc::RWF_DSYNC);
     if !written.is_empty() && k.call().sync.is_none() && syncs {
-        start_sync(k, vec![(file, written.clone())])?;
+        start_sync_of(k, vec![(file, written.clone())], is_full)?;
     }
     await_sync(k)?;
     Ok((written.end - written.start) as i64)
