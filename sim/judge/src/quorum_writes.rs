@@ -150,10 +150,17 @@ fn check(view: &View<'_>) -> Verdict {
     // The latest membership as (log index, number of voters). Without one, every node votes.
     let (mut membership, mut booted) = (None, BTreeSet::new());
     let mut is_quick_error = false;
+    let mut healed: Option<SimTime> = None;
     for (_, entry) in view.entries() {
-        let now = entry.t;
+        // After the heal, only the outcomes of the attempts that were then pending matter.
+        let now = healed.unwrap_or(entry.t);
         let mut failed = None;
         match &entry.what {
+            EntryKind::Asks { client, .. } if healed.is_some() => {
+                writes.retain(|_, write| write.client != *client);
+            }
+            what if healed.is_some()
+                && !matches!(what, EntryKind::Fail { .. } | EntryKind::Info { .. }) => {}
             EntryKind::Node {
                 node,
                 saw: Observation::Booted { .. },
@@ -185,7 +192,7 @@ fn check(view: &View<'_>) -> Verdict {
                 .for_each(|it| it.bound = Some(now.since(it.start))),
             EntryKind::Event { event, .. } if *event == QUORUM_DISTURBED => period = None,
             EntryKind::Event { event, .. } if *event == QUICK_ERROR => is_quick_error = true,
-            EntryKind::Healed { .. } => break,
+            EntryKind::Healed { .. } => healed = Some(now),
             EntryKind::Invoke { client, op, ask } if ask.is_plain_write() => {
                 writes.insert(
                     *op,
@@ -221,10 +228,11 @@ fn check(view: &View<'_>) -> Verdict {
             }
             EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
                 let is_quick = std::mem::take(&mut is_quick_error);
-                // Otherwise, ignore an attempt that had less than half of the operation's total time.
+                // Otherwise, ignore an attempt that had less than half of the operation's total time
+                // before the heal.
                 let had_time = |write: &Write| {
                     write.attempt.filter(|(_, began)| {
-                        is_quick || 2 * now.since(*began) >= now.since(write.invoked)
+                        is_quick || 2 * now.since(*began) >= entry.t.since(write.invoked)
                     })
                 };
                 failed = writes
@@ -279,6 +287,12 @@ mod tests {
     /// succeeds), each lasting 5 ns. Of three nodes, n2 and n3 form a connected quorum from 10 ns
     /// to `end`, and the time limit is 50 ns.
     fn verdict(end: u64, writes: &[(u64, u32, bool)]) -> &'static str {
+        let (event, node) = (QUORUM_DISTURBED, None);
+        verdict_until((end, EntryKind::Event { event, node }), writes)
+    }
+
+    /// Like [`verdict`], with the time and the entry that end the period.
+    fn verdict_until(end: (u64, EntryKind), writes: &[(u64, u32, bool)]) -> &'static str {
         let event = |event, node: Option<u32>| EntryKind::Event {
             event,
             node: node.map(NodeId),
@@ -292,10 +306,7 @@ mod tests {
         };
         let mut history = vec![(0, booted(1)), (0, booted(2)), (0, booted(3))];
         history.extend([2, 3].map(|node| (10, event(QUORUM_CONNECTED, Some(node)))));
-        history.extend([
-            (60, event(QUORUM_DUE, None)),
-            (end, event(QUORUM_DISTURBED, None)),
-        ]);
+        history.extend([(60, event(QUORUM_DUE, None)), end]);
         for (op, &(at, node, succeeds)) in (1..).map(OpId).zip(writes) {
             let end = match succeeds {
                 true => EntryKind::Ok {
@@ -336,6 +347,21 @@ mod tests {
             })
             .collect();
         check(&View::new(&history)).as_str()
+    }
+
+    #[test]
+    fn an_attempt_counts_if_it_had_half_of_its_time_before_the_heal() {
+        for (at, succeeds, expected) in [
+            (97, false, "invalid"),
+            (97, true, "valid"),
+            (98, false, "valid"),
+            (101, false, "valid"),
+        ] {
+            let (within, nodes) = (1_000, vec![]);
+            let heal = (100, EntryKind::Healed { within, nodes });
+            let writes = [(20, 2, false), (80, 2, false), (at, 3, succeeds)];
+            assert_eq!(verdict_until(heal, &writes), expected, "{at}");
+        }
     }
 
     #[test]
