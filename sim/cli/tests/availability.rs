@@ -3,7 +3,7 @@
 
 use crate::support::{parse, scenario};
 use squall_history::{OpEnd, View};
-use squall_judge::check_history;
+use squall_judge::{Verdict, check_history};
 use squall_run::{Pack, run};
 use squall_scenario::{Plan, Scenario, plan};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
@@ -102,6 +102,107 @@ fn no_quorum_is_expected_to_serve_while_none_is_healthy() {
             (vec![], false),
             "{fault}"
         );
+    }
+}
+
+/// Runs one seed of a scenario with these keys, and returns the verdicts that are not valid and
+/// whether `quorum-writes` applied.
+fn outcome(keys: &str) -> (Vec<(&'static str, Verdict)>, bool) {
+    let source = format!("format: 1\nname: x\n{keys}");
+    let plan = plan(&parse("x", &source).unwrap_or_else(|e| panic!("{e}")), 2);
+    let history = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
+    let mut checked = check_history(&history, &[], squall_etcd::Etcd.checkers());
+    checked.verdicts.retain(|(_, it)| *it != Verdict::Valid);
+    let applied = !checked.not_applicable.contains(&"quorum-writes");
+    (checked.verdicts, applied)
+}
+
+/// Asserts that a scenario passes, and that `checker` reports a violation with `bug`.
+fn assert_detects(keys: &str, bug: &str, checker: &str) {
+    assert_eq!(outcome(keys).0, []);
+    let (verdicts, _) = outcome(&format!("{keys}\nbugs: [{bug}]"));
+    let is_found = |it: &(&str, Verdict)| it.0 == checker && matches!(it.1, Verdict::Invalid(_));
+    assert!(verdicts.iter().any(is_found), "{verdicts:?}");
+}
+
+#[test]
+fn a_quorum_must_serve_writes_over_a_limited_link() {
+    let keys = "cluster: { nodes: 3 }
+clients: { timeout: 2s }
+workloads: [register: { clients: 2, keys: 3, think: 400ms, value_size: 32KiB, mix: { put: 1 } }]
+duration: 34s
+faults:
+  - { at: 2s, bandwidth: { target: all, limit: 4Mbit/s, for: 32s } }
+  - { at: 3s, kill: { target: { follower: 1 }, restart_after: 8s } }
+  - { at: 14s, kill: { target: { follower: 2 } } }
+quorum_writes: { within: 10s }";
+    assert_detects(keys, "fixed-append-deadline", "quorum-writes");
+}
+
+#[test]
+fn a_replica_must_catch_up_over_links_that_stay_slow() {
+    let keys = "cluster: { nodes: 3, snapshot_every: 50, network: { bandwidth: 1Mbit/s } }
+workloads: [register: { clients: 2, keys: 200, think: 20ms, value_size: 4KiB, mix: { put: 1 } }]
+duration: 14s
+faults: [{ at: 2s, kill: { target: { follower: 1 } } }]";
+    assert_detects(keys, "fixed-snapshot-deadline", "liveness");
+}
+
+#[test]
+fn a_load_that_exceeds_the_links_or_disks_is_no_violation() {
+    let scenario = |cluster: &str, fault: &str| {
+        outcome(&format!(
+            "cluster: {{ nodes: 3, {cluster} }}\nduration: 8s\nfaults: [{fault}]\n\
+             workloads: [register: {{ clients: 2, think: 200ms, value_size: 32KiB }}]\n\
+             quorum_writes: {{ within: 3s }}"
+        ))
+    };
+    for fault in [
+        "bandwidth: { target: all, limit: 16KiB/s, for: 7s }",
+        "disk: { slow: { target: all, latency: 600ms, for: 7s } }",
+    ] {
+        let fault = format!("{{ at: 1500ms, {fault} }}");
+        assert_eq!(scenario("", &fault), (vec![], false), "{fault}");
+    }
+    let bearable = "{ at: 1500ms, disk: { slow: { target: all, latency: 20ms, for: 7s } } }";
+    assert_eq!(scenario("", bearable), (vec![], true));
+
+    assert_eq!(
+        scenario("network: { bandwidth: 16KiB/s }", ""),
+        (vec![], false)
+    );
+    let (verdicts, _) = scenario("network: { bandwidth: 256B/s }", "");
+    assert!(
+        verdicts
+            .iter()
+            .all(|it| matches!(it.1, Verdict::Unknown(_))),
+        "{verdicts:?}"
+    );
+    assert!(
+        format!("{verdicts:?}").contains("the load exceeds"),
+        "{verdicts:?}"
+    );
+}
+
+#[test]
+fn a_swarm_repeats_faults_that_all_precede_the_first_write() {
+    for fault in [
+        "kill: { target: n1, restart_after: 10ms }",
+        "kill: { target: all }",
+        "partition: { groups: [[n1], [n2], [n3]], for: 1h }",
+    ] {
+        let keys = format!(
+            "cluster: {{ nodes: 3 }}\nworkloads: [register: {{ clients: 1, think: 200ms }}]\n\
+             duration: 2s\nfaults: [{{ at: 0s, {fault} }}]\nliveness: {{ within: 5s }}\n"
+        );
+        let (verdicts, _) = outcome(&keys);
+        assert!(
+            matches!(verdicts[..], [("early-faults", _)]),
+            "{fault}: {verdicts:?}"
+        );
+        // A change of load does not count as a fault.
+        let swarm = "swarm: { kinds: [load-spike] }";
+        assert_eq!(outcome(&(keys + swarm)).0, [], "{fault}");
     }
 }
 

@@ -337,6 +337,20 @@ fn faults_must_reach_a_working_service() {
 }
 
 #[test]
+fn a_swarm_waits_for_a_slow_start_and_repeats_its_faults() {
+    let project = Project::new();
+    project.system("nodes: { b: { count: 1, args: [slow] } }");
+    let pause = "faults: [{ at: 1s, pause: { target: n1, for: 10ms } }]\n";
+    project.scenario(2, &[LOAD, pause, "swarm: { kinds: [load-spike] }"]);
+    project.expect(SWEEP, 0, &["2 passed"]);
+    let plan = project.expect("plan s.yaml --system system.yaml", 0, &[]);
+    project.write("s.yaml", &plan);
+    project.expect(RUN, 0, &[]);
+    project.write("s.yaml", &plan.replace("repeat_early_faults: true", ""));
+    project.expect(RUN, 4, &["before the service worked"]);
+}
+
+#[test]
 fn convergence_needs_two_nodes_that_serve_reads() {
     let (project, load) = (
         Project::new(),

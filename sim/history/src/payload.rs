@@ -65,6 +65,12 @@ pub trait OpRequest: Payload {
     fn independent_part(&self) -> Option<String> {
         None
     }
+
+    /// Returns the number of bytes that the client sends in addition to the serialized operation,
+    /// such as padding that the history abbreviates. The default is 0.
+    fn omitted_bytes(&self) -> usize {
+        0
+    }
 }
 
 macro_rules! bodies {
@@ -158,6 +164,12 @@ impl Op {
     /// Returns the part of the state that the operation uses, if it can be checked on its own.
     pub fn independent_part(&self) -> Option<String> {
         self.0.independent_part()
+    }
+
+    /// Estimates the size of the request on the network, in bytes.
+    #[doc(hidden)]
+    pub fn size(&self) -> usize {
+        serde_json::to_vec(self).map_or(0, |json| json.len()) + self.0.omitted_bytes()
     }
 }
 

@@ -17,6 +17,20 @@ pub const EARLY_FAULTS_ALLOWED: Event = Event::custom(&EventKind {
 /// work and no operation succeeded during one. Work is an acknowledged write or, if clients only
 /// read, any success. Without clients, a node works once it is ready.
 pub fn check_fault_times(history: &[Entry]) -> Option<String> {
+    find_early_faults(history, false).map(|early| early.describe())
+}
+
+/// The facts about a run in which no fault has reached a working service.
+pub struct EarlyFaults {
+    last_fault: SimTime,
+    first_work: Option<SimTime>,
+    has_writes: bool,
+    has_no_clients: bool,
+}
+
+/// Like [`check_fault_times`], for a history that may still grow. If `expects_writes` is true, only
+/// a write counts as work even if none has been invoked yet.
+pub fn find_early_faults(history: &[Entry], expects_writes: bool) -> Option<EarlyFaults> {
     let mut requests = history.iter().filter_map(|entry| match &entry.what {
         EntryKind::Invoke { ask, .. } => Some(ask),
         _ => None,
@@ -27,9 +41,10 @@ pub fn check_fault_times(history: &[Entry]) -> Option<String> {
     }
     let (mut writes, mut active) = (BTreeSet::new(), Vec::new());
     let (mut first_work, mut last_fault) = (None, None);
-    let has_writes = history
-        .iter()
-        .any(|entry| matches!(&entry.what, EntryKind::Invoke { ask, .. } if ask.may_write()));
+    let has_writes = expects_writes
+        || history
+            .iter()
+            .any(|entry| matches!(&entry.what, EntryKind::Invoke { ask, .. } if ask.may_write()));
     let has_no_clients = !has_writes && history.iter().any(crate::no_workload::is_declaration);
     for entry in history {
         match &entry.what {
@@ -67,14 +82,12 @@ pub fn check_fault_times(history: &[Entry]) -> Option<String> {
             _ => {}
         }
     }
-    if has_no_clients {
-        return Some(format!(
-            "every fault fired before a node was ready: the last at {}. Start the faults later, or \
-             set `allow_early_faults: true`",
-            last_fault?
-        ));
-    }
-    Some(describe(last_fault?, first_work, has_writes))
+    Some(EarlyFaults {
+        last_fault: last_fault?,
+        first_work,
+        has_writes,
+        has_no_clients,
+    })
 }
 
 /// Returns whether `effect` disturbed the service. A change of load only paces the clients.
@@ -106,15 +119,33 @@ fn ends(end: &Effect, start: &Effect) -> bool {
         }
 }
 
-fn describe(last_fault: SimTime, first_work: Option<SimTime>, has_writes: bool) -> String {
-    let work = if has_writes { "write" } else { "operation" };
-    let work = match first_work {
-        Some(at) => format!("the first {work} succeeded at {at}"),
-        None => format!("no {work} succeeded"),
-    };
-    format!(
-        "every fault fired before the service worked: the last at {last_fault}, and {work}. Start \
-         the faults later, for example with `when: {{ event: write-acknowledged }}` and a longer \
-         `duration`. To test faults during startup, set `allow_early_faults: true`"
-    )
+impl EarlyFaults {
+    /// Returns whether the service has worked since the faults.
+    pub fn has_worked(&self) -> bool {
+        self.first_work.is_some()
+    }
+
+    fn describe(&self) -> String {
+        let last_fault = self.last_fault;
+        if self.has_no_clients {
+            return format!(
+                "every fault fired before a node was ready: the last at {last_fault}. Start the \
+                 faults later, or set `allow_early_faults: true`"
+            );
+        }
+        let work = if self.has_writes {
+            "write"
+        } else {
+            "operation"
+        };
+        let work = match self.first_work {
+            Some(at) => format!("the first {work} succeeded at {at}"),
+            None => format!("no {work} succeeded"),
+        };
+        format!(
+            "every fault fired before the service worked: the last at {last_fault}, and {work}. \
+             Start the faults later, for example with `when: {{ event: write-acknowledged }}` and a \
+             longer `duration`. To test faults during startup, set `allow_early_faults: true`"
+        )
+    }
 }

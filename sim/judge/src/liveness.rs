@@ -23,6 +23,14 @@ pub const FINAL_STATE_MISSING: Event = Event::custom(&EventKind {
     about: "no member responded to the query for its final state",
 });
 
+/// The event recorded after the recovery if the links were too slow for the load even without
+/// faults.
+pub const OVERLOADED: Event = Event::custom(&EventKind {
+    name: "overloaded",
+    subject: None,
+    about: "the load exceeds what the cluster's links can carry without faults",
+});
+
 pub(crate) const CHECKER: Checker = Checker {
     name: "liveness",
     client_side: false,
@@ -35,6 +43,25 @@ pub(crate) const CHECKER: Checker = Checker {
 };
 
 fn check(view: &View<'_>) -> Verdict {
+    let is_overloaded = || {
+        view.entries()
+            .any(|(_, it)| matches!(it.what, EntryKind::Event { event, .. } if event == OVERLOADED))
+    };
+    match check_recovery(view) {
+        // Every other violation is a missed deadline.
+        Verdict::Invalid(witness) if witness.kind != "dead-replica" && is_overloaded() => {
+            Verdict::Unknown(format!(
+                "recovery could not be checked, because the load exceeds \
+                 `cluster.network.bandwidth` ({}). Raise the bandwidth or the timeouts, or use fewer \
+                 clients or smaller values",
+                witness.summary
+            ))
+        }
+        verdict => verdict,
+    }
+}
+
+fn check_recovery(view: &View<'_>) -> Verdict {
     let healed = view.entries().find_map(|(_, e)| match &e.what {
         EntryKind::Healed { within, nodes } => {
             Some((e.t, Duration::from_nanos(*within), nodes.clone()))

@@ -8,7 +8,7 @@ use crate::{
     net::LinkProfile,
 };
 use squall_effect::{ClockChange, Damage, DiskChange, Http2Change, LinkChange};
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 impl Machine {
     /// Returns whether a fault of a link or a disk may have affected anything. One of `nodes` that has
@@ -99,6 +99,13 @@ impl Machine {
     /// arrive with a flipped bit.
     pub fn verify_checksums(&self) {
         self.lock().1.net.verify_checksums();
+    }
+
+    /// Returns the longest time for which anything has waited for the bandwidth of the link from
+    /// `from` to `to` since the last call.
+    #[doc(hidden)]
+    pub fn take_longest_wait(&self, from: HostId, to: HostId) -> Duration {
+        std::mem::take(&mut self.lock().1.net.link(from.0, to.0).longest_wait)
     }
 
     /// Sets the base latency, loss rate and bandwidth of the link from `from` to `to`.

@@ -13,7 +13,7 @@ use squall_scenario::{
 };
 use std::{
     ops::Deref,
-    sync::{Arc, OnceLock},
+    sync::{Arc, Mutex, MutexGuard, OnceLock},
     time::Duration,
 };
 
@@ -25,6 +25,8 @@ pub(crate) struct RunContext {
     pub(crate) plan: CurrentPlan,
     /// The host or link that is exempt from faults in this run, if any.
     pub(crate) spared: OnceLock<Exemption>,
+    /// The end of the period of faults, if that has been extended beyond the plan's duration.
+    pub(crate) extended_end: Mutex<Option<SimTime>>,
     /// The result of [`changes_members`], which nodes need even in the setup phase.
     pub(crate) may_change_members: bool,
 }
@@ -59,6 +61,24 @@ impl RunContext {
 
     pub(crate) async fn sleep(&self, lasts: Duration) {
         self.machine.sleep_until(self.machine.now() + lasts).await;
+    }
+
+    fn extended_end(&self) -> MutexGuard<'_, Option<SimTime>> {
+        self.extended_end
+            .lock()
+            .expect("this mutex is never poisoned")
+    }
+
+    /// Returns the time at which the period of faults ends.
+    pub(crate) fn faults_end(&self) -> SimTime {
+        self.extended_end()
+            .unwrap_or(SimTime(0) + self.plan.duration)
+    }
+
+    /// Makes the period of faults end `time` from now.
+    pub(crate) fn extend_faults(&self, time: Duration) {
+        let end = self.now() + time;
+        *self.extended_end() = Some(end);
     }
 
     /// Captures the stacks of all nodes, because the service has missed a deadline.

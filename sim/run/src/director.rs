@@ -273,7 +273,7 @@ impl Director {
             })
             .await;
         }
-        let mut deadline = healed + context.plan.liveness.within;
+        let mut deadline = healer.recovery_deadline(healed);
         driver.begin_recovery(healed);
         self.commands().into_iter().for_each(CommandClients::stop);
         loop {
@@ -286,6 +286,7 @@ impl Director {
             }
             deadline = later;
         }
+        healer.note_overload();
         if !driver.has_recovered() {
             context.note_stuck();
         }

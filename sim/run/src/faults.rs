@@ -1,4 +1,11 @@
 //! Fires the faults of a plan in order, until the plan's duration has passed.
+//!
+//! A swarm cannot know when its service will start to work. If all its faults came earlier, the run
+//! waits for the service and fires them again:
+//!
+//! ```text
+//!   0 ── faults ── duration │ wait for the first write │ the same faults │ heal
+//! ```
 
 use crate::{
     agenda::{Action, Agenda},
@@ -13,9 +20,10 @@ use crate::{
 };
 use squall_effect::{Effect, Exemption, FailpointAction, Party, Preemption};
 use squall_history::{
-    ClientId, EffectChange as Change, EffectResult, Event, FaultRef, NodeId, SimTime,
+    ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
 };
-use squall_scenario::{ClusterView, PlannedFault};
+use squall_judge::find_early_faults;
+use squall_scenario::{ClusterView, FAULTS_EXTENDED, PlannedFault};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -23,6 +31,9 @@ use std::{
 
 /// The interval at which a rolling restart checks whether a restarted node is ready.
 const READY_POLL: Duration = Duration::from_millis(20);
+
+/// The interval at which a run whose faults were all early checks whether the service works.
+const WORK_POLL: Duration = Duration::from_millis(100);
 
 /// The scheduler of a plan's faults.
 pub(crate) struct Faults<'r> {
@@ -37,6 +48,8 @@ pub(crate) struct Faults<'r> {
     firings: u64,
     /// The rolling restarts that have started. The value is true if one upgrades the nodes.
     rolling: BTreeMap<Firing, bool>,
+    /// The faults that have fired, with their times and subjects, if they may have to be repeated.
+    fired: Vec<(SimTime, PlannedFault, Option<Party>)>,
 }
 
 impl<'r> Faults<'r> {
@@ -50,6 +63,7 @@ impl<'r> Faults<'r> {
             processes: ProcessFaults::default(),
             firings: 0,
             rolling: BTreeMap::new(),
+            fired: Vec::new(),
         }
     }
 
@@ -61,13 +75,23 @@ impl<'r> Faults<'r> {
         context
             .recorder
             .await_events(self.agenda.awaited().chain([Event::FailpointHit]).collect());
-        let end = SimTime(0) + context.plan.duration;
+        if self.fire_until_end(calls).await && context.plan.repeats_early_faults() {
+            self.repeat_early_faults(calls).await;
+        }
+        context.recorder.await_events(BTreeSet::new());
+        self.finish_process_faults();
+    }
+
+    /// Fires faults until the period of faults ends. Returns false if a test program ends first.
+    async fn fire_until_end(&mut self, calls: &CallTriggers) -> bool {
+        let context = &self.interpreter.context;
+        let end = context.faults_end();
         loop {
             let next = self.agenda.next().map_or(end, |at| at.min(end));
             if let Some(awaited) = context.recorder.next_event(&context.machine, next).await {
                 self.handle_calls(calls.take_held());
                 if awaited.event == TEST_ENDED {
-                    break;
+                    return false;
                 }
                 if awaited.event == Event::FailpointHit {
                     self.handle_failpoint_hits();
@@ -79,7 +103,7 @@ impl<'r> Faults<'r> {
                 continue;
             }
             if next >= end {
-                break;
+                return true;
             }
             match self.agenda.pop_due(context.now()) {
                 Some(Action::Fire(fault, subject)) => self.fire(&fault, subject),
@@ -91,8 +115,60 @@ impl<'r> Faults<'r> {
                 None => {}
             }
         }
-        context.recorder.await_events(BTreeSet::new());
-        self.finish_process_faults();
+    }
+
+    /// If no fault has reached a working service, waits until the service works and then fires the
+    /// same faults at the same intervals.
+    async fn repeat_early_faults(&mut self, calls: &CallTriggers) {
+        let context = &self.interpreter.context;
+        let mut requests = context.plan.workloads.iter().flat_map(|it| it.asks());
+        let expects_writes = requests.any(|op| op.is_plain_write());
+        // This is `None` once a fault has reached a working service.
+        let has_worked = || {
+            let early = |history: &_| find_early_faults(history, expects_writes);
+            Some(context.recorder.inspect(early)?.has_worked())
+        };
+        let fired = std::mem::take(&mut self.fired);
+        let (Some(&(first, ..)), Some(_)) = (fired.first(), has_worked()) else {
+            return;
+        };
+        let event = FAULTS_EXTENDED;
+        context.record(EntryKind::Event { event, node: None });
+        let (mut deadline, mut has_stopped) = (context.now() + context.plan.liveness.within, false);
+        while has_worked() == Some(false) {
+            // A node that a fault has killed for good may be needed.
+            if !has_stopped && (self.agenda.next().is_none() || context.now() >= deadline) {
+                self.end_faults_early();
+                (deadline, has_stopped) = (context.now() + context.plan.liveness.within, true);
+            }
+            context.extend_faults(WORK_POLL);
+            if context.now() >= deadline || !self.fire_until_end(calls).await {
+                return;
+            }
+        }
+        if has_worked().is_some() {
+            let now = context.now();
+            for (at, fault, subject) in fired {
+                self.agenda
+                    .schedule(now + at.since(first), Action::Fire(fault, subject));
+            }
+            let length = context
+                .plan
+                .duration
+                .saturating_sub(first.since(SimTime(0)));
+            context.extend_faults(length.max(WORK_POLL));
+            self.fire_until_end(calls).await;
+        }
+    }
+
+    /// Applies the remaining effects of all faults at once, and restarts the nodes that are down.
+    fn end_faults_early(&mut self) {
+        for action in self.agenda.take_follow_ups() {
+            if let Action::FollowUp(firing, fault, effect) = action {
+                self.perform(firing, &fault, effect);
+            }
+        }
+        self.stop_faults();
     }
 
     /// Applies the remaining effects of faults on one process, since the heal treats only whole nodes.
@@ -108,7 +184,7 @@ impl<'r> Faults<'r> {
         }
     }
 
-    /// Ends the active faults at the request of a command.
+    /// Ends the active faults at the request of a command, and restarts the nodes that are down.
     fn stop_faults(&mut self) {
         for action in self.agenda.take_follow_ups() {
             if let Action::FollowUp(firing, fault, effect) = action
@@ -148,7 +224,7 @@ impl<'r> Faults<'r> {
         duration: Duration,
     ) {
         let context = &self.interpreter.context;
-        let until = (context.now() + duration).min(SimTime(0) + context.plan.duration);
+        let until = (context.now() + duration).min(context.faults_end());
         self.interpreter.quorum.disturb_until(until);
         for target in targets {
             if let Some(preempted) = PreemptedNode::start(context, fault, target, policy, until) {
@@ -306,6 +382,9 @@ impl<'r> Faults<'r> {
             .is_some_and(|it| context.now() < it.quiet_until())
         {
             return context.record_effect(&named, vec![], Change::Nothing, EffectResult::Spared);
+        }
+        if context.plan.repeats_early_faults() {
+            self.fired.push((context.now(), fault.clone(), subject));
         }
         let effects = fault.fault.effects(&view);
         if let Some(name) = &fault.bind {

@@ -3,12 +3,20 @@
 //!
 //! A node that exits after the heal because of an injected error is restarted too.
 
-use crate::interpreter::Interpreter;
+use crate::{
+    interpreter::Interpreter,
+    load_meter::{LoadMeter, were_clients_congested},
+    timeouts,
+};
 use squall_effect::ClockChange;
 use squall_effect::Party;
 use squall_history::{EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, SimTime};
-use squall_scenario::Heal;
-use std::{future::Future, sync::Mutex, time::Duration};
+use squall_scenario::{Capacity, Heal};
+use std::{
+    future::Future,
+    sync::{Mutex, OnceLock},
+    time::Duration,
+};
 
 /// The delay before restarting a node that exits after the heal because of an injected error.
 const RESTART_DELAY: Duration = Duration::from_millis(100);
@@ -21,6 +29,8 @@ pub(crate) struct Healer<'r> {
     interpreter: &'r Interpreter,
     /// The last time after the heal at which a node exited because of an injected error.
     late_error: Mutex<Option<SimTime>>,
+    /// The time allowed for the recovery, which is known from the heal on.
+    within: OnceLock<Duration>,
 }
 
 impl<'r> Healer<'r> {
@@ -28,6 +38,7 @@ impl<'r> Healer<'r> {
         Healer {
             interpreter,
             late_error: Mutex::default(),
+            within: OnceLock::new(),
         }
     }
 
@@ -105,6 +116,10 @@ impl<'r> Healer<'r> {
         }
         context.recorder.clear_fault_exits();
         self.assert_no_faults();
+        if context.plan.bandwidth().is_some() {
+            // Forget the congestion that the faults caused.
+            were_clients_congested(context, membership, Duration::ZERO);
+        }
         context.record_effect(
             &FaultRef::heal(),
             vec![],
@@ -112,10 +127,42 @@ impl<'r> Healer<'r> {
             EffectResult::Applied,
         );
         context.record(EntryKind::Healed {
-            within: context.plan.liveness.within.as_nanos() as u64,
+            within: self.within().as_nanos() as u64,
             nodes: running,
         });
         context.now()
+    }
+
+    /// Returns `liveness.within`, plus the time that limited links need to send all data to a node
+    /// that has none. Links that cannot carry the load would never finish, and get no extra time.
+    fn within(&self) -> Duration {
+        let context = &self.interpreter.context;
+        *self.within.get_or_init(|| {
+            let (mut load, capacity) = (LoadMeter::default(), Capacity::of(&context.plan));
+            let timeout = timeouts::healed_clients(&context.plan).timeout;
+            match load.fits(context, capacity, timeout) {
+                true => context.plan.liveness.within + load.catch_up_time(context, capacity),
+                false => context.plan.liveness.within,
+            }
+        })
+    }
+
+    /// Records an event if the links have been too slow for the load since the heal.
+    pub(crate) fn note_overload(&self) {
+        let Interpreter {
+            context,
+            membership,
+            ..
+        } = self.interpreter;
+        let timeout = timeouts::healed_clients(&context.plan).timeout;
+        let capacity = Capacity::of(&context.plan);
+        if capacity.is_limited()
+            && (were_clients_congested(context, membership, timeout)
+                || !LoadMeter::default().fits(context, capacity, timeout))
+        {
+            let event = squall_judge::OVERLOADED;
+            context.record(EntryKind::Event { event, node: None });
+        }
     }
 
     /// Asserts that, after the heal, no fault affects the request rate, any client or any started
@@ -140,7 +187,7 @@ impl<'r> Healer<'r> {
             .for_each(|host| machine.assert_no_faults(host));
     }
 
-    /// Returns the time by which the cluster must have recovered. The deadline is `liveness.within`
+    /// Returns the time by which the cluster must have recovered. The deadline is [`Self::within`]
     /// after `healed`, the time at which all faults ended. If an injected error makes a node exit
     /// later than that, the deadline counts from the latest such exit instead.
     pub(crate) fn recovery_deadline(&self, healed: SimTime) -> SimTime {
@@ -148,7 +195,7 @@ impl<'r> Healer<'r> {
             .late_error
             .lock()
             .expect("this mutex is never poisoned");
-        last.map_or(healed, |at| at.max(healed)) + self.interpreter.context.plan.liveness.within
+        last.map_or(healed, |at| at.max(healed)) + self.within()
     }
 
     /// Runs `meanwhile`, and restarts any node that exits during that time because of an injected

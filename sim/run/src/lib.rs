@@ -121,6 +121,7 @@ mod lasting_faults;
 mod leadership;
 mod lifecycle;
 mod load_factor;
+mod load_meter;
 mod membership;
 mod no_workload;
 mod node_output;

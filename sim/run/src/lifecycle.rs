@@ -1,7 +1,7 @@
 //! The state that a run tracks for each node across its boots: readiness, upgrades and disk faults.
 
 use crate::{context::RunContext, restarts::RestartQueue};
-use squall_history::{DiskHealth, EntryKind, Incident, IncidentKind, NodeId, Op};
+use squall_history::{DiskHealth, EntryKind, Incident, IncidentKind, NodeId, Op, SimTime};
 use squall_machine::Process;
 use std::{
     sync::{Arc, Mutex, MutexGuard},
@@ -184,7 +184,7 @@ impl Lifecycle {
         );
         match plan.planned_faults() {
             [] => elapsed,
-            _ => elapsed.saturating_sub(plan.duration),
+            _ => elapsed.saturating_sub(self.context.faults_end().since(SimTime(0))),
         }
     }
 

@@ -2,13 +2,22 @@
 //! the `quorum-writes` checker.
 //!
 //! Nodes outside the quorum may be dead, paused, partitioned or out of space. There is no such
-//! period while something is merely degraded, such as a slow disk or a lossy link: a majority-based
-//! protocol may keep a slow leader.
+//! period while something is merely degraded, such as a lossy link: a majority-based protocol may
+//! keep a slow leader. A limited bandwidth or a slow disk is healthy if it can carry the load, but
+//! the quorum then gets the time to send all data to a member that has none.
 
-use crate::{context::RunContext, damage::Damage, membership::Membership};
-use squall_effect::{ClockChange, DiskChange, Effect, Http2Change, Party, budget::Voters};
+use crate::{
+    context::RunContext,
+    damage::Damage,
+    load_meter::{LoadMeter, were_clients_congested},
+    membership::Membership,
+};
+use squall_effect::{
+    ClockChange, DiskChange, Effect, Http2Change, LinkChange, Party, budget::Voters,
+};
 use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId, SimTime};
 use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
+use squall_scenario::Capacity;
 use std::{
     collections::BTreeSet,
     sync::{Mutex, MutexGuard},
@@ -30,6 +39,10 @@ struct ActiveFaults {
     paused: Vec<(Party, Option<u32>)>,
     full: Vec<NodeId>,
     drifting: BTreeSet<Party>,
+    /// The bandwidth limits, in bytes per second.
+    limits: Vec<u64>,
+    /// The slow disks, each with the longest time that a fault adds to a sync.
+    slow: Vec<(NodeId, Duration)>,
     /// The number of active faults that degrade a link, a disk or a process and are not tracked by
     /// another field.
     degraded: i64,
@@ -110,6 +123,22 @@ impl QuorumMonitor {
                 party,
                 change: ClockChange::Rate(_),
             } => _ = faults.drifting.insert(*party),
+            Effect::DegradeLink {
+                change: LinkChange::Bandwidth(limit),
+                ..
+            } => faults.limits.push(*limit),
+            Effect::RestoreLink {
+                change: LinkChange::Bandwidth(limit),
+                ..
+            } => remove_one(&mut faults.limits, limit),
+            Effect::DegradeDisk {
+                node,
+                change: DiskChange::Slow(by),
+            } => faults.slow.push((*node, by.max)),
+            Effect::RestoreDisk {
+                node,
+                change: DiskChange::Slow(by),
+            } => remove_one(&mut faults.slow, &(*node, by.max)),
             Effect::DegradeLink { .. }
             | Effect::Refuse { .. }
             | Effect::DegradeDisk { .. }
@@ -155,6 +184,19 @@ impl QuorumMonitor {
         }
     }
 
+    /// Returns the speed of the slowest link and the slowest disk.
+    fn capacity<'c>(&self, context: &'c RunContext) -> Capacity<'c> {
+        let (faults, mut capacity) = (self.faults(), Capacity::of(&context.plan));
+        faults.limits.iter().for_each(|it| capacity.limit_link(*it));
+        let delay = |node: NodeId| -> Duration {
+            let own = faults.slow.iter().filter(|it| it.0 == node);
+            own.map(|it| it.1).sum()
+        };
+        let longest = faults.slow.iter().map(|it| delay(it.0)).max();
+        capacity.delay_syncs(longest.unwrap_or_default());
+        capacity
+    }
+
     /// Records the periods with a healthy quorum until this future is dropped. Returns at once if
     /// the plan has no `quorum_writes`.
     pub(crate) async fn record_periods(
@@ -172,15 +214,23 @@ impl QuorumMonitor {
             return;
         };
         let record = |event, node| context.record(EntryKind::Event { event, node });
-        let mut previous = None;
+        let (mut previous, mut load) = (None, LoadMeter::default());
+        let timeout = context.plan.client_options.timeout;
+        // The time limit of the current period.
+        let mut limit = within;
         // The duration of the current period so far.
         let mut age: Option<Duration> = None;
         loop {
             let step = age
-                .filter(|age| *age < within)
-                .map_or(INTERVAL, |age| INTERVAL.min(within - age));
+                .filter(|age| *age < limit)
+                .map_or(INTERVAL, |age| INTERVAL.min(limit - age));
             context.sleep(step).await;
-            let current = self.snapshot(context, membership, damage);
+            let capacity = self.capacity(context);
+            let is_congested =
+                capacity.is_limited() && were_clients_congested(context, membership, timeout);
+            let current = self
+                .snapshot(context, membership, damage)
+                .filter(|_| !is_congested && load.fits(context, capacity, timeout));
             age = match (current.as_ref().filter(|_| current == previous), age) {
                 (None, None) => None,
                 (None, Some(_)) => {
@@ -192,11 +242,16 @@ impl QuorumMonitor {
                         .quorum
                         .iter()
                         .for_each(|node| record(QUORUM_CONNECTED, Some(*node)));
+                    limit = within;
+                    if capacity.is_limited() {
+                        let catch_up = load.catch_up_time(context, capacity);
+                        limit = limit.max(context.plan.slowest_failover() + catch_up);
+                    }
                     Some(Duration::ZERO)
                 }
                 (Some(_), Some(age)) => Some(age + step),
             };
-            if age == Some(within) {
+            if age == Some(limit) {
                 record(QUORUM_DUE, None);
             }
             previous = current;

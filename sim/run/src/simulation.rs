@@ -153,7 +153,7 @@ fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
             latency_min: network.latency.0.min,
             latency_max: network.latency.0.max,
             loss: network.loss,
-            bandwidth: None,
+            bandwidth: plan.bandwidth(),
         },
         disk: DiskProfile {
             sync_min: disk.sync.0.min,
@@ -270,6 +270,7 @@ fn attempt(
                 whole: whole.map(OnceLock::from).unwrap_or_default(),
             },
             spared: OnceLock::new(),
+            extended_end: Default::default(),
             may_change_members: changes_members(&branch.plan),
         });
         let membership = Arc::new(Membership::new(context.clone(), pack.clone()));

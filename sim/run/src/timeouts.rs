@@ -1,8 +1,18 @@
 //! The timeouts that apply once all faults have ended. They scale with the plan's settings, so that
 //! a slow but healthy system is not reported as stuck.
 
-use squall_scenario::{ClientOptions, Plan};
+use squall_machine::WINDOW;
+use squall_scenario::{Capacity, ClientOptions, Plan};
 use std::time::Duration;
+
+/// The limit on [`queueing`], which keeps a run short however slow its links are.
+const QUEUEING_MAX: Duration = Duration::from_secs(60);
+
+/// Returns the time for which a message can wait behind a bulk transfer on a limited link.
+fn queueing(plan: &Plan) -> Duration {
+    let time = Capacity::of(plan).transfer_time(WINDOW as u64);
+    time.min(QUEUEING_MAX)
+}
 
 /// Returns the client options that apply once all faults have ended. The timeout is the longest of
 /// the default recovery timeout, the duration of the slowest operation, and `clients.timeout`. The
@@ -23,7 +33,7 @@ pub(crate) fn healed_clients(plan: &Plan) -> ClientOptions {
 /// learn of a commit only with a heartbeat, and of a new leader only after a failover.
 pub(crate) fn settling(plan: &Plan) -> Duration {
     let delay = (plan.cluster.heartbeat * 2).max(plan.profile().failover.unwrap_or_default());
-    Duration::from_secs(3).max(delay + plan.cluster.slowest_operation())
+    Duration::from_secs(3).max(delay + plan.cluster.slowest_operation() + queueing(plan))
 }
 
 /// Returns the time for which a leader must last for its group to count as settled. Returns `None`
@@ -38,7 +48,7 @@ pub(crate) fn stable_tenure(plan: &Plan) -> Option<Duration> {
 pub(crate) fn slack(plan: &Plan) -> Duration {
     let failover = plan.profile().failover.unwrap_or_default();
     let election = plan.cluster.election_timeout.0.min.max(failover);
-    let operation = plan.cluster.slowest_operation();
+    let operation = plan.cluster.slowest_operation() + queueing(plan);
     election.saturating_sub(Duration::from_secs(2))
         + operation.saturating_sub(Duration::from_secs(3))
 }

@@ -110,6 +110,7 @@ impl Plan {
         let written = &mut plan.written;
         (written.faults, written.workloads) = (vec![], vec![]);
         (written.cluster.network, written.cluster.disk) = (default.network, default.disk);
+        written.bandwidth = None;
         Some(plan)
     }
 
@@ -245,12 +246,16 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     if scenario.swarm.is_some() {
         vary::draw_settings(&mut plan, &mut nodes, seed);
         conditions::draw_wan(&mut plan, seed);
+        conditions::draw_slow_disks(&mut plan, seed);
         test_schedule::draw_cpus(&mut plan, seed);
         plan.adapt_deadline(&scenario.cluster);
+        plan.repeats_early_faults = !plan.allow_early_faults;
     }
     plan.cluster.nodes = Nodes(vec![nodes]);
     let chain = chains::main_chain(&plan, nodes, turn);
     let chained = chain.map_or(vec![], |chain| chains::draw(&mut plan, chain, nodes, seed));
+    // Chains may have drawn the size of values.
+    conditions::draw_slow_links(&mut plan, seed);
     let size = RunSize {
         nodes,
         clients: plan.clients(),

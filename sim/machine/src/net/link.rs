@@ -44,7 +44,10 @@ pub(crate) struct Link {
     cuts: u32,
     /// If true, a corrupted segment is lost instead of being delivered.
     pub(super) verifies_checksums: bool,
-    free_at: SimTime,
+    /// The time at which the bytes that wait for bandwidth have left.
+    pub(super) free_at: SimTime,
+    /// The longest time for which anything has waited for bandwidth since this was last reset.
+    pub(crate) longest_wait: Duration,
     /// The time before which no further datagram arrives, so that varying latencies keep their order.
     last_datagram: SimTime,
     rng: SeededStream,
@@ -59,6 +62,7 @@ impl Link {
             cuts: 0,
             verifies_checksums: false,
             free_at: SimTime(0),
+            longest_wait: Duration::ZERO,
             last_datagram: SimTime(0),
             rng,
         }
@@ -118,15 +122,27 @@ impl Link {
 
     pub(crate) fn shape(&mut self, change: LinkChange) {
         self.changes.push(change);
-        self.free_at = SimTime(0);
+        self.reset_queue();
     }
 
     pub(crate) fn unshape(&mut self, change: LinkChange) {
         let at = self.changes.iter().position(|c| *c == change);
         self.changes
             .remove(at.expect("cannot revert a link change that is not active"));
-        // New segments must not queue behind those that were sent under the old bandwidth limit.
-        self.free_at = SimTime(0);
+        self.reset_queue();
+    }
+
+    /// Lets new segments overtake those that were sent under a fault's bandwidth limit. A link with
+    /// a limit of its own keeps its queue.
+    fn reset_queue(&mut self) {
+        if !self.has_own_limit() {
+            self.free_at = SimTime(0);
+        }
+    }
+
+    /// Returns whether the bandwidth is limited even without faults.
+    pub(super) fn has_own_limit(&self) -> bool {
+        self.profile.bandwidth.is_some()
     }
 
     pub(crate) fn set_profile(&mut self, profile: LinkProfile) {
@@ -167,12 +183,13 @@ impl Link {
     }
 
     /// Uses the link's bandwidth for `bytes` bytes, and returns the time at which they have left.
-    fn depart(&mut self, now: SimTime, bytes: usize) -> SimTime {
+    pub(super) fn depart(&mut self, now: SimTime, bytes: usize) -> SimTime {
         let Some(bandwidth) = self.bandwidth() else {
             return now;
         };
         let nanos = bytes as u128 * 1_000_000_000 / u128::from(bandwidth.max(1));
         self.free_at = self.free_at.max(now) + Duration::from_nanos(nanos as u64);
+        self.longest_wait = self.longest_wait.max(self.free_at.since(now));
         self.free_at
     }
 

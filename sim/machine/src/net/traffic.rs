@@ -17,7 +17,7 @@ use crate::{
     tap::{Corruption, PacketEvent, WireEvent},
 };
 use squall_history::SimTime;
-use std::io;
+use std::{collections::BTreeMap, io};
 
 /// The panic message for when a connection is missing, even though [`Traffic::route`] has just
 /// found it.
@@ -439,9 +439,11 @@ impl Traffic<'_> {
     }
 
     /// Reschedules the segments in flight on the selected links, so that they arrive within the
-    /// links' current maximum latency. Call this when the fault that delayed them has ended.
+    /// links' current maximum latency. Call this when the fault that delayed them has ended. On a
+    /// link with a bandwidth of its own, they queue again instead.
     pub(crate) fn expedite(&mut self, now: SimTime, is_selected: impl Fn(usize, usize) -> bool) {
         let ids: Vec<ConnId> = self.net.conns.iter().map(|(id, _)| id).collect();
+        let mut limited: BTreeMap<_, Vec<_>> = BTreeMap::new();
         for (id, end) in ids.into_iter().flat_map(|id| [(id, 0), (id, 1)]) {
             let Some((from, to)) = self
                 .route(id, end)
@@ -449,6 +451,10 @@ impl Traffic<'_> {
             else {
                 continue;
             };
+            if self.net.link(from, to).has_own_limit() {
+                limited.entry((from, to)).or_default().push((id, end));
+                continue;
+            }
             let latest = now + self.net.link(from, to).latency_max();
             let pipe = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
             let late = |s: &&mut Segment| s.arrives != SimTime::MAX && s.arrives > latest;
@@ -464,6 +470,35 @@ impl Traffic<'_> {
                 self.queue
                     .push(latest, TimerEvent::Arrival { conn: id, end });
             }
+        }
+        for (link, pipes) in limited {
+            self.requeue(now, link, &pipes);
+        }
+    }
+
+    /// Sends the delayed segments of `pipes`, which share a link, at its current bandwidth. They keep
+    /// their order, and none arrives later than it would have.
+    fn requeue(&mut self, now: SimTime, (from, to): (usize, usize), pipes: &[(ConnId, usize)]) {
+        let latency = self.net.link(from, to).latency_max();
+        let mut delayed = Vec::new();
+        for &(id, end) in pipes {
+            let pipe = &self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
+            for (index, segment) in pipe.queue.iter().enumerate() {
+                if segment.arrives != SimTime::MAX && segment.arrives > now + latency {
+                    delayed.push((segment.arrives, id, end, index, segment.body.len()));
+                }
+            }
+        }
+        delayed.sort_by_key(|(arrives, ..)| *arrives);
+        self.net.link(from, to).free_at = now;
+        for (before, id, end, index, size) in delayed {
+            let link = self.net.link(from, to);
+            link.free_at = link.depart(now, size).min(before);
+            let arrives = (link.free_at + latency).min(before);
+            let pipe = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end].pipe;
+            (pipe.queue[index].arrives, pipe.last_arrival) = (arrives, arrives);
+            self.queue
+                .push(arrives, TimerEvent::Arrival { conn: id, end });
         }
     }
 }

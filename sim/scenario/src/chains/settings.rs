@@ -27,7 +27,15 @@ fn draw_hardware(plan: &mut Scenario, chain: Chain, pace: &Pace, rng: &mut Seede
         let latency = &mut plan.cluster.network.latency;
         *latency = *rng.pick(&[fast, up_to(Duration::from_millis(2)), *latency]);
     }
-    if is_open(plan, "cluster.disk.sync", Vary::Timeouts) && plan.profile.capabilities.durable {
+    let may_be_slow = plan
+        .swarm_shape
+        .conditions
+        .0
+        .contains(&Condition::SlowDisks);
+    if is_open(plan, "cluster.disk.sync", Vary::Timeouts)
+        && !may_be_slow
+        && plan.profile.capabilities.durable
+    {
         // With a slow disk, messages overtake syncs.
         let slow = up_to(Duration::from_millis(
             (pace.failover.as_millis() as u64 / 16).clamp(4, 24),

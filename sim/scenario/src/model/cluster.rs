@@ -46,33 +46,6 @@ arguments! {
 }
 
 arguments! {
-    /// The `cluster` mapping of a scenario.
-    pub(crate) struct ClusterSection, "`cluster`" {
-        /// the settings for any system
-        @flat settings: Cluster,
-        /// the number of CPUs that the programs on each node see, instead of the system file's `cpus`
-        cpus: Option<Number<1, 64>>,
-    }
-    check check_cpus
-}
-
-fn check_cpus(args: &ClusterSection, check: &mut Check<'_>) {
-    // A plan can be read without its system file, but not run.
-    if args.cpus.is_some() && check.capabilities().is_some() && !check.is_plan() {
-        check.error("cpus", "`cpus` applies only to binaries").help =
-            Some("remove it, or pass `--system FILE`".to_string());
-    }
-}
-
-impl std::ops::Deref for ClusterSection {
-    type Target = Cluster;
-
-    fn deref(&self) -> &Cluster {
-        &self.settings
-    }
-}
-
-arguments! {
     /// The behaviour of network links in the absence of faults.
     pub struct Network, "`network`" {
         /// the one-way latency of every link, drawn for each TCP segment
@@ -233,7 +206,7 @@ macro_rules! default_from_empty_mapping {
     };
 }
 
-default_from_empty_mapping!(Cluster, ClusterSection, Network, Disk);
+default_from_empty_mapping!(Cluster, Network, Disk);
 
 /// The possible initial cluster sizes, of which each seed picks one.
 #[derive(Clone, Debug, PartialEq, Eq)]

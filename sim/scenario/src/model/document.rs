@@ -3,7 +3,8 @@
 use super::{
     calibration::{AssertionSite, CalibrationSection, CalibrationSetting, SiteSection},
     clients::{ClientOptions, Sticky},
-    cluster::{Cluster, ClusterSection, Disk, Network, Zones},
+    cluster::{Cluster, Disk, Zones},
+    cluster_section::{ClusterSection, NetworkSection, Settings},
     crash_points::CrashPoints,
     limits::{CLIENTS_MAX, DURATION_MAX},
     names::{BugName, CheckerName, Located, LocatedList, Name, PlanOnly, Prose, SystemName},
@@ -24,7 +25,7 @@ use super::{
 use crate::{
     Decoder, FORMAT, Profile, Vocabulary,
     language::{Alias, Argument, Arguments, Check, Value, arguments, arguments_of, as_written},
-    values::{List, Number, UniqueList, format_duration},
+    values::{ByteRate, List, Number, UniqueList, format_duration},
     yaml::{Diagnostic, Kind, Node, SourceLocation},
 };
 use serde_json::{Value as Json, json};
@@ -121,6 +122,9 @@ arguments! {
         /// whether a run can be valid if all its faults fire before the service works. Set it to test
         /// faults during startup
         allow_early_faults: bool = false,
+        /// whether the run fires its faults again if all of them fired before the service worked.
+        /// The plan of a swarm sets it
+        repeat_early_faults: PlanOnly<bool>,
         /// the requirement that the system recovers after the faults end
         liveness: LivenessSection = LivenessSection::default(),
         /// a limit on the length of outages
@@ -402,7 +406,10 @@ impl Scenario {
             setup: self.setup_time(),
             bugs: UniqueList(self.bugs.iter().cloned().map(BugName).collect()),
             cluster: ClusterSection {
-                settings: self.cluster.clone(),
+                settings: Settings {
+                    cluster: self.cluster.clone(),
+                    bandwidth: self.bandwidth.map(ByteRate),
+                },
                 cpus: self.cpus.map(|cpus| Number(cpus.into())),
             },
             workloads: Workloads(self.workloads.clone()),
@@ -422,6 +429,7 @@ impl Scenario {
             dropped: PlanOnly((!self.dropped.is_empty()).then(|| Lines(self.dropped.clone()))),
             allow_data_loss: self.allow_data_loss,
             allow_early_faults: self.allow_early_faults,
+            repeat_early_faults: PlanOnly(self.repeats_early_faults.then_some(true)),
             liveness: self.liveness_section(),
             available: self.available.clone(),
             quorum_writes: self.quorum_writes.clone(),
@@ -504,7 +512,7 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
     vec![
         ("", arguments_of::<Document>()),
         ("cluster", arguments_of::<ClusterSection>()),
-        ("cluster.network", arguments_of::<Network>()),
+        ("cluster.network", arguments_of::<NetworkSection>()),
         ("cluster.network.zones", arguments_of::<Zones>()),
         ("cluster.disk", arguments_of::<Disk>()),
         ("clients", arguments_of::<ClientOptions>()),

@@ -3,9 +3,11 @@
 mod binary;
 mod calibration;
 mod call_filter;
+mod capacity;
 mod chains;
 mod clients;
 mod cluster;
+mod cluster_section;
 mod commands;
 mod crash_points;
 mod crash_states;
@@ -38,6 +40,7 @@ pub(crate) use calibration::AssertionSite;
 pub(crate) use calibration::CalibrationSetting;
 pub use calibration::{Calibration, Site, SiteCause};
 pub(crate) use call_filter::Message;
+pub use capacity::Capacity;
 pub(crate) use chains::{Chain, Chains};
 pub use clients::{ClientOptions, Sticky};
 pub use cluster::{Cluster, Disk, Network, Nodes, Zones};
@@ -52,7 +55,7 @@ pub use properties::{Available, Expect, Heal, LatencyBound, Liveness, QuorumWrit
 pub(crate) use read::document_tree;
 pub use read::parse_with_profiles;
 pub use regression::{ATTEMPTS_MAX, Regression};
-pub use scenario::Scenario;
+pub use scenario::{FAULTS_EXTENDED, Scenario};
 pub use schedule::{PlannedFault, PlannedStart, PlannedTrigger, ScheduledFault};
 pub(crate) use swarm::{Aimed, Condition, ShortRuns, SwarmShape};
 pub use swarm::{KindCount, Swarm, Vary};

@@ -23,7 +23,7 @@ const SYNCS: u32 = 8;
 const RECOVERY_ELECTIONS: u32 = 3;
 
 impl Cluster {
-    fn max_latency(&self) -> Duration {
+    pub(super) fn max_latency(&self) -> Duration {
         let between_zones = self.network.zones.as_ref().map(|zones| zones.between.0.max);
         self.network.latency.0.max + between_zones.unwrap_or_default()
     }

@@ -2,7 +2,7 @@
 
 use super::{
     binary,
-    cluster::ClusterSection,
+    cluster_section::ClusterSection,
     document::{Document, with_standard_keys},
     fault_checks::{self, RunBounds},
     growth::last_possible_node,
@@ -268,7 +268,8 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         profile: Arc::new(profile),
         bugs: document.bugs.0.into_iter().map(|bug| bug.0).collect(),
         cpus: document.cluster.cpus.map(|cpus| cpus.to_u32()),
-        cluster: document.cluster.settings,
+        bandwidth: document.cluster.settings.bandwidth.map(|rate| rate.0),
+        cluster: document.cluster.settings.cluster,
         workloads: document.workloads.0,
         client_options: document.clients,
         duration,
@@ -286,6 +287,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         allow_data_loss: document.allow_data_loss,
         allow_early_faults: document.allow_early_faults
             || document.setup == SetupTime::DuringFaults,
+        repeats_early_faults: document.repeat_early_faults.0 == Some(true),
         dropped: document.dropped.0.map_or(vec![], |lines| lines.0),
         liveness,
         derives_deadline: document.liveness.within.is_none() && document.world_seed.0.is_none(),

@@ -12,8 +12,16 @@ use super::{
     swarm::{Swarm, SwarmShape},
 };
 use crate::{Params, Profile, Service, workloads::Workload};
-use squall_history::Event;
+use squall_history::{Event, EventKind};
 use std::{sync::Arc, time::Duration};
+
+/// The event recorded when a run outlasts its `duration` to repeat its early faults.
+#[doc(hidden)]
+pub const FAULTS_EXTENDED: Event = Event::custom(&EventKind {
+    name: "faults-extended",
+    subject: None,
+    about: "every fault fired before the service worked, so the period of faults is extended",
+});
 
 /// A parsed and validated scenario. [`plan`](crate::plan()) turns it into a [`Plan`](crate::Plan)
 /// for one seed.
@@ -43,6 +51,8 @@ pub struct Scenario {
     pub cluster: Cluster,
     /// The value of `cluster.cpus`.
     pub(crate) cpus: Option<u32>,
+    /// The value of `cluster.network.bandwidth`, in bytes per second.
+    pub(crate) bandwidth: Option<u64>,
     /// The workloads, which run concurrently.
     pub workloads: Vec<Box<dyn Workload>>,
     /// The settings shared by the clients of all workloads.
@@ -67,6 +77,8 @@ pub struct Scenario {
     pub allow_data_loss: bool,
     /// Whether a run can be valid if all its faults fire before the service works.
     pub allow_early_faults: bool,
+    /// Whether a run fires its faults again if all of them fired before the service worked.
+    pub(crate) repeats_early_faults: bool,
     /// One note for each fault that planning removed because it could destroy too much data while
     /// `allow_data_loss` is false.
     pub dropped: Vec<String>,
@@ -116,6 +128,17 @@ impl Scenario {
     /// Returns the service's measurements, or `None` if they are neither stated nor measured yet.
     pub fn calibration(&self) -> Option<&Calibration> {
         self.calibration.as_ref()?.known()
+    }
+
+    /// Returns `cluster.network.bandwidth` in bytes per second, or `None` if links have no limit.
+    pub fn bandwidth(&self) -> Option<u64> {
+        self.bandwidth
+    }
+
+    /// Returns whether a run fires its faults again if all of them fired before the service worked.
+    #[doc(hidden)]
+    pub fn repeats_early_faults(&self) -> bool {
+        self.repeats_early_faults
     }
 
     /// Returns the total number of clients of all workloads.

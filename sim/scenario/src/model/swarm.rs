@@ -67,7 +67,10 @@ arguments! {
         /// three) sets link latencies of 40ms to 150ms, with longer election and client timeouts.
         /// `idle` (one seed in two) extends the run by an idle period. `long-fault` (one seed in
         /// two) extends the run by one fault that leaves a quorum connected. That fault lasts 5s
-        /// longer than `quorum_writes.within`, or than `liveness.within` if the former is not set
+        /// longer than `quorum_writes.within`, or than `liveness.within` if the former is not set.
+        /// `slow-disks` (one seed in three) sets sync times of 20ms to 200ms, with longer election
+        /// and client timeouts. `slow-links` (one seed in two) sets a `bandwidth` that barely
+        /// carries the workloads' values, so that catching up takes seconds
         conditions: UniqueList<Condition>,
         /// with a system file, patterns for processes that the service replaces by itself. Half of
         /// the `kill`, `stop` and `pause` faults get one of them as their `process`
@@ -80,6 +83,12 @@ arguments! {
             if let Some((message, help)) = check.profile().allowed_params().require(name).err() {
                 check.error("params", message).help = Some(help);
             }
+        }
+        if args.conditions.0.contains(&Condition::SlowDisks)
+            && check.capabilities().is_some_and(|system| !system.durable)
+        {
+            check.error("conditions", "`slow-disks` has no effect: this system uses no disk").help =
+                Some("remove it".to_string());
         }
         if args.fault_free.exceeds_90_percent() {
             check.error("fault_free", "`fault_free` must be at most 90%");
@@ -151,6 +160,10 @@ words! {
         Idle = "idle",
         /// One long fault at the end of the run, which leaves a quorum connected.
         LongFault = "long-fault",
+        /// Syncs that are slow for the whole run.
+        SlowDisks = "slow-disks",
+        /// A low bandwidth for the whole run.
+        SlowLinks = "slow-links",
     }
 }
 

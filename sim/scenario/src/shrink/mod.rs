@@ -56,7 +56,13 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
 /// Like [`shrink`], and uses the violation's witness in `run` to decide what to remove first.
 pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
     // `sometimes`, `about`, `dropped` and `regression` describe the original, not the shrunk plan.
+    let extension = EntryKind::Event {
+        event: crate::FAULTS_EXTENDED,
+        node: None,
+    };
     let stripped = Scenario {
+        // Unless the failure needs it, this would only lengthen the runs of short candidates.
+        repeats_early_faults: run.history.iter().any(|entry| entry.what == extension),
         sometimes: vec![],
         about: String::new(),
         dropped: vec![],

@@ -18,6 +18,11 @@ use std::time::Duration;
 impl Shrinker<'_> {
     /// Restores defaults, shortens values and rounds times.
     pub(super) fn simplify(&mut self) {
+        if self.best.repeats_early_faults {
+            let mut candidate: Scenario = (*self.best).clone();
+            candidate.repeats_early_faults = false;
+            self.offer(candidate);
+        }
         self.reset_cluster_settings();
         for edit in [with_default_client_options, shorter_values] {
             edit(&self.best).map(|candidate| self.offer(candidate));
@@ -128,6 +133,11 @@ impl Shrinker<'_> {
                 candidate.cpus = cpus;
                 self.offer(candidate);
             }
+        }
+        if self.best.bandwidth.is_some() {
+            let mut candidate: Scenario = (*self.best).clone();
+            candidate.bandwidth = None;
+            self.offer(candidate);
         }
         for edit in CLUSTER_SIMPLIFICATIONS {
             let mut cluster = self.best.cluster.clone();

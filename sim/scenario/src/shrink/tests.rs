@@ -127,6 +127,23 @@ fn one_fault_and_two_operations_are_found_among_hundreds() {
 }
 
 #[test]
+fn a_bandwidth_stays_only_if_the_failure_needs_it() {
+    let text = SCENARIO.replace("latency:", "bandwidth: 1MiB/s, latency:");
+    let plan = plan(&parse("big", &text).unwrap(), 3);
+    for is_needed in [true, false] {
+        let mut oracle = PredicateOracle {
+            fails: |plan: &Plan| !is_needed || plan.bandwidth().is_some(),
+            calls: 0,
+            calls_max: 10_000,
+            smaller: vec![],
+        };
+        let small = shrink(&plan, &history(), SimTime(9_000_000_000), &mut oracle).to_yaml_text();
+        let has_limit = small.contains("network: { bandwidth: 1MiB/s }");
+        assert_eq!(has_limit, is_needed, "{small}");
+    }
+}
+
+#[test]
 fn large_scripts_are_not_tried_if_a_small_one_fails() {
     let largest = std::cell::Cell::new(0);
     let needs = |plan: &Plan| {

@@ -2,7 +2,7 @@
 
 use squall_etcd::Etcd;
 use squall_run::Pack;
-use squall_scenario::{Plan, Scenario, Vocabulary, faults, parse_with_profiles, plan};
+use squall_scenario::{Capacity, Plan, Scenario, Vocabulary, faults, parse_with_profiles, plan};
 use std::{
     collections::BTreeSet,
     fs,
@@ -95,6 +95,21 @@ fn every_value_of_every_limit_is_drawn() {
     assert_covered(values.collect(), |plan| {
         plan.params().clone().into_iter().map(Into::into).collect()
     });
+}
+
+#[test]
+fn slow_links_and_disks_are_drawn_together_and_carry_the_load() {
+    let swarm = SWARMS.iter().find(|it| it.name == "swarm-slow").unwrap();
+    let mut seen = BTreeSet::new();
+    for plan in (0..40).map(|seed| plan(swarm, seed)) {
+        let has_slow_disks = plan.cluster.disk != swarm.cluster.disk;
+        seen.insert((plan.bandwidth().is_some(), has_slow_disks));
+        let saved = parse(&plan.to_yaml_text()).unwrap();
+        assert_eq!(saved.bandwidth(), plan.bandwidth());
+        let burst = u64::from(plan.clients()) * (4 << 10);
+        assert!(Capacity::of(&plan).carries(burst, plan.client_options.timeout));
+    }
+    assert_eq!(seen.len(), 4);
 }
 
 #[test]

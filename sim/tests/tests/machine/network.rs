@@ -649,6 +649,37 @@ fn queued_data_drains_when_the_bandwidth_limit_is_lifted() {
     );
 }
 
+/// Returns when 40 bytes have crossed a link of 10 B/s. `change` applies from the start, and `end`
+/// is called after 1 s.
+fn drain_time(change: LinkChange, end: fn(&Machine, LinkChange)) -> u64 {
+    let log = run_pair(28, 10, 40, move |machine| async move {
+        let slow = squall_machine::LinkProfile {
+            bandwidth: Some(10),
+            ..squall_machine::MachineConfig::minimal(0).link
+        };
+        machine.set_link(n(&machine, 1), n(&machine, 2), slow);
+        shape_both(&machine, change, true);
+        sleep(&machine, 1_000).await;
+        end(&machine, change);
+        sleep(&machine, 6_000).await;
+    });
+    log.expect("got 40")
+}
+
+#[test]
+fn a_link_returns_to_its_own_bandwidth_when_faults_end() {
+    let ends: [fn(&Machine, LinkChange); 2] = [
+        |machine, change| shape_both(machine, change, false),
+        |machine, _| machine.heal_all_links(),
+    ];
+    for end in ends {
+        for (limit, expected) in [(1, 4_800..=5_100), (1 << 30, 3_900..=4_100)] {
+            let last = drain_time(LinkChange::Bandwidth(limit), end);
+            assert!(expected.contains(&last), "{limit} B/s for 1 s: {last} ms");
+        }
+    }
+}
+
 #[test]
 fn a_reset_kills_the_connection_at_both_ends_at_once() {
     let log = run_pair(25, 100, 50, |machine| async move {

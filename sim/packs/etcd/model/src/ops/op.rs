@@ -459,6 +459,10 @@ impl OpRequest for Op {
     fn may_change_members(&self) -> bool {
         matches!(self, Op::Member(_)) || self.call().is_some_and(call::Call::is_admin)
     }
+
+    fn omitted_bytes(&self) -> usize {
+        serde_json::to_value(self).map_or(0, |json| super::padding::omitted_bytes(&json))
+    }
 }
 
 impl From<Op> for squall_history::Op {

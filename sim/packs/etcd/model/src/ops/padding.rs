@@ -4,6 +4,7 @@
 //! depend on the label. A client expands the short form when it sends a value, and restores it only
 //! if every received byte is right. Short forms with different labels sort like their values.
 
+use serde_json::Value as Json;
 use std::borrow::Cow;
 
 /// The size of the largest value that has a short form.
@@ -34,6 +35,16 @@ fn parse(value: &str) -> Option<(&str, usize)> {
 /// Returns the number of bytes that a client sends for a value.
 pub(crate) fn wire_len(value: &str) -> usize {
     parse(value).map_or(value.len(), |(_, size)| size)
+}
+
+/// Returns the number of bytes by which the short forms in `json` are shorter than their values.
+pub(super) fn omitted_bytes(json: &Json) -> usize {
+    match json {
+        Json::String(text) => wire_len(text).saturating_sub(text.len()),
+        Json::Array(items) => items.iter().map(omitted_bytes).sum(),
+        Json::Object(fields) => fields.values().map(omitted_bytes).sum(),
+        Json::Null | Json::Bool(_) | Json::Number(_) => 0,
+    }
 }
 
 /// Returns the bytes that a client sends for a value.
