@@ -89,7 +89,7 @@ impl TestCommand {
         format!(
             "{:.32}-{:06x}",
             label.trim_start_matches('-'),
-            seed_from_text(&key.to_string()) >> 16
+            seed_from_text(&format!("{key}{}", self.cpu_model.as_deref().unwrap_or(""))) >> 16
         )
         .trim_start_matches('-')
         .to_string()
@@ -275,6 +275,7 @@ impl TestFiles {
             "env": Map::from_iter(env),
             "mounts": mounts,
             "cpus": 4,
+            "cpu_model": command.cpu_model,
             "disk": { "atomic_sectors": command.is_like_ext4, "journaled_names": command.is_like_ext4 },
             "test": {
                 "project": between(&base, root)?,

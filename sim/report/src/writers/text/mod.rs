@@ -88,7 +88,8 @@ fn accepted_failures(history: &[Entry]) -> String {
             return None;
         };
         let incident = Incident::of(saw)
-            .filter(|it| it.is_expected && it.kind != IncidentKind::RestartLoop)?;
+            .filter(|it| it.is_expected)
+            .filter(|it| !matches!(it.kind, IncidentKind::RestartLoop | IncidentKind::ExitNote))?;
         let (host, text) = (Incident::host(*node, saw), incident.to_string());
         let line = format!("accepted    at {}: {host} {}\n", entry.t, flat(&text));
         seen.insert(text).then_some(line)
