@@ -8,6 +8,7 @@ mod leases;
 mod moves;
 mod raft_features;
 mod shards;
+mod slow_links;
 mod support;
 mod swarms;
 mod watches;
