@@ -93,7 +93,9 @@ faults:
 ";
     let history = valid_history(source, 1);
     assert_eq!(count(&history, Event::ElectionStarted, 4..16), 0);
-    assert!(count(&history, Event::WriteAcknowledged, 4..16) >= 2);
+    let heal = SimTime(0) + Duration::from_secs(16);
+    let is_ok = |entry: &&Entry| entry.t < heal && matches!(entry.what, EntryKind::Ok { .. });
+    assert_eq!(history.iter().filter(is_ok).count(), 3);
 }
 
 #[test]
