@@ -1,6 +1,7 @@
 //! Tests of the files that `create_for_binary` writes. The `binaries` stage of CI runs them.
 
 use super::*;
+use std::{fs, os::unix::fs::PermissionsExt as _};
 
 /// Returns a directory with the executable `app/bin/My_Server`, and that service.
 fn service() -> (tempfile::TempDir, Service) {
