@@ -31,6 +31,10 @@ const WINDOW_MAX: usize = 4 << 20;
 /// traffic therefore causes no pings.
 const EXPIRY_DELAYS: u32 = 10;
 
+/// The interval, in rounds that seem to meet the target, at which the latency is measured anyway.
+/// A latency close to the target would otherwise pass for a full link.
+const PROBE_ROUNDS: u64 = 4;
+
 /// Selects pacing for requests ([`Channel::with_pacing`](crate::Channel::with_pacing)), or for a
 /// response that has it among its extensions. Clones share the time of the last progress.
 #[derive(Clone, Debug)]
@@ -74,6 +78,8 @@ struct Window {
     delay: Duration,
     /// The last measured round trip without data.
     latency: Duration,
+    /// The number of rounds that were filled at once, and did not end quickly.
+    full_rounds: u64,
 }
 
 impl Window {
@@ -85,6 +91,7 @@ impl Window {
             phase: Phase::Sending,
             delay: Duration::ZERO,
             latency: Duration::ZERO,
+            full_rounds: 0,
         }
     }
 
@@ -119,7 +126,10 @@ impl Window {
             }
             Phase::Confirming { filling } => {
                 let queued = elapsed.saturating_sub(self.latency);
-                if queued > delay * 3 / 2 || filling + queued < delay / 2 {
+                let is_full = filling < delay / 2;
+                let is_due = is_full && self.full_rounds.is_multiple_of(PROBE_ROUNDS);
+                self.full_rounds += u64::from(is_full);
+                if is_due || queued > delay * 3 / 2 || filling + queued < delay / 2 {
                     self.phase = Phase::Probing {
                         filling,
                         round_trip: elapsed,
@@ -323,6 +333,18 @@ mod tests {
     }
 
     #[test]
+    fn a_latency_near_the_target_does_not_keep_the_window_small() {
+        for was_measured in [false, true] {
+            let mut window = Window::new(WINDOW_MIN);
+            if was_measured {
+                saturate(&mut window, 32_000, 1);
+            }
+            saturate(&mut window, 10_000_000, 90);
+            assert!(window.size >= 500_000, "{}", window.size);
+        }
+    }
+
+    #[test]
     fn light_traffic_needs_no_ping_and_resets_a_large_window() {
         let mut window = Window::new(WINDOW_MAX);
         for second in 1..100 {
@@ -345,6 +367,7 @@ mod tests {
         assert!(pacer.needs_ping());
         assert!([&mut c, &mut b, &mut a].map(poll) == [Poll::Pending; 3]);
         pacer.confirm(DELAY);
+        pacer.confirm(Duration::ZERO);
         drop(c);
         assert_eq!(poll(&mut a), Poll::Pending);
         assert_eq!(poll(&mut b), Poll::Ready(WINDOW_INITIAL / 2));
