@@ -165,7 +165,12 @@ impl Nodes for ClusterNodes {
                 pre_vote: node.cluster.pre_vote,
                 snapshot_every: node.cluster.snapshot_every.0,
                 keep_entries: node.cluster.snapshot_every.0 / 5,
-                segment_bytes: 16 << 10,
+                // Small segments make short runs rotate the log. But a rotation takes several
+                // syncs, which a slow disk cannot afford for every large entry.
+                segment_bytes: match node.cluster.disk.sync.0.max < Duration::from_millis(100) {
+                    true => 16 << 10,
+                    false => 512 << 10,
+                },
                 auto_compaction: Some((Duration::from_secs(5), 1_000)),
                 // Short enough to occur during a single watch of the `watch` workload.
                 watch_progress_every: Duration::from_millis(900),
