@@ -215,6 +215,28 @@ mod projects {
     }
 
     #[test]
+    fn a_regression_named_after_an_absolute_path_still_runs() {
+        let dir = tempdir().unwrap();
+        let dir = &dir.path().canonicalize().unwrap();
+        let line = format!("test --count 1 --jobs 1 -- false {}", dir.display());
+        let report = expect(dir, &line, 1);
+        let replay = report.lines().find(|it| it.contains("squall replay "));
+        let words = Vec::from_iter(replay.unwrap().split(' ').rev());
+        let name = words[1].split('/').nth(2).unwrap();
+        // This is how release 3c40734a named the command.
+        let key = format!(r#"[null,[{dir:?}],null,null,null,{{}},false,["120s","8ms"]]"#);
+        let hash = squall_engine::sweep::seed_from_text(&key) >> 16;
+        let old_name = format!("false-{hash:06x}");
+        assert_ne!(name, old_name);
+        let plan = read(dir, &format!("{}/plan.yaml", words[0])).replace(name, &old_name);
+        fs::create_dir_all(dir.join("scenarios/regressions")).unwrap();
+        fs::write(dir.join("scenarios/regressions/old.yaml"), plan).unwrap();
+        let report = expect(dir, &line, 1);
+        assert!(report.contains(&old_name), "{report}");
+        assert!(!report.contains("other arguments"), "{report}");
+    }
+
+    #[test]
     fn a_replay_names_the_changed_files_that_the_run_used() {
         let dir = tempdir().unwrap();
         let dir = dir.path();

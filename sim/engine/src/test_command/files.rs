@@ -6,7 +6,11 @@ use super::{
     options::TestCommand,
     toolchain::{self, Program},
 };
-use crate::{Error, sweep::seed_from_text};
+use crate::{
+    Error, input,
+    scenario::{find_files, recorded_system_file},
+    sweep::{seed_from_text, selection::regressions_dir},
+};
 use paths::{beside_copy, between, in_copy, is_in_project, project_root, relative, text_of};
 use serde_json::{Map, Value, json};
 use squall_input::atomic;
@@ -42,10 +46,13 @@ impl TestCommand {
     pub fn write_files(&self, reports: &Path) -> Result<Vec<TestFiles>, Error> {
         let current = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
         let scratch = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;
+        let regressions = find_files(&Vec::from_iter(regressions_dir())).unwrap_or_default();
+        let system_of = |file: &PathBuf| recorded_system_file(&input::read(file).ok()?);
+        let kept = Vec::from_iter(regressions.iter().filter_map(system_of));
         let mut all: Vec<TestFiles> = Vec::new();
         for program in toolchain::programs(&self.words, &current, scratch.path())? {
             program.require_tests()?;
-            let mut name = self.system_name(&program);
+            let mut name = self.system_name(&program, &kept);
             // A crate's library and its binary have the same name.
             let twins = all.iter().filter(|it| it.name.starts_with(&name)).count();
             name.extend((twins > 0).then(|| format!("-{}", twins + 1)));
@@ -63,11 +70,19 @@ impl TestCommand {
 
     /// Returns a name that is the same in every checkout and build, so that regressions keep applying.
     /// Other settings give another name, so that earlier runs keep their system file.
-    fn system_name(&self, program: &Program) -> String {
-        let root = project_root(&program.dir);
-        let (workdir, portable) = (relative(&program.dir, root), |it: &String| {
-            in_copy(it, root)
-        });
+    ///
+    /// Earlier releases hashed absolute paths into the project as they were written. That name is
+    /// used if it is among `kept`, the names that regressions have.
+    fn system_name(&self, program: &Program, kept: &[String]) -> String {
+        let literal = self.hashed_name(program, &String::clone);
+        match kept.iter().any(|name| name.starts_with(&literal)) {
+            true => literal,
+            false => self.hashed_name(program, &|it| in_copy(it, project_root(&program.dir))),
+        }
+    }
+
+    fn hashed_name(&self, program: &Program, portable: &dyn Fn(&String) -> String) -> String {
+        let workdir = relative(&program.dir, project_root(&program.dir));
         let times = [self.timeout, self.max_stall].map(format_duration);
         let binary = self.words[0]
             .rsplit_once('/')
