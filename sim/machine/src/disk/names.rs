@@ -288,20 +288,23 @@ impl Names {
         }
     }
 
-    /// Lets `chance` pick changes that survive a power loss although the one after the first `kept`
-    /// does not. Moves them behind that prefix, and returns its new length.
+    /// Lets `chance` pick changes after the first `kept` that survive a power loss out of order. Moves
+    /// them behind that prefix, and returns its new length.
     ///
-    /// This needs a sync, with which btrfs logs only the changes that it considers related.
+    /// This needs a sync, with which btrfs logs the current names of only some files.
     pub(super) fn reorder(&mut self, kept: usize, mut chance: impl FnMut() -> bool) -> usize {
-        let candidates = match self.pending.get(kept + 1) {
-            Some(next) if next.ordinal <= self.last_synced && chance() => {
-                next.ordinal..=self.last_synced
-            }
-            _ => return kept,
-        };
+        let next = self.pending.get(kept + 1);
+        if next.is_none_or(|next| next.ordinal > self.last_synced) || !chance() {
+            return kept;
+        }
+        let count = self.pending.len();
+        self.skip_interim_names(kept, &mut chance);
+        let is_shortened = self.pending.len() < count;
+        let first = self.pending[kept + usize::from(!is_shortened)].ordinal;
+        let candidates = first..=self.last_synced;
         let mut survives =
             self.with_dependencies(true, |it| candidates.contains(&it.ordinal) && chance());
-        if survives[kept] {
+        if survives[kept] && !is_shortened {
             return kept;
         }
         survives[..kept].fill(true);
@@ -310,6 +313,42 @@ impl Names {
         self.pending
             .extend(changes.into_iter().map(|(change, _)| change));
         survives.into_iter().filter(|survives| *survives).count()
+    }
+
+    /// Lets `chance` pick renames of files after the first `kept` changes, and combines each with the
+    /// change that gave the file its previous name. That name then never reaches the device.
+    fn skip_interim_names(&mut self, kept: usize, mut chance: impl FnMut() -> bool) {
+        let mut at = kept;
+        while at < self.pending.len() && self.pending[at].ordinal <= self.last_synced {
+            match self.origin_of_rename(kept, at) {
+                Some(origin) if chance() => {
+                    let origin = self.pending.remove(origin);
+                    let rename = &mut self.pending[at - 1];
+                    rename.from = origin.from;
+                    rename.needs_dirs.extend(origin.needs_dirs);
+                }
+                _ => at += 1,
+            }
+        }
+    }
+
+    /// If the pending change `at` renames a file, returns the one from `first` on that created the old
+    /// name, unless that must take effect before another in between.
+    fn origin_of_rename(&self, first: usize, at: usize) -> Option<usize> {
+        let rename = &self.pending[at];
+        if rename.from.is_none() || rename.to.is_none() || rename.node.dir().is_some() {
+            return None;
+        }
+        let earlier = &self.pending[first..at];
+        let index = earlier.iter().rposition(|it| it.to == rename.from)?;
+        let origin = &earlier[index];
+        let reuses_source = |it: &Change| {
+            origin.from.as_ref().is_some_and(|source| {
+                it.to.as_ref() == Some(source) || it.removes_dir == Some(source.0)
+            })
+        };
+        let is_free = origin.node == rename.node && !earlier[index + 1..].iter().any(reuses_source);
+        is_free.then_some(first + index)
     }
 
     /// Lets `chance` pick moved files that have their old name too after a power loss, as on btrfs.

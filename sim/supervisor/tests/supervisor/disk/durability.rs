@@ -106,6 +106,10 @@ fn results_of_other_file_systems_are_possible_only_in_the_posix_model() {
         (REPLACE, "state="),
         ("create a 5; create b 5; fsync b", "b=B*5"),
         (
+            "create a 5; sync; create b 5; rename b a; rename a c; fsync c",
+            "a=A*5 c=C*5",
+        ),
+        (
             "create a 5000; sync; truncate a 500; write-dsync a 8192 10",
             "a=A*4096,0*4096,D*10",
         ),

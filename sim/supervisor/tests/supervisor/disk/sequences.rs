@@ -13,6 +13,8 @@ struct Tree {
     /// The index in `lengths` of the file at each path.
     files: BTreeMap<String, usize>,
     lengths: Vec<u64>,
+    /// The files in which a write has skipped the rest of a block, with the end of that block.
+    gaps: BTreeMap<usize, u64>,
     dirs: BTreeSet<String>,
     /// The model makes all but four truncations of a file durable, and all changes after 30 s.
     truncations: u32,
@@ -78,6 +80,15 @@ impl Tree {
             8 => *rng.pick(&["write-dsync", "write-sync"]),
             _ => "write",
         };
+        // ext4 breaks the guarantee of a sync of only that block, which the model does not imitate.
+        let block_end = size.next_multiple_of(4096);
+        if verb == "write" && *size < block_end && block_end <= offset {
+            self.gaps.insert(file, block_end);
+        }
+        let is_in_gap = |end: &u64| (end - 4096..*end).contains(&(offset + len - 1));
+        if verb.ends_with("sync") && self.gaps.get(&file).is_some_and(is_in_gap) {
+            return None;
+        }
         *size = (offset + len).max(*size);
         Some(format!("{verb} {path} {offset} {len}"))
     }
