@@ -19,6 +19,9 @@ mac=aarch64-apple-darwin
 arm=aarch64-unknown-linux-gnu
 export RUSTC=$rust/bin/rustc CARGO_TARGET_DIR=$root/target/cross CARGO_TARGET_X86_64_UNKNOWN_LINUX_GNU_LINKER=cc
 cargo=$rust/bin/cargo
+# Optimising would take longer than the few runs below.
+options=(--locked --keep-going --package squall --bin squall
+  --config 'build.rustflags = ["-Copt-level=0", "-Cdebug-assertions=off", "-Dwarnings"]')
 
 # Apple's SDK is not redistributable. Zig has the symbols of libSystem and most headers. Other libraries get empty stubs.
 sdk=$tools/MacOSX.sdk
@@ -38,11 +41,9 @@ echo 'int CCRandomGenerateBytes(void *, unsigned long);' >"$sdk/include/CommonCr
 printf '#!/bin/sh\nexec "%s" cc -target aarch64-macos -fno-sanitize=all -I"%s" "$@"\n' "$zig/zig" "$sdk/include" >"$sdk/cc"
 chmod +x "$sdk/cc"
 
-# The result never runs, so it is not optimised.
 SDKROOT=$sdk CC_aarch64_apple_darwin=$sdk/cc AR_aarch64_apple_darwin=$llvm/llvm-ar CRATE_CC_NO_DEFAULTS=1 \
   ZIG_GLOBAL_CACHE_DIR=$CARGO_TARGET_DIR/zig CARGO_TARGET_AARCH64_APPLE_DARWIN_LINKER=$llvm/rust-lld \
-  "$cargo" rustc --locked --keep-going --package squall --bin squall --target $mac \
-  --config 'build.rustflags = ["-Copt-level=0", "-Cdebug-assertions=off", "-Dwarnings"]' -- -Clink-args='-undefined dynamic_lookup'
+  "$cargo" rustc "${options[@]}" --target $mac -- -Clink-args='-undefined dynamic_lookup'
 "$llvm/llvm-nm" -m "$CARGO_TARGET_DIR/$mac/debug/squall" >"$work/symbols"
 ! grep 'dynamically looked up' "$work/symbols" | grep -vE ' _k?(CF|IO)[A-Z]' ||
   fail "these symbols belong to neither libSystem, CoreFoundation nor IOKit"
@@ -60,7 +61,7 @@ if [ ! -d "$rust/lib/rustlib/$arm" ]; then
     "$cargo" build --release --target $arm -Zbuild-std=std,panic_unwind --target-dir "$CARGO_TARGET_DIR/std")
   install -D -t "$rust/lib/rustlib/$arm/lib" "$CARGO_TARGET_DIR/std/$arm"/release/deps/lib*.{rlib,rmeta}
 fi
-"$cargo" build --locked --keep-going --target $arm --config 'build.rustflags = ["-Dwarnings"]'
+"$cargo" build "${options[@]}" --target $arm
 
 cd "$work"
 mkdir binfmt
@@ -98,13 +99,15 @@ for platform in '' portable; do
   digests reports/latest/records.jsonl | diff expected - || fail "the sweep on Arm has other digests"
 done
 
-# A failure from x86-64 replays on Arm, and has the same history there.
+# This scenario expects a violation. It has the same history on Arm, and the run from x86-64 replays there.
 failing=(run scenarios/tutorial/00-broken-store.yaml)
-expect_exit 1 "$squall" "${failing[@]}" --reports x86
-expect_exit 1 on_arm "${failing[@]}" --reports arm
+expect_exit 0 "$squall" "${failing[@]}" --reports x86
+expect_exit 0 on_arm "${failing[@]}" --reports arm
+expect_output INVALID
 cmp {x86,arm}/latest/*/*/history.jsonl
 grep -q '</html>' arm/latest/*/*/report.html || fail "the report on Arm is incomplete"
 expect_exit 1 on_arm replay x86/latest/*/0
+expect_output INVALID
 expect_exit 1 on_arm check scenarios/tutorial/a-history.edn --model register --memory-limit 1GB
 expect_output INVALID
 
