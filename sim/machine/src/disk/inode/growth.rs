@@ -41,8 +41,15 @@ impl Inode {
         if !loss.reorders(exposure, 4 * interval) {
             return None;
         }
-        let (earlier, later) = growth.split_at(loss.order_below(growth.len()));
-        let (last, previous) = (later[0], earlier.last().map_or(durable, |it| it.bytes.end));
+        let (earlier, later) = growth.split_at(loss.order_below(growth.len() + 1));
+        let previous = earlier.last().map_or(durable, |it| it.bytes.end);
+        // The data can also have been written without any new length.
+        let Some(last) = later.first() else {
+            return Some(RecordedLength {
+                len: durable,
+                written_from: durable,
+            });
+        };
         let mut len = last.bytes.end;
         // Writeback can stop after any block of a write.
         let blocks = previous / BLOCK + 1..len.div_ceil(BLOCK);

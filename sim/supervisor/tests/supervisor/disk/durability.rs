@@ -68,6 +68,10 @@ fn results_of_ext4_are_possible_in_both_models() {
         (REPLACE, "state=0*64"),
         ("create a 60; sync; create a 50; sync-dir .", "a=0*50"),
         (
+            "create a 600; sync; write a 0 600; append a 10; sync-file-range a 7",
+            "a=C*600",
+        ),
+        (
             "create a 100; sync; write a 8192 10; write-dsync a 0 10",
             "a=D*10,A*90",
         ),
