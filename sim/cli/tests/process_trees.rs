@@ -259,6 +259,7 @@ int main(int argc, char **argv) {
 "#;
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
 fn a_death_lists_the_unavailable_calls_and_keeps_its_fingerprint() {
     const CALL: &str = "calls that Squall does not provide: io_uring_setup() = ENOSYS (1x)";
     const HINT: &str = "`cpu_model: x86-64-v3`";
