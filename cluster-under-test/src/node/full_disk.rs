@@ -16,13 +16,16 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 pub(super) async fn transfer_when_full<E: Env>(replica: Replica<E>, timeout: Duration) {
     while replica.is_running() && !E::bug(Bug::FullLeaderStays) {
         replica.space.until_full().await;
-        if replica.leader_term().is_some()
+        // The entries that filled this disk may still be on their way to the followers. A successor
+        // that they fill too could commit nothing, and so would not even serve reads.
+        E::sleep(RETRY_INTERVAL).await;
+        if replica.space.is_full()
+            && replica.leader_term().is_some()
             && let Some(successor) = successor(&replica).await
         {
             // A transfer that fails is retried.
             _ = move_leader(&replica, successor, timeout).await;
         }
-        E::sleep(RETRY_INTERVAL).await;
     }
 }
 
