@@ -370,11 +370,13 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             .client
             .install_snapshot(with_deadline(stream::iter(chunks), deadline));
         let reply = tokio::select! {
-                   biased;
-                   closed = cancel => return Err(StreamingError::Closed(closed)),
-                   reply = sending => reply,
-        () = link.stall.stalled() => Err(Status::deadline_exceeded("the snapshot transfer stalled")),
-               };
+            biased;
+            closed = cancel => return Err(StreamingError::Closed(closed)),
+            reply = sending => reply,
+            () = link.stall.stalled() => {
+                Err(Status::deadline_exceeded("the snapshot transfer stalled"))
+            }
+        };
         let reply = reply.map_err(|status| match rpc_error::<E>(status) {
             RPCError::Unreachable(e) => StreamingError::Unreachable(e),
             other => StreamingError::Network(NetworkError::from_string(other.to_string())),

@@ -1085,7 +1085,11 @@ fn corpus() -> String {
             "system: primary-backup",
             1,
         )
-        .replacen("families: [network], kinds: [delay]", "families: [disk]", 1);
+        .replacen(
+            "families: [network], kinds: [delay]",
+            "families: [disk], conditions: [slow-disks]",
+            1,
+        );
     text.push_str(&format!(
         "## a swarm with faults that the system does not support\n{}\n",
         render_diagnostics(&unsupported_swarm)
