@@ -3,7 +3,7 @@
 use crate::{
     cpu_profile, host,
     layout::{Layout, SDK_LIBRARY},
-    program::{PORTABLE_CPU, Program},
+    program::Program,
     script::{Entry, SCRIPT_PATH},
 };
 use elf::{ElfStream, abi, endian::AnyEndian, string_table::StringTable};
@@ -51,10 +51,8 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
 pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
     let kernel = fs::read_to_string("/proc/sys/kernel/osrelease");
     let kernel = kernel.as_deref().map_or(std::env::consts::OS, str::trim);
-    let mut cpu = cpu_profile(program.cpu);
-    if cpu.starts_with(PORTABLE_CPU) {
-        cpu = format!("{PORTABLE_CPU}{}", program.cpu_level);
-    }
+    let level = format!("x86-64-v{}", program.cpu_level);
+    let cpu = cpu_profile(program.cpu).replace("x86-64-v2", &level);
     let mut parts = BTreeMap::from([
         ("executable".to_string(), hash(&program.executable)),
         ("cpu".to_string(), cpu),

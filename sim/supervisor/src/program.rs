@@ -80,9 +80,6 @@ impl Program {
     }
 }
 
-/// The description of the [`CpuModel::Portable`] CPU, up to its level.
-pub(crate) const PORTABLE_CPU: &str = "portable x86-64-v";
-
 /// The read-only mount point of a [`Project`].
 pub(crate) const PROJECT_DIR: &str = "/opt/project";
 

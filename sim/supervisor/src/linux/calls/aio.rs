@@ -11,7 +11,10 @@ use super::{
 };
 use crate::linux::{
     abi::Ptr,
-    kernel::{IoContext, IoEvent, IoRequest, Kernel, OnSignal, Progress, Reply, Ring, Stop, Wait},
+    kernel::{
+        IO_REQUESTS_MAX, IoContext, IoEvent, IoRequest, Kernel, OnSignal, Progress, Reply, Ring,
+        Stop, Wait,
+    },
     objects::{
         DataFile, FileId, Object,
         flags::{ERR, HUP},
@@ -20,9 +23,6 @@ use crate::linux::{
 };
 use libc::timespec;
 use nix::errno::Errno;
-
-/// The most requests that a node can reserve, which is Linux's default `fs.aio-max-nr`.
-pub(super) const REQUESTS_MAX: u32 = 65_536;
 
 /// The capacity beyond which Linux regards a context as invalid, rather than as too large.
 const CAPACITY_MAX: u32 = 1 << 22;
@@ -83,7 +83,7 @@ pub(super) fn setup(k: &mut Kernel, capacity: u32, out: Ptr<u64>) -> Reply {
     if k.memory().get(out)? != 0 || !(1..=CAPACITY_MAX).contains(&capacity) {
         return Err(Errno::EINVAL.into());
     }
-    if k.reserved_io_requests() + capacity > REQUESTS_MAX {
+    if k.reserved_io_requests() + capacity > IO_REQUESTS_MAX {
         return Err(Errno::EAGAIN.into());
     }
     let len = Ring::len_for(capacity, k.cpus);

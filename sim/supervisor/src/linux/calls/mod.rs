@@ -5,6 +5,7 @@ mod aio;
 mod argument;
 mod control;
 mod copies;
+mod copy_range;
 mod describe;
 mod descriptors;
 mod epoll;

@@ -1,9 +1,9 @@
 //! The files in `/proc` that change while a program runs.
 
 use super::proc_process::{self as process, Task};
-use super::{aio, socket_tables};
+use super::socket_tables;
 use crate::linux::{
-    kernel::{Kernel, Reply, TICK, ThreadName},
+    kernel::{IO_REQUESTS_MAX, Kernel, Reply, TICK, ThreadName},
     objects::Object,
     tracee::Buffers,
 };
@@ -58,7 +58,7 @@ const NODE_FILES: [(&str, Generator); 10] = [
         Ok(format!("{0}.{1:02} {0}.{1:02}\n", ticks / 100, ticks % 100).into())
     }),
     ("sys/fs/aio-max-nr", |_, _| {
-        Ok(format!("{}\n", aio::REQUESTS_MAX).into())
+        Ok(format!("{IO_REQUESTS_MAX}\n").into())
     }),
     ("sys/fs/aio-nr", |k, _| {
         Ok(format!("{}\n", k.reserved_io_requests()).into())

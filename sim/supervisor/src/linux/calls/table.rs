@@ -3,7 +3,7 @@
 use super::{
     aio,
     argument::Show,
-    copies, descriptors, epoll, exec, exit, files, futex,
+    copy_range, descriptors, epoll, exec, exit, files, futex,
     handler::{Handler, IntoHandler},
     identity, inotify, locks, memory, messages, metadata, names, open, poll, process_memory,
     processes, scheduling, sdk, segments, signal_fd, signals, socket_options, sockets, threads,
@@ -205,7 +205,7 @@ fn classify(call: Sysno) -> Class {
         S::pwrite64 => simulated(transfer::pwrite),
         S::pwritev => simulated(transfer::pwritev),
         S::pwritev2 => simulated(transfer::pwritev2),
-        S::copy_file_range => simulated(copies::copy_file_range),
+        S::copy_file_range => simulated(copy_range::copy_file_range),
         S::recvfrom => simulated(messages::recvfrom),
         S::recvmsg => simulated(messages::recvmsg),
         S::recvmmsg => simulated(messages::recvmmsg),

@@ -4,6 +4,7 @@ mod actions;
 mod aio;
 mod clock;
 mod commands;
+mod completions;
 mod coverage;
 mod crash;
 mod delivery;
@@ -32,7 +33,7 @@ mod timing;
 mod triggers;
 
 pub(crate) use actions::Action;
-pub(crate) use aio::{IoContext, IoEvent, IoRequest, Progress, Ring};
+pub(crate) use aio::{IO_REQUESTS_MAX, IoContext, IoEvent, IoRequest, Progress, Ring};
 pub(crate) use clock::{Deadline, NANOS_PER_SECOND, Readings, TICK};
 pub(crate) use family::{Change, INIT, Member};
 pub(crate) use process::UserProcess;

@@ -2,7 +2,7 @@
 
 use crate::{
     linux::sys::faulting::can_intercept_cpuid,
-    program::{CpuModel, PORTABLE_CPU, Program},
+    program::{CpuModel, Program},
 };
 use std::{arch::x86_64::__cpuid_count, sync::OnceLock};
 
@@ -174,7 +174,7 @@ pub(crate) fn cpuid(cpu: Cpu, leaf: u32, subleaf: u32) -> [u32; 4] {
 /// on another computer only if the description is the same there.
 pub fn cpu_profile(model: CpuModel) -> String {
     let kind = match (can_intercept_cpuid(), model) {
-        (true, CpuModel::Portable) => return format!("{PORTABLE_CPU}2"),
+        (true, CpuModel::Portable) => return "portable x86-64-v2".to_string(),
         (true, CpuModel::Host) => "host",
         (false, _) => "host, not intercepted",
     };
