@@ -56,7 +56,7 @@ impl Node {
             .args(command.split(' '))
             .args(["--system", "system.yaml"]);
         squall.env("SQUALL_DEBUG_DIR", self.0.path().join("debug"));
-        squall.envs((mode == "endless").then_some(("SQUALL_WATCHDOG", "0.3")));
+        squall.envs((mode == "endless").then_some(("SQUALL_WATCHDOG", "0.8")));
         let output = squall.current_dir(&self.0).output().unwrap();
         expect_exit(&output, code) + &text(&output.stderr)
     }
