@@ -1,4 +1,4 @@
-//! Measures the clients' load, to tell a cluster that is stuck from one whose links or disks are
+//! Measures the clients' load, to distinguish a stuck cluster from one whose links or disks are
 //! too slow for that load.
 
 use crate::{context::RunContext, membership::Membership};

@@ -1,4 +1,4 @@
-//! Which changes to names a sync of one file makes durable on ext4.
+//! Models the changes to names that a sync of one file makes durable on ext4.
 //!
 //! The journal commits changes to metadata in order. A sync waits only for the transaction with the
 //! file's own latest change, and the kernel may have closed that transaction at any time since. Each
@@ -8,10 +8,10 @@ use super::Inode;
 use crate::disk::BLOCK;
 use std::ops::Range;
 
-/// What a sync of a file covers besides its data.
+/// The metadata that a sync of a file covers.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Metadata {
-    /// What is needed to read the data, as with `fdatasync`.
+    /// The metadata needed to read the data, as with `fdatasync`.
     Needed,
     /// Also the times, the mode and the number of links, as with `fsync`.
     All,

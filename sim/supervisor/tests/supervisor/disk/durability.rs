@@ -1,4 +1,4 @@
-//! What each kind of sync guarantees, and results that real file systems have produced.
+//! Tests the guarantees of each kind of sync, and results that real file systems have produced.
 
 use super::outcomes::{EXT4, POSIX, after, describe, files_of, parse, search};
 use squall_effect::PowerLoss;
