@@ -1,6 +1,6 @@
 //! `squall test`, and scenarios without workloads.
 
-use crate::support::{expect_exit, root, squall};
+use crate::support::{binary, expect_exit, root, squall};
 use std::{fs, process::Command};
 use tempfile::{TempDir, tempdir};
 
@@ -197,4 +197,16 @@ fn a_run_without_workloads_needs_a_passing_check() {
             &[text],
         );
     }
+}
+
+#[test]
+fn an_interrupt_does_not_hide_a_failure() {
+    let script = r#"
+        "$0" test --jobs 1 -- sh -c 'for i in $(seq 100); do : >file; done; exit 1' &
+        until [ -s reports/latest/records.jsonl ] || ! kill -0 $!; do sleep 0.01; done
+        kill $!; wait"#;
+    let (dir, mut shell) = (tempdir().unwrap(), Command::new("sh"));
+    shell.args(["-c", script]).arg(binary()).current_dir(&dir);
+    let shown = expect_exit(&shell.output().unwrap(), 0);
+    assert!(shown.contains("FAIL  sh: "), "{shown}");
 }

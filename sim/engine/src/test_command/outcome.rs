@@ -13,7 +13,7 @@ use crate::{
     },
 };
 use squall_judge::TEST_EMPTY;
-use squall_report::{FailureGroup, Sweep, escape_line};
+use squall_report::{FailureGroup, RunStatus, Sweep, escape_line};
 use std::{path::PathBuf, sync::atomic::AtomicBool};
 
 /// The number of runs without faults, which distinguish a broken command from a flaky one.
@@ -193,6 +193,7 @@ impl TestFiles {
         let word = match exit {
             Exit::Ok => "PASS",
             Exit::Violation => "FAIL",
+            Exit::Interrupted if has_violation(&sweep) => "FAIL",
             _ => "UNKNOWN",
         };
         let reason = String::from_iter(
@@ -217,6 +218,11 @@ impl TestFiles {
     }
 }
 
+fn has_violation(sweep: &Sweep) -> bool {
+    let failures = sweep.failures();
+    failures.iter().any(|it| it.verdict == RunStatus::Invalid)
+}
+
 fn stalled_runs(sweep: &Sweep) -> usize {
     let [(_, faults), _] = sweep.coverage();
     faults.get("preempt").copied().unwrap_or(0)
@@ -233,6 +239,7 @@ fn describe_undisturbed(outcome: &SweepOutcome) -> String {
             format!("{summary}. If the command passes outside Squall, it may need --env or --mount")
         }
         Exit::Violation => summary,
+        Exit::Interrupted if has_violation(&outcome.sweep) => summary,
         _ => "nothing was explored".to_string(),
     }
 }
