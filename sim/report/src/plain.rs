@@ -33,15 +33,22 @@ pub(crate) fn reveal(text: &str) -> String {
 /// line that starts with `::` after any indentation, and `##[` or `##vso[` anywhere.
 #[doc(hidden)]
 pub fn escape_for_log(text: &str) -> String {
-    let line = |line: &str| match line.split_once("::") {
-        Some((indent, rest)) if indent.trim().is_empty() => format!("{indent}\\::{rest}"),
-        _ => line.to_string(),
-    };
-    let text: String = reveal(text)
-        .split_inclusive(['\n', '\r'])
-        .map(line)
-        .collect();
-    text.replace("##[", "##\\[").replace("##vso[", "##vso\\[")
+    let (text, mut out) = (reveal(text), String::with_capacity(text.len()));
+    // Traces are long, and searches for one character are much faster than other patterns.
+    let lines = text.split_inclusive('\n');
+    for line in lines.flat_map(|line| line.split_inclusive('\r')) {
+        let (indent, rest) = line.split_at(line.len() - line.trim_start().len());
+        out += indent;
+        if rest.starts_with("::") {
+            out.push('\\');
+        }
+        if rest.contains('#') {
+            out += &rest.replace("##[", "##\\[").replace("##vso[", "##vso\\[");
+        } else {
+            out += rest;
+        }
+    }
+    out
 }
 
 /// Like [`escape_for_log`], and also replaces control characters other than newlines, so that a
