@@ -53,10 +53,14 @@ pub mod clock;
 mod clones;
 mod environment;
 mod error;
+mod executor;
 mod exit_code;
+mod experiment;
 pub mod explain;
 pub mod history;
 mod input;
+#[doc(hidden)]
+pub mod internal;
 pub mod interrupt;
 mod isolate;
 pub mod keep;

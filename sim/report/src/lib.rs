@@ -42,6 +42,8 @@ mod failure;
 mod focus;
 mod headline;
 mod impact;
+#[doc(hidden)]
+pub mod internal;
 mod known;
 mod known_groups;
 mod lost_operations;

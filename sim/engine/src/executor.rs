@@ -1,0 +1,1 @@
+//! Runs plans for every command.

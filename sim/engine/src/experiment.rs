@@ -1,0 +1,1 @@
+//! Runs a plan, changed in one way, under many timings.

@@ -1,0 +1,5 @@
+//! Items for Squall's own crates. They are not part of the API, and may change in any release.
+
+pub mod executor;
+pub mod experiment;
+pub mod project;

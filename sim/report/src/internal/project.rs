@@ -1,0 +1,1 @@
+//! Commands that are printed for a project.
