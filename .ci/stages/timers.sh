@@ -13,7 +13,7 @@ digest() {
 
 # check_timers PROGRAM ARGUMENTS: compares the runs of a key-value service on port 8080.
 check_timers() {
-  local preempt='{ at: 0s, preempt: { target: all, for: 2s, at: [locks, atomics, calls] } }' faults seed calm stepped
+  local preempt='{ at: 0s, preempt: { target: all, for: 2s, at: [locks, atomics, calls] } }' faults seed calm stepped runs
   cat >system.yaml <<EOF
 format: 1
 name: service
@@ -37,9 +37,12 @@ EOF
       calm=$(digest)
       [ -z "$faults" ] || grep -q 'stalled for' "reports/latest/timers/$seed/nodes/n1.log" || fail "no thread of $1 was stalled"
       : >checks
-      expect_exit 0 env SQUALL_TIMER_STRESS="$PWD/checks" squall run timers.yaml --system system.yaml --seed "$seed" --json
-      [ "$(digest)" = "$calm" ] || fail "random timers changed seed $seed of $1${faults:+ with preemption}"
-      stepped=$(grep -cv ' 0$' checks) || true
+      # The faster the machine, the fewer checks fall into one run.
+      for ((stepped = 0, runs = 0; stepped < 10 && runs < 20; runs++)); do
+        expect_exit 0 env SQUALL_TIMER_STRESS="$PWD/checks" squall run timers.yaml --system system.yaml --seed "$seed" --json
+        [ "$(digest)" = "$calm" ] || fail "random timers changed seed $seed of $1${faults:+ with preemption}"
+        stepped=$(grep -cv ' 0$' checks) || true
+      done
       [ "$stepped" -ge 10 ] || fail "only $stepped checks stepped a thread of $1"
       echo "$1, seed $seed${faults:+, with preemption}: the same digest after $stepped random checks"
     done

@@ -155,11 +155,14 @@ fn timers_that_fire_at_random_do_not_change_the_digest() {
         let calm = counter.run("flags", &faults, 0);
         assert_eq!(counter.log().contains("stalled for"), !faults.is_empty());
         fs::write(&log, "").unwrap();
-        let stressed = counter.run_with_stress("flags", &faults, 0, &log);
-        assert_eq!(line(&calm, "digest"), line(&stressed, "digest"));
-        let checks = fs::read_to_string(&log).unwrap();
-        let stepped = checks.lines().filter(|it| !it.ends_with(" 0"));
-        assert!(stepped.count() >= 5, "{checks}");
+        // The faster the machine, the fewer checks fall into one run.
+        let has_enough_checks = (0..200).any(|_| {
+            let stressed = counter.run_with_stress("flags", &faults, 0, &log);
+            assert_eq!(line(&calm, "digest"), line(&stressed, "digest"));
+            let checks = fs::read_to_string(&log).unwrap();
+            checks.lines().filter(|it| !it.ends_with(" 0")).count() >= 5
+        });
+        assert!(has_enough_checks, "{:?}", fs::read_to_string(&log));
     }
 }
 
