@@ -1,5 +1,7 @@
 //! Tests of `calibration` and `crash_points`.
 
+mod seeds;
+
 use crate::support::{expect_exit, files_below, squall, text};
 use serde_json::Value;
 use std::{fs, process::Command};

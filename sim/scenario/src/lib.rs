@@ -20,6 +20,8 @@ mod crash;
 mod effect;
 mod fault_free;
 pub mod faults;
+#[doc(hidden)]
+pub mod internal;
 pub mod language;
 mod leader;
 mod model;
