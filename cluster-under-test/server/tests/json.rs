@@ -481,7 +481,7 @@ impl Comparison {
                 // etcd drops a deletion at the compacted revision from its history, but
                 // `squall-node` keeps it.
                 let is_at_compaction = create.start_revision == self.compacted;
-                // See docs/reference/etcd-differences.md about a compaction at 0.
+                // See docs/cluster/etcd-differences.md about a compaction at 0.
                 let is_below_all = self.compacted == 0 && create.start_revision < 0;
                 // A watch with an explicit id may be cancelled before etcd serves its history 100
                 // ms later.

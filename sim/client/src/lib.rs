@@ -2,7 +2,7 @@
 //!
 //! A pack implements [`Stub`], which makes one attempt on one node. [`Retrying`] turns it into a
 //! client that stays with a node while it responds, retries on the next node when that is safe, and
-//! classifies each operation as ok, failed or unknown. The manual's `docs/reference/outcomes.md`
+//! classifies each operation as ok, failed or unknown. The manual's `docs/library/outcomes.md`
 //! lists the outcome of each status.
 
 mod compat;

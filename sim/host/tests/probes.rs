@@ -1,4 +1,4 @@
-//! Tests which features work inside a node, as `docs/reference/host.md` lists them.
+//! Tests which features work inside a node, as `docs/library/host.md` lists them.
 
 #![cfg(madsim)]
 #![allow(

@@ -78,7 +78,7 @@ fn entry_pages_are_short() {
 #[test]
 fn rust_in_the_service_guide_comes_from_the_template() {
     let repository = Repository::checkout();
-    let page = repository.page("docs/guides/in-process.md");
+    let page = repository.page("docs/library/in-process.md");
     assert!(
         page.blocks.iter().any(|block| block.language == "rust"),
         "{} has no Rust blocks",
@@ -106,6 +106,54 @@ fn every_subcommand_is_in_the_command_reference() {
             .map(|name| Problem::new(path, 1, format!("`squall {name}` is not documented")))
             .collect(),
     );
+}
+
+/// Returns the options that `text` names, such as `--seed`.
+fn options(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-')
+        .filter(|word| {
+            word.strip_prefix("--")
+                .is_some_and(|name| name.starts_with(char::is_alphabetic))
+        })
+}
+
+/// The help hides deprecated spellings, so this also keeps them out of the reference.
+#[test]
+fn options_in_the_command_reference_are_in_the_help() {
+    let path = "docs/reference/commands.md";
+    let text = Repository::checkout().read(path);
+    let (mut section, mut problems) = ("", Vec::new());
+    let (mut all_help, mut shared) = (String::new(), Vec::new());
+    for (line, number) in text.lines().zip(1..) {
+        section = line.strip_prefix("## ").unwrap_or(section);
+        if section == "Shared options" {
+            shared.extend(options(line).map(|option| (option, number)));
+        }
+        let Some(row) = line.strip_prefix("| `") else {
+            continue;
+        };
+        if !section.ends_with(" commands") || options(row).next().is_none() {
+            continue;
+        }
+        let command = row.split([' ', '`']).next().unwrap();
+        let help = expect_exit(&squall(&scenarios(), &[command, "--help"]), 0);
+        for option in options(row).filter(|option| options(&help).all(|known| known != *option)) {
+            let message = format!("`squall {command} --help` does not show {option}");
+            problems.push(Problem::new(path, number, message));
+        }
+        all_help += &help;
+    }
+    assert!(!shared.is_empty(), "{path} has no shared options");
+    for (option, number) in shared {
+        if options(&all_help).all(|known| known != option) {
+            problems.push(Problem::new(
+                path,
+                number,
+                format!("no command's help shows {option}"),
+            ));
+        }
+    }
+    assert_none(problems);
 }
 
 #[test]

@@ -1,17 +1,10 @@
-//! Checks that relative links, images and anchors resolve, and that the index leads to every page
-//! of the manual.
+//! Checks that relative links, images and anchors resolve.
 
-use super::{
-    markdown::Page,
-    repository::{Problem, Repository, assert_none, assert_reported, resolve},
-};
+use super::repository::{Problem, Repository, assert_none, assert_reported, resolve};
 use crate::support::{expect_exit, squall};
-use std::collections::BTreeSet;
-
-const INDEX: &str = "docs/README.md";
 
 /// Returns the file that a link leads to, or `None` for a URL or a directory without a README.
-fn follow(repository: &Repository, from: &str, target: &str) -> Result<Option<String>, String> {
+pub fn follow(repository: &Repository, from: &str, target: &str) -> Result<Option<String>, String> {
     let (path, anchor) = target.split_once('#').unwrap_or((target, ""));
     if path.starts_with("//")
         || path
@@ -86,41 +79,9 @@ fn broken_links(repository: &Repository) -> Vec<Problem> {
     problems
 }
 
-fn unreachable_pages(repository: &Repository) -> Vec<Problem> {
-    let is_in_manual = |path: &str| path.starts_with("docs/") && path.ends_with(".md");
-    let (mut reached, mut pending) = (BTreeSet::new(), vec![INDEX.to_string()]);
-    while let Some(path) = pending.pop() {
-        if is_in_manual(&path) && reached.insert(path.clone()) {
-            let Page { links, .. } = repository.page(&path);
-            pending.extend(
-                links
-                    .iter()
-                    .filter_map(|link| follow(repository, &path, &link.target).ok().flatten()),
-            );
-        }
-    }
-    let unreachable = repository
-        .files()
-        .filter(|path| is_in_manual(path) && !reached.contains(*path));
-    unreachable
-        .map(|path| {
-            Problem::new(
-                path,
-                1,
-                format!("no chain of links leads here from {INDEX}"),
-            )
-        })
-        .collect()
-}
-
 #[test]
 fn links_resolve() {
     assert_none(broken_links(&Repository::checkout()));
-}
-
-#[test]
-fn every_page_is_reachable_from_the_index() {
-    assert_none(unreachable_pages(&Repository::checkout()));
 }
 
 #[test]
@@ -160,20 +121,5 @@ fn broken_links_images_and_anchors_are_reported() {
             "docs/bad.md:7: broken link ../src/a.rs#L3",
             "docs/bad.md:8: the link label [label] is not defined",
         ],
-    );
-}
-
-#[test]
-fn an_unreachable_page_is_reported() {
-    let dir = tempfile::tempdir().unwrap();
-    let files = [
-        (INDEX, "[a](a)"),
-        ("docs/a/README.md", "[b](b.md)"),
-        ("docs/a/b.md", "[up](..)"),
-        ("docs/orphan.md", "[a](a/b.md)"),
-    ];
-    assert_reported(
-        &unreachable_pages(&Repository::create(dir.path(), &files)),
-        &["docs/orphan.md:1: no chain of links"],
     );
 }

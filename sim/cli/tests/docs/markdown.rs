@@ -17,6 +17,7 @@ pub struct Block {
 }
 
 /// The destination of a link or an image.
+#[derive(Clone)]
 pub struct Link {
     pub line: usize,
     pub target: String,
@@ -29,6 +30,8 @@ pub struct Page {
     pub path: String,
     pub blocks: Vec<Block>,
     pub links: Vec<Link>,
+    /// The first link in each row of a table.
+    pub row_links: Vec<Link>,
     /// Reference-style links whose label has no definition.
     pub undefined: Vec<Link>,
     pub anchors: BTreeSet<String>,
@@ -54,6 +57,8 @@ impl Page {
         };
         // The text of the heading or code block that is being read.
         let mut text = String::new();
+        // The number of links before the table row that is being read.
+        let mut links_before_row = 0;
         let options = Options::ENABLE_TABLES | Options::ENABLE_FOOTNOTES;
         for (event, range) in
             Parser::new_with_broken_link_callback(source, options, Some(on_undefined))
@@ -84,6 +89,10 @@ impl Page {
                 Event::End(TagEnd::CodeBlock) => {
                     page.blocks.last_mut().unwrap().text = text.clone()
                 }
+                Event::Start(Tag::TableRow) => links_before_row = page.links.len(),
+                Event::End(TagEnd::TableRow) => page
+                    .row_links
+                    .extend(page.links.get(links_before_row).cloned()),
                 Event::Text(part) | Event::Code(part) => text.push_str(&part),
                 Event::Start(Tag::Link {
                     link_type: LinkType::Email,

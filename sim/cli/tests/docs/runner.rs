@@ -102,7 +102,7 @@ fn section(name: &str, text: &str) -> String {
 #[test]
 fn commands_behave_as_documented() {
     run_pages(&std::env::var("SQUALL_DOCS").unwrap_or_else(|_| {
-        "docs/install.md,docs/guides/in-process.md,docs/reference/".to_string()
+        "docs/install.md,docs/library/in-process.md,docs/reference/".to_string()
     }));
 }
 

@@ -1,6 +1,6 @@
 //! A key-value service built on openraft 0.9, tonic, tokio and std's files.
 //!
-//! It is an ordinary service. docs/guides/porting.md lists the few changes that it needs to run in
+//! It is an ordinary service. docs/library/porting.md lists the few changes that it needs to run in
 //! a simulation.
 
 mod network;

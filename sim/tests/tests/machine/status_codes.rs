@@ -1,4 +1,4 @@
-//! Verifies each row of the status code table in `docs/reference/outcomes.md`, by injecting a fault
+//! Verifies each row of the status code table in `docs/library/outcomes.md`, by injecting a fault
 //! into a write that is sent with the real tonic library.
 
 use crate::support::{n, sleep};
@@ -29,11 +29,11 @@ use tonic::{
     server::{NamedService, UnaryService},
 };
 
-/// Reads `docs/reference/outcomes.md` at run time, because it is not part of the packaged crate.
+/// Reads `docs/library/outcomes.md` at run time, because it is not part of the packaged crate.
 fn manual_page() -> String {
     let path = concat!(
         env!("CARGO_MANIFEST_DIR"),
-        "/../../docs/reference/outcomes.md"
+        "/../../docs/library/outcomes.md"
     );
     std::fs::read_to_string(path).unwrap_or_else(|e| panic!("cannot read {path}: {e}"))
 }
@@ -191,7 +191,7 @@ async fn put(
 
 impl Case {
     /// Makes the call while `inject_fault` runs. Asserts that the observed result matches the row
-    /// for the cause `row` in the status code table of `docs/reference/outcomes.md`.
+    /// for the cause `row` in the status code table of `docs/library/outcomes.md`.
     fn assert_matches_row<F: Future<Output = ()> + Send>(
         self,
         row: &str,

@@ -1,4 +1,4 @@
-//! Tests `docs/reference/api-coverage.md` against the protobuf descriptors and real traffic.
+//! Tests `docs/cluster/api-coverage.md` against the protobuf descriptors and real traffic.
 //!
 //! A proxy in front of each node decodes what the workloads send. To find out whether a checker
 //! reads a field, the proxy changes that field, and the run must then have a violation. Each section
@@ -14,7 +14,7 @@ use proxy::Direction;
 use runs::{is_noticed, is_sent};
 use std::collections::BTreeSet;
 
-const PAGE: &str = "docs/reference/api-coverage.md";
+const PAGE: &str = "docs/cluster/api-coverage.md";
 
 /// Asserts that the section `heading` of the page gives the number of covered items, and lists
 /// exactly the others. A name that ends in `*` matches all items that start with it.
