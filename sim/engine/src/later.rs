@@ -1,16 +1,16 @@
 //! Looks for violations behind the first one that each checker reports, so that a known failure
 //! does not hide them.
 //!
-//! Each independent part of the state is checked on its own. A checker may set violations aside and
-//! continue. If it stops at one, the offending result is withdrawn, and the checker runs again. A
+//! Each independent part of the state is checked on its own. A checker may push findings into a sink
+//! and continue. If it stops at one, the offending result is withdrawn, and the checker runs again. A
 //! history stays true without a result, so whatever the checker finds then is a real violation.
 
 use crate::run::CheckedRun;
-use squall_history::{Entry, EntryKind, Op, OpId, View};
+use squall_history::{Entry, EntryKind, Op, OpId};
 use squall_judge::{
-    Checker, Verdict, Witness, all_checkers, collect_violations, without_minimization,
+    Checker, Verdict, Witness, all_checkers, internal::{Finding, Sink, finding_of}, without_minimization,
 };
-use squall_report::Record;
+use squall_report::{Record, internal::run::add_later_finding};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of violations to look for in each checker and part, if any failure is known.
@@ -32,9 +32,9 @@ pub(crate) fn add_later_violations(record: &mut Record, checked: &CheckedRun, li
             continue;
         };
         let mut seen = BTreeSet::from([first.summary.clone()]);
-        let mut add = |witness: &Witness| {
-            if seen.insert(witness.summary.clone()) {
-                record.add_later_violation(checker.name, witness);
+        let mut add = |finding: &Finding| {
+            if seen.insert(finding.witness.summary.clone()) {
+                add_later_finding(record, finding);
             }
             true
         };
@@ -64,7 +64,7 @@ pub(crate) fn find_violation(
     let checker = all_checkers(checked.pack.checkers()).find(|checker| checker.name == name)?;
     split(checked, checker).find_map(|part| {
         let mut found = None;
-        search(checker, part, THOROUGH, &mut |witness| {
+        search(checker, part, THOROUGH, &mut |Finding { witness, .. }| {
             found = is_wanted(witness).then(|| witness.clone());
             found.is_none()
         });
@@ -78,17 +78,16 @@ fn search(
     checker: &Checker,
     mut history: Vec<Entry>,
     limit: usize,
-    visit: &mut dyn FnMut(&Witness) -> bool,
+    visit: &mut dyn FnMut(&Finding) -> bool,
 ) -> bool {
     for _ in 0..=(ENTRIES_MAX / history.len().max(1)).clamp(BRIEF, limit) {
         // The whole history met the checker's precondition, so its parts need not.
-        let (collected, rest) = collect_violations(limit, || {
-            let view = View::new(&history);
-            match (checker.applies)(&view) {
-                true => (checker.check)(&view),
-                false => Verdict::Valid,
-            }
+        let sink = Sink::new(checker.name, limit);
+        let rest = sink.check(&history, |view| match (checker.applies)(view) {
+            true => (checker.check)(view),
+            false => Verdict::Valid,
         });
+        let collected = sink.take();
         if !collected.iter().all(&mut *visit) {
             break;
         }
@@ -97,7 +96,8 @@ fn search(
         };
         // For other checkers, such as `liveness`, a missing result can itself be a violation.
         let may_withdraw = checker.prefix && collected.len() < limit;
-        if !(visit(&witness) && may_withdraw && withdraw_result(&mut history, &witness)) {
+        let finding = finding_of(checker.name, &witness, &history);
+        if !(visit(&finding) && may_withdraw && withdraw_result(&mut history, &witness)) {
             break;
         }
     }

@@ -3,12 +3,9 @@
 //! A failed assertion is an [`Incident`](crate::Incident). Everything else is in one
 //! [`AssertionSummary`] at the end of a history, however often the programs have repeated it.
 
-use crate::{Entry, EntryKind, Event, EventKind, Observation, SimTime};
+use crate::{Event, EventKind, SimTime};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeMap, ops::BitOr};
-
-/// The key that marks an [`Observation::State`] as a summary.
-const KEY: &str = "squall_assertions";
 
 /// The number of characters above which a message is shortened.
 const MESSAGE_MAX: usize = 300;
@@ -99,37 +96,12 @@ pub struct AssertionSummary {
 }
 
 impl AssertionSummary {
-    /// Returns the summary of a run, unless it has no assertions or was stopped early.
-    pub fn of(history: &[Entry]) -> Option<AssertionSummary> {
-        // Only the entry that ends the run follows it.
-        let EntryKind::Node {
-            saw: Observation::State { state },
-            ..
-        } = &history.iter().nth_back(1)?.what
-        else {
-            return None;
-        };
-        AssertionSummary::deserialize(state.get(KEY)?).ok()
-    }
-
-    /// Returns whether `observation` holds a summary.
-    pub fn is_in(observation: &Observation) -> bool {
-        matches!(observation, Observation::State { state } if state.get(KEY).is_some())
-    }
-
     /// Returns the number of messages that have these facts.
     pub fn count(&self, facts: Facts) -> u64 {
         self.properties
             .values()
             .filter(|it| it.0.has(facts))
             .count() as u64
-    }
-}
-
-impl From<AssertionSummary> for Observation {
-    fn from(summary: AssertionSummary) -> Observation {
-        let state = serde_json::json!({ KEY: summary });
-        Observation::State { state }
     }
 }
 

@@ -1,4 +1,7 @@
-//! Deprecated names from earlier releases.
+//! Deprecated names from earlier releases, and adapters for released types.
+
+mod envelope;
+mod prose;
 
 use crate::{
     Effect, Event, EventKind, FaultRef, NodeId, Observation, OpId, SeededStream, SimTime, View,

@@ -1,13 +1,17 @@
 //! Computes the digest of a history by hashing a binary encoding that is faster to produce than
 //! JSON.
 
-use crate::{Entry, codec::FORMAT};
+use crate::{Entry, notice::Notice};
 use serde::ser::{self, Serialize, Serializer as _};
 use std::fmt;
 
+/// The version of the encoding that is hashed.
+const VERSION: u32 = 6;
+
 /// Returns the BLAKE3 hash of a history as 64 hexadecimal digits.
 ///
-/// Every value affects the digest, but field names do not. Two digests are comparable only if they
+/// Every value affects the digest, except for annotations of a failure's message. Field names do
+/// not. Two digests are comparable only if they
 /// come from the same build, and if both histories hold the service's own request and response
 /// types rather than raw JSON.
 pub fn digest_of(history: &[Entry]) -> String {
@@ -15,8 +19,8 @@ pub fn digest_of(history: &[Entry]) -> String {
         hash: blake3::Hasher::new(),
         buffer: Vec::with_capacity(1 << 17),
     };
-    out.number(FORMAT);
-    for entry in history {
+    out.number(VERSION);
+    for entry in history.iter().filter_map(Notice::in_format_6) {
         entry
             .serialize(&mut out)
             .expect("a history entry must be serializable");

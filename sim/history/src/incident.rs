@@ -1,11 +1,11 @@
 //! Failures of programs other than a node's panic or fatal error.
 
-use crate::{ClientId, NodeId, Observation, Party};
+use crate::{
+    ClientId,
+    identity::{Identity, Subject},
+};
 use serde::{Deserialize, Serialize};
 use std::{fmt, time::Duration};
-
-/// The key that marks an [`Observation::State`] as an incident.
-const KEY: &str = "squall_incident";
 
 /// The kind of an [`Incident`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -45,9 +45,6 @@ pub enum IncidentKind {
     Aborted,
     /// A command failed, either because of an outage or because of wrong data. The run is then not valid.
     UnclearFailure,
-    /// A possible cause of the node's exit that follows, such as system calls that Squall does not
-    /// provide. It is never a violation, and no part of a fingerprint.
-    ExitNote,
 }
 
 impl IncidentKind {
@@ -70,7 +67,6 @@ impl IncidentKind {
             IncidentKind::InvalidMessage => ("invalid-message", "sent an invalid SDK message"),
             IncidentKind::Aborted => ("aborted", "stopped because the run was aborted"),
             IncidentKind::UnclearFailure => ("unclear-failure", "had an unclear failure"),
-            IncidentKind::ExitNote => ("exit-note", "is about to exit"),
             IncidentKind::DataRace => ("data-race", "has a data race"),
             IncidentKind::FailedCheck => ("failed-check", "failed a check"),
             IncidentKind::Unfinished => ("unfinished", "did not finish a command"),
@@ -80,15 +76,12 @@ impl IncidentKind {
 }
 
 /// A failure of a node's or a client's program. It displays as a phrase that follows the host's name.
-///
-/// A history stores it in an [`Observation::State`], which every release can read. Only nodes have
-/// observations, so a client's incidents are among those of the first node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Incident {
     /// The kind of failure.
     pub kind: IncidentKind,
-    /// One line that identifies the failure. Its words determine the fingerprint.
+    /// One line that describes the failure.
     pub message: String,
     /// The lines of output that describe the failure, without memory addresses.
     pub output: Vec<String>,
@@ -96,25 +89,14 @@ pub struct Incident {
     pub client: Option<ClientId>,
     /// True if the system file lists the failure or a fault explains it. It is then accepted.
     pub is_expected: bool,
+    /// This is `None` in old histories, and for kinds that are never a violation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    identity: Option<Box<Identity>>,
 }
 
 impl Incident {
     /// The time within which the exit of a node counts as the consequence of an incident.
     pub const EXIT_WINDOW: Duration = Duration::from_millis(100);
-
-    /// The text between the message of an exit or a crash and the error that led to it. That error
-    /// adds a part to the fingerprint.
-    pub const ROOT_CAUSE: &str = "; underlying error: ";
-
-    /// The text between the message of a crash and the function in which it occurred. That function
-    /// is the last part of the fingerprint.
-    pub const FUNCTION: &str = "; failing function: ";
-
-    /// Splits the [failing function](Incident::FUNCTION) off a message.
-    pub fn split_function(message: &str) -> (&str, Option<&str>) {
-        let parts = message.rsplit_once(Incident::FUNCTION);
-        parts.map_or((message, None), |(rest, function)| (rest, Some(function)))
-    }
 
     /// Creates an unexpected incident of a node.
     pub fn new(kind: IncidentKind, message: String, output: Vec<String>) -> Incident {
@@ -124,67 +106,42 @@ impl Incident {
             output,
             client: None,
             is_expected: false,
+            identity: None,
         }
-    }
-
-    /// Returns the incident that `observation` holds, if any.
-    #[inline]
-    pub fn of(observation: &Observation) -> Option<Incident> {
-        let Observation::State { state } = observation else {
-            return None;
-        };
-        Incident::deserialize(state.get(KEY)?).ok()
-    }
-
-    /// Returns the check's name if `summary` is a host's name followed by a displayed
-    /// [`IncidentKind::FailedCheck`]. The record of a run stores nothing else about it.
-    pub fn parse_failed_check(summary: &str) -> Option<&str> {
-        let (_, phrase) = summary.split_once(' ')?;
-        let message = phrase
-            .strip_prefix(IncidentKind::FailedCheck.words().1)?
-            .strip_prefix(": ")?;
-        message
-            .split(|c: char| !c.is_ascii_alphanumeric() && !"-_".contains(c))
-            .next()
-    }
-
-    /// Like [`Incident::parse_failed_check`], for an [`IncidentKind::FailedCommand`].
-    pub fn parse_failed_command(summary: &str) -> Option<&str> {
-        let (_, phrase) = summary.split_once(' ')?;
-        let message = phrase
-            .strip_prefix(IncidentKind::FailedCommand.words().1)?
-            .strip_prefix(": ")?;
-        message
-            .split(|c: char| !c.is_ascii_alphanumeric() && !"-_./".contains(c))
-            .next()
-    }
-
-    /// Returns the assertion's message if `summary` is a host's name followed by a displayed
-    /// [`IncidentKind::Assertion`].
-    pub fn parse_assertion(summary: &str) -> Option<String> {
-        let (_, phrase) = summary.split_once(' ')?;
-        let rest = phrase.strip_prefix(IncidentKind::Assertion.words().1)?;
-        crate::assertions::unquote(rest.strip_prefix(": ")?)
-    }
-
-    /// Returns the host that an observation of `node` is about.
-    pub fn host(node: NodeId, observation: &Observation) -> Party {
-        let client = Incident::of(observation).and_then(|incident| incident.client);
-        client.map_or(Party::Node(node), Party::Client)
     }
 }
 
-impl From<Incident> for Observation {
-    fn from(incident: Incident) -> Observation {
-        let state = serde_json::json!({ KEY: incident });
-        Observation::State { state }
+/// Creates an unexpected incident whose message is the error that `identity` describes.
+pub fn error_incident(kind: IncidentKind, identity: Identity, output: Vec<String>) -> Incident {
+    let mut incident = Incident::new(kind, identity.to_string(), output);
+    incident.identity = Some(Box::new(identity));
+    incident
+}
+
+/// Creates an unexpected incident that `subject` identifies, whatever its `message` says.
+pub fn named_incident(
+    kind: IncidentKind,
+    subject: Subject,
+    message: String,
+    output: Vec<String>,
+) -> Incident {
+    Incident {
+        message,
+        ..error_incident(kind, subject.into(), output)
+    }
+}
+
+/// Returns the identity of an incident.
+pub fn identity_of(incident: &Incident) -> Identity {
+    match &incident.identity {
+        Some(identity) => (**identity).clone(),
+        None => Identity::from_stored_incident(incident.kind, &incident.message),
     }
 }
 
 impl fmt::Display for Incident {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let is_excused = self.is_expected && self.kind != IncidentKind::ExitNote;
-        let note = if is_excused { " (expected)" } else { "" };
+        let note = if self.is_expected { " (expected)" } else { "" };
         write!(f, "{}{note}: {}", self.kind.words().1, self.message)
     }
 }

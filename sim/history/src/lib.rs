@@ -38,10 +38,14 @@ mod digest;
 mod effect;
 mod entry;
 mod event;
+mod identity;
 mod ids;
 mod incident;
+#[doc(hidden)]
+pub mod internal;
 mod legacy;
 mod lost_operation;
+mod notice;
 mod observe;
 mod outcome;
 mod ownership;

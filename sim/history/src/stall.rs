@@ -1,14 +1,10 @@
 //! The record of a thread that a `preempt` fault has stalled.
 
-use crate::{Observation, format_duration};
+use crate::format_duration;
 use serde::{Deserialize, Serialize};
 use std::{fmt, time::Duration};
 
-/// The key that marks an [`Observation::State`] as a stall.
-const KEY: &str = "squall_stall";
-
-/// The start of a stall. A history stores it in an [`Observation::State`], which every release can
-/// read. Only reports use it.
+/// The start of a stall. Only reports use it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Stall {
@@ -31,21 +27,6 @@ impl Stall {
             function,
             position,
         }
-    }
-
-    /// Returns the stall that `observation` holds, if any.
-    pub fn of(observation: &Observation) -> Option<Stall> {
-        let Observation::State { state } = observation else {
-            return None;
-        };
-        Stall::deserialize(state.get(KEY)?).ok()
-    }
-}
-
-impl From<Stall> for Observation {
-    fn from(stall: Stall) -> Observation {
-        let state = serde_json::json!({ KEY: stall });
-        Observation::State { state }
     }
 }
 

@@ -3,6 +3,7 @@
 
 use crate::{
     ClientId, Entry, EntryKind, NodeId, Observation, Op, OpId, Output, SimTime, StreamEvent,
+    notice::{ExitDetails, exit_details},
 };
 use squall_collections::Lookup;
 use std::{
@@ -10,6 +11,7 @@ use std::{
     cell::OnceCell,
     collections::BTreeSet,
     fmt::{Debug, Formatter},
+    sync::Arc,
 };
 
 /// The completion of an operation, as its client observed it.
@@ -63,6 +65,37 @@ pub struct View<'h, O = Op, A = Output, H = StreamEvent> {
     ops: OnceCell<Vec<CompletedOp<O, A>>>,
     /// The value that [`View::get_or_init`] caches: a service-specific form of the history.
     pack_cache: OnceCell<Box<dyn Any + Send>>,
+    /// The value that the caller of a checker has [attached](attach) for that checker.
+    attachment: Option<Arc<dyn Any + Send + Sync>>,
+}
+
+/// Returns `view` with a value that a checker can read with [`attachment`].
+pub fn attach(view: View<'_>, value: Arc<dyn Any + Send + Sync>) -> View<'_> {
+    View {
+        attachment: Some(value),
+        ..view
+    }
+}
+
+/// Returns the value that was [attached](attach) to `view`, if it has the type `T`.
+pub fn attachment<'v, T: Any, O, A, H>(view: &'v View<'_, O, A, H>) -> Option<&'v T> {
+    view.attachment.as_ref()?.downcast_ref()
+}
+
+/// Returns a view of `entries`, which derive from those of `parent`, with the same attachment.
+pub fn inherit<'h, O: Clone, A: Clone + PartialEq, H>(
+    parent: &View<'_>,
+    entries: &'h [Entry<O, A, H>],
+) -> View<'h, O, A, H> {
+    View {
+        attachment: parent.attachment.clone(),
+        ..View::new(entries)
+    }
+}
+
+/// Like [`exit_details`], for a view.
+pub fn exit_details_in(view: &View<'_>, node: NodeId, at: SimTime) -> Option<ExitDetails> {
+    exit_details(view.entries, node, at)
 }
 
 impl<O: Debug, A: Debug, H: Debug> Debug for View<'_, O, A, H> {
@@ -95,6 +128,7 @@ impl<'h, O: Clone, A: Clone + PartialEq, H> View<'h, O, A, H> {
             entries,
             ops: OnceCell::new(),
             pack_cache: OnceCell::new(),
+            attachment: None,
         }
     }
 

@@ -1,4 +1,8 @@
-//! Deprecated names from earlier releases.
+//! Deprecated names from earlier releases, and adapters for released functions.
+
+mod collect;
+
+pub use collect::{collect_violations, set_aside};
 
 use crate::{CheckResults, Verdict, VerdictKind};
 

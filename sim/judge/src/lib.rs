@@ -38,13 +38,14 @@
 //! ```
 
 mod available;
-mod collect;
 mod compat;
 mod disk_errors;
 mod early_faults;
 mod empty_run;
-mod exit_details;
 mod failing_writes;
+mod finding;
+#[doc(hidden)]
+pub mod internal;
 mod leaderless;
 mod leadership;
 mod liveness;
@@ -60,11 +61,11 @@ mod readiness;
 mod renamed;
 mod replicas_equal;
 mod results;
+mod sink;
 mod slack;
 mod unwritable;
 mod verdict;
 
-pub use collect::{collect_violations, set_aside};
 pub use compat::*;
 pub use early_faults::{EARLY_FAULTS_ALLOWED, check_fault_times};
 #[doc(hidden)]

@@ -2,7 +2,7 @@
 //! an operation successfully, a write succeeds, leadership settles, and every running replica
 //! is ready and catches up.
 
-use crate::{
+use crate::{sink::Sink, 
     Checker, Verdict, Witness, disk_errors::DiskErrors, leaderless::no_leader_hint,
     leadership::check_leadership, no_workload, readiness::check_readiness,
 };
@@ -62,6 +62,7 @@ fn check(view: &View<'_>) -> Verdict {
 }
 
 fn check_recovery(view: &View<'_>) -> Verdict {
+    let sink = Sink::of(view);
     let healed = view.entries().find_map(|(_, e)| match &e.what {
         EntryKind::Healed { within, nodes } => {
             Some((e.t, Duration::from_nanos(*within), nodes.clone()))
@@ -117,26 +118,26 @@ fn check_recovery(view: &View<'_>) -> Verdict {
             "{client} was not served within {} of {since} at {last}{cause}",
             format_duration(within)
         );
-        match Verdict::invalid("not-served", deadline, text).unless_set_aside() {
+        match sink.offer(Verdict::invalid("not-served", deadline, text)) {
             Some(verdict) => return verdict,
             // The other rules would only describe the same outage again.
             None if !clients.iter().any(served) => return Verdict::Valid,
             None => {}
         }
     }
-    let writes = check_writes(view, healed, last, within)
-        .unless_set_aside()
+    let writes = sink
+        .offer(check_writes(view, healed, last, within))
         .unwrap_or(Verdict::Valid);
     if matches!(writes, Verdict::Invalid(_)) {
         return writes;
     }
-    if let Some(violation) = check_leadership(view, healed).and_then(Verdict::unless_set_aside) {
+    if let Some(violation) = check_leadership(view, healed).and_then(|it| sink.offer(it)) {
         return violation;
     }
     let replicas = check_replicas(view, nodes, within, deadline);
     // Of equally bad verdicts, this selects the last.
     let all = [writes, check_readiness(view), replicas].into_iter();
-    all.filter_map(Verdict::unless_set_aside)
+    all.filter_map(|it| sink.offer(it))
         .max_by_key(Verdict::kind)
         .unwrap_or(Verdict::Valid)
 }
@@ -149,7 +150,7 @@ fn unserved_command(view: &View<'_>, since: SimTime, within: Duration) -> Option
                 "a command was not served within {} of the end of the faults at {since}: {why}",
                 format_duration(within)
             );
-            Verdict::from(Witness::new("not-served", entry.t, vec![*op], text)).unless_set_aside()
+            Sink::of(view).offer(Witness::new("not-served", entry.t, vec![*op], text).into())
         }
         _ => None,
     })
@@ -228,7 +229,7 @@ fn check_replicas(
                 format!("{node} was running when the faults ended, but not when the run ended"),
             ),
         };
-        if let Some(verdict) = violation.unless_set_aside() {
+        if let Some(verdict) = Sink::of(view).offer(violation) {
             return verdict;
         }
     }

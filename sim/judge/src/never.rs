@@ -1,7 +1,7 @@
 //! The `never` checker: the events that a scenario lists under `never` do not occur, or do not
 //! occur more often than it allows in a period of the run.
 
-use crate::{Checker, Verdict, Witness};
+use crate::{sink::Sink, Checker, Verdict, Witness};
 use squall_history::{EntryKind, EventLimit, NodeId, SimTime, View};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -35,7 +35,7 @@ fn check(view: &View<'_>) -> Verdict {
                         continue;
                     }
                     if earlier.len() == limit.at_most as usize {
-                        match violation(limit, earlier, (entry.t, *node)).unless_set_aside() {
+                        match Sink::of(view).offer(violation(limit, earlier, (entry.t, *node))) {
                             Some(verdict) => return verdict,
                             None => continue,
                         }

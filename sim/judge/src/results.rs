@@ -4,7 +4,7 @@ use crate::{
     Checker, PRECONDITION, Verdict, VerdictKind, all_checkers, check_all, check_empty_run,
     worst_verdict,
 };
-use squall_history::{Entry, EntryKind, Incident, IncidentKind, RunStats, View};
+use squall_history::{Entry, IncidentKind, RunStats, View, internal::incidents};
 
 /// The verdicts and statistics of one run.
 #[derive(Clone, Debug)]
@@ -60,10 +60,7 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
 
 /// Returns an `unknown` verdict with the reason why the run was aborted, if it was.
 fn check_abort(history: &[Entry]) -> Option<(&'static str, Verdict)> {
-    let EntryKind::Node { saw, .. } = &history.last()?.what else {
-        return None;
-    };
-    let incident = Incident::of(saw).filter(|it| it.kind == IncidentKind::Aborted)?;
+    let (.., incident) = incidents(history.last()).find(|it| it.2.kind == IncidentKind::Aborted)?;
     Some((incident.kind.name(), Verdict::Unknown(incident.message)))
 }
 

@@ -1,4 +1,5 @@
-//! The parts of reports that exist only for runs of unmodified binaries.
+//! The parts of reports that a history lacks: the system's name, and the details of unmodified
+//! binaries.
 
 use crate::plain::{flat, log_line, one_line};
 use squall_history::{DependencyKind, NodeId, Party, SimTime, stacks::StackDump};
@@ -23,9 +24,34 @@ pub struct BinaryDetails {
     pub roles: Vec<(String, Vec<NodeId>)>,
     /// The stacks of the programs that crashed or were stuck.
     pub stacks: Vec<StackDump>,
+    /// The name of the system, and that of its system file.
+    pub(crate) system: Option<(String, Option<String>)>,
+}
+
+/// Returns the words that follow "on" in a headline, such as `the built-in kv` or `store`. `system` is
+/// the name of the pack, and `system_file` is the `name` in the system file, if there is one.
+pub fn system_label(system: &str, system_file: Option<&str>) -> String {
+    match system_file {
+        Some(name) => flat(name),
+        None => format!("the built-in {}", flat(system)),
+    }
 }
 
 impl BinaryDetails {
+    /// Returns the end of a headline, such as ` on store`. It is empty if the system is not known.
+    pub(crate) fn on_system(&self) -> String {
+        let label = |(system, file): &(String, Option<String>)| {
+            format!(" on {}", system_label(system, file.as_deref()))
+        };
+        self.system.as_ref().map(label).unwrap_or_default()
+    }
+
+    /// Returns the value of the JSON key `system`: the name of the system file, or else of the pack.
+    pub(crate) fn system_name(&self) -> Option<&str> {
+        let (system, file) = self.system.as_ref()?;
+        Some(file.as_ref().unwrap_or(system))
+    }
+
     /// Lists the roles, as in `n1 primary; n2, n3 replica`. Returns `None` if there are none.
     pub(crate) fn role_list(&self) -> Option<String> {
         let describe = |(role, nodes): &(String, Vec<NodeId>)| {

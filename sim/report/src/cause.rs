@@ -5,8 +5,13 @@
 //! seeds.
 
 use sha2::{Digest, Sha256};
-use squall_history::{Incident, IncidentKind};
-use squall_judge::{Verdict, current_fingerprint};
+use squall_history::{
+    IncidentKind,
+    internal::{Identity, Subject},
+};
+use squall_judge::{Verdict, current_fingerprint, internal::Finding};
+
+pub(crate) use squall_judge::internal::NO_PANIC;
 
 /// The number of words of an error message that appear in a fingerprint. The hash in the
 /// fingerprint covers all the words.
@@ -39,9 +44,6 @@ const REWORDED_STARTS: &[&str] = &[
     "the snapshot cannot be read",
 ];
 
-/// The checker whose fingerprints have a cause.
-pub(crate) const NO_PANIC: &str = "no-panic";
-
 /// The fingerprint reported for a canary scenario whose planted bug was not found.
 pub(crate) const NOT_CAUGHT: &str = "canary/not-caught";
 
@@ -53,50 +55,66 @@ pub(crate) fn covers(stored: &str, current: &str) -> bool {
         .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
 
-/// Returns the fingerprint of a run with these verdicts. `base` is the `CHECKER/KIND` of the run's
-/// main violation, or `None` if there is no violation.
-pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)]) -> Option<String> {
+/// Returns the fingerprint of a run with these verdicts and their `findings`. `base` is the
+/// `CHECKER/KIND` of the run's main violation, or `None` if there is no violation.
+pub(crate) fn of_run(
+    base: Option<String>,
+    verdicts: &[(&'static str, Verdict)],
+    findings: &[Finding],
+) -> Option<String> {
     let Some(base) = base else {
         return verdicts
             .iter()
             .find(|(_, verdict)| matches!(verdict, Verdict::Unknown(_)))
             .map(|(name, _)| format!("unknown/{name}"));
     };
-    // Only this checker reports the service's own errors, which have nothing in common but their
-    // kind.
-    match verdicts
-        .iter()
-        .find(|(name, _)| *name == NO_PANIC && base.split('/').next() == Some(*name))
-    {
-        Some((_, Verdict::Invalid(witness))) => {
-            Some(format!("{base}/{}", of_summary(&witness.summary)))
-        }
-        _ => Some(base),
+    let mut all = findings.iter().map(fingerprint_of);
+    Some(all.find(|it| covers(&base, it)).unwrap_or(base))
+}
+
+/// Like [`of_run`], for callers of the released API, which pass no history.
+pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)]) -> Option<String> {
+    of_run(base, verdicts, &squall_judge::internal::findings(verdicts, &[]))
+}
+
+/// Returns `CHECKER/KIND`, followed by `/CAUSE` if the finding has a subject.
+pub fn fingerprint_of(finding: &Finding) -> String {
+    let Finding { checker, kind, .. } = finding;
+    match cause_of(finding) {
+        Some(cause) => format!("{checker}/{kind}/{cause}"),
+        None => format!("{checker}/{kind}"),
     }
 }
 
-/// Returns the cause part of the fingerprint for a panic or a fatal error. `summary` has the form
-/// `CONTEXT: MESSAGE`. An underlying error and a failing function are further parts, so that a
-/// fingerprint that was stored without them still [`covers`] the result.
+/// Returns the part of a finding's fingerprint that follows its kind, if there is one.
+pub fn cause_of(finding: &Finding) -> Option<String> {
+    let subject = finding.subject.as_ref()?;
+    Some(of_parts(subject, &finding.cause, &finding.function))
+}
+
+/// Like [`cause_of`], for a record that stores only the summary of a violation.
 pub(crate) fn of_summary(summary: &str) -> String {
-    if let Some(message) = Incident::parse_assertion(summary) {
-        return of_assertion(&message);
-    }
+    let identity = Identity::from_stored_summary(summary);
+    of_parts(&identity.subject, &identity.cause, &identity.function)
+}
+
+/// An underlying error and a failing function are further parts, so that a fingerprint that was
+/// stored without them still [`covers`] the result.
+fn of_parts(subject: &Subject, underlying: &Option<String>, function: &Option<String>) -> String {
     // A check or a command is identified by its name, whatever it prints.
-    if let Some(name) =
-        Incident::parse_failed_check(summary).or_else(|| Incident::parse_failed_command(summary))
-    {
-        return name.to_string();
-    }
-    let (summary, function) = Incident::split_function(summary);
-    let error = match summary.split_once(Incident::ROOT_CAUSE) {
-        Some((exit, error)) => format!("{}/{}", of_exit(exit), cause(error, None)),
-        None => of_exit(summary),
+    let name = |name: &str, punctuation: &str| {
+        let is_kept = |c: &char| c.is_ascii_alphanumeric() || punctuation.contains(*c);
+        name.chars().take_while(is_kept).collect()
     };
-    match function {
-        Some(function) => format!("{error}/in-{}", of_function(function)),
-        None => error,
-    }
+    let mut parts = vec![match subject {
+        Subject::Assertion(message) => of_assertion(message),
+        Subject::Check(check) => name(check, "-_"),
+        Subject::Command(command) => name(command, "-_./"),
+        Subject::Error(message) => of_error(message),
+    }];
+    parts.extend(underlying.iter().map(|error| cause(error, None)));
+    parts.extend(function.iter().map(|it| format!("in-{}", of_function(it))));
+    parts.join("/")
 }
 
 /// Returns the first words of an assertion's message, and a hash of its exact text.
@@ -123,11 +141,8 @@ fn of_function(name: &str) -> String {
     words[words.len().saturating_sub(WORDS_SHOWN)..].join(".")
 }
 
-fn of_exit(summary: &str) -> String {
-    let message = summary
-        .split_once(": ")
-        .map_or(summary, |(_, message)| message)
-        .trim();
+fn of_error(message: &str) -> String {
+    let message = message.trim();
     let location = message.split_whitespace().next_back().and_then(location);
     cause(message.lines().next().unwrap_or_default(), location)
 }
@@ -250,7 +265,7 @@ fn without_values(message: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_history::SimTime;
+    use squall_history::{Incident, SimTime};
 
     fn fingerprint_with_cause(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
         extend(crate::fingerprint(verdicts), verdicts)

@@ -4,7 +4,7 @@ use crate::{
     RunReport,
     bands::bands,
     impact::{Impact, ImpactKind, describe as describe_effect, impacts},
-    node_log::describe,
+    node_log::{describe, host_of},
     plain::one_line,
     states::changes,
     suspects::{involved_nodes, suspects},
@@ -12,7 +12,7 @@ use crate::{
 };
 use serde::Serialize;
 use squall_history::{
-    ClientId, CompletedOp, Entry, EntryKind, Incident, NodeId, Observation, OpEnd, Party, SimTime,
+    ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, Party, SimTime,
     View, target_nodes,
 };
 use squall_judge::{Verdict, Witness};
@@ -79,10 +79,14 @@ fn micros(at: SimTime) -> u64 {
 /// Returns each violation with its checker's name. The earliest comes first, because it may have
 /// caused the others.
 pub(crate) fn sorted_violations(report: &RunReport) -> Vec<(&'static str, &Witness)> {
-    let all = report
-        .verdicts
-        .iter()
-        .filter_map(|(checker, verdict)| match verdict {
+    by_time(&report.verdicts)
+}
+
+/// Like [`sorted_violations`], for the rows of a report.
+pub(crate) fn by_time<'v>(
+    verdicts: &'v [(&'static str, Verdict)],
+) -> Vec<(&'static str, &'v Witness)> {
+    let all = verdicts.iter().filter_map(|(checker, verdict)| match verdict {
             Verdict::Invalid(witness) => Some((*checker, &**witness)),
             Verdict::Valid | Verdict::Unknown(_) => None,
         });
@@ -188,7 +192,7 @@ fn event_log(report: &RunReport, history: &[Entry]) -> Vec<(u64, u32, String)> {
             node,
             saw: observation,
         } if !is_routine(observation) || is_near(entry.t) => {
-            Some(match Incident::host(*node, observation) {
+            Some(match host_of(*node, observation)? {
                 Party::Node(node) => (node.0, describe(observation)),
                 Party::Client(client) => (0, format!("{client} {}", describe(observation))),
             })

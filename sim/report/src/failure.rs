@@ -4,7 +4,7 @@
 
 use crate::{
     ParseError, RunReport,
-    cause::{is_assertion, of_summary},
+    cause::{cause_of, is_assertion, of_summary},
     chart::sorted_violations,
     fingerprint,
     impact::impacts,
@@ -16,11 +16,11 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    Entry, Incident, LostOperation, SimTime,
+    Entry, LostOperation, SimTime,
     assertions::escape,
     stacks::{DumpReason, StackDump},
 };
-use squall_judge::{current_kind, former_kind};
+use squall_judge::{current_kind, former_kind, internal::finding_of};
 
 /// The version of the JSON format in which a summary is stored.
 const FORMAT: u32 = 1;
@@ -36,6 +36,9 @@ pub(crate) struct Violation {
     /// The violated rule in plain words, if it is known.
     pub(crate) rule: Option<String>,
     pub(crate) summary: String,
+    /// The part of the fingerprint that follows the kind. Earlier releases did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cause: Option<String>,
     pub(crate) at_ns: u64,
     /// The faults before the violation, with the likeliest trigger first.
     pub(crate) suspects: Vec<Suspect>,
@@ -51,12 +54,13 @@ pub(crate) struct Violation {
 impl Violation {
     /// Returns whether `fingerprint` starts with this violation's checker and kind.
     fn has(&self, fingerprint: &str) -> bool {
+        let cause = || (self.cause.clone()).unwrap_or_else(|| of_summary(&self.summary));
         // A run can fail several assertions, of which a summary describes only the first.
         if is_assertion(&self.checker, &self.kind)
             && fingerprint
                 .split('/')
                 .nth(2)
-                .is_some_and(|it| it != of_summary(&self.summary))
+                .is_some_and(|it| it != cause())
         {
             return false;
         }
@@ -110,14 +114,15 @@ impl FailureSummary {
             let faults = suspects.len();
             suspects.truncate(SUSPECTS_MAX);
             name_functions(&mut suspects, history, witness);
+            let finding = finding_of(checker, witness, history);
             violations.push(Violation {
                 checker: checker.to_string(),
                 kind: witness.kind.to_string(),
-                rule: Incident::parse_assertion(&witness.summary)
-                    .map(|message| escape(&message))
+                rule: finding.assertion().map(escape)
                     .filter(|it| !it.trim().is_empty())
                     .or_else(|| rule(checker, witness.kind)),
                 summary: witness.summary.clone(),
+                cause: cause_of(&finding),
                 at_ns: witness.at.0,
                 story: narrative(history, witness, &impacts, &suspects, &involved),
                 suspects,

@@ -9,8 +9,8 @@ use crate::{
 };
 use serde_json::{Map, Value, json};
 use squall_history::{
-    Entry, EntryKind, Incident, NodeId, Observation, OpId, ProbedState, Role, SimTime, Stall,
-    assertions::AssertionSummary,
+    Entry, EntryKind, NodeId, Observation, OpId, ProbedState, Role, SimTime,
+    internal::Notice,
 };
 use squall_wire::TraceEvent;
 use std::{collections::BTreeMap, fmt::Write as _};
@@ -136,10 +136,7 @@ impl Moment<'_> {
                 EntryKind::Node {
                     node,
                     saw: saw @ Observation::State { state },
-                } if Incident::of(saw).is_none()
-                    && Stall::of(saw).is_none()
-                    && !AssertionSummary::is_in(saw) =>
-                {
+                } if Notice::of_observation(*node, saw).is_none() => {
                     _ = states.insert(*node, json!({ "said": state }))
                 }
                 EntryKind::Node {

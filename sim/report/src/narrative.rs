@@ -3,15 +3,15 @@
 
 use crate::{
     impact::{Impact, ImpactKind},
-    node_log::describe,
+    node_log::{describe, host_of},
     plain::one_line,
     suspects::Suspect,
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use squall_history::{
-    CompletedOp, Entry, EntryKind, Event, Incident, NodeId, Observation, OpEnd, OpId, Party, Role,
-    SimTime, View, assertions::AssertionSummary, target_nodes,
+    CompletedOp, Entry, EntryKind, Event, NodeId, Observation, OpEnd, OpId, Party, Role,
+    SimTime, View, internal::Notice, target_nodes,
 };
 use squall_judge::Witness;
 use std::{
@@ -117,12 +117,19 @@ impl<'h> Subject<'h> {
     }
 }
 
+fn is_failure(observation: &Observation) -> bool {
+    matches!(
+        Notice::of_observation(NodeId::NONE, observation),
+        Some(Notice::Incident { .. } | Notice::Exit { .. })
+    )
+}
+
 fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
     use Observation as O;
     match observation {
         O::Group { saw: inner, .. } => node_reason(inner, is_involved),
         O::Refused { .. } | O::Panicked { .. } => Some(Reason::Damage),
-        O::State { .. } if Incident::of(observation).is_some() => Some(Reason::Damage),
+        O::State { .. } if is_failure(observation) => Some(Reason::Damage),
         O::Lost { .. } => is_involved.then_some(Reason::Damage),
         O::Role {
             role: Role::Leader, ..
@@ -197,7 +204,7 @@ pub(crate) fn narrative(
         let short = |text: String| one_line(&text, 2 * TEXT_MAX);
         let (actor, text) = match candidate.subject {
             Subject::Node(node, observation) => (
-                Incident::host(node, observation).to_string(),
+                host_of(node, observation).unwrap_or(Party::Node(node)).to_string(),
                 short(describe(observation)),
             ),
             Subject::Operation(op, error) => (
@@ -238,7 +245,7 @@ fn node_candidates<'h>(
     involved: &BTreeSet<NodeId>,
 ) -> Vec<Candidate<'h>> {
     let candidate = |(index, entry): (usize, &'h Entry)| match &entry.what {
-        EntryKind::Node { node, saw } if !is_initial(saw) && !AssertionSummary::is_in(saw) => {
+        EntryKind::Node { node, saw } if !is_initial(saw) && host_of(*node, saw).is_some() => {
             let is_involved = involved.is_empty() || involved.contains(node);
             // If operations show the violation, a node's routine work does not explain it.
             let reason = if !witness.ops.is_empty() {

@@ -2,8 +2,8 @@
 
 use crate::plain::{log_line, printable};
 use squall_history::{
-    BootData, DiskHealth, Entry, EntryKind, FileLoss, Incident, NodeId, Observation, Party, Role,
-    Stall, assertions::AssertionSummary, calls::parse_trigger,
+    BootData, DiskHealth, Entry, EntryKind, FileLoss, NodeId, Observation, Party, Role,
+    calls::parse_trigger, internal::Notice,
 };
 use squall_wire::TraceEvent;
 
@@ -11,6 +11,15 @@ use squall_wire::TraceEvent;
 /// `output`, one per line, each with its virtual time.
 pub(crate) fn node_log(history: &[Entry], output: &[TraceEvent], node: NodeId) -> String {
     host_log(history, output, Party::Node(node))
+}
+
+/// Returns the host in whose log an observation of `node` belongs, or `None` if it is not worth a line.
+pub(crate) fn host_of(node: NodeId, observation: &Observation) -> Option<Party> {
+    match Notice::of_observation(node, observation) {
+        Some(Notice::Exit { details, .. }) if details.notes.is_empty() => None,
+        Some(notice) => notice.host(),
+        None => Some(Party::Node(node)),
+    }
 }
 
 /// Like [`node_log`], for a node or a client.
@@ -26,7 +35,7 @@ pub(crate) fn host_log(history: &[Entry], output: &[TraceEvent], host: Party) ->
             EntryKind::Node {
                 node: of,
                 saw: observation,
-            } if Incident::host(*of, observation) == host => describe(observation),
+            } if host_of(*of, observation) == Some(host) => describe(observation),
             EntryKind::Effect(effect) if effect.concerns(host) => {
                 format!("[{}] {effect}", effect.fault.id)
             }
@@ -201,14 +210,8 @@ pub(crate) fn describe(observation: &Observation) -> String {
             Some((fault, call)) => format!("triggers {fault} {call}"),
             None => format!("reaches {place}"),
         },
-        Observation::State { .. } if AssertionSummary::is_in(observation) => {
-            "is at the end of the run".to_string()
-        }
-        Observation::State { state } => match Incident::of(observation) {
-            Some(incident) => incident.to_string(),
-            None => Stall::of(observation)
-                .map_or_else(|| format!("reports the state {state}"), |it| it.to_string()),
-        },
+        Observation::State { state } => Notice::of_observation(NodeId::NONE, observation)
+            .map_or_else(|| format!("reports the state {state}"), |it| it.to_string()),
         Observation::Group { group, saw: inner } => {
             format!("{}, in group {group}", describe(inner))
         }

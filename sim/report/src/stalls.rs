@@ -1,7 +1,7 @@
 //! Ranks the stalls of threads by how likely they are to have exposed a violation.
 
 use crate::{plain::one_line, suspects::Suspect};
-use squall_history::{Entry, EntryKind, NodeId, SimTime, Stall};
+use squall_history::{Entry, EntryKind, NodeId, SimTime, Stall, internal::stalls};
 use squall_judge::Witness;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,13 +16,12 @@ pub(crate) fn suspect_stalls(
     history: &[Entry],
     witness: &Witness,
 ) -> Vec<(SimTime, NodeId, Stall)> {
-    let (mut stalls, mut successes, mut spans) = (Vec::new(), Vec::new(), BTreeMap::new());
+    let before = history.iter().take_while(|entry| entry.t <= witness.at);
+    let mut stalls = Vec::from_iter(stalls(before.clone()));
+    let (mut successes, mut spans) = (Vec::new(), BTreeMap::new());
     let involved = BTreeSet::from_iter(&witness.ops);
-    for entry in history.iter().take_while(|entry| entry.t <= witness.at) {
+    for entry in before {
         match &entry.what {
-            EntryKind::Node { node, saw } => {
-                stalls.extend(Stall::of(saw).map(|it| (entry.t, *node, it)))
-            }
             EntryKind::Invoke { op, .. } if involved.contains(op) => {
                 _ = spans.insert(op, entry.t.0..witness.at.0)
             }

@@ -7,9 +7,12 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    EffectChange, Entry, Incident, NodeId, OpEnd, Party, SimTime, View, target_nodes,
+    EffectChange, Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes,
 };
-use squall_judge::Witness;
+use squall_judge::{
+    Witness,
+    internal::{Finding, program_findings},
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A fault that took effect before a violation.
@@ -30,15 +33,21 @@ pub(crate) struct Suspect {
 /// Returns the nodes involved in a violation: those named in `witness.summary`, and the node that
 /// served the last operation of the witness to complete.
 pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<NodeId> {
-    let words = witness.summary.split(|c: char| !c.is_ascii_alphanumeric());
-    // After its host, the summary of an assertion has only the program's own text.
-    let words = words.take(Incident::parse_assertion(&witness.summary).map_or(usize::MAX, |_| 1));
     let mut nodes = BTreeSet::new();
-    nodes.extend(
-        words
-            .filter_map(|word| word.strip_prefix('n')?.parse().ok())
-            .map(NodeId),
-    );
+    let mut failures = program_findings(history).into_iter();
+    // The summary of an assertion is the program's own text, in which `n2` need not be a node.
+    match failures.find(|it| it.witness == *witness && it.assertion().is_some()) {
+        Some(Finding {
+            host: Some(Party::Node(node)),
+            ..
+        }) => _ = nodes.insert(node),
+        Some(_) => {}
+        None => {
+            let words = witness.summary.split(|c: char| !c.is_ascii_alphanumeric());
+            let numbers = words.filter_map(|word| word.strip_prefix('n')?.parse().ok());
+            nodes.extend(numbers.map(NodeId));
+        }
+    }
     let view = View::new(history);
     let completed = view
         .ops()

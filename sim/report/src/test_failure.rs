@@ -8,7 +8,8 @@ use crate::{
     stalls::suspect_stalls,
 };
 use squall_history::{
-    Entry, EntryKind, Incident, IncidentKind, SimTime, Stall, View, calls::parse_trigger,
+    Entry, Incident, IncidentKind, SimTime, View, calls::parse_trigger,
+    internal::{Notice, incidents},
 };
 use squall_judge::Verdict;
 
@@ -44,11 +45,11 @@ fn stalls(history: &[Entry], at: SimTime) -> Vec<String> {
     let Verdict::Invalid(witness) = Verdict::invalid("", at, String::new()) else {
         return vec![];
     };
-    let is_own = |entry: &&Entry| match &entry.what {
-        EntryKind::Node { saw, .. } => Stall::of(saw).is_some_and(|stall| {
+    let is_own = |entry: &&Entry| match Notice::of(&entry.what) {
+        Some(Notice::Stall { stall, .. }) => {
             let name = stall.function.trim_start_matches(['<', '&']);
             !RUNTIMES.iter().any(|it| name.starts_with(it))
-        }),
+        }
         _ => false,
     };
     let own = Vec::from_iter(history.iter().filter(is_own).cloned());
@@ -68,14 +69,12 @@ impl Sweep {
         crash: Option<&str>,
     ) -> String {
         let (record, diagnosis, view) = (group.cheapest, self.diagnosis(group), View::new(history));
-        let incident = view
-            .observations()
-            .find_map(|(at, _, it)| Some((at, Incident::of(it).filter(|it| !it.is_expected)?)));
+        let incident = incidents(history).find(|(.., it)| !it.is_expected);
         let reason = incident
             .as_ref()
-            .map_or(record.main_reason().to_string(), |it| headline(&it.1));
+            .map_or(record.main_reason().to_string(), |it| headline(&it.2));
         let mut out = format!("seed {}: {}\n", flat(&record.seed), flat(&reason));
-        if let Some((at, incident)) = incident {
+        if let Some((at, _, incident)) = incident {
             out += &field(
                 "output",
                 incident.output.iter().map(|line| format!("| {line}")),

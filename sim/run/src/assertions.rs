@@ -1,7 +1,8 @@
 //! Merges the SDK messages of all programs in a run.
 
 use squall_history::{
-    Entry, EntryKind, Incident, IncidentKind, NodeId, SimTime,
+    Entry, EntryKind, Incident, IncidentKind, NodeId, Party, SimTime,
+    internal::{Notice, incidents},
     assertions::{AssertionSummary, Facts, Property, SdkReport},
 };
 
@@ -80,26 +81,20 @@ impl Assertions {
     pub(crate) fn finish(&mut self) -> Vec<EntryKind> {
         let excess = self.is_overfull.then(|| {
             let message = format!("the programs of this run have more than {ASSERTIONS_MAX} distinct assertions. Move the values that vary from `message` to `details`");
-            Incident::new(IncidentKind::InvalidMessage, message, vec![]).into()
+            let incident = Incident::new(IncidentKind::InvalidMessage, message, vec![]);
+            let host = Party::Node(NodeId(1));
+            Notice::Incident { host, incident }
         });
         let summary =
             Some(std::mem::take(&mut self.summary)).filter(|it| *it != AssertionSummary::default());
-        let all = excess.into_iter().chain(summary.map(Into::into));
-        all.map(|saw| EntryKind::Node {
-            node: NodeId(1),
-            saw,
-        })
-        .collect()
+        let all = excess.into_iter().chain(summary.map(Notice::Assertions));
+        all.map(Notice::into_entry).collect()
     }
 }
 
 /// Describes the first malformed message in a history.
 pub(crate) fn invalid_message(history: &[Entry]) -> Option<String> {
-    history.iter().find_map(|entry| {
-        let EntryKind::Node { node, saw } = &entry.what else {
-            return None;
-        };
-        let incident = Incident::of(saw).filter(|it| it.kind == IncidentKind::InvalidMessage)?;
-        Some(format!("{} {incident}", Incident::host(*node, saw)))
-    })
+    let (_, host, incident) =
+        incidents(history).find(|(.., it)| it.kind == IncidentKind::InvalidMessage)?;
+    Some(format!("{host} {incident}"))
 }

@@ -7,7 +7,8 @@ use crate::{
 };
 use squall_effect::Party;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, FaultRef, Incident, IncidentKind, NodeId, Observation,
+    EffectChange, EffectResult, EntryKind, FaultRef, Incident, IncidentKind, NodeId, Observation, Party,
+    internal::{Notice, Subject, exit_details, named_incident},
     SimTime,
 };
 use squall_machine::AbortKind;
@@ -152,8 +153,8 @@ impl Commands<'_> {
     }
 
     fn record(self, node: NodeId, incident: Incident) {
-        let saw = incident.into();
-        self.context.record(EntryKind::Node { node, saw });
+        let host = Party::Node(node);
+        self.context.record(Notice::Incident { host, incident }.into_entry());
     }
 
     fn record_unfinished(self, node: NodeId, message: String) {
@@ -174,7 +175,8 @@ impl Commands<'_> {
                 Err(failure) if failure.is_conclusive => {
                     let message = format!("{} {}", check.name, failure.summary());
                     let output = [failure.output, failure.notes].concat();
-                    let incident = Incident::new(IncidentKind::FailedCheck, message, output);
+                    let subject = Subject::Check(check.name.to_string());
+                    let incident = named_incident(IncidentKind::FailedCheck, subject, message, output);
                     return self.record(node, incident);
                 }
                 Err(failure) => {
@@ -385,17 +387,11 @@ impl Commands<'_> {
             },
             _ => None,
         };
-        let note = |what: &EntryKind| match what {
-            EntryKind::Node { node, saw } if *node == id => Incident::of(saw)
-                .filter(|it| it.kind == IncidentKind::ExitNote)
-                .map(|it| format!(" [{}]", it.message)),
-            _ => None,
-        };
         let last = self.context.recorder.inspect(|history| {
             let mut latest = history.iter().rev();
             let (at, text) = latest.find_map(|it| Some((it.t, cause(&it.what)?)))?;
-            let simultaneous = latest.take_while(|it| it.t == at);
-            Some(text + &String::from_iter(simultaneous.filter_map(|it| note(&it.what))))
+            let notes = exit_details(history, id, at).into_iter().flat_map(|it| it.notes);
+            Some(text + &String::from_iter(notes.map(|note| format!(" [{note}]"))))
         });
         last.unwrap_or_else(|| format!("{id} stopped"))
     }

@@ -1,7 +1,7 @@
 //! The state that a run tracks for each node across its boots: readiness, upgrades and disk faults.
 
 use crate::{context::RunContext, restarts::RestartQueue};
-use squall_history::{DiskHealth, EntryKind, Incident, IncidentKind, NodeId, Op, SimTime};
+use squall_history::{DiskHealth, EntryKind, IncidentKind, NodeId, Op, SimTime, internal::{Identity, error_incident}};
 use squall_machine::Process;
 use std::{
     sync::{Arc, Mutex, MutexGuard},
@@ -215,7 +215,8 @@ impl Lifecycle {
             || self.was_invoked(Op::may_change_members);
         if !is_explained {
             let message = "the service returned without a request to stop".to_string();
-            process.report_incident(Incident::new(IncidentKind::UnexpectedExit, message, vec![]));
+            let identity = Identity::error(message, None, None);
+            process.report_incident(error_incident(IncidentKind::UnexpectedExit, identity, vec![]));
         }
     }
 

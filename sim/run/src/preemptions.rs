@@ -3,7 +3,7 @@
 use crate::context::RunContext;
 use squall_effect::{Exemption, Party, Preemption};
 use squall_history::{
-    EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, SimTime, Stall,
+    EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, SimTime, Stall, internal::Notice,
 };
 use std::sync::{
     Arc,
@@ -51,12 +51,12 @@ impl PreemptedNode {
     }
 
     fn record_stall(&self, context: &RunContext, stall: Stall) {
-        let (node, saw) = (self.node, stall.into());
+        let node = self.node;
         if self.stalls.fetch_add(1, Relaxed) == 0 {
             let text = format!("stall threads of {node} {}", self.policy);
             self.record(context, text, EffectResult::Started);
         }
-        context.record(EntryKind::Node { node, saw });
+        context.record(Notice::Stall { node, stall }.into_entry());
     }
 
     /// Records the end of the fault.

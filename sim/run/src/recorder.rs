@@ -15,7 +15,7 @@ use squall_effect::{
 };
 use squall_history::{
     ClientId, Entry, EntryKind, Event, History, Incident, IncidentKind, NodeId, Observation,
-    SimTime, assertions::SdkReport,
+    SimTime, assertions::SdkReport, internal::Notice,
 };
 use squall_judge::Elections;
 use squall_machine::{HostId, Machine, Tap, Watcher};
@@ -365,14 +365,9 @@ impl Recorder {
         let monitor = self.lock().monitor.take();
         drop(monitor);
         let at = self.inspect(|history| history.last().map_or(SimTime(0), |it| it.t));
-        let saw = Incident::new(IncidentKind::Aborted, reason, vec![]).into();
-        self.finish(
-            (at, false),
-            EntryKind::Node {
-                node: NodeId(1),
-                saw,
-            },
-        );
+        let incident = Incident::new(IncidentKind::Aborted, reason, vec![]);
+        let host = Party::Node(NodeId(1));
+        self.finish((at, false), Notice::Incident { host, incident }.into_entry());
         at
     }
 

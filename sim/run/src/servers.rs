@@ -1,7 +1,7 @@
 //! Summarises which nodes have served which operations.
 
 use squall_history::{
-    Entry, EntryKind, Incident, NodeId, Observation, Op, SimTime, Stall, target_nodes,
+    Entry, EntryKind, NodeId, Observation, Op, SimTime, internal::Notice, target_nodes,
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -34,7 +34,7 @@ impl Servers {
                     Observation::Booted { .. } => _ = servers.since_heal.remove(node),
                     Observation::Apply { .. } | Observation::State { .. } => {
                         servers.report_state |=
-                            Incident::of(saw).is_none() && Stall::of(saw).is_none();
+                            Notice::of(&entry.what).is_none();
                     }
                     _ => {}
                 },

@@ -2,6 +2,7 @@
 
 use crate::output::{Cause, OutputSummary, generalize, shorten};
 use regex_lite::Regex;
+use squall_history::internal::Identity;
 use squall_supervisor::{Exit, ProcessEnd};
 use std::{collections::VecDeque, sync::LazyLock};
 
@@ -78,7 +79,8 @@ pub(crate) fn is_bug(message: &str) -> bool {
 
 pub(crate) struct Crash {
     pub(crate) nature: Nature,
-    pub(crate) message: String,
+    /// The error, with its cause and function.
+    pub(crate) identity: Identity,
     pub(crate) output: Vec<String>,
 }
 
@@ -127,14 +129,13 @@ impl ErrorLog {
         {
             message = format!("{message} in {}", &frame[1]);
         }
-        if nature != Nature::ErrorExit || end.ends_program {
-            message = self.summary.with_root_cause(message);
-        }
-        let message = self.summary.with_function(message, end.function);
+        let has_cause = nature != Nature::ErrorExit || end.ends_program;
+        let cause = self.summary.root_cause(&message).filter(|_| has_cause);
+        let identity = Identity::error(message, cause, self.summary.failing_function(end.function));
         let output = self.lines.iter().map(|line| generalize(line)).collect();
         Some(Crash {
             nature,
-            message,
+            identity,
             output,
         })
     }

@@ -10,7 +10,7 @@ use crate::{
     startup::{note_line, unavailable_note},
 };
 use squall_env::{Env, LocalInstant};
-use squall_history::{Incident, IncidentKind};
+use squall_history::{Incident, IncidentKind, internal::{Subject, error_incident}};
 use squall_machine::Process;
 use squall_run::{Lifecycle, SimEnv, protocol::Readiness};
 use squall_supervisor::{ProcessEnd, ProcessEvent, ProcessObserver};
@@ -232,7 +232,7 @@ impl Monitor {
             (Nature::Network | Nature::ErrorExit, Host::Node(..)) => {
                 // A node that has yet to start refuses connections even without faults.
                 is_starting
-                    || crash.message.to_lowercase().contains("refused")
+                    || crash.identity.to_string().to_lowercase().contains("refused")
                     || process().was_run_disturbed()
             }
         }
@@ -251,11 +251,15 @@ impl Monitor {
         let is_consequence = crash.nature == Nature::ErrorExit && self.has_failed();
         let is_expected =
             is_consequence || self.has_disk_failed() || self.may_follow_outage(&crash);
-        let message = match end.executable.rsplit('/').next() {
-            Some(name) if !end.ends_program => format!("{name}: {}", crash.message),
-            _ => crash.message,
-        };
-        let mut incident = Incident::new(kind, message, crash.output);
+        let mut identity = crash.identity;
+        if let (Subject::Error(message), Some(name), false) = (
+            &mut identity.subject,
+            end.executable.rsplit('/').next(),
+            end.ends_program,
+        ) {
+            *message = format!("{name}: {message}");
+        }
+        let mut incident = error_incident(kind, identity, crash.output);
         incident.is_expected = is_expected;
         incident
             .output

@@ -13,7 +13,7 @@ use crate::{
     test_program::{TestRun, with_output_variable},
 };
 use squall_env::{Env, Net};
-use squall_history::{Incident, IncidentKind, Observation, Role};
+use squall_history::{IncidentKind, Observation, Role, internal::{ExitDetails, Identity, error_incident}};
 use squall_machine::{AbortKind, Process};
 use squall_run::{
     BoxFuture, CommandFailure, Lifecycle, NodeContext, Reporter, SimDisk, SimEnv,
@@ -437,18 +437,18 @@ async fn finish(
         Some(reason) => format!("{message} ({reason})"),
         None => message,
     };
-    let message = progress.output().with_root_cause(message);
-    let message = progress
-        .output()
-        .with_function(message, function.as_deref());
+    let root_cause = progress.output().root_cause(&message);
+    let function = progress.output().failing_function(function.as_deref());
+    let identity = Identity::error(message, root_cause, function);
     let printed = [progress.output().excerpt()];
-    let record_notes = || {
-        let process = Process::running().expect("a node runs in a simulated process");
-        for note in startup::notes(program, &progress.unavailable, &printed) {
-            let mut incident = Incident::new(IncidentKind::ExitNote, note, vec![]);
-            incident.is_expected = true;
-            process.report_incident(incident);
+    let notes = || startup::notes(program, &progress.unavailable, &printed);
+    // Records the parts of the exit, if it has any besides the message that this returns.
+    let announce = |notes: Vec<String>| {
+        if identity.cause.is_some() || identity.function.is_some() || !notes.is_empty() {
+            let details = ExitDetails::new(identity.clone(), notes);
+            progress.reporter.report(details.into_observation());
         }
+        identity.to_string()
     };
     match conclusion {
         Conclusion::Expected => Ok(()),
@@ -456,14 +456,14 @@ async fn finish(
             if restart {
                 lifecycle.restart_after_exit();
             }
-            Err(message)
+            Err(announce(vec![]))
         }
         Conclusion::Restart => {
             if is_early {
                 let output = vec![generalize(&progress.output().excerpt())];
                 progress
                     .monitor
-                    .record(Incident::new(IncidentKind::RestartLoop, message, output));
+                    .record(error_incident(IncidentKind::RestartLoop, identity, output));
             }
             progress
                 .reporter
@@ -476,11 +476,8 @@ async fn finish(
             Ok(())
         }
         Conclusion::JoinFailure if lifecycle.restart_after_exit() => Ok(()),
-        Conclusion::JoinFailure | Conclusion::Fatal => {
-            record_notes();
-            Err(message)
-        }
-        Conclusion::StartFailure if progress.monitor.has_failed() => Err(message),
+        Conclusion::JoinFailure | Conclusion::Fatal => Err(announce(notes())),
+        Conclusion::StartFailure if progress.monitor.has_failed() => Err(announce(vec![])),
         Conclusion::StartFailure => {
             let excerpt = describe_unavailable(&progress.unavailable) + &printed[0];
             let check = "Check `args` and `env` in the system file.";
@@ -495,8 +492,7 @@ async fn finish(
             .await
         }
         Conclusion::Panic => {
-            record_notes();
-            Process::crash(message);
+            Process::crash(announce(notes()));
             std::future::pending().await
         }
     }

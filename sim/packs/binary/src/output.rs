@@ -7,7 +7,7 @@ use crate::{
     root_cause::Tail,
 };
 use regex_lite::Regex;
-use squall_history::{Incident, Observation, Role};
+use squall_history::{Observation, Role};
 use squall_supervisor::Exit;
 use std::{collections::VecDeque, sync::LazyLock};
 
@@ -137,27 +137,24 @@ impl OutputSummary {
         }
     }
 
-    /// Appends the error that led to an exit to its `message`, unless that already identifies it.
-    pub(crate) fn with_root_cause(&self, message: String) -> String {
-        if self.panic.is_some() || self.fatal.is_some() {
-            return message;
-        }
-        let Some(cause) = self.tail.root_cause().map(|it| generalize(&it)) else {
-            return message;
-        };
+    /// Returns whether the program has described its error, which then needs no cause or function.
+    fn is_described(&self) -> bool {
+        self.panic.is_some() || self.fatal.is_some()
+    }
+
+    /// Returns the error that led to an exit, unless the exit's `message` already identifies it.
+    pub(crate) fn root_cause(&self, message: &str) -> Option<String> {
+        let cause = generalize(&self.tail.root_cause().filter(|_| !self.is_described())?);
         // Fingerprints ignore text in braces.
         match message.split_once(&cause) {
-            Some((before, _)) if !before.contains('{') => message,
-            _ => format!("{message}{}{cause}", Incident::ROOT_CAUSE),
+            Some((before, _)) if !before.contains('{') => None,
+            _ => Some(cause),
         }
     }
 
-    /// Appends the function that crashed to `message`, unless the program has described its error.
-    pub(crate) fn with_function(&self, message: String, function: Option<&str>) -> String {
-        match function.filter(|_| self.panic.is_none() && self.fatal.is_none()) {
-            Some(function) => format!("{message}{}{function}", Incident::FUNCTION),
-            None => message,
-        }
+    /// Returns the `function` that crashed, unless the program has described its error.
+    pub(crate) fn failing_function(&self, function: Option<&str>) -> Option<String> {
+        function.filter(|_| !self.is_described()).map(str::to_string)
     }
 
     /// Returns the reason for `exit`, without the text that differs between occurrences.

@@ -2,7 +2,7 @@
 
 use crate::{crash::pattern, output::generalize};
 use regex_lite::Regex;
-use squall_history::{Incident, IncidentKind};
+use squall_history::{Incident, IncidentKind, internal::{Identity, error_incident}};
 use std::sync::LazyLock;
 
 /// The number of lines after which a report counts as complete.
@@ -59,9 +59,9 @@ impl Reports {
         } else if line.contains(": runtime error: ") {
             let (_, [file, number, error]) = UNDEFINED.captures(line)?.extract();
             let message = format!("{} in {file} line {number}", generalize(error));
-            return Some(Incident::new(
+            return Some(error_incident(
                 IncidentKind::Sanitizer,
-                message,
+                Identity::error(message, None, None),
                 vec![generalize(line)],
             ));
         }
@@ -86,7 +86,8 @@ impl Reports {
         let shown = paragraphs
             .take(SHOWN.1)
             .flat_map(|it| it.iter().take(SHOWN.0));
-        Some(Incident::new(kind, message, shown.cloned().collect()))
+        let identity = Identity::error(message, None, None);
+        Some(error_incident(kind, identity, shown.cloned().collect()))
     }
 }
 

@@ -7,6 +7,7 @@ use crate::file::ExpectedFailure;
 use message::{Assertion, Message, excerpt};
 use squall_history::{
     Incident, IncidentKind,
+    internal::{Subject, named_incident},
     assertions::{Facts, Property, SdkReport, quote},
 };
 use squall_machine::Process;
@@ -93,7 +94,8 @@ impl Sender<'_> {
             .report_sdk_message(SdkReport::Named(message, &property))
             && *has_failed
         {
-            let mut incident = Incident::new(IncidentKind::Assertion, quote(message), vec![]);
+            let subject = Subject::Assertion(message.to_string());
+            let mut incident = named_incident(IncidentKind::Assertion, subject, quote(message), vec![]);
             incident.is_expected = is_expected;
             if !is_expected {
                 squall_supervisor::blame_sender(incident.to_string());

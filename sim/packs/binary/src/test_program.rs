@@ -12,7 +12,7 @@ use crate::{
     test_output::summarize,
 };
 use squall_env::{Env, timeout_at};
-use squall_history::{Incident, IncidentKind, stacks::DumpReason};
+use squall_history::{Incident, IncidentKind, internal::{Identity, error_incident}, stacks::DumpReason};
 use squall_machine::{Process, StackLog, Volume};
 use squall_run::{NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED};
 use squall_scenario::format_duration;
@@ -246,7 +246,8 @@ impl TestRun<'_> {
                     "it was still running after {} of simulated time",
                     format_duration(self.timeout)
                 );
-                Incident::new(IncidentKind::HungTest, message, transcript.excerpt())
+                let identity = Identity::error(message, None, None);
+                error_incident(IncidentKind::HungTest, identity, transcript.excerpt())
             }
         };
         // A test that reports a failure only under faults has coped with the same calls before.
@@ -274,22 +275,21 @@ impl TestRun<'_> {
 
     fn failure(&self, exit: Exit, transcript: &mut Transcript) -> Incident {
         let summary = summarize(transcript.lines.make_contiguous()).map(|it| it.to_string());
-        let mut message = match (summary, exit) {
+        let message = match (summary, exit) {
             (Some(line), Exit::Code(_)) => generalize(&line),
             (Some(line), Exit::Signal(_)) => {
                 format!("it {exit} after printing: {}", generalize(&line))
             }
             (None, _) => format!("it {exit}"),
         };
-        if let (Exit::Signal(_), Some(function)) = (exit, self.monitor.take_failing_function(true))
-        {
-            message.extend([Incident::FUNCTION, &function]);
-        }
+        let function = self.monitor.take_failing_function(true);
+        let function = function.filter(|_| matches!(exit, Exit::Signal(_)));
         let mut output = transcript.excerpt();
         output.push(match exit {
             Exit::Code(0) => format!("[{exit}, but reported a failed test]"),
             _ => format!("[{exit}]"),
         });
-        Incident::new(IncidentKind::FailedTest, message, output)
+        let identity = Identity::error(message, None, function);
+        error_incident(IncidentKind::FailedTest, identity, output)
     }
 }

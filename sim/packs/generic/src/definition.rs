@@ -7,7 +7,7 @@ use crate::{
     spec::WorkloadSpec,
 };
 use squall_history::View;
-use squall_judge::{Checker, Verdict};
+use squall_judge::{Checker, Verdict, internal::Sink};
 use squall_linear::RawCall;
 use squall_scenario::workloads::{Kind, WorkloadKind};
 use std::collections::{BTreeMap, BTreeSet};
@@ -20,7 +20,7 @@ pub(crate) struct Definition {
     pub(crate) to_model: fn(Call<'_>, &mut RawCall),
     /// Describes a sign in the workload's calls that the client is misconfigured.
     pub(crate) client_setup: fn(&[Call<'_>]) -> Option<String>,
-    pub(crate) known_values: Option<fn(&Object<'_>) -> Verdict>,
+    pub(crate) known_values: Option<fn(&Object<'_>, &Sink) -> Verdict>,
     /// Checks a final read of an object with acknowledged writes. Without it, no such read is made.
     pub(crate) durable: Option<fn(&View<'_>, &Object<'_>, &Access<'_>) -> Verdict>,
     /// Checks an object whose guarantee allows no stale reads.

@@ -1,12 +1,13 @@
 //! The `verdicts` format: each checker's verdict and full witness, as pretty-printed JSON.
 
 use super::{Format, SavedFiles, json::verdict_json};
-use crate::{RunReport, cause, fingerprint, lost_operations::LostOperations};
+use crate::{BinaryDetails, RunReport, cause, fingerprint, lost_operations::LostOperations};
 use serde_json::{Map, Value, json};
-use squall_judge::{Verdict, former_fingerprint};
+use squall_history::Entry;
+use squall_judge::{Verdict, former_fingerprint, internal::findings};
 
 pub(super) const FORMAT: Format = Format {
-    run: Some(|report, _| write(report, None)),
+    run: Some(|report, history| write_detailed(report, history, &BinaryDetails::default(), None)),
     saved_files: SavedFiles::As("verdict.json", "each checker's verdict, with its witness"),
     ..Format::new(
         "verdicts",
@@ -18,10 +19,20 @@ pub(super) const FORMAT: Format = Format {
 const VERSION: u64 = 1;
 
 pub(super) fn write(report: &RunReport, lost: Option<&LostOperations>) -> String {
+    write_detailed(report, &[], &BinaryDetails::default(), lost)
+}
+
+pub(super) fn write_detailed(
+    report: &RunReport,
+    history: &[Entry],
+    details: &BinaryDetails,
+    lost: Option<&LostOperations>,
+) -> String {
     let entry =
         |(name, verdict): &(&str, Verdict)| ((*name).to_string(), verdict_json(name, verdict));
     let checkers: Map<String, Value> = report.verdicts.iter().map(entry).collect();
-    let fingerprint = cause::extend(fingerprint(&report.verdicts), &report.verdicts);
+    let findings = findings(&report.verdicts, history);
+    let fingerprint = cause::of_run(fingerprint(&report.verdicts), &report.verdicts, &findings);
     let mut all = json!({
         "format": VERSION,
         "verdict": report.verdict().as_str(),
@@ -30,6 +41,9 @@ pub(super) fn write(report: &RunReport, lost: Option<&LostOperations>) -> String
         "checkers": checkers,
         "not_applicable": report.not_applicable,
     });
+    if let Some(system) = details.system_name() {
+        all["system"] = system.into();
+    }
     if let Some(lost) = lost {
         all["lost_file_operations"] = json!(lost);
     }

@@ -9,7 +9,7 @@ use crate::{
     pack::Pack,
 };
 use squall_history::{
-    ClientId, CommandExit, CommandOp, EntryKind, Event, EventKind, Incident, IncidentKind, NodeId,
+    ClientId, CommandExit, CommandOp, EntryKind, Event, EventKind, Incident, IncidentKind, Party, internal::{Notice, Subject, named_incident},
     Op, OpId, Output, Party, Schedule, SimTime,
 };
 use squall_machine::{AbortKind, Process, SimEnv};
@@ -303,7 +303,8 @@ impl Executor {
                 "This was {}. Its whole output is in the log of {}.",
                 attempt.op, self.id
             ));
-            let mut incident = Incident::new(IncidentKind::FailedCommand, message, output);
+            let subject = Subject::Command(attempt.command.name.to_string());
+            let mut incident = named_incident(IncidentKind::FailedCommand, subject, message, output);
             incident.is_expected = is_excused;
             self.record(attempt.client, incident);
         }
@@ -383,12 +384,9 @@ impl Executor {
         }
     }
 
-    fn record(&self, client: ClientId, mut incident: Incident) {
-        incident.client = Some(client);
-        self.context.record(EntryKind::Node {
-            node: NodeId(1),
-            saw: incident.into(),
-        });
+    fn record(&self, client: ClientId, incident: Incident) {
+        let host = Party::Client(client);
+        self.context.record(Notice::Incident { host, incident }.into_entry());
     }
 }
 

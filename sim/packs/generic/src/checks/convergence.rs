@@ -2,7 +2,7 @@
 
 use super::calls::{Call, Object, any_request, calls, objects, violation, worst};
 use crate::response::{Response, show};
-use squall_judge::{CONVERGENCE, Checker, Verdict};
+use squall_judge::{CONVERGENCE, Checker, Verdict, internal::Sink};
 use std::collections::BTreeSet;
 
 pub(super) const CHECKER: Checker = Checker {
@@ -12,11 +12,11 @@ pub(super) const CHECKER: Checker = Checker {
     prefix: false,
     applies: &|view| any_request(view, |op| op.replica.is_some()),
     check: &|view| {
-        let objects = objects(&calls(view));
+        let (objects, sink) = (objects(&calls(view)), Sink::of(view));
         worst(
             objects
                 .iter()
-                .filter_map(|object| check_object(object).unless_set_aside()),
+                .filter_map(|object| sink.offer(check_object(object))),
         )
     },
 };

@@ -8,7 +8,7 @@ use super::{
 };
 use crate::response::show;
 use squall_history::{EntryKind, View};
-use squall_judge::{Checker, Verdict};
+use squall_judge::{Checker, Verdict, internal::Sink};
 use squall_linear::{RawCall, RawOutcome, Value};
 
 pub(super) const CHECKER: Checker = Checker {
@@ -18,11 +18,11 @@ pub(super) const CHECKER: Checker = Checker {
     prefix: false,
     applies: &|view| any_request(view, |op| op.spec().definition().durable.is_some()),
     check: &|view| {
-        let objects = objects(&calls(view));
+        let (objects, sink) = (objects(&calls(view)), Sink::of(view));
         worst(
             objects
                 .iter()
-                .filter_map(|object| check_object(view, object).unless_set_aside()),
+                .filter_map(|object| sink.offer(check_object(view, object))),
         )
     },
 };

@@ -8,7 +8,7 @@ use crate::{
     response::show,
     spec::{Action, Guarantee},
 };
-use squall_judge::{Checker, Verdict};
+use squall_judge::{Checker, Verdict, internal::Sink};
 use std::collections::BTreeMap;
 
 pub(super) const CHECKER: Checker = Checker {
@@ -19,13 +19,14 @@ pub(super) const CHECKER: Checker = Checker {
     prefix: true,
     applies: &|view| any_request(view, |op| op.spec().definition().known_values.is_some()),
     check: &|view| {
-        let check = |object: &Object<'_>| Some(object.workload.definition().known_values?(object));
+        let sink = Sink::of(view);
+        let check = |object: &Object<'_>| Some(object.workload.definition().known_values?(object, &sink));
         worst(objects(&calls(view)).iter().filter_map(check))
     },
 };
 
 /// Checks an object whose reads return the values that its writes stored.
-pub(crate) fn check_values(object: &Object<'_>) -> Verdict {
+pub(crate) fn check_values(object: &Object<'_>, sink: &Sink) -> Verdict {
     let mut writes: BTreeMap<&str, Vec<Call<'_>>> = BTreeMap::new();
     for write in object.writes().filter(|write| !write.value.is_empty()) {
         writes.entry(write.value).or_default().push(write.call);
@@ -42,7 +43,7 @@ pub(crate) fn check_values(object: &Object<'_>) -> Verdict {
                 writers,
                 readers.entry(value).or_default(),
             );
-            if let Some(verdict) = found.and_then(Verdict::unless_set_aside) {
+            if let Some(verdict) = found.and_then(|it| sink.offer(it)) {
                 return verdict;
             }
         }

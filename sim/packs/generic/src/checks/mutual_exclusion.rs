@@ -13,7 +13,7 @@ use crate::{
     spec::{Action, Returns},
 };
 use squall_history::{ClientId, OpId, Ownership, View};
-use squall_judge::{Checker, Verdict, set_aside};
+use squall_judge::{Checker, Verdict, internal::Sink};
 use squall_linear::{CallId, RawCall, RawOutcome, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -106,7 +106,7 @@ fn check(view: &View<'_>) -> Verdict {
             .iter()
             .rposition(|hold| witness.ops.contains(&hold.acquire.op.id))
         {
-            Some(last) if set_aside(witness) => holds.remove(last),
+            Some(last) if Sink::of(view).push_witness(witness) => holds.remove(last),
             _ => return verdict,
         };
     }

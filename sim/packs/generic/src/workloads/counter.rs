@@ -43,7 +43,7 @@ pub(crate) const WORKLOAD: Definition = Definition {
             (raw.kind, raw.input) = ("add".into(), Value::Int(1));
         }
     },
-    known_values: Some(known_values),
+    known_values: Some(|counter, _| known_values(counter)),
     durable: Some(durable),
     linearizable: Some(|_, counter| {
         let calls = history_of(counter.calls()).calls;

@@ -20,7 +20,10 @@ use crate::{
 };
 use maud::{Markup, PreEscaped, html};
 use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, target_nodes};
-use squall_judge::{Verdict, Witness};
+use squall_judge::{
+    Verdict, Witness,
+    internal::{row_of, rows},
+};
 use squall_wire::{Destination, TraceEvent};
 use std::collections::BTreeSet;
 
@@ -83,8 +86,10 @@ fn operations(history: &[Entry], witness: &Witness) -> Markup {
 /// Renders the name of a violation, its rule and its summary. `position` is its index in
 /// [`sorted_violations`].
 fn heading(violation: &Violation, position: usize) -> Markup {
+    let row = row_of(&violation.checker, &violation.kind);
     html! {
         h2 {
+            @if row != violation.checker { (row) ": " }
             code { (flat(&violation.checker)) "/" (flat(&violation.kind)) }
             " at " (SimTime(violation.at_ns)) " "
             button type="button" class="jump" data-at=(position) hidden { "Show on the timeline" }
@@ -233,7 +238,8 @@ pub(in super::super) fn run_page_detailed(
     let json = serde_json::to_string(&chart(report, history)).expect("charts serialize to JSON");
     // Escape the data so that it cannot close its script element.
     let json = reveal_with(&json, r"\\u").replace('<', "\\u003c");
-    let title = flat(&format!("{}{}", report.scenario, report.seed_suffix()));
+    let title = flat(&format!("{}{}", report.scenario, report.seed_suffix())) + &details.on_system();
+    let rows = rows(&report.verdicts, history);
     let word = report.verdict().as_str();
     let log_lines = if details.output.is_empty() {
         &report.told
@@ -256,10 +262,19 @@ pub(in super::super) fn run_page_detailed(
                 @if let Some((violation, position)) = violations.first() {
                     (heading(violation, *position))
                 }
-                @for (checker, verdict) in &report.verdicts {
+                @for (row, verdict) in &rows {
                     @if let Verdict::Unknown(why) = verdict {
                         p class="note" {
-                            code { (checker) } " is unknown: " (one_line(why, DETAIL_MAX))
+                            code { (row) } " is unknown: " (one_line(why, DETAIL_MAX))
+                        }
+                    }
+                    // The checker's own violation has a section.
+                    @if let Verdict::Invalid(witness) = verdict {
+                        @if witnesses.iter().all(|(_, shown)| *shown != &**witness) {
+                            p class="note" {
+                                code { (row) } " is also invalid, at " (witness.at) ": "
+                                (one_line(&witness.summary, DETAIL_MAX))
+                            }
                         }
                     }
                 }

@@ -10,7 +10,7 @@ use super::{CheckWriter, Format, RunsWriter, SavedFiles};
 use crate::{
     BinaryDetails, RunReport, Sweep,
     binaries::executable_lines,
-    chart::sorted_violations,
+    chart::{by_time, sorted_violations},
     headline::WARNINGS,
     lost_operations::LostOperations,
     picture::picture,
@@ -20,9 +20,10 @@ use crate::{
     sweep::SEEDS_FOR_SOMETIMES,
 };
 use squall_history::{
-    EffectChange, EffectResult, Entry, EntryKind, Incident, IncidentKind, LEADER_INFERRED,
+    EffectChange, EffectResult, Entry, EntryKind, IncidentKind, LEADER_INFERRED,
+    internal::incidents,
 };
-use squall_judge::{NEVER_READY, Verdict, VerdictKind, failing_writes};
+use squall_judge::{NEVER_READY, Verdict, VerdictKind, failing_writes, internal::rows};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use tabled::{Table, builder::Builder, settings::Style};
@@ -83,15 +84,11 @@ fn stall_lines(report: &RunReport, history: &[Entry]) -> String {
 fn accepted_failures(history: &[Entry]) -> String {
     const LINES_MAX: usize = 5;
     let mut seen = BTreeSet::new();
-    let mut lines = history.iter().filter_map(|entry| {
-        let EntryKind::Node { node, saw } = &entry.what else {
-            return None;
-        };
-        let incident = Incident::of(saw)
-            .filter(|it| it.is_expected)
-            .filter(|it| !matches!(it.kind, IncidentKind::RestartLoop | IncidentKind::ExitNote))?;
-        let (host, text) = (Incident::host(*node, saw), incident.to_string());
-        let line = format!("accepted    at {}: {host} {}\n", entry.t, flat(&text));
+    let accepted = incidents(history)
+        .filter(|(.., it)| it.is_expected && it.kind != IncidentKind::RestartLoop);
+    let mut lines = accepted.filter_map(|(at, host, incident)| {
+        let text = incident.to_string();
+        let line = format!("accepted    at {at}: {host} {}\n", flat(&text));
         seen.insert(text).then_some(line)
     });
     let shown: String = lines.by_ref().take(LINES_MAX).collect();
@@ -134,17 +131,19 @@ pub(super) fn run_detailed(
     };
     writeln!(
         out,
-        "{word}  {} ({seed}{}, {:.1} simulated seconds)",
+        "{word}  {} ({seed}{}, {:.1} simulated seconds){}",
         flat(&r.scenario),
         count(r.nodes.into(), "node"),
-        r.facts.sim_s
+        r.facts.sim_s,
+        details.on_system()
     )
     .expect(infallible);
     writeln!(out).expect(infallible);
 
     let mut table = Builder::default();
     table.push_record(["checker", "verdict", "why"]);
-    for (name, verdict) in &r.verdicts {
+    let rows = rows(&r.verdicts, history);
+    for (name, verdict) in &rows {
         let why = match verdict {
             Verdict::Valid => "",
             Verdict::Unknown(why) => &flat(why),
@@ -156,7 +155,7 @@ pub(super) fn run_detailed(
     writeln!(out, "{}", table.with(Style::blank())).expect(infallible);
     writeln!(out).expect(infallible);
 
-    for (name, witness) in sorted_violations(r) {
+    for (name, witness) in by_time(&rows) {
         writeln!(out, "{name}: at {}: {}", witness.at, flat(&witness.summary)).expect(infallible);
         for line in &witness.details {
             writeln!(out, "  {}", flat(line)).expect(infallible);

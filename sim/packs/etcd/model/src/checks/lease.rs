@@ -45,7 +45,7 @@ use crate::ops::{
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::Ownership;
-use squall_judge::{set_aside, time_until};
+use squall_judge::{internal::Sink, time_until};
 use std::{collections::BTreeMap, time::Duration};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -382,7 +382,7 @@ fn check(view: &View<'_>) -> Verdict {
             check_remaining_ttl(lease, &record, &clocks),
             limit.and_then(|limit| check_overdue(lease, &record, limit)),
         ];
-        if let Some(witness) = found.into_iter().flatten().find(|found| !set_aside(found)) {
+        if let Some(witness) = found.into_iter().flatten().find(|found| !Sink::of(view).push_witness(found)) {
             return Verdict::Invalid(Box::new(witness));
         }
     }

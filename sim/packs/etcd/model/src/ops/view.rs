@@ -3,7 +3,7 @@
 use super::{
     CompletedOp, Entry, KeyValue, Op, OpEnd, OpId, Output, SimTime, StreamEvent, expansion, shard,
 };
-use squall_history::{CommandOp, EntryKind};
+use squall_history::{CommandOp, EntryKind, internal::inherit};
 use std::{
     collections::BTreeMap,
     ops::Deref,
@@ -142,7 +142,7 @@ impl<'h> View<'h> {
     ) -> Option<R> {
         let history = TypedHistory::of(view);
         Some(f(&View {
-            base: BaseView::new(history.entries.as_deref()?),
+            base: inherit(view, history.entries.as_deref()?),
             ops: history.ops.clone(),
             is_shard: history.has_commands,
         }))
@@ -173,7 +173,7 @@ impl<'h> View<'h> {
         let Some(shards) = history.shards.get_or_init(split) else {
             return Some(f(
                 &View {
-                    base: BaseView::new(entries),
+                    base: inherit(view, entries),
                     ops: history.ops.clone(),
                     is_shard: history.has_commands,
                 },
@@ -182,7 +182,7 @@ impl<'h> View<'h> {
         };
         let view = |shard: &Shard, f: &mut dyn FnMut(&View<'_>) -> Option<R>| {
             f(&View {
-                base: BaseView::new(&shard.entries),
+                base: inherit(view, &shard.entries),
                 ops: shard.ops.clone(),
                 is_shard: true,
             })

@@ -145,9 +145,10 @@ fn check(view: &View<'_>) -> Verdict {
             queues.entry(name).or_default().leaders.push(usage);
         }
     }
+    let sink = squall_judge::internal::Sink::of(view);
     let found = queues
         .iter_mut()
-        .find_map(|(name, queue)| queue.check(name));
+        .find_map(|(name, queue)| queue.check(name, &sink));
     let found = found.or_else(|| check_observed_order(ops, &observing, &observed));
     let found = found
         .or_else(|| check_no_skipped_leader(view, ops, &observing, &observed, &restarts))

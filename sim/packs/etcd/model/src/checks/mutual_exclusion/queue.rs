@@ -5,7 +5,7 @@ use crate::{
     ops::{OpId, SimTime},
 };
 use squall_collections::Lookup;
-use squall_judge::set_aside;
+use squall_judge::internal::Sink;
 use std::collections::BTreeMap;
 
 /// An operation or a stream message that used or reported a fencing token.
@@ -48,7 +48,7 @@ pub(super) fn violation(
 
 impl LockQueue {
     /// Returns a witness if this queue violates mutual exclusion.
-    pub(super) fn check(&mut self, name: &str) -> Option<Witness> {
+    pub(super) fn check(&mut self, name: &str, sink: &Sink) -> Option<Witness> {
         for (usage, revision, key) in self.held.extract_if(.., |(usage, ..)| usage.token == 0) {
             let when =
                 revision.map_or(String::new(), |revision| format!(" at revision {revision}"));
@@ -57,7 +57,7 @@ impl LockQueue {
                 usage.op
             );
             let witness = violation("missing-queue-entry", usage.at, &[usage.op], text)?;
-            if !set_aside(&witness) {
+            if !sink.push_witness(&witness) {
                 return Some(witness);
             }
             // Writes under this grant belong to the same violation.

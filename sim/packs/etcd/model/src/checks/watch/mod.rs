@@ -39,6 +39,7 @@ use crate::ops::{
     call::{Call, PRIVATE_PREFIX, WatchCreate},
 };
 use squall_collections::LookupSet;
+use squall_judge::internal::Sink;
 use std::collections::BTreeMap;
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -154,14 +155,6 @@ fn violation(kind: &'static str, at: SimTime, ops: &[OpId], summary: String) -> 
     Box::new(Witness::new(kind, at, ops.to_vec(), summary))
 }
 
-/// Fails with `violation`, unless it is set aside.
-fn report(violation: Violation) -> Result<(), Violation> {
-    match squall_judge::set_aside(&violation) {
-        true => Ok(()),
-        false => Err(violation),
-    }
-}
-
 fn check(view: &View<'_>) -> Verdict {
     match Watches::check_streams(view).and_then(|watches| watches.check_against_writes(view)) {
         Ok(()) => Verdict::Valid,
@@ -180,12 +173,24 @@ struct Watches<'h> {
     compacted: Option<u64>,
     /// Whether a node reported that the shard being checked moved away from its replica group.
     have_moved: bool,
+    sink: Sink,
 }
 
 impl<'h> Watches<'h> {
+    /// Fails with `violation`, unless the sink accepts it.
+    fn report(&self, violation: Violation) -> Result<(), Violation> {
+        match self.sink.push_witness(&violation) {
+            true => Ok(()),
+            false => Err(violation),
+        }
+    }
+
     /// Checks each watch's stream by itself, and collects the delivered changes.
     fn check_streams(view: &View<'h>) -> Result<Watches<'h>, Violation> {
-        let mut watches = Watches::default();
+        let mut watches = Watches {
+            sink: Sink::of(view),
+            ..Watches::default()
+        };
         let mut streams = streams::Streams::new(view.is_shard(), Slack::of(view.entries()));
         for (_, entry) in view.entries() {
             if streams.consume(entry, &mut watches)? {
@@ -243,7 +248,7 @@ impl<'h> Watches<'h> {
             self.by_op
                 .entry(key)
                 .and_modify(|watch| watch.has_failed = true);
-            report(violation)
+            self.report(violation)
         })
     }
 
@@ -486,7 +491,7 @@ impl<'h> Watches<'h> {
             if let Some((value, op)) = written.get(&(*revision, key.to_string()))
                 && *value != event.value
             {
-                report(violation(
+                self.report(violation(
                     "wrong-value",
                     self.last,
                     &[*by, *op],
@@ -501,7 +506,7 @@ impl<'h> Watches<'h> {
                 .filter(|_| delivery.has_known_writers)
                 .find(|value| !possible.contains(&(key.to_string(), (*value).clone())))
             {
-                report(violation(
+                self.report(violation(
                     "invented",
                     self.last,
                     &[*by],
@@ -516,7 +521,7 @@ impl<'h> Watches<'h> {
                      changed the key",
                     before.revision
                 );
-                report(violation("wrong-prev-kv", self.last, &[*by], text))?;
+                self.report(violation("wrong-prev-kv", self.last, &[*by], text))?;
             }
             if let Some(before) = &event.before
                 && let Some(known) = self.deliveries.get(&(before.revision, key))
@@ -527,7 +532,7 @@ impl<'h> Watches<'h> {
                      value for that earlier revision",
                     known.by
                 );
-                report(violation(
+                self.report(violation(
                     "wrong-prev-kv",
                     self.last,
                     &[*by, known.by],
@@ -568,7 +573,7 @@ impl<'h> Watches<'h> {
                      {op} shows that the key was deleted at revision {at}",
                     event.created
                 );
-                report(violation("is-create", self.last, &[*by, *op], text))?;
+                self.report(violation("is-create", self.last, &[*by, *op], text))?;
             }
         }
         Ok(())
@@ -619,7 +624,7 @@ impl<'h> Watches<'h> {
                     "{label} reached revision {upto}, but missed the change to {key} at \
                      revision {revision} (see {by})"
                 );
-                report(violation("missed-event", self.last, &[*id, *by], text))?;
+                self.report(violation("missed-event", self.last, &[*id, *by], text))?;
             }
         }
         Ok(())

@@ -1,0 +1,77 @@
+//! The fields that tell one failure of a program from another.
+
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// The text between an error and its underlying error.
+pub(crate) const CAUSE: &str = "; underlying error: ";
+
+/// The text between an error and the function in which it occurred.
+pub(crate) const FUNCTION: &str = "; failing function: ";
+
+/// The thing that failed. It is exhaustive, so that a new variant must be given a fingerprint.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Subject {
+    /// The entry of a system file's `checks` with this name.
+    Check(String),
+    /// The entry of a system file's `commands` with this name.
+    Command(String),
+    /// The assertion with this message.
+    Assertion(String),
+    /// A program with this error message. Fingerprints hash its words, so a sentence that stands in
+    /// for the message of a silent program is a stored format, and cannot be reworded.
+    Error(String),
+}
+
+/// The identity of a failure. Its fingerprint depends on nothing else but its kind.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Identity {
+    /// The thing that failed.
+    #[serde(flatten)]
+    pub subject: Subject,
+    /// The underlying error that led to the failure.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
+    /// The function that crashed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub function: Option<String>,
+}
+
+impl Identity {
+    /// Creates the identity of an error message.
+    pub fn error(message: String, cause: Option<String>, function: Option<String>) -> Identity {
+        Identity {
+            subject: Subject::Error(message),
+            cause,
+            function,
+        }
+    }
+}
+
+impl From<Subject> for Identity {
+    fn from(subject: Subject) -> Identity {
+        Identity {
+            subject,
+            cause: None,
+            function: None,
+        }
+    }
+}
+
+impl fmt::Display for Identity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (Subject::Check(text)
+        | Subject::Command(text)
+        | Subject::Assertion(text)
+        | Subject::Error(text)) = &self.subject;
+        f.write_str(text)?;
+        for (label, part) in [(CAUSE, &self.cause), (FUNCTION, &self.function)] {
+            if let Some(part) = part {
+                write!(f, "{label}{part}")?;
+            }
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,132 @@
+//! The typed facts about programs that a history holds besides operations and observations.
+
+use crate::{Entry, Incident, NodeId, Party, SimTime, Stall, assertions::AssertionSummary};
+use crate::identity::Identity;
+use serde::{Deserialize, Serialize};
+use std::fmt;
+
+/// A fact about a program. Unlike an [`Observation`](crate::Observation), it can concern a client or
+/// the whole run, and it can gain variants and fields.
+///
+/// [`Notice::of`] reads one from an entry, and [`Notice::into_entry`] makes the entry.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Notice {
+    /// A program failed.
+    Incident {
+        /// The node or the client that ran the program.
+        host: Party,
+        /// The failure.
+        #[serde(flatten)]
+        incident: Incident,
+    },
+    /// A node is about to panic or to exit with an error.
+    Exit {
+        /// The node.
+        node: NodeId,
+        /// What is known about the exit.
+        #[serde(flatten)]
+        details: ExitDetails,
+    },
+    /// A fault stalled a thread.
+    Stall {
+        /// The node that runs the thread.
+        node: NodeId,
+        /// The stall.
+        #[serde(flatten)]
+        stall: Stall,
+    },
+    /// The state of all assertions at the end of the run.
+    Assertions(AssertionSummary),
+}
+
+/// The parts of a node's panic or fatal error.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct ExitDetails {
+    /// The error, its cause and its function.
+    pub identity: Identity,
+    /// Possible reasons, such as system calls that Squall does not provide. They are no part of a
+    /// fingerprint.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notes: Vec<String>,
+}
+
+impl ExitDetails {
+    /// Creates the details from their fields.
+    pub fn new(identity: Identity, notes: Vec<String>) -> ExitDetails {
+        ExitDetails { identity, notes }
+    }
+}
+
+impl Notice {
+    /// Returns the node or the client that this is about, or `None` for the whole run.
+    pub fn host(&self) -> Option<Party> {
+        match self {
+            Notice::Incident { host, .. } => Some(*host),
+            Notice::Exit { node, .. } | Notice::Stall { node, .. } => Some(Party::Node(*node)),
+            Notice::Assertions(_) => None,
+        }
+    }
+}
+
+/// Writes a phrase that follows the host's name.
+impl fmt::Display for Notice {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Notice::Incident { incident, .. } => incident.fmt(f),
+            Notice::Exit { details, .. } if details.notes.is_empty() => {
+                f.write_str("is about to exit")
+            }
+            Notice::Exit { details, .. } => {
+                write!(f, "is about to exit: {}", details.notes.join("; "))
+            }
+            Notice::Stall { stall, .. } => stall.fmt(f),
+            Notice::Assertions(_) => f.write_str("is at the end of the run"),
+        }
+    }
+}
+
+/// Returns the incidents among `entries`, each with its time and host.
+pub fn incidents<'h>(
+    entries: impl IntoIterator<Item = &'h Entry>,
+) -> impl Iterator<Item = (SimTime, Party, Incident)> {
+    entries
+        .into_iter()
+        .filter_map(|entry| match Notice::of(&entry.what)? {
+            Notice::Incident { host, incident } => Some((entry.t, host, incident)),
+            _ => None,
+        })
+}
+
+/// Returns the stalls among `entries`, each with its time and node.
+pub fn stalls<'h>(
+    entries: impl IntoIterator<Item = &'h Entry>,
+) -> impl Iterator<Item = (SimTime, NodeId, Stall)> {
+    entries
+        .into_iter()
+        .filter_map(|entry| match Notice::of(&entry.what)? {
+            Notice::Stall { node, stall } => Some((entry.t, node, stall)),
+            _ => None,
+        })
+}
+
+/// Returns the state of a run's assertions, unless it has none or was stopped early.
+pub fn assertions(history: &[Entry]) -> Option<AssertionSummary> {
+    // Only the entry that ends the run follows it.
+    match Notice::of(&history.iter().nth_back(1)?.what)? {
+        Notice::Assertions(summary) => Some(summary),
+        _ => None,
+    }
+}
+
+/// Returns the details of the exit of `node` at the time `at`, if its program supplied any.
+pub fn exit_details(history: &[Entry], node: NodeId, at: SimTime) -> Option<ExitDetails> {
+    let start = history.partition_point(|entry| entry.t < at);
+    let mut simultaneous = history[start..].iter().take_while(|entry| entry.t == at);
+    simultaneous.find_map(|entry| match Notice::of(&entry.what)? {
+        Notice::Exit { node: of, details } if of == node => Some(details),
+        _ => None,
+    })
+}

@@ -1,0 +1,68 @@
+//! A violation, with the fields that identify it.
+
+use crate::{Verdict, Witness};
+use squall_history::{
+    Party,
+    internal::{Identity, Subject},
+};
+
+/// One violation. Its fingerprint depends on `checker`, `kind`, `subject`, `cause` and `function`,
+/// and never on the text in `witness`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Finding {
+    /// The name of the checker.
+    pub checker: &'static str,
+    /// The kind of violation, such as `failed-test`.
+    pub kind: &'static str,
+    /// The node or the client whose program failed.
+    pub host: Option<Party>,
+    /// The check, command, assertion or error. It is `None` if the kind alone identifies the failure.
+    pub subject: Option<Subject>,
+    /// The underlying error.
+    pub cause: Option<String>,
+    /// The function that crashed.
+    pub function: Option<String>,
+    /// The evidence, for people.
+    pub witness: Witness,
+}
+
+impl Finding {
+    /// Creates a finding that its kind alone identifies.
+    pub fn new(checker: &'static str, witness: Witness) -> Finding {
+        Finding {
+            checker,
+            kind: witness.kind,
+            host: None,
+            subject: None,
+            cause: None,
+            function: None,
+            witness,
+        }
+    }
+
+    /// Sets the subject, the cause and the function.
+    #[must_use]
+    pub fn with_identity(self, identity: Identity) -> Finding {
+        Finding {
+            subject: Some(identity.subject),
+            cause: identity.cause,
+            function: identity.function,
+            ..self
+        }
+    }
+
+    /// Returns the message of the assertion that failed, if this is about one.
+    pub fn assertion(&self) -> Option<&str> {
+        match &self.subject {
+            Some(Subject::Assertion(message)) => Some(message),
+            _ => None,
+        }
+    }
+}
+
+impl From<Finding> for Verdict {
+    fn from(finding: Finding) -> Verdict {
+        finding.witness.into()
+    }
+}

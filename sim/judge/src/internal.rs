@@ -1,0 +1,7 @@
+//! Items for Squall's own crates. They are not part of the API, and may change in any release.
+
+pub use crate::{
+    finding::Finding,
+    no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of},
+    sink::Sink,
+};

@@ -1,0 +1,124 @@
+//! The interface of a rule about programs, and the evidence that rules read.
+
+use crate::{Witness, finding::Finding};
+use squall_history::{
+    Incident, IncidentKind, Party, SimTime, View,
+    internal::{Identity, Notice, identity_of},
+};
+
+/// The name of the checker that applies the rules.
+pub const NO_PANIC: &str = "no-panic";
+
+/// A finding, and the index of the history entry that shows it.
+pub(super) type Found = (usize, Finding);
+
+/// A property of programs.
+pub(super) struct Rule {
+    /// The name of the rule's row in reports.
+    pub(super) row: &'static str,
+    /// Each kind of finding, with the sentence that it breaks.
+    pub(super) kinds: &'static [(&'static str, &'static str)],
+    /// The kind of incident after which the rule is undecided.
+    pub(super) undecided_after: Option<IncidentKind>,
+    /// Returns whether the run has put the rule to the test.
+    pub(super) applies: fn(&Evidence<'_>) -> bool,
+    /// Adds all findings.
+    pub(super) find: fn(&Evidence<'_>, &mut Vec<Found>),
+}
+
+impl Rule {
+    pub(super) fn statement(&self, kind: &str) -> Option<&'static str> {
+        let found = self.kinds.iter().find(|(known, _)| *known == kind);
+        found.map(|(_, statement)| *statement)
+    }
+}
+
+/// An incident that neither the system file nor a fault excuses.
+pub(super) struct Unexpected {
+    /// The index of its entry in the history.
+    pub(super) index: usize,
+    pub(super) at: SimTime,
+    pub(super) host: Party,
+    pub(super) incident: Incident,
+}
+
+impl Unexpected {
+    fn summary(&self) -> String {
+        format!("{} {}", self.host, self.incident)
+    }
+
+    pub(super) fn finding(&self) -> Finding {
+        let mut witness = Witness::new(self.incident.kind.name(), self.at, vec![], self.summary());
+        witness.details.clone_from(&self.incident.output);
+        finding(self.host, identity_of(&self.incident), witness)
+    }
+}
+
+/// Creates a finding about the program of `host`.
+pub(super) fn finding(host: Party, identity: Identity, witness: Witness) -> Finding {
+    let mut finding = Finding::new(NO_PANIC, witness).with_identity(identity);
+    finding.host = Some(host);
+    finding
+}
+
+/// A history and its unexpected incidents.
+pub(super) struct Evidence<'v> {
+    pub(super) view: &'v View<'v>,
+    pub(super) incidents: Vec<Unexpected>,
+    /// True if programs have used an assertion SDK, and the run reached its end.
+    pub(super) has_assertions: bool,
+}
+
+impl<'v> Evidence<'v> {
+    pub(super) fn of(view: &'v View<'v>) -> Evidence<'v> {
+        let (mut incidents, mut has_assertions) = (Vec::new(), false);
+        for (index, entry) in view.entries() {
+            match Notice::of(&entry.what) {
+                Some(Notice::Incident { host, incident }) if !incident.is_expected => {
+                    incidents.push(Unexpected {
+                        index,
+                        at: entry.t,
+                        host,
+                        incident,
+                    })
+                }
+                Some(Notice::Assertions(_)) => has_assertions = true,
+                _ => {}
+            }
+        }
+        Evidence {
+            view,
+            incidents,
+            has_assertions,
+        }
+    }
+
+    pub(super) fn has(&self, kind: IncidentKind) -> bool {
+        self.incidents.iter().any(|it| it.incident.kind == kind)
+    }
+
+    /// Returns the incidents that have the name of one of the `kinds` of a rule.
+    pub(super) fn among(&self, kinds: &[(&str, &str)]) -> impl Iterator<Item = &Unexpected> {
+        let is_listed = |it: &&Unexpected| kinds.iter().any(|of| of.0 == it.incident.kind.name());
+        self.incidents.iter().filter(is_listed)
+    }
+
+    /// Returns the findings of `rules` in the order of the history. Failed assertions come first,
+    /// because they name a bug in the service's own words.
+    pub(super) fn findings(&self, rules: &[Rule]) -> impl Iterator<Item = Finding> + use<> {
+        let mut all = Vec::new();
+        for rule in rules {
+            (rule.find)(self, &mut all);
+        }
+        all.sort_by_key(|(index, it)| (it.kind != IncidentKind::Assertion.name(), *index));
+        all.into_iter().map(|(_, finding)| finding)
+    }
+
+    /// Returns the first reason why one of `rules` is undecided.
+    pub(super) fn doubt(&self, rules: &[Rule]) -> Option<String> {
+        let is_doubt = |kind| rules.iter().any(|rule| rule.undecided_after == Some(kind));
+        let mut all = self.incidents.iter();
+        all.find(|it| is_doubt(it.incident.kind))
+            .map(Unexpected::summary)
+    }
+}
