@@ -6,7 +6,7 @@
 //! The `openraft-*` entries are not bugs. Each restores an openraft default or selects an
 //! alternative setting, so that its cost can be measured (`docs/findings/openraft-defaults`).
 
-macro_rules! bugs {
+macro_rules! bug_enum {
     ($(#[$meta:meta])* enum $kind:ident; $($(#[doc = $about:literal])* $variant:ident = $name:literal,)*) => {
         $(#[$meta])*
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,11 +35,41 @@ macro_rules! bugs {
     };
 }
 
-bugs! {
-    /// A deliberate bug, off by default. Many are modelled on real bugs in etcd and other Raft
-    /// systems.
-    enum Bug;
+/// Defines [`Bug`] with all entries, and the two released enums that name the entries before and
+/// after the semicolon.
+macro_rules! bugs {
+    (
+        $($(#[doc = $first_about:literal])* $first:ident = $first_name:literal,)*;
+        $($(#[doc = $about:literal])* $variant:ident = $name:literal,)*
+    ) => {
+        bug_enum! {
+            /// A deliberate bug, off by default.
+            #[non_exhaustive]
+            enum Bug;
+            $($(#[doc = $first_about])* $first = $first_name,)*
+            $($(#[doc = $about])* $variant = $name,)*
+        }
 
+        pub(crate) mod released {
+            bug_enum! {
+                /// A deliberate bug, off by default. Many are modelled on real bugs in etcd and other
+                /// Raft systems.
+                enum Bug;
+                $($(#[doc = $first_about])* $first = $first_name,)*
+            }
+
+            bug_enum! {
+                /// The deliberate bugs that are newer than [`Bug`], which cannot grow.
+                #[non_exhaustive]
+                enum ExtraBug;
+                $($(#[doc = $about])* $variant = $name,)*
+            }
+        }
+    };
+}
+
+// Add new bugs at the end.
+bugs! {
     /// A node grants its vote without saving it to disk (Raft 5.1). Seen in several young Raft
     /// libraries.
     ForgetVote = "forget-vote",
@@ -315,36 +345,7 @@ bugs! {
     /// Installing a snapshot keeps the node's old membership, so the node misses the membership
     /// changes that the snapshot covers.
     SnapshotKeepsMembers = "snapshot-keeps-members",
-}
-
-impl Bug {
-    /// The entries that select an alternative setting instead of a defect.
-    pub const SETTINGS: &'static [Bug] = &[
-        Bug::OpenraftPreVote,
-        Bug::OpenraftBackoff,
-        Bug::OpenraftBroadcast,
-        Bug::OpenraftClocks,
-        Bug::OpenraftSnapshotTimeout,
-        Bug::OpenraftSnapshots,
-        Bug::OpenraftCommitted,
-        Bug::OpenraftSequential,
-        Bug::OpenraftTransfer,
-        Bug::OpenraftRetain,
-        Bug::OpenraftLogReversion,
-    ];
-
-    /// Returns the bug with this name, if there is one.
-    pub fn from_name(name: &str) -> Option<Bug> {
-        Bug::ALL.iter().copied().find(|b| b.name() == name)
-    }
-}
-
-bugs! {
-    /// Further deliberate bugs. Add new ones here, because a new variant of [`Bug`] would break
-    /// exhaustive matches.
-    #[non_exhaustive]
-    enum ExtraBug;
-
+    ;
     /// A waiting Lock or Campaign call succeeds when its queue moves to another Raft group.
     MovedWaiterAcquires = "moved-waiter-acquires",
     /// A watch that catches up skips the first revision that does not fit into a full batch.
@@ -363,9 +364,32 @@ bugs! {
     FixedSnapshotDeadline = "fixed-snapshot-deadline",
 }
 
+impl released::Bug {
+    /// The entries that select an alternative setting instead of a defect.
+    pub const SETTINGS: &'static [Self] = &[
+        Self::OpenraftPreVote,
+        Self::OpenraftBackoff,
+        Self::OpenraftBroadcast,
+        Self::OpenraftClocks,
+        Self::OpenraftSnapshotTimeout,
+        Self::OpenraftSnapshots,
+        Self::OpenraftCommitted,
+        Self::OpenraftSequential,
+        Self::OpenraftTransfer,
+        Self::OpenraftRetain,
+        Self::OpenraftLogReversion,
+    ];
+
+    /// Returns the bug with this name, if there is one.
+    pub fn from_name(name: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|b| b.name() == name)
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::Bug;
+    use crate::{Bug, ExtraBug};
+    use std::collections::BTreeSet;
 
     #[test]
     fn names_are_unique_and_round_trip() {
@@ -373,5 +397,7 @@ mod tests {
             assert_eq!(Bug::from_name(bug.name()), Some(bug));
         }
         assert_eq!(Bug::from_name("no-such-bug"), None);
+        let names = BTreeSet::from_iter(super::Bug::ALL.iter().map(|bug| bug.name()));
+        assert_eq!(names.len(), Bug::ALL.len() + ExtraBug::ALL.len());
     }
 }

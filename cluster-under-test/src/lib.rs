@@ -22,6 +22,8 @@ mod bug;
 mod compat;
 mod failpoint;
 mod identity;
+#[doc(hidden)]
+pub mod internal;
 mod limit;
 mod member;
 mod multiplexer;
@@ -34,7 +36,7 @@ mod service;
 mod slot;
 mod wal;
 
-pub use bug::{Bug, ExtraBug};
+pub use bug::released::{Bug, ExtraBug};
 pub use failpoint::Failpoint;
 pub use identity::{IdentityError, read as read_identity};
 pub use limit::Limit;

@@ -3,7 +3,7 @@
 //! The flags are read from the `Env` once per command, because the store is not generic over an
 //! `Env`.
 
-use crate::Bug;
+use crate::bug::Bug;
 use squall_env::Env;
 
 /// The planted bugs that affect one command.

@@ -2,7 +2,7 @@
 //! commands for slots that this store does not serve.
 
 use super::{Applied, RequestError, Store, apply::apply_with_grants, planted};
-use crate::{Bug, pb::internal, slot::Slot};
+use crate::{bug::Bug, pb::internal, slot::Slot};
 use squall_env::Env;
 
 /// Applies a command, or returns the cached response if it is a retry within a session.

@@ -7,7 +7,7 @@
 //! instead stops its heartbeats and probes its peers with requests that do not renew a follower's
 //! lease. It resumes heartbeats as soon as a quorum responds.
 
-use crate::{Bug, service::Replica};
+use crate::{bug::Bug, service::Replica};
 use futures_util::FutureExt;
 use squall_env::{Env, LocalInstant};
 

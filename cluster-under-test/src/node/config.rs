@@ -2,7 +2,7 @@
 
 use super::error::StartError;
 use crate::{
-    Bug, Limit,
+    bug::Bug, Limit,
     service::{LEASES_CHECKED_EVERY, PROGRESS_INTERVAL},
 };
 use openraft::{Config, SnapshotPolicy};

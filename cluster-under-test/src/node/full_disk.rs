@@ -1,7 +1,7 @@
 //! A leader whose disk is full transfers leadership to a member that has space.
 
 use crate::{
-    Bug,
+    bug::Bug,
     service::{Members, Replica, move_leader},
 };
 use futures_util::future::join_all;

@@ -1,7 +1,7 @@
 //! Detects that the cluster has removed this member.
 
 use crate::{
-    Bug, ExtraBug,
+    bug::Bug,
     member::with_deadline,
     pb::peer::{MembersRequest, peer_client::PeerClient},
     service::{Members, Replica, move_leader},
@@ -86,7 +86,7 @@ async fn removal_applied<E: Env>(replica: &Replica<E>, is_founder: bool) {
             )
         };
         let has_shrunk = size < std::mem::replace(&mut last_size, size);
-        if has_shrunk && E::bug(ExtraBug::WrongMemberLeaves) && replica.leader_term().is_some() {
+        if has_shrunk && E::bug(Bug::WrongMemberLeaves) && replica.leader_term().is_some() {
             return;
         }
         if was_member && !is_member {

@@ -12,7 +12,7 @@
 
 use super::beats::BeatClient;
 use crate::{
-    Bug,
+    bug::Bug,
     pb::raft::{self as pb, append_reply::Outcome},
 };
 use futures_util::{FutureExt, future::BoxFuture};

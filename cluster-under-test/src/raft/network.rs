@@ -20,7 +20,7 @@ use super::{
     types::Types,
 };
 use crate::{
-    Bug, ExtraBug, Limit,
+    bug::Bug, Limit,
     member::{PeerUrls, channel_options, with_deadline, with_group_header},
     pb::raft::{self as pb, raft_client::RaftClient},
 };
@@ -345,7 +345,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         // This is reset when the response arrives.
         self.0.snapshot_failed = true;
         let delay = option.soft_ttl();
-        let deadline = match E::bug(ExtraBug::FixedSnapshotDeadline) {
+        let deadline = match E::bug(Bug::FixedSnapshotDeadline) {
             true => delay + Duration::from_micros(snapshot.snapshot.len() as u64 / 4),
             false => NO_TIMEOUT,
         };

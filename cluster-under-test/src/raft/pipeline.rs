@@ -9,7 +9,7 @@ use super::{
     types::Types,
 };
 use crate::{
-    Bug, ExtraBug,
+    bug::Bug,
     batch_size::BatchSize,
     pb::raft::{self as pb, raft_client::RaftClient},
 };
@@ -195,7 +195,7 @@ where
 
     fn has_stalled(&mut self) -> bool {
         let oldest = self.in_flight.front();
-        E::bug(ExtraBug::FixedAppendDeadline)
+        E::bug(Bug::FixedAppendDeadline)
             || oldest.is_some_and(|oldest| self.link.stall.has_stalled(oldest.sent))
     }
 
@@ -206,7 +206,7 @@ where
         for length in request.entries.iter().map(command_bytes::<E>) {
             if count > 0
                 && bytes + length > self.batch_size.get()
-                && !E::bug(ExtraBug::FixedAppendDeadline)
+                && !E::bug(Bug::FixedAppendDeadline)
             {
                 break;
             }

@@ -12,7 +12,7 @@ use super::{
     types::Types,
 };
 use crate::{
-    Bug,
+    bug::Bug,
     member::{ByGroup, by_group},
     pb::raft::{self as pb, raft_server},
 };

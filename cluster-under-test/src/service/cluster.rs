@@ -8,7 +8,7 @@ use super::{
     Shards,
     replica::{LeaderError, Replica, leader_changed, leader_hint, timed_out},
 };
-use crate::Bug;
+use crate::bug::Bug;
 use crate::{
     member,
     member::PeerUrls,

@@ -5,7 +5,7 @@ use super::{
     shards::Route,
     wait_queue::{Ticket, WaitQueues, head, prefix, prefix_end},
 };
-use crate::Bug;
+use crate::bug::Bug;
 use crate::{
     pb::{
         KeyValue,

@@ -5,7 +5,7 @@ use super::{
     replica::{Forwarder, timed_out},
 };
 use crate::{
-    Bug,
+    bug::Bug,
     member::with_deadline,
     multiplexer::RequestStream,
     mvcc::check_command,

@@ -10,7 +10,7 @@ use super::{
     session,
     shards::{Applied, Route, Shards},
 };
-use crate::Bug;
+use crate::bug::Bug;
 use crate::{
     mvcc::{AppliedResponse, RangeBugs, RequestError, check_command, check_range, range_with_bugs},
     pb::{

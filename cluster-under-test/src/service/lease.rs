@@ -23,7 +23,7 @@ use super::{
     require_leader, session,
     shards::is_lease_not_found,
 };
-use crate::{Bug, Failpoint};
+use crate::{bug::Bug, Failpoint};
 use crate::{
     member,
     mvcc::AppliedResponse,

@@ -6,7 +6,7 @@ use super::{
     wait_queue::{WaitQueues, as_unknown},
 };
 use crate::{
-    Bug,
+    bug::Bug,
     mvcc::AppliedResponse,
     pb::{
         etcdserverpb::DeleteRangeRequest,

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::raft::Types;
 use crate::{
-    Bug,
+    bug::Bug,
     backup::Backup,
     mvcc::RequestError,
     pb::etcdserverpb::{

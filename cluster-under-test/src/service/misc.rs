@@ -2,7 +2,7 @@
 //! Auth service.
 
 use super::{planted, replica::Replica};
-use crate::Bug;
+use crate::bug::Bug;
 use crate::pb::{
     etcdserverpb::{AuthRequest, AuthResponse, auth_server},
     grpc::health::v1::{

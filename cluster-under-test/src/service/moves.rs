@@ -6,7 +6,7 @@
 
 use super::{Shards, replica::LeaderError, slot_copy::part_bytes};
 use crate::{
-    Bug, Failpoint,
+    bug::Bug, Failpoint,
     mvcc::{FIRST_EPOCH, Move, RequestError},
     pb::{
         admin::shards_response::Shard,

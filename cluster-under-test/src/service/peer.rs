@@ -2,7 +2,7 @@
 
 use super::{Lessor, Members, lease::planted, replica::Replica};
 use crate::{
-    Bug,
+    bug::Bug,
     member::{ByGroup, by_group},
     pb::peer::{
         Answer, ChangeMembersReply, ChangeMembersRequest, LeaseLeftReply, LeaseLeftRequest,

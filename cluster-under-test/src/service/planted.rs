@@ -6,7 +6,7 @@ use super::{
     Replica,
     replica::{LeaderError, leader_hint},
 };
-use crate::{Bug, pb::etcdserverpb::ResponseHeader};
+use crate::{bug::Bug, pb::etcdserverpb::ResponseHeader};
 use bytes::Bytes;
 use openraft::{
     ReadPolicy,

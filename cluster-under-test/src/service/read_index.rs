@@ -13,7 +13,7 @@ use super::{
     Replica, planted,
     replica::{LeaderError, LeaderHint},
 };
-use crate::{Bug, pb::peer::ReadIndexRequest};
+use crate::{bug::Bug, pb::peer::ReadIndexRequest};
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use openraft_rt::WatchReceiver as _;
 use squall_env::{Env, timeout};

@@ -4,7 +4,7 @@
 //! ended.
 
 use super::replica::{Replica, no_leader};
-use crate::ExtraBug;
+use crate::bug::Bug;
 use futures_util::{Stream, StreamExt, stream};
 use squall_env::Env;
 use std::pin::Pin;
@@ -29,7 +29,7 @@ pub(crate) fn require_leader_guard<E: Env>(
 ) -> impl Fn(&http::HeaderMap) -> Result<(), Status> + use<E> {
     let replica = replica.clone();
     move |headers| match has_header(headers) && replica.reported_leader().is_none() {
-        true if !E::bug(ExtraBug::RequireLeaderIgnored) => Err(no_leader()),
+        true if !E::bug(Bug::RequireLeaderIgnored) => Err(no_leader()),
         _ => Ok(()),
     }
 }
@@ -42,7 +42,7 @@ pub(crate) fn end_when_leaderless<E: Env, T: Send + 'static>(
     responses: ResponseStream<T>,
     replica: Replica<E>,
 ) -> ResponseStream<T> {
-    if E::bug(ExtraBug::StreamOutlivesLeader) {
+    if E::bug(Bug::StreamOutlivesLeader) {
         return responses;
     }
     // A separate task keeps the time, so that neither responses nor a slow reader delay the end.

@@ -9,7 +9,7 @@ use super::{
     replica::{Replica, timed_out, unexpected},
 };
 use crate::{
-    Bug,
+    bug::Bug,
     member::requested_group,
     mvcc::{AppliedResponse, RequestError, Store},
     pb::{

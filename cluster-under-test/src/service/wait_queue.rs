@@ -4,7 +4,7 @@
 //! client recipes. The key with the lowest `create_revision` is the head of the queue.
 
 use super::{Lessor, planted, replica::unexpected, route::is_shard_moved, shards::Route};
-use crate::{Bug, ExtraBug};
+use crate::bug::Bug;
 use crate::{
     mvcc::{AppliedResponse, Store, Version},
     pb::{
@@ -276,7 +276,7 @@ impl<E: Env> WaitQueues<E> {
                 .wait_for_head_in_group(&route, prefix, ticket, &mut before)
                 .await
             {
-                Err(status) if is_shard_moved(&status) && E::bug(ExtraBug::MovedWaiterAcquires) => {
+                Err(status) if is_shard_moved(&status) && E::bug(Bug::MovedWaiterAcquires) => {
                     return Ok(ticket.header);
                 }
                 // If group 0 has no leader, keep waiting, since this wait has no deadline anyway.

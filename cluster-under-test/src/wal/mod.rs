@@ -26,7 +26,7 @@ pub(crate) use log::{OnFlushed, Wal};
 pub(crate) use record::Record;
 pub(crate) use space::SegmentAllocator;
 
-use crate::Bug;
+use crate::bug::Bug;
 use squall_env::{Disk, Env};
 use std::io;
 

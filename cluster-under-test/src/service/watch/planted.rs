@@ -1,7 +1,7 @@
 //! Deliberate bugs in the Watch service, which can be enabled to test that Squall detects them.
 
 use super::state::StreamState;
-use crate::Bug;
+use crate::bug::Bug;
 use squall_env::Env;
 use std::sync::atomic::{AtomicUsize, Ordering};
 

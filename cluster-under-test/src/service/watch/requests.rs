@@ -2,7 +2,7 @@
 
 use super::{RoutedRequest, planted, state::StreamState, watcher::Watch};
 use crate::{
-    Bug, WATCH_MOVED,
+    bug::Bug, WATCH_MOVED,
     pb::{
         etcdserverpb::{
             WatchCreateRequest, WatchResponse, watch_create_request::FilterType,

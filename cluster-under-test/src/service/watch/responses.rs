@@ -6,7 +6,7 @@ use super::{
     state::StreamState,
 };
 use crate::{
-    Bug, ExtraBug,
+    bug::Bug,
     pb::{etcdserverpb::WatchResponse, mvccpb::Event},
 };
 use squall_env::Env;
@@ -46,7 +46,7 @@ impl<E: Env> StreamState<E> {
                             return ControlFlow::Break(());
                         }
                         if !batch.admits::<E>(&change) {
-                            upto = match E::bug(ExtraBug::FullBatchSkips) {
+                            upto = match E::bug(Bug::FullBatchSkips) {
                                 true => revision,
                                 false => batch.last_revision,
                             };

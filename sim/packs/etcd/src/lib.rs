@@ -26,7 +26,7 @@ pub use transport::{EtcdTransport, simulated_client};
 use base2histogram::Histogram;
 use contents::contents;
 use squall_cluster::{
-    Bug, ExtraBug, Failpoint as ClusterFailpoint, LogMark as Mark, Node, NodeConfig, Observer,
+    Bug, Failpoint as ClusterFailpoint, LogMark as Mark, Node, NodeConfig, Observer,
     RaftRole, StartError,
 };
 use squall_env::Env;
@@ -117,9 +117,8 @@ impl Nodes for ClusterNodes {
     }
 
     fn bugs(&self) -> Vec<NamedItem> {
-        let bugs = Bug::ALL.iter().map(|bug| (bug.name(), bug.about()));
-        let extra = ExtraBug::ALL.iter().map(|bug| (bug.name(), bug.about()));
-        bugs.chain(extra)
+        let bugs = squall_cluster::internal::Bug::ALL.iter();
+        bugs.map(|bug| (bug.name(), bug.about()))
             .map(|(name, about)| NamedItem { name, about })
             .collect()
     }
