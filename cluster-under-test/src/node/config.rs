@@ -2,7 +2,8 @@
 
 use super::error::StartError;
 use crate::{
-    bug::Bug, Limit,
+    Limit,
+    bug::Bug,
     service::{LEASES_CHECKED_EVERY, PROGRESS_INTERVAL},
 };
 use openraft::{Config, SnapshotPolicy};

@@ -10,7 +10,7 @@ use super::{
     state_machine::StateMachine,
     types::Types,
 };
-use crate::{bug::Bug, Failpoint};
+use crate::{Failpoint, bug::Bug};
 use crate::{
     observe::{Observer, RaftRole},
     wal::{OnFlushed, Record, SegmentAllocator, Wal, WalError},

@@ -20,7 +20,8 @@ use super::{
     types::Types,
 };
 use crate::{
-    bug::Bug, Limit,
+    Limit,
+    bug::Bug,
     member::{PeerUrls, channel_options, with_deadline, with_group_header},
     pb::raft::{self as pb, raft_client::RaftClient},
 };

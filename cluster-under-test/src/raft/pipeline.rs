@@ -9,8 +9,8 @@ use super::{
     types::Types,
 };
 use crate::{
-    bug::Bug,
     batch_size::BatchSize,
+    bug::Bug,
     pb::raft::{self as pb, raft_client::RaftClient},
 };
 use futures_util::{FutureExt, Stream, StreamExt};

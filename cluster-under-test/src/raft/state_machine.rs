@@ -18,7 +18,7 @@ use super::{
     },
     types::{CommandReply, Types},
 };
-use crate::{bug::Bug, Failpoint, Limit};
+use crate::{Failpoint, Limit, bug::Bug};
 use crate::{
     mvcc::{Store, apply_once},
     observe::Observer,

@@ -23,7 +23,7 @@ use super::{
     require_leader, session,
     shards::is_lease_not_found,
 };
-use crate::{bug::Bug, Failpoint};
+use crate::{Failpoint, bug::Bug};
 use crate::{
     member,
     mvcc::AppliedResponse,

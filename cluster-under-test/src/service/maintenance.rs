@@ -7,8 +7,8 @@ use super::{
 };
 use crate::raft::Types;
 use crate::{
-    bug::Bug,
     backup::Backup,
+    bug::Bug,
     mvcc::RequestError,
     pb::etcdserverpb::{
         AlarmRequest, AlarmResponse, DefragmentRequest, DefragmentResponse, HashKvRequest,

@@ -6,7 +6,8 @@
 
 use super::{Shards, replica::LeaderError, slot_copy::part_bytes};
 use crate::{
-    bug::Bug, Failpoint,
+    Failpoint,
+    bug::Bug,
     mvcc::{FIRST_EPOCH, Move, RequestError},
     pb::{
         admin::shards_response::Shard,

@@ -4,7 +4,7 @@
 //! `Peer` service, and the response waits until the result is applied locally too. A non-leader
 //! rejects a forwarded request, so nothing is forwarded twice.
 
-use crate::{bug::Bug, Failpoint, member::PeerUrls};
+use crate::{Failpoint, bug::Bug, member::PeerUrls};
 use crate::{
     member,
     multiplexer::Multiplexer,

@@ -9,7 +9,7 @@ use super::{
     sync_dir,
 };
 use crate::pb::{internal::SegmentHead, raft as pb};
-use crate::{bug::Bug, Failpoint};
+use crate::{Failpoint, bug::Bug};
 use squall_env::{Disk, Env, File, OpenMode};
 use std::{
     collections::{BTreeMap, VecDeque},

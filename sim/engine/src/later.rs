@@ -8,9 +8,11 @@
 use crate::run::CheckedRun;
 use squall_history::{Entry, EntryKind, Op, OpId};
 use squall_judge::{
-    Checker, Verdict, Witness, all_checkers, internal::{Finding, Sink, finding_of}, without_minimization,
+    Checker, Verdict, Witness, all_checkers,
+    internal::{Finding, Sink, finding_of},
+    without_minimization,
 };
-use squall_report::{Record, internal::run::add_later_finding};
+use squall_report::Record;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of violations to look for in each checker and part, if any failure is known.
@@ -34,7 +36,7 @@ pub(crate) fn add_later_violations(record: &mut Record, checked: &CheckedRun, li
         let mut seen = BTreeSet::from([first.summary.clone()]);
         let mut add = |finding: &Finding| {
             if seen.insert(finding.witness.summary.clone()) {
-                add_later_finding(record, finding);
+                record.add_later_violation(checker.name, &finding.witness);
             }
             true
         };
@@ -64,10 +66,15 @@ pub(crate) fn find_violation(
     let checker = all_checkers(checked.pack.checkers()).find(|checker| checker.name == name)?;
     split(checked, checker).find_map(|part| {
         let mut found = None;
-        search(checker, part, THOROUGH, &mut |Finding { witness, .. }| {
-            found = is_wanted(witness).then(|| witness.clone());
-            found.is_none()
-        });
+        search(
+            checker,
+            part,
+            THOROUGH,
+            &mut |Finding { witness, .. }| {
+                found = is_wanted(witness).then(|| witness.clone());
+                found.is_none()
+            },
+        );
         found
     })
 }

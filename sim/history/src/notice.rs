@@ -1,7 +1,7 @@
 //! The typed facts about programs that a history holds besides operations and observations.
 
-use crate::{Entry, Incident, NodeId, Party, SimTime, Stall, assertions::AssertionSummary};
 use crate::identity::Identity;
+use crate::{Entry, Incident, NodeId, Party, SimTime, Stall, assertions::AssertionSummary};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 

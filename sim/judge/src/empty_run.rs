@@ -8,8 +8,8 @@ use crate::{
     replicas_equal,
 };
 use squall_history::{
-    Entry, EntryKind, Event, EventKind, Incident, IncidentKind, NodeId, Observation, View,
-    target_nodes,
+    Entry, EntryKind, Event, EventKind, IncidentKind, NodeId, Observation, View,
+    internal::incidents, target_nodes,
 };
 use std::collections::BTreeSet;
 
@@ -68,17 +68,16 @@ fn unready_nodes(view: &View<'_>) -> Option<String> {
 /// Describes a command that did not finish, or a failed check that no checker was there to report.
 fn unfinished_command(view: &View<'_>, verdicts: &[(&'static str, Verdict)]) -> Option<String> {
     let reports_checks = verdicts.iter().any(|it| it.0 == no_panic::CHECKER.name);
-    view.observations().find_map(|(_, node, observation)| {
-        let incident = Incident::of(observation)?;
-        match incident.kind {
-            IncidentKind::Unfinished => Some(incident.message),
-            IncidentKind::FailedCheck | IncidentKind::FailedCommand
-                if !reports_checks && !incident.is_expected =>
-            {
-                Some(format!("{node} {incident}. Add `no-panic` to `checkers`"))
-            }
-            _ => None,
+    incidents(view.entries().map(|(_, entry)| entry)).find_map(|(_, host, incident)| match incident
+        .kind
+    {
+        IncidentKind::Unfinished => Some(incident.message),
+        IncidentKind::FailedCheck | IncidentKind::FailedCommand
+            if !reports_checks && !incident.is_expected =>
+        {
+            Some(format!("{host} {incident}. Add `no-panic` to `checkers`"))
         }
+        _ => None,
     })
 }
 

@@ -2,9 +2,9 @@
 //! an operation successfully, a write succeeds, leadership settles, and every running replica
 //! is ready and catches up.
 
-use crate::{sink::Sink, 
+use crate::{
     Checker, Verdict, Witness, disk_errors::DiskErrors, leaderless::no_leader_hint,
-    leadership::check_leadership, no_workload, readiness::check_readiness,
+    leadership::check_leadership, no_workload, readiness::check_readiness, sink::Sink,
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::{

@@ -1,7 +1,7 @@
 //! The `never` checker: the events that a scenario lists under `never` do not occur, or do not
 //! occur more often than it allows in a period of the run.
 
-use crate::{sink::Sink, Checker, Verdict, Witness};
+use crate::{Checker, Verdict, Witness, sink::Sink};
 use squall_history::{EntryKind, EventLimit, NodeId, SimTime, View};
 
 pub(crate) const CHECKER: Checker = Checker {

@@ -39,7 +39,9 @@ fn check(rules: &[Rule], view: &View<'_>) -> Verdict {
     let (evidence, sink) = (Evidence::of(view), Sink::of(view));
     match evidence.findings(rules).find(|it| !sink.push(it)) {
         Some(finding) => finding.into(),
-        None => evidence.doubt(rules).map_or(Verdict::Valid, Verdict::Unknown),
+        None => evidence
+            .doubt(rules)
+            .map_or(Verdict::Valid, Verdict::Unknown),
     }
 }
 

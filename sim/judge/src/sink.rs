@@ -46,7 +46,10 @@ impl Sink {
     /// Adds a finding, and returns false if there is no room for it.
     pub fn push(&self, finding: &Finding) -> bool {
         let mut all = self.findings();
-        if all.iter().any(|it| it.witness.summary == finding.witness.summary) {
+        if all
+            .iter()
+            .any(|it| it.witness.summary == finding.witness.summary)
+        {
             return true;
         }
         let has_room = all.len() < self.limit;

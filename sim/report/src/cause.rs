@@ -74,7 +74,11 @@ pub(crate) fn of_run(
 
 /// Like [`of_run`], for callers of the released API, which pass no history.
 pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)]) -> Option<String> {
-    of_run(base, verdicts, &squall_judge::internal::findings(verdicts, &[]))
+    of_run(
+        base,
+        verdicts,
+        &squall_judge::internal::findings(verdicts, &[]),
+    )
 }
 
 /// Returns `CHECKER/KIND`, followed by `/CAUSE` if the finding has a subject.

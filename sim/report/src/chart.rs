@@ -12,8 +12,8 @@ use crate::{
 };
 use serde::Serialize;
 use squall_history::{
-    ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, Party, SimTime,
-    View, target_nodes,
+    ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, Party, SimTime, View,
+    target_nodes,
 };
 use squall_judge::{Verdict, Witness};
 use squall_wire::{Destination, TraceEvent};
@@ -86,7 +86,9 @@ pub(crate) fn sorted_violations(report: &RunReport) -> Vec<(&'static str, &Witne
 pub(crate) fn by_time<'v>(
     verdicts: &'v [(&'static str, Verdict)],
 ) -> Vec<(&'static str, &'v Witness)> {
-    let all = verdicts.iter().filter_map(|(checker, verdict)| match verdict {
+    let all = verdicts
+        .iter()
+        .filter_map(|(checker, verdict)| match verdict {
             Verdict::Invalid(witness) => Some((*checker, &**witness)),
             Verdict::Valid | Verdict::Unknown(_) => None,
         });

@@ -118,7 +118,9 @@ impl FailureSummary {
             violations.push(Violation {
                 checker: checker.to_string(),
                 kind: witness.kind.to_string(),
-                rule: finding.assertion().map(escape)
+                rule: finding
+                    .assertion()
+                    .map(escape)
                     .filter(|it| !it.trim().is_empty())
                     .or_else(|| rule(checker, witness.kind)),
                 summary: witness.summary.clone(),

@@ -9,8 +9,7 @@ use crate::{
 };
 use serde_json::{Map, Value, json};
 use squall_history::{
-    Entry, EntryKind, NodeId, Observation, OpId, ProbedState, Role, SimTime,
-    internal::Notice,
+    Entry, EntryKind, NodeId, Observation, OpId, ProbedState, Role, SimTime, internal::Notice,
 };
 use squall_wire::TraceEvent;
 use std::{collections::BTreeMap, fmt::Write as _};

@@ -10,8 +10,8 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
 use squall_history::{
-    CompletedOp, Entry, EntryKind, Event, NodeId, Observation, OpEnd, OpId, Party, Role,
-    SimTime, View, internal::Notice, target_nodes,
+    CompletedOp, Entry, EntryKind, Event, NodeId, Observation, OpEnd, OpId, Party, Role, SimTime,
+    View, internal::Notice, target_nodes,
 };
 use squall_judge::Witness;
 use std::{
@@ -204,7 +204,9 @@ pub(crate) fn narrative(
         let short = |text: String| one_line(&text, 2 * TEXT_MAX);
         let (actor, text) = match candidate.subject {
             Subject::Node(node, observation) => (
-                host_of(node, observation).unwrap_or(Party::Node(node)).to_string(),
+                host_of(node, observation)
+                    .unwrap_or(Party::Node(node))
+                    .to_string(),
                 short(describe(observation)),
             ),
             Subject::Operation(op, error) => (

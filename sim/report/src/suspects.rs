@@ -6,9 +6,7 @@ use crate::{
     plain::one_line,
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{
-    EffectChange, Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes,
-};
+use squall_history::{EffectChange, Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes};
 use squall_judge::{
     Witness,
     internal::{Finding, program_findings},

@@ -8,7 +8,8 @@ use crate::{
     stalls::suspect_stalls,
 };
 use squall_history::{
-    Entry, Incident, IncidentKind, SimTime, View, calls::parse_trigger,
+    Entry, Incident, IncidentKind, SimTime, View,
+    calls::parse_trigger,
     internal::{Notice, incidents},
 };
 use squall_judge::Verdict;

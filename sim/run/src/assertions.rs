@@ -2,8 +2,8 @@
 
 use squall_history::{
     Entry, EntryKind, Incident, IncidentKind, NodeId, Party, SimTime,
-    internal::{Notice, incidents},
     assertions::{AssertionSummary, Facts, Property, SdkReport},
+    internal::{Notice, incidents},
 };
 
 /// The number of distinct assertions that a run tracks.

@@ -7,9 +7,9 @@ use crate::{
 };
 use squall_effect::Party;
 use squall_history::{
-    EffectChange, EffectResult, EntryKind, FaultRef, Incident, IncidentKind, NodeId, Observation, Party,
-    internal::{Notice, Subject, exit_details, named_incident},
+    EffectChange, EffectResult, EntryKind, FaultRef, Incident, IncidentKind, NodeId, Observation,
     SimTime,
+    internal::{Notice, Subject, exit_details, named_incident},
 };
 use squall_machine::AbortKind;
 use squall_scenario::{CommandPhase, CommandSpec, Placement, Precondition, format_duration};
@@ -154,7 +154,8 @@ impl Commands<'_> {
 
     fn record(self, node: NodeId, incident: Incident) {
         let host = Party::Node(node);
-        self.context.record(Notice::Incident { host, incident }.into_entry());
+        self.context
+            .record(Notice::Incident { host, incident }.into_entry());
     }
 
     fn record_unfinished(self, node: NodeId, message: String) {
@@ -176,7 +177,8 @@ impl Commands<'_> {
                     let message = format!("{} {}", check.name, failure.summary());
                     let output = [failure.output, failure.notes].concat();
                     let subject = Subject::Check(check.name.to_string());
-                    let incident = named_incident(IncidentKind::FailedCheck, subject, message, output);
+                    let incident =
+                        named_incident(IncidentKind::FailedCheck, subject, message, output);
                     return self.record(node, incident);
                 }
                 Err(failure) => {
@@ -390,7 +392,9 @@ impl Commands<'_> {
         let last = self.context.recorder.inspect(|history| {
             let mut latest = history.iter().rev();
             let (at, text) = latest.find_map(|it| Some((it.t, cause(&it.what)?)))?;
-            let notes = exit_details(history, id, at).into_iter().flat_map(|it| it.notes);
+            let notes = exit_details(history, id, at)
+                .into_iter()
+                .flat_map(|it| it.notes);
             Some(text + &String::from_iter(notes.map(|note| format!(" [{note}]"))))
         });
         last.unwrap_or_else(|| format!("{id} stopped"))

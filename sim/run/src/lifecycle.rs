@@ -1,7 +1,10 @@
 //! The state that a run tracks for each node across its boots: readiness, upgrades and disk faults.
 
 use crate::{context::RunContext, restarts::RestartQueue};
-use squall_history::{DiskHealth, EntryKind, IncidentKind, NodeId, Op, SimTime, internal::{Identity, error_incident}};
+use squall_history::{
+    DiskHealth, EntryKind, IncidentKind, NodeId, Op, SimTime,
+    internal::{Identity, error_incident},
+};
 use squall_machine::Process;
 use std::{
     sync::{Arc, Mutex, MutexGuard},
@@ -216,7 +219,11 @@ impl Lifecycle {
         if !is_explained {
             let message = "the service returned without a request to stop".to_string();
             let identity = Identity::error(message, None, None);
-            process.report_incident(error_incident(IncidentKind::UnexpectedExit, identity, vec![]));
+            process.report_incident(error_incident(
+                IncidentKind::UnexpectedExit,
+                identity,
+                vec![],
+            ));
         }
     }
 

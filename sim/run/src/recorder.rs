@@ -367,7 +367,10 @@ impl Recorder {
         let at = self.inspect(|history| history.last().map_or(SimTime(0), |it| it.t));
         let incident = Incident::new(IncidentKind::Aborted, reason, vec![]);
         let host = Party::Node(NodeId(1));
-        self.finish((at, false), Notice::Incident { host, incident }.into_entry());
+        self.finish(
+            (at, false),
+            Notice::Incident { host, incident }.into_entry(),
+        );
         at
     }
 

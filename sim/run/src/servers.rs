@@ -33,8 +33,7 @@ impl Servers {
                 EntryKind::Node { node, saw } => match saw {
                     Observation::Booted { .. } => _ = servers.since_heal.remove(node),
                     Observation::Apply { .. } | Observation::State { .. } => {
-                        servers.report_state |=
-                            Notice::of(&entry.what).is_none();
+                        servers.report_state |= Notice::of(&entry.what).is_none();
                     }
                     _ => {}
                 },

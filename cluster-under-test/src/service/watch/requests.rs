@@ -2,7 +2,8 @@
 
 use super::{RoutedRequest, planted, state::StreamState, watcher::Watch};
 use crate::{
-    bug::Bug, WATCH_MOVED,
+    WATCH_MOVED,
+    bug::Bug,
     pb::{
         etcdserverpb::{
             WatchCreateRequest, WatchResponse, watch_create_request::FilterType,

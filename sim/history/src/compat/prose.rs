@@ -25,7 +25,11 @@ impl Identity {
         let (message, function) = Incident::split_function(message);
         let parts = message.split_once(CAUSE);
         let (error, cause) = parts.map_or((message, None), |(error, cause)| (error, Some(cause)));
-        Identity::error(error.into(), cause.map(Into::into), function.map(Into::into))
+        Identity::error(
+            error.into(),
+            cause.map(Into::into),
+            function.map(Into::into),
+        )
     }
 
     /// Recovers the identity from the summary of a violation.
@@ -77,7 +81,10 @@ impl Incident {
     /// Returns the check's name if `summary` is a host's name followed by a displayed
     /// [`IncidentKind::FailedCheck`].
     pub fn parse_failed_check(summary: &str) -> Option<&str> {
-        Some(leading_name(message_after(summary, "failed a check")?, "-_"))
+        Some(leading_name(
+            message_after(summary, "failed a check")?,
+            "-_",
+        ))
     }
 
     /// Like [`Incident::parse_failed_check`], for an [`IncidentKind::FailedCommand`].

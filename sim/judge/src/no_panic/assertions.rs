@@ -5,7 +5,10 @@ use squall_history::IncidentKind;
 
 const KINDS: &[(&str, &str)] = &[
     ("assertion", "The assertions in a program's code must hold."),
-    ("client-assertion", "The assertions of a client program must hold."),
+    (
+        "client-assertion",
+        "The assertions of a client program must hold.",
+    ),
 ];
 
 pub(super) const RULE: Rule = Rule {

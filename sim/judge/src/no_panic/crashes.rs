@@ -20,13 +20,22 @@ const LOOP_EXITS: u32 = 5;
 
 const KINDS: &[(&str, &str)] = &[
     ("panic", "A node must not panic."),
-    ("refusal", "A node with a healthy disk must not exit with an error."),
+    (
+        "refusal",
+        "A node with a healthy disk must not exit with an error.",
+    ),
     ("child-crash", "No process of a program may crash."),
     ("client-crash", "A client program must not crash."),
-    ("restart-loop", "Without faults, a restarted node must keep running."),
+    (
+        "restart-loop",
+        "Without faults, a restarted node must keep running.",
+    ),
     ("unexpected-exit", "A node must run until it is stopped."),
     ("data-race", "A program must not have a data race."),
-    ("sanitizer", "A program must pass the checks of its sanitizers."),
+    (
+        "sanitizer",
+        "A program must pass the checks of its sanitizers.",
+    ),
 ];
 
 pub(super) const RULE: Rule = Rule {
@@ -54,7 +63,12 @@ fn find(evidence: &Evidence<'_>, found: &mut Vec<Found>) {
                 Some(exit(view, (at, *node), ("panic", "panicked"), message))
             }
             Observation::Refused { why } if !disks.justifies_exit(*node) && !follows_report() => {
-                Some(exit(view, (at, *node), ("refusal", "exited with an error"), why))
+                Some(exit(
+                    view,
+                    (at, *node),
+                    ("refusal", "exited with an error"),
+                    why,
+                ))
             }
             _ => {
                 let Some(failure) = incidents.next_if(|it| it.index == index) else {

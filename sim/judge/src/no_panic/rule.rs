@@ -74,14 +74,13 @@ impl<'v> Evidence<'v> {
         let (mut incidents, mut has_assertions) = (Vec::new(), false);
         for (index, entry) in view.entries() {
             match Notice::of(&entry.what) {
-                Some(Notice::Incident { host, incident }) if !incident.is_expected => {
-                    incidents.push(Unexpected {
+                Some(Notice::Incident { host, incident }) if !incident.is_expected => incidents
+                    .push(Unexpected {
                         index,
                         at: entry.t,
                         host,
                         incident,
-                    })
-                }
+                    }),
                 Some(Notice::Assertions(_)) => has_assertions = true,
                 _ => {}
             }

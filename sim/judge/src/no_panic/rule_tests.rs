@@ -8,7 +8,11 @@ use squall_history::{
 
 fn history(entries: impl IntoIterator<Item = EntryKind>) -> Vec<Entry> {
     let all = entries.into_iter().chain([EntryKind::End]);
-    all.map(|what| Entry { t: SimTime(1), what }).collect()
+    all.map(|what| Entry {
+        t: SimTime(1),
+        what,
+    })
+    .collect()
 }
 
 fn observed(saw: Observation) -> EntryKind {
@@ -37,23 +41,57 @@ fn table(rules: &[Rule], history: &[Entry]) -> String {
 #[test]
 fn each_rule_that_applies_has_a_row_of_its_own() {
     use IncidentKind::*;
-    let panic = || observed(Observation::Panicked { message: "m".into() });
-    let passed = || EntryKind::Event { event: crate::TEST_PASSED, node: None };
+    let panic = || {
+        observed(Observation::Panicked {
+            message: "m".into(),
+        })
+    };
+    let passed = || EntryKind::Event {
+        event: crate::TEST_PASSED,
+        node: None,
+    };
     let summary = Notice::Assertions(Default::default()).into_entry();
     for (entries, expected) in [
         (vec![], "all valid, crashes valid"),
-        (vec![passed(), summary], "all valid, tests valid, assertions valid, crashes valid"),
-        (vec![passed(), incident(Unfinished)], "all valid, crashes valid"),
-        (vec![incident(FailedTest)], "all failed-test, tests failed-test, crashes valid"),
-        (vec![incident(UnclearFailure)], "all unknown, tests unknown, crashes valid"),
-        (vec![panic(), incident(InvalidMessage)], "all panic, assertions unknown, crashes panic"),
-        (vec![incident(DataRace), incident(FailedTest)], "all data-race, tests failed-test, crashes data-race"),
-        (vec![panic(), incident(Assertion)], "all assertion, assertions assertion, crashes panic"),
+        (
+            vec![passed(), summary],
+            "all valid, tests valid, assertions valid, crashes valid",
+        ),
+        (
+            vec![passed(), incident(Unfinished)],
+            "all valid, crashes valid",
+        ),
+        (
+            vec![incident(FailedTest)],
+            "all failed-test, tests failed-test, crashes valid",
+        ),
+        (
+            vec![incident(UnclearFailure)],
+            "all unknown, tests unknown, crashes valid",
+        ),
+        (
+            vec![panic(), incident(InvalidMessage)],
+            "all panic, assertions unknown, crashes panic",
+        ),
+        (
+            vec![incident(DataRace), incident(FailedTest)],
+            "all data-race, tests failed-test, crashes data-race",
+        ),
+        (
+            vec![panic(), incident(Assertion)],
+            "all assertion, assertions assertion, crashes panic",
+        ),
     ] {
         assert_eq!(table(RULES, &history(entries)), expected);
     }
     assert_eq!(
-        table(RULES, &[Entry { t: SimTime(1), what: incident(HungTest) }]),
+        table(
+            RULES,
+            &[Entry {
+                t: SimTime(1),
+                what: incident(HungTest)
+            }]
+        ),
         "all hung-test, tests hung-test, crashes unknown"
     );
 }
@@ -67,7 +105,11 @@ fn a_registered_rule_gets_a_verdict_and_a_row() {
         applies: |_| true,
         find: |evidence, found| {
             for (index, entry) in evidence.view.entries() {
-                if let EntryKind::Node { node, saw: Observation::Reached { place } } = &entry.what {
+                if let EntryKind::Node {
+                    node,
+                    saw: Observation::Reached { place },
+                } = &entry.what
+                {
                     let witness = Witness::new("leak", entry.t, vec![], format!("{node} leaked"));
                     let identity = Identity::error(place.clone(), None, None);
                     found.push((index, finding(Party::Node(*node), identity, witness)));
@@ -75,7 +117,9 @@ fn a_registered_rule_gets_a_verdict_and_a_row() {
             }
         },
     };
-    let history = history([observed(Observation::Reached { place: "pool".into() })]);
+    let history = history([observed(Observation::Reached {
+        place: "pool".into(),
+    })]);
     assert_eq!(
         table(&[crashes::RULE, LEAKS], &history),
         "all leak, crashes valid, leaks leak"

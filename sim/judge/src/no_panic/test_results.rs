@@ -6,9 +6,18 @@ use squall_history::{EntryKind, IncidentKind, OpEnd, Party};
 
 const KINDS: &[(&str, &str)] = &[
     ("failed-test", "A test program must exit with code 0."),
-    ("hung-test", "A test program must finish within its time limit."),
-    ("failed-check", "The system file's checks must pass after recovery."),
-    ("failed-command", "A command must exit with 0, unless it meets an outage that a fault caused."),
+    (
+        "hung-test",
+        "A test program must finish within its time limit.",
+    ),
+    (
+        "failed-check",
+        "The system file's checks must pass after recovery.",
+    ),
+    (
+        "failed-command",
+        "A command must exit with 0, unless it meets an outage that a fault caused.",
+    ),
 ];
 
 pub(super) const RULE: Rule = Rule {

@@ -10,7 +10,10 @@ use crate::{
     startup::{note_line, unavailable_note},
 };
 use squall_env::{Env, LocalInstant};
-use squall_history::{Incident, IncidentKind, internal::{Subject, error_incident}};
+use squall_history::{
+    Incident, IncidentKind,
+    internal::{Subject, error_incident},
+};
 use squall_machine::Process;
 use squall_run::{Lifecycle, SimEnv, protocol::Readiness};
 use squall_supervisor::{ProcessEnd, ProcessEvent, ProcessObserver};
@@ -232,7 +235,11 @@ impl Monitor {
             (Nature::Network | Nature::ErrorExit, Host::Node(..)) => {
                 // A node that has yet to start refuses connections even without faults.
                 is_starting
-                    || crash.identity.to_string().to_lowercase().contains("refused")
+                    || crash
+                        .identity
+                        .to_string()
+                        .to_lowercase()
+                        .contains("refused")
                     || process().was_run_disturbed()
             }
         }

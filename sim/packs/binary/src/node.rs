@@ -13,7 +13,10 @@ use crate::{
     test_program::{TestRun, with_output_variable},
 };
 use squall_env::{Env, Net};
-use squall_history::{IncidentKind, Observation, Role, internal::{ExitDetails, Identity, error_incident}};
+use squall_history::{
+    IncidentKind, Observation, Role,
+    internal::{ExitDetails, Identity, error_incident},
+};
 use squall_machine::{AbortKind, Process};
 use squall_run::{
     BoxFuture, CommandFailure, Lifecycle, NodeContext, Reporter, SimDisk, SimEnv,
@@ -461,9 +464,11 @@ async fn finish(
         Conclusion::Restart => {
             if is_early {
                 let output = vec![generalize(&progress.output().excerpt())];
-                progress
-                    .monitor
-                    .record(error_incident(IncidentKind::RestartLoop, identity, output));
+                progress.monitor.record(error_incident(
+                    IncidentKind::RestartLoop,
+                    identity,
+                    output,
+                ));
             }
             progress
                 .reporter

@@ -58,8 +58,9 @@ impl Period {
         // Heartbeats or the start of a response may arrive while the request is unanswered.
         let has_timed_out = (waited >= WAIT_MIN && any(|it| it.is_awaited))
             || self.timeout.is_some_and(|timeout| waited >= timeout / 2);
-        let has_met_outage =
-            has_lost_connection || has_timed_out || LOOKUP_ERROR.is_match(&crash.identity.to_string());
+        let has_met_outage = has_lost_connection
+            || has_timed_out
+            || LOOKUP_ERROR.is_match(&crash.identity.to_string());
         // A node that has yet to start refuses connections even without faults.
         any(|it| it.refusals > 0) || (has_met_outage && process.was_run_disturbed())
     }

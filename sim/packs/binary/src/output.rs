@@ -154,7 +154,9 @@ impl OutputSummary {
 
     /// Returns the `function` that crashed, unless the program has described its error.
     pub(crate) fn failing_function(&self, function: Option<&str>) -> Option<String> {
-        function.filter(|_| !self.is_described()).map(str::to_string)
+        function
+            .filter(|_| !self.is_described())
+            .map(str::to_string)
     }
 
     /// Returns the reason for `exit`, without the text that differs between occurrences.

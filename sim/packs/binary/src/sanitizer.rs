@@ -2,7 +2,10 @@
 
 use crate::{crash::pattern, output::generalize};
 use regex_lite::Regex;
-use squall_history::{Incident, IncidentKind, internal::{Identity, error_incident}};
+use squall_history::{
+    Incident, IncidentKind,
+    internal::{Identity, error_incident},
+};
 use std::sync::LazyLock;
 
 /// The number of lines after which a report counts as complete.

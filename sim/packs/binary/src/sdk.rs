@@ -7,8 +7,8 @@ use crate::file::ExpectedFailure;
 use message::{Assertion, Message, excerpt};
 use squall_history::{
     Incident, IncidentKind,
-    internal::{Subject, named_incident},
     assertions::{Facts, Property, SdkReport, quote},
+    internal::{Subject, named_incident},
 };
 use squall_machine::Process;
 use squall_supervisor::{SDK_MESSAGE_MAX, Traffic};
@@ -95,7 +95,8 @@ impl Sender<'_> {
             && *has_failed
         {
             let subject = Subject::Assertion(message.to_string());
-            let mut incident = named_incident(IncidentKind::Assertion, subject, quote(message), vec![]);
+            let mut incident =
+                named_incident(IncidentKind::Assertion, subject, quote(message), vec![]);
             incident.is_expected = is_expected;
             if !is_expected {
                 squall_supervisor::blame_sender(incident.to_string());

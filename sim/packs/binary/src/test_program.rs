@@ -12,7 +12,11 @@ use crate::{
     test_output::summarize,
 };
 use squall_env::{Env, timeout_at};
-use squall_history::{Incident, IncidentKind, internal::{Identity, error_incident}, stacks::DumpReason};
+use squall_history::{
+    Incident, IncidentKind,
+    internal::{Identity, error_incident},
+    stacks::DumpReason,
+};
 use squall_machine::{Process, StackLog, Volume};
 use squall_run::{NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED};
 use squall_scenario::format_duration;

@@ -26,8 +26,8 @@ pub use transport::{EtcdTransport, simulated_client};
 use base2histogram::Histogram;
 use contents::contents;
 use squall_cluster::{
-    Bug, Failpoint as ClusterFailpoint, LogMark as Mark, Node, NodeConfig, Observer,
-    RaftRole, StartError,
+    Bug, Failpoint as ClusterFailpoint, LogMark as Mark, Node, NodeConfig, Observer, RaftRole,
+    StartError,
 };
 use squall_env::Env;
 use squall_etcd_model::{

@@ -1,6 +1,6 @@
 //! The description of one run: its system, and the fingerprints of its findings.
 
-use crate::{BinaryDetails, Record, cause};
+use crate::{BinaryDetails, cause};
 use squall_judge::{Verdict, internal::Finding};
 
 pub use crate::{
@@ -20,16 +20,4 @@ pub fn run_fingerprint(
     findings: &[Finding],
 ) -> Option<String> {
     cause::of_run(crate::fingerprint(verdicts), verdicts, findings)
-}
-
-/// Adds a finding that follows the first one of its checker. Crashes with one cause count once.
-pub fn add_later_finding(record: &mut Record, finding: &Finding) {
-    let (mut key, summary) = (fingerprint_of(finding), &finding.witness.summary);
-    if finding.subject.is_none() {
-        // Known failures match only the checker and the kind, so the rest merely makes the key unique.
-        key = format!("{key}/{}/{}", cause::of_summary(summary), record.reasons.len());
-    }
-    if key != record.fingerprint_of(finding.checker) {
-        record.reasons.entry(key).or_insert_with(|| summary.clone());
-    }
 }

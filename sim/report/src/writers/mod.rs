@@ -272,7 +272,13 @@ impl Format {
                 &details.stacks,
             ))
         } else if self.name == verdicts::FORMAT.name {
-            Ok(verdicts::write(report, summary().lost_operations()))
+            let summary = summary();
+            Ok(verdicts::write(
+                report,
+                history,
+                details,
+                summary.lost_operations(),
+            ))
         } else {
             self.run(report, history)
         }

@@ -7,7 +7,7 @@ use squall_history::Entry;
 use squall_judge::{Verdict, former_fingerprint, internal::findings};
 
 pub(super) const FORMAT: Format = Format {
-    run: Some(|report, history| write_detailed(report, history, &BinaryDetails::default(), None)),
+    run: Some(|report, history| write(report, history, &BinaryDetails::default(), None)),
     saved_files: SavedFiles::As("verdict.json", "each checker's verdict, with its witness"),
     ..Format::new(
         "verdicts",
@@ -18,11 +18,7 @@ pub(super) const FORMAT: Format = Format {
 /// The version of this format.
 const VERSION: u64 = 1;
 
-pub(super) fn write(report: &RunReport, lost: Option<&LostOperations>) -> String {
-    write_detailed(report, &[], &BinaryDetails::default(), lost)
-}
-
-pub(super) fn write_detailed(
+pub(super) fn write(
     report: &RunReport,
     history: &[Entry],
     details: &BinaryDetails,

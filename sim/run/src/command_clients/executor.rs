@@ -9,8 +9,9 @@ use crate::{
     pack::Pack,
 };
 use squall_history::{
-    ClientId, CommandExit, CommandOp, EntryKind, Event, EventKind, Incident, IncidentKind, Party, internal::{Notice, Subject, named_incident},
-    Op, OpId, Output, Party, Schedule, SimTime,
+    ClientId, CommandExit, CommandOp, EntryKind, Event, EventKind, Incident, IncidentKind, Op,
+    OpId, Output, Party, Schedule, SimTime,
+    internal::{Notice, Subject, named_incident},
 };
 use squall_machine::{AbortKind, Process, SimEnv};
 use std::{
@@ -304,7 +305,8 @@ impl Executor {
                 attempt.op, self.id
             ));
             let subject = Subject::Command(attempt.command.name.to_string());
-            let mut incident = named_incident(IncidentKind::FailedCommand, subject, message, output);
+            let mut incident =
+                named_incident(IncidentKind::FailedCommand, subject, message, output);
             incident.is_expected = is_excused;
             self.record(attempt.client, incident);
         }
@@ -386,7 +388,8 @@ impl Executor {
 
     fn record(&self, client: ClientId, incident: Incident) {
         let host = Party::Client(client);
-        self.context.record(Notice::Incident { host, incident }.into_entry());
+        self.context
+            .record(Notice::Incident { host, incident }.into_entry());
     }
 }
 

@@ -20,7 +20,8 @@ pub(super) const CHECKER: Checker = Checker {
     applies: &|view| any_request(view, |op| op.spec().definition().known_values.is_some()),
     check: &|view| {
         let sink = Sink::of(view);
-        let check = |object: &Object<'_>| Some(object.workload.definition().known_values?(object, &sink));
+        let check =
+            |object: &Object<'_>| Some(object.workload.definition().known_values?(object, &sink));
         worst(objects(&calls(view)).iter().filter_map(check))
     },
 };

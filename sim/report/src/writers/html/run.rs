@@ -238,7 +238,8 @@ pub(in super::super) fn run_page_detailed(
     let json = serde_json::to_string(&chart(report, history)).expect("charts serialize to JSON");
     // Escape the data so that it cannot close its script element.
     let json = reveal_with(&json, r"\\u").replace('<', "\\u003c");
-    let title = flat(&format!("{}{}", report.scenario, report.seed_suffix())) + &details.on_system();
+    let title =
+        flat(&format!("{}{}", report.scenario, report.seed_suffix())) + &details.on_system();
     let rows = rows(&report.verdicts, history);
     let word = report.verdict().as_str();
     let log_lines = if details.output.is_empty() {

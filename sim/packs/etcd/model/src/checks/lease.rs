@@ -382,7 +382,11 @@ fn check(view: &View<'_>) -> Verdict {
             check_remaining_ttl(lease, &record, &clocks),
             limit.and_then(|limit| check_overdue(lease, &record, limit)),
         ];
-        if let Some(witness) = found.into_iter().flatten().find(|found| !Sink::of(view).push_witness(found)) {
+        if let Some(witness) = found
+            .into_iter()
+            .flatten()
+            .find(|found| !Sink::of(view).push_witness(found))
+        {
             return Verdict::Invalid(Box::new(witness));
         }
     }
