@@ -262,9 +262,8 @@ fn the_engine_depends_on_no_terminal_crate_and_no_pack() {
 const MAY_USE_STANDARD_STREAMS: &[(&str, &str)] = &[
     ("bisect.rs", "redirects the output of a build to stderr"),
     ("tune.rs", "redirects the output of a build to stderr"),
-    ("worker.rs", "reports a worker's error to its parent"),
-    ("sweep/child.rs", "sends a worker's records to its parent"),
-    ("sweep/fork_server.rs", "sends results to the sweep"),
+    ("executor/entry.rs", "reports a worker's error"),
+    ("executor/worker.rs", "passes on a worker's output"),
 ];
 
 #[test]
@@ -316,12 +315,10 @@ const MAY_WRITE_DIRECTLY: &[(&str, usize, &str)] = &[
     ("engine/src/bundle.rs", 1, "a temporary file"),
     ("engine/src/bundle/unpack.rs", 1, "temporary files"),
     ("engine/src/history.rs", 1, "a staging directory"),
-    ("engine/src/isolate.rs", 2, "temporary files"),
     ("engine/src/merge.rs", 1, "a new report directory"),
     ("engine/src/merge/copy.rs", 2, "a new report directory"),
     ("engine/src/replay/file_tree.rs", 1, "a new directory"),
     ("engine/src/run/recording.rs", 1, "a staging directory"),
-    ("engine/src/scenario/probes.rs", 2, "temporary files"),
     ("engine/src/score/store.rs", 1, "readers skip a torn line"),
     ("engine/src/sweep/records.rs", 1, "readers skip a torn line"),
     (

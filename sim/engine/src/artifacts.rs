@@ -22,7 +22,7 @@ mod directory;
 mod saved_run;
 mod writer;
 
-pub(crate) use directory::{create_report_dir, run_dir};
+pub(crate) use directory::{create_report_dir, link_latest, run_dir};
 pub use saved_run::{
     BuildMismatch, SavedDigest, SavedRun, environment_mismatch, plan_path, smallest_plan_path,
 };

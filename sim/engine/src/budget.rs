@@ -3,22 +3,38 @@
 //! The time comes from the kernel's totals for this process and its children, as `time` reports it.
 //! It therefore includes planning, saving, worker processes and supervised programs.
 
-use crate::{clock::unix_ms, supervise::children_cpu_time};
+use crate::clock::unix_ms;
 use squall_machine::platform;
 use std::{
-    sync::atomic::{AtomicBool, AtomicU64, Ordering},
+    sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering},
     time::Duration,
 };
 
 /// The CPU-milliseconds of the programs that are kept for cloning. The kernel's totals omit them.
 static IDLE_PROGRAMS_MS: AtomicU64 = AtomicU64::new(0);
 
-/// Returns the CPU-seconds of this process, of all descendants that have been waited for, and of the
-/// programs that are kept for cloning.
+/// The CPU-microseconds that live worker processes have reported. The totals omit them too.
+static WORKERS_US: AtomicI64 = AtomicI64::new(0);
+
+/// Returns the CPU-seconds of this process, of all descendants that have been waited for, of the
+/// finished runs of its worker processes, and of the programs that are kept for cloning.
 pub fn process_cpu_s() -> f64 {
     let idle = Duration::from_millis(IDLE_PROGRAMS_MS.load(Ordering::Relaxed));
     let own = cpu_time::ProcessTime::now().as_duration();
-    (own + idle + platform::reaped_cpu_time()).as_secs_f64()
+    let workers_s = WORKERS_US.load(Ordering::Relaxed) as f64 / 1e6;
+    (own + idle + platform::reaped_cpu_time()).as_secs_f64() + workers_s
+}
+
+/// Counts CPU time that a worker has reported. Subtract it again when the worker is reaped.
+pub(crate) fn add_worker_cpu_s(cpu_s: f64) {
+    WORKERS_US.fetch_add((cpu_s * 1e6) as i64, Ordering::Relaxed);
+}
+
+/// Returns the CPU time of the children that a process has not waited for.
+pub(crate) fn children_cpu_time(pid: u32) -> Duration {
+    let platform = platform::current();
+    let children = platform.children(pid).into_iter();
+    children.filter_map(|child| platform.cpu_time(child)).sum()
 }
 
 /// Updates the CPU time of the programs that are kept for cloning.

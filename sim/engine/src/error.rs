@@ -213,6 +213,21 @@ pub enum Error {
     /// The simulator could not finish the run.
     #[error("{0}")]
     Aborted(Aborted),
+    /// A run exceeded a limit, or its process died.
+    #[error("{reason}{}", match status {
+        RunStatus::TimedOut => ": raise --run-timeout",
+        RunStatus::OutOfMemory => ": raise --memory-limit",
+        _ => "",
+    })]
+    #[non_exhaustive]
+    Unfinished {
+        /// The status that a sweep records for such a run.
+        status: RunStatus,
+        /// The limit that was exceeded, or the last output of the process.
+        reason: String,
+        /// The CPU-seconds that the run had used.
+        cpu_s: f64,
+    },
     /// A worker process was needed, but `main` has not called [`serve_if_worker`].
     ///
     /// [`serve_if_worker`]: crate::serve_if_worker
@@ -253,15 +268,33 @@ impl Error {
         Error::Run(RunError::Harness(message.into()))
     }
 
+    /// Returns the record of the run, if the error is that one run was aborted or did not finish.
+    pub(crate) fn to_record(&self, scenario: &str, seed: &str) -> Option<Record> {
+        match self {
+            Error::Aborted(aborted) => Some(aborted.to_record(scenario, seed)),
+            Error::Unfinished {
+                status,
+                reason,
+                cpu_s,
+            } => {
+                let mut record = Record::without_verdict(scenario, seed, *status, reason.clone());
+                record.cpu_s = *cpu_s;
+                Some(record)
+            }
+            _ => None,
+        }
+    }
+
     /// Returns the exit code for this error as an [`Exit`]. For a run that the simulator aborted,
     /// this is [`Exit::Harness`], and [`Error::code`] returns a more specific code.
     pub fn exit(&self) -> Exit {
         match self {
             Error::NonDeterminism(_) => Exit::NonDeterminism,
             Error::Scenario(_) | Error::Run(RunError::NoSuchBug { .. }) => Exit::Scenario,
-            Error::Run(RunError::Harness(_)) | Error::Aborted(_) | Error::WorkersNotEnabled => {
-                Exit::Harness
-            }
+            Error::Run(RunError::Harness(_))
+            | Error::Aborted(_)
+            | Error::Unfinished { .. }
+            | Error::WorkersNotEnabled => Exit::Harness,
             Error::Interrupted => Exit::Interrupted,
             Error::Worker { exit, .. } => *exit,
             Error::Sweep(SweepError::NothingSelected)

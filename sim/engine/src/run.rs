@@ -24,7 +24,7 @@ mod monitor;
 pub(crate) mod recording;
 mod rerun;
 mod rules;
-mod seeds;
+pub(crate) mod seeds;
 mod single;
 mod stacks;
 
@@ -32,7 +32,6 @@ pub use monitor::StopAt;
 pub use recording::Recording;
 pub(crate) use rerun::RerunJob;
 pub use rerun::{isolated_history, recheck};
-pub(crate) use seeds::SeedJob;
 pub use seeds::{SeedFinding, SeedsEvent, SeedsOptions, SeedsOutcome, run_seeds};
 pub use single::{CheckedRun, run_once, run_traced, run_until};
 pub(crate) use single::{differs_from_clone, has_violation, run_in_clone, run_with_overrides};

@@ -90,7 +90,7 @@ pub fn parse_unmeasured(
     source: &str,
     systems: &Systems,
 ) -> Result<LoadedScenario, Error> {
-    let (vocabulary, binary) = (systems.vocabulary(), systems.binary_system());
+    let binary = systems.binary_system();
     let given = binary.as_ref().map(|binary| binary.name.as_str());
     let mismatch = |reason: String| {
         let name = name.to_string();
@@ -107,10 +107,7 @@ pub fn parse_unmeasured(
              system file with `--system FILE`"
         ));
     }
-    let scenario = squall_scenario::parse_with_profiles(name, source, &vocabulary, &|service| {
-        let pack = systems.get(service.name);
-        pack.expect("each service comes from a pack").profile()
-    })?;
+    let scenario = systems.parse(name, source)?;
     if let Some(given) = given.filter(|_| scenario.system_file().is_none()) {
         return mismatch(format!(
             "tests the system `{}`, which the system file `{given}` does not replace: run it \

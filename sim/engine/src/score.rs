@@ -37,8 +37,13 @@ pub use report::{
 pub use trial::{FailedRun, MAX_FAILURES, SEEDS_PER_BASE, Trial};
 
 use crate::{
-    Error, Systems, spawn,
-    sweep::{SweepOptions, seed_runner::SeedRunner},
+    Error, Systems,
+    executor::{Executor, Pool, spawn},
+    sweep::{
+        SweepOptions,
+        launcher::{Launcher, Request},
+        settings::Settings,
+    },
 };
 use selection::ScenarioSet;
 use std::{
@@ -261,14 +266,19 @@ impl Queue<'_> {
             .options
             .jobs
             .map_or_else(cores, |jobs| jobs.max(1) as usize);
-        let threads = vec![(); jobs.min(self.trials.len())];
-        let work = |_: &()| {
-            self.work(systems, cancel, on_event)
-                .inspect_err(|_| self.has_failed.store(true, Ordering::Relaxed))
-        };
-        crate::parallel::map(&threads, jobs, work)
-            .into_iter()
-            .collect()
+        let (mut threads, mut result) = (0..jobs.min(self.trials.len()), Ok(()));
+        let work = |_| self.work(systems, cancel, on_event);
+        Pool::new(jobs).drive(
+            &mut result,
+            |_| threads.next(),
+            work,
+            |result, ended| {
+                if ended.is_err() && !self.has_failed.swap(true, Ordering::Relaxed) {
+                    *result = ended;
+                }
+            },
+        );
+        result
     }
 
     /// Takes trials from the queue and runs them. A trial that is stopped early is stored too, so
@@ -284,7 +294,12 @@ impl Queue<'_> {
             memory_limit: self.options.memory_limit,
             ..SweepOptions::default()
         };
-        let mut runner = SeedRunner::new(&limits, &self.options.reports, systems, cancel)?;
+        // Each thread has its own worker, so that a trial pays for its own setup phases.
+        let limits = Settings::default().with(&limits).limits();
+        let executor = Executor::new(systems, 1, cancel).contained(limits);
+        let reports = &self.options.reports;
+        let scratch = tempfile::tempdir_in(reports).map_err(Error::io(reports))?;
+        let launcher = Launcher::new(executor, Default::default(), scratch.path());
         let is_stopped =
             || cancel.load(Ordering::Relaxed) || self.has_failed.load(Ordering::Relaxed);
         while !is_stopped()
@@ -293,7 +308,7 @@ impl Queue<'_> {
             let (set, store, mut trial) = (&self.sets[*index], &self.stores[*index], trial.clone());
             let (bug, mut is_finished) = (trial.bug.clone(), false);
             if set.param.is_some() {
-                runner.discard_worker();
+                launcher.executor.discard_workers();
             }
             let scenarios = match self
                 .measured
@@ -303,11 +318,13 @@ impl Queue<'_> {
                 result => result?,
             };
             while !is_finished && !is_stopped() {
-                trial.advance(&scenarios, |entry, seed, bugs| match &set.param {
-                    Some(param) => {
-                        runner.run(entry, seed, &[], Some(param.choice(&bug, bugs.first())))
+                trial.advance(&scenarios, |entry, seed, bugs| {
+                    let param = set.param.as_ref().map(|it| it.choice(&bug, bugs.first()));
+                    let bugs = if param.is_some() { &[] } else { bugs };
+                    match launcher.run(&Request::of(entry, seed, bugs, param), false) {
+                        Err(Error::Interrupted) => Ok(None),
+                        run => Ok(Some(run?.record)),
                     }
-                    None => runner.run(entry, seed, bugs, None),
                 })?;
                 is_finished = trial.is_finished(set, self.options.budget);
                 if !is_finished {

@@ -27,10 +27,8 @@
 //! }
 //! ```
 
-pub(crate) mod child;
 mod error;
 mod event;
-mod fork_server;
 mod goals;
 pub(crate) mod launcher;
 pub(crate) mod legacy;
@@ -41,9 +39,9 @@ pub(crate) mod records;
 mod report_options;
 mod runner;
 pub(crate) mod schedule;
-pub(crate) mod seed_runner;
+pub(crate) mod seed;
 pub(crate) mod selection;
-mod settings;
+pub(crate) mod settings;
 mod shard;
 mod shrinking;
 mod usage;

@@ -1,9 +1,13 @@
 //! The registry of systems under test.
 
-use crate::{Error, clones::Clones, history};
+use crate::{
+    Error,
+    executor::{clones::Clones, limits::Limits},
+    history,
+};
 use squall_history::{History, ReadError};
 use squall_run::{Pack, service};
-use squall_scenario::{BinarySystem, Vocabulary};
+use squall_scenario::{BinarySystem, Plan, Scenario, Vocabulary};
 use std::{
     path::Path,
     sync::{Arc, OnceLock},
@@ -11,64 +15,100 @@ use std::{
 
 /// The registry of systems that scenarios can test. Each system is represented by a [`Pack`].
 #[derive(Clone)]
-pub struct Systems(Vec<Arc<dyn Pack>>, Arc<Clones>, OnceLock<fn(&str)>);
+pub struct Systems {
+    packs: Vec<Arc<dyn Pack>>,
+    clones: Arc<Clones>,
+    on_measured: OnceLock<fn(&str)>,
+    pub(crate) limits: Limits,
+}
 
 impl Systems {
     /// Creates a registry that contains the given systems.
     pub fn new(packs: Vec<Arc<dyn Pack>>) -> Systems {
-        Systems(packs, Arc::default(), OnceLock::new())
+        Systems {
+            packs,
+            clones: Arc::default(),
+            on_measured: OnceLock::new(),
+            limits: Limits::default(),
+        }
     }
 
     /// Registers a function that receives the reason if runs cannot be cloned after their setup
     /// phase, so that each has to repeat it. Only the first function is kept.
     pub fn on_cloning_disabled(&self, report: fn(&str)) {
-        _ = self.1.on_disabled.set(report);
+        _ = self.clones.on_disabled.set(report);
     }
 
     /// Registers a function that receives a description of what a scenario's probe runs have
     /// measured. Only the first function is kept.
     pub fn on_measured(&self, report: fn(&str)) {
-        _ = self.2.set(report);
+        _ = self.on_measured.set(report);
     }
 
     pub(crate) fn report_measured(&self, text: &str) {
-        self.2.get().into_iter().for_each(|report| report(text));
+        self.on_measured
+            .get()
+            .into_iter()
+            .for_each(|report| report(text));
     }
 
     pub(crate) fn clones(&self) -> &Clones {
-        &self.1
+        &self.clones
     }
 
     /// Returns all systems, in the order in which they were registered.
     pub fn all(&self) -> &[Arc<dyn Pack>] {
-        &self.0
+        &self.packs
     }
 
     /// Returns the system with this name, or fails with [`Error::UnknownSystem`].
     pub fn get(&self, name: &str) -> Result<Arc<dyn Pack>, Error> {
-        let pack = self.0.iter().find(|pack| pack.name() == name);
+        let pack = self.packs.iter().find(|pack| pack.name() == name);
         pack.cloned().ok_or_else(|| Error::UnknownSystem {
             name: name.to_string(),
-            known: self.0.iter().map(|pack| pack.name().to_string()).collect(),
+            known: self
+                .packs
+                .iter()
+                .map(|pack| pack.name().to_string())
+                .collect(),
         })
     }
 
     /// Returns the description of the system file that one of the systems was built from, if any.
     pub fn binary_system(&self) -> Option<Arc<BinarySystem>> {
-        self.0.iter().find_map(|pack| pack.binary_system())
+        self.packs.iter().find_map(|pack| pack.binary_system())
     }
 
     /// Returns the names of systems, workloads, checkers and so on that a scenario may use.
     pub fn vocabulary(&self) -> Vocabulary {
-        let services = self.0.iter().map(|pack| Arc::new(service(&**pack)));
+        let services = self.packs.iter().map(|pack| Arc::new(service(&**pack)));
         Vocabulary {
             services: services.collect(),
         }
     }
 
+    /// Parses a scenario or plan of one of the systems. `name` identifies the text in errors.
+    pub(crate) fn parse(&self, name: &str, source: &str) -> Result<Scenario, Error> {
+        let vocabulary = self.vocabulary();
+        Ok(squall_scenario::parse_with_profiles(
+            name,
+            source,
+            &vocabulary,
+            &|service| {
+                let pack = self.get(service.name);
+                pack.expect("each service comes from a pack").profile()
+            },
+        )?)
+    }
+
+    /// Parses a plan that another process of this command has written.
+    pub(crate) fn parse_plan(&self, yaml: &str) -> Result<Plan, Error> {
+        Plan::try_from(self.parse("plan", yaml)?).map_err(|error| Error::harness(error.to_string()))
+    }
+
     /// Returns the name and description of every checker, without duplicates.
     pub fn checkers(&self) -> Vec<(&'static str, &'static str)> {
-        let pack_checkers = self.0.iter().flat_map(|pack| pack.checkers());
+        let pack_checkers = self.packs.iter().flat_map(|pack| pack.checkers());
         let mut all: Vec<(&str, &str)> = Vec::new();
         for checker in pack_checkers.chain(squall_judge::GENERIC_CHECKERS) {
             if !all.iter().any(|(name, _)| *name == checker.name) {
@@ -85,7 +125,7 @@ impl Systems {
     /// lines.
     pub fn read_history(&self, path: &Path) -> Result<(History, Arc<dyn Pack>), Error> {
         let mut furthest: Option<ReadError> = None;
-        for pack in &self.0 {
+        for pack in &self.packs {
             match history::read(path, &**pack) {
                 Ok(history) => return Ok((history, pack.clone())),
                 Err(Error::History { error, .. }) => {

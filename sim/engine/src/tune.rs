@@ -9,9 +9,9 @@ pub use error::TuneError;
 
 use crate::{
     Error, Systems,
+    executor::on_thread,
     project::{self, Project},
     scenario::{find_files, load_unmeasured},
-    supervise::{self, Limits},
     tool,
 };
 use rustix::process::{Pid, Signal, kill_process_group};
@@ -21,7 +21,7 @@ use std::{
     fs,
     os::unix::process::CommandExt,
     path::{Path, PathBuf},
-    process::Command,
+    process::{Command, Stdio},
     sync::atomic::{AtomicBool, Ordering},
     time::Duration,
 };
@@ -222,18 +222,22 @@ impl Tuner<'_> {
             // With `%m`, all processes of one binary add to the same file.
             command.env("LLVM_PROFILE_FILE", profiles.join("%m.profraw"));
         }
-        let unlimited = Limits {
-            timeout: Duration::MAX,
-            memory: u64::MAX,
-        };
-        let output = supervise::run(&mut command, unlimited, self.cancel);
-        let output = output.map_err(Error::io(program))?;
+        command.process_group(0).stdin(Stdio::null());
+        let child = command
+            .stdout(Stdio::piped())
+            .stderr(Stdio::piped())
+            .spawn();
+        let child = child.map_err(Error::io(program))?;
+        let group = Pid::from_child(&child);
+        let output = on_thread(move || Ok(child.wait_with_output()), self.cancel)
+            .inspect_err(|_| _ = kill_process_group(group, Signal::KILL))?
+            .map_err(Error::io(program))?;
         // The exit code is ignored, because failing runs are just as useful for the profile.
-        match serde_json::from_str(&output.stdout) {
-            Ok(summary) if !self.cancel.load(Ordering::Relaxed) => Ok(summary),
-            _ => Err(Error::Tool {
+        match serde_json::from_slice(&output.stdout) {
+            Ok(summary) => Ok(summary),
+            Err(_) => Err(Error::Tool {
                 command: format!("{} sweep", program.display()),
-                stderr: output.stderr.trim().to_string(),
+                stderr: String::from_utf8_lossy(&output.stderr).trim().to_string(),
             }),
         }
     }

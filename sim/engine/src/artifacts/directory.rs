@@ -61,7 +61,7 @@ fn readme() -> String {
 
 /// Atomically points `latest` to the report directory `name`. Errors are ignored, because some
 /// file systems have no symbolic links.
-fn link_latest(reports: &Path, name: &str) {
+pub(crate) fn link_latest(reports: &Path, name: &str) {
     let temporary = reports.join(format!(".latest-{}", std::process::id()));
     _ = fs::remove_file(&temporary);
     if std::os::unix::fs::symlink(Path::new(RUNS_DIR).join(name), &temporary).is_ok()

@@ -4,8 +4,8 @@
 
 use crate::{
     Error,
+    executor::spawn::{WORKER_FLAG, require_workers},
     process::this_program,
-    spawn::{WORKER_FLAG, require_workers},
 };
 use std::{
     ffi::OsString,

@@ -1,1 +1,20 @@
-//! The limits of runs.
+//! The limits of runs, and what the command line needs of runs beyond the public API.
+
+pub use crate::{
+    executor::limits::{Limits, Watchdog},
+    run::seeds::SeedSearch,
+};
+
+use crate::Systems;
+
+/// Returns `systems` with limits on each of their runs.
+pub fn with_limits(systems: &Systems, limits: Limits) -> Systems {
+    let mut systems = systems.clone();
+    systems.limits = limits;
+    systems
+}
+
+/// Returns the limits that [`with_limits`] has set.
+pub fn limits(systems: &Systems) -> Limits {
+    systems.limits
+}

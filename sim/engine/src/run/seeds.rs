@@ -1,29 +1,28 @@
-//! Runs a range of seeds of one scenario, up to the first violation.
+//! Runs a range of seeds of one scenario: a sweep that stops at its first violation, and stores only
+//! the runs that fail.
 
-use super::{
-    CheckedRun,
-    monitor::StopAt,
-    recording::Recording,
-    single::{differs_from_clone, run_in_clone},
-};
 use crate::{
-    Error, Exit, Systems, artifacts,
-    budget::{process_cpu_s, round_cpu_s},
-    isolate::Job,
+    Error, Exit, Systems,
+    artifacts::link_latest,
+    budget::{Budget, round_cpu_s},
+    executor::Executor,
+    known::KnownSources,
     scenario::{LoadedScenario, expectations},
+    sweep::{
+        launcher::{Launcher, Request},
+        seed::{Save, SeedRun, SeedTask, Source},
+    },
+    violation::save_target,
 };
 use serde::{Deserialize, Serialize};
-use squall_report::{Record, RunStatus, Sweep, TestResult};
-use squall_scenario::{Expect, Plan};
+use squall_report::{KnownFailures, Record, RunStatus, Sweep, TestResult};
+use squall_scenario::Expect;
 use std::{
-    collections::BTreeMap,
-    ffi::OsString,
-    ops::Range,
+    fs,
+    ops::{ControlFlow, Range},
     path::{Path, PathBuf},
-    sync::{
-        Mutex,
-        atomic::{AtomicBool, AtomicU64, Ordering},
-    },
+    sync::{Mutex, atomic::AtomicBool},
+    time::Duration,
 };
 
 /// Options for [`run_seeds`].
@@ -100,7 +99,6 @@ pub struct SeedFinding {
     /// True if a checker found a violation. False if the verdict was `unknown`, which does not stop
     /// the remaining seeds.
     is_violation: bool,
-    saved_in: Option<String>,
 }
 
 /// The result of [`run_seeds`].
@@ -120,107 +118,10 @@ pub struct SeedsOutcome {
     pub exit: Exit,
 }
 
-/// A job that runs one seed, and saves the run to disk if it finds a violation or its verdict is
-/// `unknown`.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct SeedJob {
-    seed: u64,
-    source: String,
-    reports: OsString,
-    fail_fast: bool,
-    recheck: bool,
-}
-
-impl Job for SeedJob {
-    const NAME: &'static str = "seed";
-    type Output = (Record, Option<SeedFinding>);
-
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
-        let reports = Path::new(&self.reports);
-        let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
-        let cloned = (!self.recheck)
-            .then(|| run_in_clone(plan, Default::default(), stop_at.clone(), systems));
-        let cloned = cloned.flatten().map(|it| record_of(&it));
-        let cloned_digest = match cloned {
-            Some(record) if record.test_result() == TestResult::Met => return Ok((record, None)),
-            failed => failed.map(|record| record.digest),
-        };
-        let recording = Recording::new(plan, systems)?;
-        let checked = recording
-            .run_until(plan, stop_at, systems)
-            .map_err(|error| artifacts::save_if_aborted(error, plan, &recording, reports))?;
-        let differs = cloned_digest.is_some_and(|digest| digest != checked.run.digest);
-        if differs {
-            systems
-                .clones()
-                .disable(&differs_from_clone(&self.seed.to_string()));
-        }
-        if self.recheck || differs {
-            recording.recheck(plan, &checked, self.fail_fast, systems)?;
-        }
-        let report = &checked.report;
-        let record = record_of(&checked);
-        let finding = (record.test_result() != TestResult::Met).then(|| {
-            let saved =
-                artifacts::save_recorded(plan, Some(&self.source), &checked, &recording, reports);
-            SeedFinding {
-                seed: self.seed,
-                exit: checked.exit(),
-                verdict: format!("{} ({})", report.verdict(), report.violated().join(", ")),
-                replay: artifacts::replay_hint(&saved),
-                total_cpu_s: record.cpu_s,
-                is_violation: record.verdict != RunStatus::Unknown
-                    || record.test_result() == TestResult::Caught,
-                saved_in: saved.ok().map(|saved| saved.dir().display().to_string()),
-            }
-        });
-        Ok((record, finding))
-    }
-}
-
-fn record_of(checked: &CheckedRun) -> Record {
-    let mut record = Record::of(&checked.report, checked.report.canary.as_deref());
-    record.note_assertions(&checked.run.history);
-    record
-}
-
-/// The results so far, by seed.
-#[derive(Default)]
-struct Results {
-    records: BTreeMap<u64, Record>,
-    /// A sweep without runs, which has the assertions of `records`.
-    assertions: Sweep,
-    findings: BTreeMap<u64, SeedFinding>,
-    error: Option<Error>,
-    /// The CPU-seconds of all records.
-    cpu_s: f64,
-}
-
-impl Results {
-    /// Adds the part of `used_s` that no record includes yet, such as rechecking and saving, to the
-    /// cost of `record`.
-    fn charge(&mut self, record: &mut Record, used_s: f64) {
-        record.cpu_s = record.cpu_s.max(round_cpu_s(used_s - self.cpu_s));
-        self.cpu_s += record.cpu_s;
-    }
-
-    /// Adds a finished run. Returns true if the run found a violation, so that no more seeds should
-    /// be started.
-    fn add(&mut self, seed: u64, mut record: Record, finding: Option<SeedFinding>) -> bool {
-        let is_violation = finding.as_ref().is_some_and(|found| found.is_violation);
-        if let Some(mut finding) = finding {
-            record.kept = finding.saved_in.take();
-            finding.total_cpu_s = self.cpu_s;
-            self.findings.insert(seed, finding);
-        }
-        self.records.insert(seed, record);
-        is_violation
-    }
-}
-
 /// Runs seeds of a scenario until one has a violation, all are done, or `cancel` is set.
 ///
-/// Unlike a sweep, this sets no time or memory limit on a run and writes no records.
+/// Unlike a sweep, this sets no time or memory limit on a run, reads no known failures and writes no
+/// records. The result does not depend on the number of jobs.
 ///
 /// ```no_run
 /// use squall_engine::{Error, Systems, run, scenario};
@@ -240,95 +141,262 @@ pub fn run_seeds(
     cancel: &AtomicBool,
     on_event: &(dyn Fn(SeedsEvent<'_>) + Sync),
 ) -> Result<SeedsOutcome, Error> {
-    let Range { start, mut end } = options.seeds;
-    // A canary must fail within its number of seeds, so later seeds prove nothing.
-    if let Expect::Violation { within_seeds, .. } = loaded.scenario.expect {
-        end = end.min(start.saturating_add(within_seeds));
-    }
-    let total = end.saturating_sub(start);
-    let (next_seed, stop) = (AtomicU64::new(start), AtomicBool::new(false));
-    let (results, start_s) = (Mutex::new(Results::default()), process_cpu_s());
-    let work = || {
-        while !stop.load(Ordering::Relaxed) && !cancel.load(Ordering::Relaxed) {
-            let seed = next_seed.fetch_add(1, Ordering::Relaxed);
-            if seed >= end {
-                return;
+    let search = SeedSearch {
+        known: KnownSources {
+            files: vec![],
+            disabled: true,
+        },
+        recheck_percent: if options.recheck { 100 } else { 0 },
+    };
+    search.run(loaded, options, systems, cancel, on_event)
+}
+
+/// The further options of `run --seeds`.
+#[derive(Default)]
+pub struct SeedSearch {
+    /// The failures that do not stop the search.
+    pub known: KnownSources,
+    /// The percentage of the seeds that run twice. It replaces [`SeedsOptions::recheck`].
+    pub recheck_percent: u64,
+}
+
+/// The results so far, in the order of their seeds.
+struct Results<'a> {
+    sweep: Sweep,
+    finding: Option<SeedFinding>,
+    findings: usize,
+    /// The CPU-seconds of all records.
+    cpu_s: f64,
+    /// The directories of the runs that were saved, and are reported.
+    saved: Vec<PathBuf>,
+    on_event: &'a (dyn Fn(SeedsEvent<'_>) + Sync),
+}
+
+impl Results<'_> {
+    /// Adds a run, and returns whether it ends the search. `used_s` is the CPU time of the search.
+    fn add(
+        &mut self,
+        seed: u64,
+        run: SeedRun,
+        used_s: f64,
+        known: &KnownFailures,
+    ) -> Result<bool, Error> {
+        let SeedRun {
+            mut record,
+            notice,
+            aborted,
+            ..
+        } = run;
+        let is_known = record.test_result() == TestResult::Failed && known.covers(&record);
+        if !(is_known && self.sweep.repeats_known_failures(&record)) {
+            self.saved.extend(record.kept.iter().map(PathBuf::from));
+        } else {
+            record.kept = None;
+        }
+        let (status, reason) = (record.verdict, record.main_reason().to_string());
+        match status {
+            RunStatus::Valid | RunStatus::Unknown | RunStatus::Invalid => {}
+            _ if is_known => {}
+            RunStatus::NonDeterministic => {
+                return Err(Error::NonDeterminism(format!("seed {seed}: {reason}")));
             }
-            let job = SeedJob {
+            RunStatus::Crashed | RunStatus::TimedOut | RunStatus::OutOfMemory => {
+                let cpu_s = record.cpu_s;
+                return Err(aborted.map_or(
+                    Error::Unfinished {
+                        status,
+                        reason,
+                        cpu_s,
+                    },
+                    Error::Aborted,
+                ));
+            }
+        }
+        // This adds the time that no record includes yet, such as that of saving in this process.
+        record.cpu_s = record.cpu_s.max(round_cpu_s(used_s - self.cpu_s));
+        self.cpu_s += record.cpu_s;
+        self.sweep.omit_known_assertions(&mut record);
+        (self.on_event)(SeedsEvent::Finished(&record));
+        let is_violation =
+            status != RunStatus::Unknown || record.test_result() == TestResult::Caught;
+        let (scenario, seed_text) = (record.scenario.clone(), record.seed.clone());
+        let original = record.fingerprint.clone();
+        self.sweep.rechecked += u64::from(record.made.as_ref().is_some_and(|made| made.twice));
+        self.sweep.add(record);
+        if let Some(failure) = self.sweep.failure(&scenario, &seed_text) {
+            save_target(failure, failure.fingerprint != original, known)?;
+        }
+        let Some(notice) = notice.filter(|_| !is_known) else {
+            return Ok(false);
+        };
+        self.findings += 1;
+        if is_violation || self.finding.is_none() {
+            self.finding = Some(SeedFinding {
                 seed,
-                source: loaded.source.clone(),
-                reports: options.reports.clone().into(),
-                fail_fast: options.fail_fast,
-                recheck: options.recheck,
-            };
-            let result = job.run_cancellable(&loaded.plan(seed), systems, cancel);
-            let mut results = results
-                .lock()
-                .expect("the event callback should not have panicked");
-            let is_last = match result {
-                Err(Error::Interrupted) => return,
-                Ok((mut record, finding)) => {
-                    results.charge(&mut record, process_cpu_s() - start_s);
-                    results.assertions.omit_known_assertions(&mut record);
-                    on_event(SeedsEvent::Finished(&record));
-                    results.add(seed, record, finding)
-                }
-                Err(error) => {
-                    on_event(SeedsEvent::Failed { seed });
-                    results.error = Some(error);
-                    true
-                }
-            };
-            stop.fetch_or(is_last, Ordering::Relaxed);
-            on_event(SeedsEvent::Progress {
-                done: results.records.len(),
-                total,
-                findings: results.findings.len(),
+                exit: notice.exit,
+                verdict: notice.verdict,
+                replay: notice.replay,
+                total_cpu_s: self.cpu_s,
+                is_violation,
             });
         }
-    };
-    std::thread::scope(|scope| (0..options.jobs.max(1)).for_each(|_| drop(scope.spawn(work))));
-
-    let results = results
-        .into_inner()
-        .expect("the threads that run seeds must not panic");
-    if let Some(error) = results.error {
-        return Err(error);
+        Ok(is_violation)
     }
-    let findings = results.findings.into_values();
-    let finding = findings.min_by_key(|finding| (!finding.is_violation, finding.seed));
-    let done = results.records.len() as u64;
-    let is_cancelled = cancel.load(Ordering::Relaxed) && done < total;
-    let mut sweep = Sweep::of(
-        vec![expectations(&loaded.scenario, &options.path, total)],
-        results.records.into_values(),
-    );
-    sweep.cut_short = is_cancelled.then(|| "interrupted".to_string());
-    sweep.context.bugs.clone_from(&options.bugs);
-    sweep.context.environment = systems.get(&loaded.scenario.system)?.environment();
-    sweep.context.first_seed = start;
-    let points = loaded
-        .scenario
-        .measurements()
-        .and_then(|it| it.crash_points());
-    sweep
-        .context
-        .crash_points
-        .extend(points.map(|it| (loaded.scenario.name.clone(), it)));
-    sweep.context.incomplete.clone_from(&sweep.cut_short);
-    sweep.rechecked = if options.recheck { done } else { 0 };
-    let exit = match (&finding, &loaded.scenario.expect) {
-        (Some(finding), _) => finding.exit,
-        (None, _) if is_cancelled => Exit::Interrupted,
-        (None, Expect::Valid) if !sweep.untested_scenarios().is_empty() => Exit::Inconclusive,
-        (None, Expect::Valid) => Exit::Ok,
-        (None, Expect::Violation { .. }) => Exit::Violation,
+}
+
+/// Removes the report directories of the runs in `all` that are not `reported`, such as those of seeds
+/// that were already running when an earlier one failed.
+fn remove_unreported(all: &[PathBuf], reported: &[PathBuf], reports: &Path) {
+    // A run is saved in `runs/TIME/SCENARIO/SEED`.
+    let report_dir = |run: &PathBuf| {
+        Some(PathBuf::from_iter(
+            run.strip_prefix(reports).ok()?.iter().take(2),
+        ))
     };
-    Ok(SeedsOutcome {
-        sweep,
-        finding,
-        done,
-        total,
-        exit,
-    })
+    let Some(latest) = reported.last().and_then(report_dir) else {
+        return;
+    };
+    link_latest(
+        reports,
+        &latest.file_name().unwrap_or_default().to_string_lossy(),
+    );
+    let unreported = all.iter().filter(|run| !reported.contains(run));
+    for dir in unreported.filter_map(report_dir) {
+        _ = fs::remove_dir_all(reports.join(dir));
+    }
+}
+
+impl SeedSearch {
+    /// Like [`run_seeds`], with these options and the limits of `systems`.
+    pub fn run(
+        &self,
+        loaded: &LoadedScenario,
+        options: &SeedsOptions,
+        systems: &Systems,
+        cancel: &AtomicBool,
+        on_event: &(dyn Fn(SeedsEvent<'_>) + Sync),
+    ) -> Result<SeedsOutcome, Error> {
+        let Range { start, mut end } = options.seeds;
+        // A canary must fail within its number of seeds, so later seeds prove nothing.
+        if let Expect::Violation { within_seeds, .. } = loaded.scenario.expect {
+            end = end.min(start.saturating_add(within_seeds));
+        }
+        let (total, budget) = (
+            end.saturating_sub(start),
+            Budget::start(Duration::MAX, cancel),
+        );
+        let (pack, measurements) = (
+            systems.get(&loaded.scenario.system)?,
+            loaded.scenario.measurements(),
+        );
+        let temporary = std::env::temp_dir();
+        // Only a recheck and the confirmation of a clone write histories.
+        let scratch = (self.recheck_percent > 0 || pack.runs_binaries()).then(tempfile::tempdir);
+        let scratch = scratch.transpose().map_err(Error::io(&temporary))?;
+        let dir = scratch
+            .as_ref()
+            .map_or(temporary.as_path(), |dir| dir.path());
+        let executor = Executor::new(systems, options.jobs as usize, cancel);
+        let launcher = Launcher::new(executor, self.known.load(vec![])?, dir);
+        let all_saved = Mutex::new(Vec::new());
+        let work = |seed: u64| {
+            let plan = loaded.plan(seed);
+            let source = Source::Planned {
+                plan: plan.to_yaml_text(),
+                scenario: loaded.source.clone(),
+            };
+            let mut task =
+                SeedTask::new(source, measurements.as_ref().map(|all| all.for_seed(seed)));
+            (task.save, task.fail_fast) = (
+                Save::Below(options.reports.clone().into()),
+                options.fail_fast,
+            );
+            let request = Request {
+                task,
+                scenario: plan.name.clone(),
+                seed: plan.seed.clone().unwrap_or_default(),
+                canary: plan.expect.checker().map(String::from),
+                may_share: pack.may_share_process(),
+            };
+            let run = launcher.run(
+                &request,
+                request.is_rechecked(seed == start, self.recheck_percent),
+            );
+            let kept = run
+                .iter()
+                .flat_map(|run| &run.record.kept)
+                .map(PathBuf::from);
+            let mut all_saved = all_saved.lock().expect("this mutex is never poisoned");
+            all_saved.extend(kept.filter(|run| scratch.is_none() || !run.starts_with(dir)));
+            (seed, run)
+        };
+        let mut results = Results {
+            sweep: Sweep::with_known_failures(launcher.known.clone()),
+            finding: None,
+            findings: 0,
+            cpu_s: 0.0,
+            saved: Vec::new(),
+            on_event,
+        };
+        let (mut error, mut done) = (None, 0);
+        launcher
+            .executor
+            .stream(budget, start..end, work, |(seed, run)| {
+                let added =
+                    run.and_then(|run| results.add(seed, run, budget.used_s(), &launcher.known));
+                done += u64::from(added.is_ok());
+                let is_last = added.unwrap_or_else(|failure| {
+                    on_event(SeedsEvent::Failed { seed });
+                    error = Some(failure);
+                    true
+                });
+                let (done, findings) = (done as usize, results.findings);
+                on_event(SeedsEvent::Progress {
+                    done,
+                    total,
+                    findings,
+                });
+                if is_last {
+                    ControlFlow::Break(())
+                } else {
+                    ControlFlow::Continue(())
+                }
+            });
+        let all_saved = all_saved
+            .into_inner()
+            .expect("this mutex is never poisoned");
+        results.saved.retain(|run| all_saved.contains(run));
+        remove_unreported(&all_saved, &results.saved, &options.reports);
+        error.map_or(Ok(()), Err)?;
+
+        let Results {
+            mut sweep, finding, ..
+        } = results;
+        let is_cancelled = budget.is_cancelled() && done < total;
+        sweep.selected = vec![expectations(&loaded.scenario, &options.path, total)];
+        sweep.cut_short = is_cancelled.then(|| "interrupted".to_string());
+        sweep.context.bugs.clone_from(&options.bugs);
+        sweep.context.environment = pack.environment();
+        sweep.context.first_seed = start;
+        let points = measurements.and_then(|it| it.crash_points());
+        sweep
+            .context
+            .crash_points
+            .extend(points.map(|it| (loaded.scenario.name.clone(), it)));
+        sweep.context.incomplete.clone_from(&sweep.cut_short);
+        let exit = match (&finding, &loaded.scenario.expect) {
+            (Some(finding), _) => finding.exit,
+            (None, _) if is_cancelled => Exit::Interrupted,
+            (None, Expect::Valid) if !sweep.untested_scenarios().is_empty() => Exit::Inconclusive,
+            (None, Expect::Valid) => Exit::Ok,
+            (None, Expect::Violation { .. }) => Exit::Violation,
+        };
+        Ok(SeedsOutcome {
+            sweep,
+            finding,
+            done,
+            total,
+            exit,
+        })
+    }
 }

@@ -3,30 +3,21 @@
 //! Loading a scenario does this by itself. The public functions here are for a caller
 //! that starts its own worker processes, as a test binary must.
 
-use super::{LoadedScenario, parse_unmeasured};
+use super::LoadedScenario;
 use crate::{
     Error, Systems,
     budget::process_cpu_s,
-    process::die_with_parent,
-    spawn::{require_workers, worker_command},
-    supervise::{self, Limits, Termination},
+    executor::{Executor, Isolation, Limits, Task, spawn::require_workers},
 };
+use serde::{Deserialize, Serialize};
 use squall_history::{Entry, SimTime};
 use squall_judge::{Verdict, check_all, without_minimization};
 use squall_run::{CallSurvey, RunOptions};
-use squall_scenario::{
-    Plan,
-    probe::{self, Observed, Stop},
-};
+use squall_scenario::probe::{self, Observed, Stop};
 use std::{
-    fs,
-    path::Path,
     sync::{Arc, atomic::AtomicBool},
     time::Duration,
 };
-
-/// The mode of a worker that runs one probe.
-pub(crate) const PROBE_MODE: &str = "probe";
 
 /// The cost of the probes above which each one reports its end.
 const QUIET_CPU_S: f64 = 8.0;
@@ -34,8 +25,8 @@ const QUIET_CPU_S: f64 = 8.0;
 /// The limits on a probe whose simulation hangs. No option changes them, so that no option changes
 /// a plan.
 const LIMITS: Limits = Limits {
-    timeout: Duration::from_secs(300),
-    memory: 16 << 30,
+    wall_time: Some(Duration::from_secs(300)),
+    memory: Some(16 << 30),
 };
 
 /// The output of [`serve_probe`], or the reason why its process gave none.
@@ -96,38 +87,31 @@ pub(crate) fn measure(
     cancel: &AtomicBool,
 ) -> Result<f64, Error> {
     let may_share = systems.get(&loaded.scenario.system)?.may_share_process();
-    measure_with(loaded, systems, &mut |request| match require_workers() {
-        Err(_) if may_share => Ok(Ok(respond(request, process_cpu_s(), systems))),
-        _ => call_worker(request, cancel),
+    let executor = Executor::new(systems, 1, cancel).contained(LIMITS);
+    measure_with(loaded, systems, &mut |request| {
+        if may_share && require_workers().is_err() {
+            return Ok(Ok(respond(request, process_cpu_s(), systems)));
+        }
+        match executor.call(ProbeTask(request.into()), Isolation::Fresh { may_share }) {
+            Err(Error::Unfinished { reason, .. }) => {
+                Ok(Err(reason.lines().next().unwrap_or_default().into()))
+            }
+            response => response.map(Ok),
+        }
     })
 }
 
-fn call_worker(request: &str, cancel: &AtomicBool) -> Result<Response, Error> {
-    let file = tempfile::NamedTempFile::new().map_err(Error::io(&std::env::temp_dir()))?;
-    let path = file.path();
-    fs::write(path, request).map_err(Error::io(path))?;
-    let output = supervise::run(worker_command(PROBE_MODE)?.arg(path), LIMITS, cancel);
-    let output = output.map_err(Error::io(path))?;
-    Ok(match output.termination {
-        Termination::Cancelled => return Err(Error::Interrupted),
-        Termination::Exit(0) => Ok(fs::read_to_string(path).map_err(Error::io(path))?),
-        Termination::TimedOut => Err(format!("it took longer than {:?}", LIMITS.timeout)),
-        Termination::OutOfMemory => Err("it used too much memory".to_string()),
-        Termination::Exit(_) | Termination::Signal => Err(output
-            .stderr
-            .trim()
-            .lines()
-            .next()
-            .unwrap_or("its process died")
-            .to_string()),
-    })
-}
+/// A request of [`measure_with`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ProbeTask(String);
 
-/// Runs the probe that `file` requests, and overwrites the file with the response.
-pub(crate) fn serve_file(file: &Path, systems: &Systems) -> Result<(), Error> {
-    die_with_parent();
-    let request = fs::read_to_string(file).map_err(Error::io(file))?;
-    fs::write(file, serve_probe(&request, systems)).map_err(Error::io(file))
+impl Task for ProbeTask {
+    const NAME: &'static str = "probe";
+    type Output = String;
+
+    fn execute(self, systems: &Systems) -> Result<String, Error> {
+        Ok(serve_probe(&self.0, systems))
+    }
 }
 
 /// Runs a probe that [`measure_with`] requested in this process, and returns the response.
@@ -151,8 +135,7 @@ fn respond(request: &str, start_s: f64, systems: &Systems) -> String {
 fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     let (text, stop): (String, Stop) =
         serde_json::from_str(request).map_err(|error| Error::harness(error.to_string()))?;
-    let plan = Plan::try_from(parse_unmeasured("probe", &text, systems)?.scenario)
-        .map_err(|error| Error::harness(error.to_string()))?;
+    let plan = systems.parse_plan(&text)?;
     let (pack, is_checked) = (systems.get(&plan.system)?, stop.is_checked());
     let survey = Arc::new(CallSurvey::default());
     let (mut so_far, calls) = (Observed::default(), survey.clone());

@@ -1,7 +1,7 @@
 //! The parameter with which a system file selects its planted bugs.
 
 use super::ScoreError;
-use crate::{Error, Systems, sweep::child::ParamChoice};
+use crate::{Error, Systems, sweep::seed::ParamChoice};
 use squall_scenario::{Scenario, yaml::suggest};
 
 pub(super) struct BugParam {

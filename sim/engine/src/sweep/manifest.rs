@@ -183,8 +183,8 @@ impl Manifest {
         context.system_options.clone_from(&self.system_options);
         context.is_shard = self.shard.is_some();
         context.first_seed = self.seeds.0;
-        context.timeout = limits.map(|limits| limits.timeout);
-        context.memory_limit = limits.map(|limits| limits.memory);
+        context.timeout = limits.and_then(|limits| limits.wall_time);
+        context.memory_limit = limits.and_then(|limits| limits.memory);
         context.plan_files = self.scenarios.iter().filter_map(plan_file).collect();
         let swarm =
             |entry: &ScenarioEntry| Some((entry.expected.scenario.clone(), entry.swarm.clone()?));

@@ -8,15 +8,21 @@ use super::{
     outcome::{SweepOutcome, load_shrunk_plans, load_summaries, write_html},
     records::RecordLog,
     report_options::ReportOptions,
-    runner::{self, BUDGET_SPENT, Execution, StopReason},
+    runner::{BUDGET_SPENT, Execution, Runner, StopReason},
     schedule::{ScheduledRun, expectations},
     selection::{MAX_SEEDS, Selection, load_entries},
     settings::{Settings, SweepOptions},
     shrinking::shrink_examples,
 };
 use crate::{
-    Error, Systems, artifacts::create_report_dir, budget::process_cpu_s, clock::unix_ms,
-    environment::software_differences, known::KnownSources, regression, scenario, spawn,
+    Error, Systems,
+    artifacts::create_report_dir,
+    budget::process_cpu_s,
+    clock::unix_ms,
+    environment::software_differences,
+    executor::{Executor, spawn},
+    known::KnownSources,
+    scenario,
 };
 use squall_report::{SelectedScenario, Sweep};
 use std::{
@@ -217,7 +223,12 @@ impl PreparedSweep {
         if self.settings.shrink && is_complete && !sweep.failures().is_empty() {
             write_interim_reports(&sweep, &dir, on_event);
             let start_s = process_cpu_s();
-            shrink_examples(&sweep, deadline, systems, cancel, on_event);
+            // Limits need worker processes, which the defaults would not be worth.
+            let (mut limited, limits) = (systems.clone(), self.settings.limits());
+            if limits != Settings::default().limits() {
+                limited.limits = limits;
+            }
+            shrink_examples(&sweep, deadline, &limited, cancel, on_event);
             sweep.add_shrinking_cost(process_cpu_s() - start_s);
             load_shrunk_plans(&mut sweep);
         }
@@ -260,33 +271,19 @@ impl PreparedSweep {
             let first_ordinary = runs.iter().take_while(|run| !run.is_ordinary()).count();
             runs[first_ordinary..].reverse();
         }
-        let launcher = Launcher {
-            param: None,
-            systems,
+        let cores = || std::thread::available_parallelism().map_or(1, usize::from);
+        let jobs = self.settings.jobs.map_or_else(cores, |jobs| jobs as usize);
+        let executor = Executor::new(systems, jobs, cancel).contained(self.settings.limits());
+        let runner = Runner {
+            runs: &runs,
+            launcher: Launcher::new(executor, log.sweep.known_failures().clone(), dir),
             settings: &self.settings,
             bugs: &self.manifest.bugs,
-            known: &log.sweep.known_failures().clone(),
             dir,
-            saves_failures: true,
-            cancel,
             deadline,
-            confirmed: Default::default(),
-            can_fork: AtomicBool::new(true),
+            on_event,
         };
-        let cores = || std::thread::available_parallelism().map_or(1, |n| n.get() as u64);
-        let jobs = self.settings.jobs.unwrap_or_else(cores).max(1);
-        for run in &runs {
-            let stored = launcher
-                .regression(run)
-                .and_then(|(plan, _)| plan.regression.clone());
-            if stored.is_some_and(|settings| regression::is_weak(&settings)) {
-                on_event(SweepEvent::WeakRegression(&run.entry.path));
-            }
-        }
-        on_event(SweepEvent::Started { total: runs.len() });
-        let execution = runner::execute(&runs, &launcher, log, jobs, on_event);
-        on_event(SweepEvent::RunsEnded);
-        execution
+        runner.execute(log)
     }
 }
 

@@ -1,20 +1,19 @@
-//! Executes a sweep's schedule on several threads until it is done or a limit is reached.
+//! Executes a sweep's schedule until it is done or a limit is reached.
 
 use super::{
     event::{OnEvent, SweepEvent},
-    launcher::Launcher,
+    launcher::{Launcher, Request, without_leading_dash},
     records::{RecordLog, is_done},
     schedule::ScheduledRun,
+    seed::Save,
+    settings::Settings,
     shrinking::reserved_ms,
     usage::Usage,
 };
-use crate::{Error, clock::unix_ms, violation::save_target};
-use squall_report::Record;
-use std::fs;
-use std::sync::{
-    Mutex, MutexGuard, OnceLock, PoisonError,
-    atomic::{AtomicUsize, Ordering},
-};
+use crate::{Error, clock::unix_ms, regression, scenario, violation::save_target};
+use squall_report::{Record, TestResult};
+use squall_scenario::{Plan, Regression};
+use std::{fs, path::Path};
 
 /// The text that describes [`StopReason::TimeBudget`]. A resumed sweep looks for this text in
 /// `sweep.json` to learn whether the budget ran out.
@@ -48,7 +47,7 @@ impl StopReason {
     }
 }
 
-/// The result of [`execute`].
+/// The state of a sweep's runs.
 pub(super) struct Execution {
     pub(super) log: RecordLog,
     pub(super) stop: Option<StopReason>,
@@ -56,101 +55,126 @@ pub(super) struct Execution {
     pub(super) error: Option<Error>,
 }
 
-/// Executes the runs that `log` has no record of, on `jobs` threads.
-pub(super) fn execute(
-    runs: &[ScheduledRun<'_>],
-    launcher: &Launcher<'_>,
-    log: RecordLog,
-    jobs: u64,
-    on_event: OnEvent<'_>,
-) -> Execution {
-    let runner = Runner {
-        runs,
-        launcher,
-        log: Mutex::new(log),
-        next_index: AtomicUsize::new(0),
-        stop: OnceLock::new(),
-        on_event,
-    };
-    let results: Vec<Result<(), Error>> = std::thread::scope(|scope| {
-        // An error stops all threads. The completed runs are still reported.
-        let work = || {
-            runner
-                .work()
-                .inspect_err(|_| runner.stop(StopReason::Error))
-        };
-        let threads: Vec<_> = (0..jobs).map(|_| scope.spawn(work)).collect();
-        let panicked = |_| Err(Error::harness("a thread of the sweep panicked"));
-        let joined = threads.into_iter().map(|thread| thread.join());
-        joined
-            .map(|result| result.unwrap_or_else(panicked))
-            .collect()
-    });
-    let error = results.into_iter().find_map(Result::err);
-    Execution {
-        log: runner
-            .log
-            .into_inner()
-            .unwrap_or_else(PoisonError::into_inner),
-        stop: match error {
-            Some(_) => Some(StopReason::Error),
-            None => runner.stop.into_inner(),
-        },
-        error,
+impl Execution {
+    /// Prevents further runs from starting. The completed runs are still reported.
+    fn fail(&mut self, error: Error) {
+        self.stop = Some(StopReason::Error);
+        self.error.get_or_insert(error);
     }
 }
 
-/// The state that a sweep's threads share.
-struct Runner<'a> {
-    runs: &'a [ScheduledRun<'a>],
-    launcher: &'a Launcher<'a>,
-    log: Mutex<RecordLog>,
-    next_index: AtomicUsize,
-    stop: OnceLock<StopReason>,
-    on_event: OnEvent<'a>,
+/// What all runs of a sweep share.
+pub(super) struct Runner<'a> {
+    pub(super) runs: &'a [ScheduledRun<'a>],
+    pub(super) launcher: Launcher<'a>,
+    pub(super) settings: &'a Settings,
+    pub(super) bugs: &'a [String],
+    /// The sweep's directory.
+    pub(super) dir: &'a Path,
+    /// The end of the time budget, in milliseconds since the Unix epoch.
+    pub(super) deadline: Option<u64>,
+    pub(super) on_event: OnEvent<'a>,
 }
 
 impl Runner<'_> {
-    /// Repeatedly takes the next run from the schedule and executes it, until the schedule is
-    /// exhausted or the sweep is stopped.
-    fn work(&self) -> Result<(), Error> {
-        let mut server = None;
-        loop {
-            if self.launcher.cancel.load(Ordering::Relaxed) {
-                self.stop(StopReason::Cancelled);
-            }
-            if self.stop.get().is_some() {
-                return Ok(());
-            }
-            let index = self.next_index.fetch_add(1, Ordering::Relaxed);
-            let Some(run) = self.runs.get(index) else {
-                return Ok(());
-            };
-            if !self.should_start(run, index)? {
-                continue;
-            }
-            match self.launcher.run(run, index, &mut server)? {
-                Some(record) => self.record(record)?,
-                None if self.launcher.cancel.load(Ordering::Relaxed) => {}
-                None => self.stop(StopReason::TimeBudget),
+    /// Executes the runs that `log` has no record of.
+    pub(super) fn execute(&self, log: RecordLog) -> Execution {
+        for run in self.runs {
+            let stored = self
+                .regression(run)
+                .and_then(|(plan, _)| plan.regression.clone());
+            if stored.is_some_and(|settings| regression::is_weak(&settings)) {
+                (self.on_event)(SweepEvent::WeakRegression(&run.entry.path));
             }
         }
+        let (total, executor) = (self.runs.len(), &self.launcher.executor);
+        (self.on_event)(SweepEvent::Started { total });
+        let mut indexes = 0..total;
+        let next = |state: &mut Execution| loop {
+            if executor.is_cancelled() {
+                state.stop.get_or_insert(StopReason::Cancelled);
+            }
+            let index = indexes.next().filter(|_| state.stop.is_none())?;
+            match self.is_needed(&mut state.log, &self.runs[index]) {
+                Ok(false) => {}
+                Ok(true) => {
+                    state.stop = self.limit_reached(&state.log, &self.runs[index], index);
+                    return state.stop.is_none().then_some(index);
+                }
+                Err(error) => state.fail(error),
+            }
+        };
+        let done = |state: &mut Execution, result| match result {
+            Ok(Some(record)) => {
+                (self.record(&mut state.log, record)).unwrap_or_else(|it| state.fail(it))
+            }
+            Ok(None) => _ = state.stop.get_or_insert(StopReason::TimeBudget),
+            Err(Error::Interrupted) => {}
+            Err(error) => state.fail(error),
+        };
+        let mut state = Execution {
+            log,
+            stop: None,
+            error: None,
+        };
+        executor.drive(&mut state, next, |index| self.run(index), done);
+        (self.on_event)(SweepEvent::RunsEnded);
+        state
     }
 
-    /// Returns whether `run` should be started. It should not if it is already done, or if a limit
-    /// has been reached; in the latter case this also stops the sweep.
-    fn should_start(&self, run: &ScheduledRun<'_>, index: usize) -> Result<bool, Error> {
-        let mut log = self.lock_log();
+    /// Executes the run at `index`, twice if it is chosen for a determinism check. Returns `None` if
+    /// the time budget ended between the attempts of a regression.
+    fn run(&self, index: usize) -> Result<Option<Record>, Error> {
+        let run = &self.runs[index];
+        let mut request = Request::of(run.entry, run.seed.unwrap_or(0), self.bugs, None);
+        request.task.save = Save::In(without_leading_dash(self.dir).into());
+        let recheck = request.is_rechecked(index == 0, self.settings.recheck_percent);
+        let Some((plan, settings)) = self.regression(run) else {
+            return Ok(Some(self.launcher.run(&request, recheck)?.record));
+        };
+        // A known failure may have the same kind as the regression's bug, and yet another cause.
+        let known = &self.launcher.known;
+        let is_decisive = |record: &Record| match record.test_result() {
+            TestResult::Failed => !known.covers(record),
+            result => result == TestResult::Caught,
+        };
+        let mut records = Vec::new();
+        for number in 0..settings.attempts.max(1) {
+            if records.last().is_some_and(is_decisive) {
+                break;
+            }
+            if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
+                return Ok(None);
+            }
+            request.task.attempt = Some(number);
+            records.push(self.launcher.run(&request, recheck && number == 0)?.record);
+        }
+        // One record stands for all attempts, and has their total cost.
+        let mut made = records[0].made.clone();
+        made.iter_mut()
+            .for_each(|it| it.took_s = unix_ms().saturating_sub(it.at) as f64 / 1e3);
+        let mut record = regression::combine(&plan, &settings, records, known);
+        record.made = made;
+        Ok(Some(record))
+    }
+
+    /// Returns the plan and the settings of `run` if it is a regression. An error in the file is
+    /// left for the worker to report.
+    fn regression(&self, run: &ScheduledRun<'_>) -> Option<(Plan, Regression)> {
+        run.entry.plan.as_ref()?;
+        let systems = self.launcher.executor.systems();
+        let loaded = scenario::load_unmeasured(&run.entry.path, self.bugs, systems).ok()?;
+        let settings = regression::settings(&loaded, &run.entry.path)?;
+        Some((loaded.plan(0), settings))
+    }
+
+    /// Returns false if this process or another has already done `run`.
+    fn is_needed(&self, log: &mut RecordLog, run: &ScheduledRun<'_>) -> Result<bool, Error> {
         // Refreshing for each run that is already recorded would make resuming slow.
-        if is_done(&log.sweep, run) {
-            return Ok(false);
+        if !is_done(&log.sweep, run) {
+            log.refresh(self.on_event)?;
         }
-        log.refresh(self.on_event)?;
-        if is_done(&log.sweep, run) {
-            return Ok(false);
-        }
-        let limit = self.limit_reached(&log, run, index);
-        Ok(limit.map(|reason| self.stop(reason)).is_none())
+        Ok(!is_done(&log.sweep, run))
     }
 
     /// Returns the limit that prevents starting `run`, if one has been reached. `index` is the
@@ -161,14 +185,14 @@ impl Runner<'_> {
         run: &ScheduledRun<'_>,
         index: usize,
     ) -> Option<StopReason> {
-        let settings = self.launcher.settings;
+        let settings = self.settings;
         if log.sweep.failures().len() as u64 >= settings.max_fail {
             return Some(StopReason::MaxFailures);
         }
         // The first run starts however small the budget is.
         let is_first = index == 0 && log.sweep.runs() == 0;
         let is_due = |deadline| unix_ms() + reserved_ms(&log.sweep, settings) >= deadline;
-        if !is_first && self.launcher.deadline.is_some_and(is_due) {
+        if !is_first && self.deadline.is_some_and(is_due) {
             return Some(StopReason::TimeBudget);
         }
         // Each scenario runs at least once, whatever happened in the others.
@@ -180,14 +204,7 @@ impl Runner<'_> {
             .then_some(StopReason::Quiet)
     }
 
-    /// Prevents further runs from starting. If this is called more than once, the first `reason` is
-    /// kept.
-    fn stop(&self, reason: StopReason) {
-        _ = self.stop.set(reason);
-    }
-
-    fn record(&self, mut record: Record) -> Result<(), Error> {
-        let mut log = self.lock_log();
+    fn record(&self, log: &mut RecordLog, mut record: Record) -> Result<(), Error> {
         // A frequent known failure would otherwise fill the disk.
         if record.kept.is_some() && log.sweep.repeats_known_failures(&record) {
             record.kept.take_if(|dir| fs::remove_dir_all(dir).is_ok());
@@ -200,7 +217,7 @@ impl Runner<'_> {
             save_target(
                 failure,
                 failure.fingerprint != original,
-                self.launcher.known,
+                &self.launcher.known,
             )?;
         }
         (self.on_event)(SweepEvent::Progress {
@@ -209,11 +226,5 @@ impl Runner<'_> {
             failures: log.sweep.failures().len(),
         });
         Ok(())
-    }
-
-    fn lock_log(&self) -> MutexGuard<'_, RecordLog> {
-        self.log
-            .lock()
-            .expect("the event callback should not have panicked")
     }
 }

@@ -50,15 +50,6 @@ pub(crate) struct ScheduledRun<'a> {
 }
 
 impl<'a> ScheduledRun<'a> {
-    /// Returns a run that is not part of a schedule.
-    pub(super) fn of_seed(entry: &'a ScenarioEntry, seed: u64) -> ScheduledRun<'a> {
-        ScheduledRun {
-            entry,
-            seed: Some(seed),
-            shard_key: 0,
-        }
-    }
-
     /// Returns true if the run is one seed of a scenario that is expected to pass. Returns false if
     /// the file is a plan or expects a violation.
     pub(super) fn is_ordinary(&self) -> bool {

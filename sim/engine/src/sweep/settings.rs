@@ -1,6 +1,6 @@
 //! The options of a sweep, and their stored form.
 
-use crate::supervise::Limits;
+use crate::executor::Limits;
 use serde::{Deserialize, Serialize};
 use std::{path::PathBuf, time::Duration};
 
@@ -90,7 +90,7 @@ impl Default for Settings {
 
 impl Settings {
     /// Returns these settings, with each value replaced by the one in `options` if that one is set.
-    pub(super) fn with(self, options: &SweepOptions) -> Settings {
+    pub(crate) fn with(self, options: &SweepOptions) -> Settings {
         Settings {
             jobs: options.jobs.or(self.jobs),
             time_budget_ms: options.time_budget.map(millis).or(self.time_budget_ms),
@@ -106,10 +106,10 @@ impl Settings {
     }
 
     /// Returns the time and memory limits for one run.
-    pub(super) fn limits(&self) -> Limits {
+    pub(crate) fn limits(&self) -> Limits {
         Limits {
-            timeout: Duration::from_millis(self.timeout_ms),
-            memory: self.memory_limit,
+            wall_time: Some(Duration::from_millis(self.timeout_ms)),
+            memory: Some(self.memory_limit),
         }
     }
 }

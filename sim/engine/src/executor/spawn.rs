@@ -11,6 +11,12 @@ use std::{
 /// follow it, if there are any, and then the worker's mode.
 pub(crate) const WORKER_FLAG: &str = "--squall-worker";
 
+/// The mode of a worker that forks a process for its tasks.
+pub(super) const FORKING_MODE: &str = "forking";
+
+/// The mode of a worker that executes its task itself.
+pub(super) const FRESH_MODE: &str = "fresh";
+
 /// True once this program is known to check for [`WORKER_FLAG`]. Without that check, a worker
 /// would run `main` as usual and start workers of its own, without end.
 static WORKERS_ENABLED: AtomicBool = AtomicBool::new(false);
@@ -20,7 +26,7 @@ static WORKERS_ENABLED: AtomicBool = AtomicBool::new(false);
 static FIX_ADDRESSES: AtomicBool = AtomicBool::new(false);
 
 /// Records that this program can act as a worker process, so that workers may be started.
-pub(crate) fn enable_workers(systems: &Systems) {
+pub(super) fn enable_workers(systems: &Systems) {
     let needs_isolation = systems.all().iter().any(|pack| !pack.may_share_process());
     FIX_ADDRESSES.store(needs_isolation, Ordering::Relaxed);
     WORKERS_ENABLED.store(true, Ordering::Relaxed);
@@ -33,7 +39,7 @@ pub(crate) fn require_workers() -> Result<(), Error> {
 }
 
 /// Returns a command that starts this program as a worker in the given mode.
-pub(crate) fn worker_command(mode: &str) -> Result<Command, Error> {
+pub(super) fn worker_command(mode: &str) -> Result<Command, Error> {
     require_workers()?;
     let mut command = process::this_program();
     command.arg(WORKER_FLAG);
@@ -42,7 +48,8 @@ pub(crate) fn worker_command(mode: &str) -> Result<Command, Error> {
         option.push(value);
         option
     }));
-    command.arg(mode);
+    // The worker ignores this program's arguments. They appear in `ps` and in a saved `run.json`.
+    command.args([mode, "--"]).args(std::env::args_os().skip(1));
     if FIX_ADDRESSES.load(Ordering::Relaxed) {
         // `with_fixed_addresses` would make the command use `fork` and `exec`, which do not pass on
         // an environment that squall-host has hidden. The worker inherits this thread's flag.

@@ -1,21 +1,18 @@
 //! The entry point of worker processes.
 
+use super::{
+    serve::{Handler, serve},
+    spawn::{self, FORKING_MODE, FRESH_MODE, WORKER_FLAG},
+};
 use crate::{
     Error, Systems,
     bundle::scratch::{self, SCRATCH_MODE},
-    explain::TraceResponseJob,
-    isolate::{JOB_MODE, Job, serve},
-    process::{die_with_parent, write_unlocked},
-    regression::AttemptJob,
-    replay::FilesJob,
-    run::{RerunJob, SeedJob},
-    scenario::probes::{self, PROBE_MODE},
-    shrink::SaveTracedJob,
-    spawn::{self, WORKER_FLAG},
-    sweep::child::{self, FORK_SERVER_MODE, SINGLE_RUN_MODE},
-    violation::{CandidateJob, FindFailureJob, VariantJob},
+    jobs::JOBS,
+    process::write_unlocked,
+    scenario::probes::ProbeTask,
+    sweep::seed::SeedTask,
 };
-use std::{ffi::OsString, path::Path, process::ExitCode};
+use std::{ffi::OsString, process::ExitCode};
 
 /// If the engine started this process as a worker, executes the requested runs and returns the exit
 /// code. Otherwise, returns `None`.
@@ -52,16 +49,12 @@ pub fn serve_if_worker(systems: &Systems) -> Option<ExitCode> {
         return None;
     }
     let result = match &arguments[leading_options(arguments).len()..] {
-        [mode, job, file, ..] if mode == JOB_MODE => {
-            serve_job(&job.to_string_lossy(), Path::new(file), systems)
+        [mode, ..] if mode == FORKING_MODE || mode == FRESH_MODE => {
+            let tasks = [Handler::of::<SeedTask>(), Handler::of::<ProbeTask>()];
+            serve(mode == FORKING_MODE, &[&tasks[..], JOBS].concat(), systems)
         }
-        [mode, file] if mode == PROBE_MODE => probes::serve_file(Path::new(file), systems),
         [mode] if mode == SCRATCH_MODE => scratch::serve(std::io::stdin(), std::io::stdout())
             .map_err(Error::io(&std::env::temp_dir())),
-        [mode] if mode == FORK_SERVER_MODE => child::serve_forked(systems),
-        [mode, request] if mode == SINGLE_RUN_MODE => {
-            child::serve_single(&request.to_string_lossy(), systems)
-        }
         _ => Err(Error::Usage(format!("{WORKER_FLAG} is for internal use"))),
     };
     Some(match result {
@@ -92,21 +85,4 @@ pub fn worker_options() -> Option<Vec<OsString>> {
 fn leading_options(arguments: &[OsString]) -> &[OsString] {
     let is_option = |argument: &&OsString| argument.as_encoded_bytes().starts_with(b"--");
     &arguments[..arguments.iter().take_while(is_option).count()]
-}
-
-fn serve_job(name: &str, file: &Path, systems: &Systems) -> Result<(), Error> {
-    die_with_parent();
-    let serve = match name {
-        SeedJob::NAME => serve::<SeedJob>,
-        AttemptJob::NAME => serve::<AttemptJob>,
-        RerunJob::NAME => serve::<RerunJob>,
-        FilesJob::NAME => serve::<FilesJob>,
-        CandidateJob::NAME => serve::<CandidateJob>,
-        VariantJob::NAME => serve::<VariantJob>,
-        FindFailureJob::NAME => serve::<FindFailureJob>,
-        SaveTracedJob::NAME => serve::<SaveTracedJob>,
-        TraceResponseJob::NAME => serve::<TraceResponseJob>,
-        other => return Err(Error::Usage(format!("unknown job `{other}`"))),
-    };
-    serve(file, systems)
 }

@@ -60,6 +60,11 @@ impl Clones {
         self.why_disabled.get().map(String::as_str)
     }
 
+    /// Returns true if a booted cluster is waiting to be cloned.
+    pub(super) fn has_template(&self) -> bool {
+        !self.pool().idle.is_empty()
+    }
+
     /// Makes all later runs start from scratch, and reports the reason once.
     pub(crate) fn disable(&self, reason: &str) {
         if self.why_disabled.set(reason.to_string()).is_ok()

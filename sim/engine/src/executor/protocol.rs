@@ -1,0 +1,105 @@
+//! The messages between a command and its worker processes.
+//!
+//! A worker's standard input is a socket that carries lines in both directions, so a service's own
+//! output cannot disturb them. A request is a task's name, a space, and the JSON of its [`Terms`] and
+//! the task. The worker answers with [`Message::Started`] and [`Message::Done`], and waits for the
+//! next request. An empty line makes it exit.
+//!
+//! A *forking* worker is a fork server, as in AFL. It prepares what all runs share, sends
+//! [`Message::Ready`], and then forks a child to act as above. When that child has exited, it sends
+//! [`Message::Exited`] and forks again for the next request.
+
+use crate::{Aborted, Error, Exit, Systems};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+use squall_run::RunError;
+
+/// Work that a worker process can do. Each implementation must be known to `entry.rs`.
+pub(crate) trait Task: Serialize + DeserializeOwned + Send + 'static {
+    /// The name that identifies the task to a worker.
+    const NAME: &'static str;
+    type Output: Serialize + DeserializeOwned + Send + 'static;
+
+    /// Executes the task in the current process.
+    fn execute(self, systems: &Systems) -> Result<Self::Output, Error>;
+
+    /// Returns false if a run with this output may have left state in its process.
+    fn is_clean(_output: &Self::Output) -> bool {
+        true
+    }
+}
+
+/// The conditions under which a worker executes a task.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) struct Terms {
+    /// If true, the process may execute other runs before and after this one.
+    pub(super) may_share: bool,
+    /// If false, runs start from scratch.
+    pub(super) may_clone: bool,
+    /// If true, an error of the task ends the process, like a crash.
+    pub(super) is_contained: bool,
+}
+
+/// A line from a worker.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Message<T> {
+    Ready,
+    /// The process with this id has received the request.
+    Started(u32),
+    Done(Reply<T>),
+    /// The process has exited with this code, or was killed by a signal.
+    Exited(Option<i32>),
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct Reply<T> {
+    pub(super) result: Result<T, Failure>,
+    /// The CPU time of the process since its last reply.
+    pub(super) cpu_s: f64,
+    /// True if the process holds a booted cluster, from which it clones runs.
+    pub(super) has_template: bool,
+    /// The reason why the worker has stopped using clones.
+    pub(super) cannot_clone: Option<String>,
+}
+
+/// The serializable form of an [`Error`].
+#[derive(Serialize, Deserialize)]
+pub(super) enum Failure {
+    Aborted(Aborted),
+    Harness(String),
+    NonDeterminism(String),
+    Other { exit: Exit, message: String },
+}
+
+impl From<Error> for Failure {
+    fn from(error: Error) -> Failure {
+        match error {
+            Error::Aborted(aborted) => Failure::Aborted(aborted),
+            Error::Run(RunError::Harness(message)) => Failure::Harness(message),
+            Error::NonDeterminism(message) => Failure::NonDeterminism(message),
+            error => Failure::Other {
+                exit: error.exit(),
+                message: error.to_string(),
+            },
+        }
+    }
+}
+
+impl Failure {
+    pub(super) fn into_error(self) -> Error {
+        match self {
+            Failure::Aborted(aborted) => Error::Aborted(aborted),
+            Failure::Harness(message) => Error::harness(message),
+            Failure::NonDeterminism(message) => Error::NonDeterminism(message),
+            Failure::Other { exit, message } => Error::Worker { exit, message },
+        }
+    }
+}
+
+/// Returns the JSON of `message`, and a newline.
+pub(super) fn to_line(message: &impl Serialize) -> Result<String, Error> {
+    let json = serde_json::to_string(message);
+    Ok(
+        json.map_err(|error| Error::harness(format!("a worker's message is invalid: {error}")))?
+            + "\n",
+    )
+}

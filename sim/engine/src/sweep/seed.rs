@@ -1,0 +1,264 @@
+//! Runs one seed, makes its record, and saves the run if it fails.
+
+use super::goals::note_goals;
+use crate::{
+    Aborted, Error, Exit, Systems,
+    artifacts::{create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to},
+    budget::round_cpu_s,
+    executor::{Task, job_cpu_s},
+    history,
+    later::{self, add_later_violations},
+    regression::{attempt_plan, attempt_record, may_test_startup},
+    run::{CheckedRun, Recording, StopAt, run_in_clone},
+    scenario::{self, LoadedScenario},
+};
+use serde::{Deserialize, Serialize};
+use squall_report::{Record, RunStatus, TestResult};
+use squall_scenario::{Plan, Scenario, probe::Measurements};
+use std::{
+    ffi::OsString,
+    path::{Path, PathBuf},
+};
+
+/// The values of a system file's parameter for one run.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ParamChoice {
+    pub(crate) name: String,
+    /// The value with which the plan is made.
+    pub(crate) planned: String,
+    /// The value with which that plan runs.
+    pub(crate) actual: String,
+}
+
+/// The origin of a run's plan.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) enum Source {
+    /// The task plans a seed of this scenario, so that a crash of the planner affects only one run.
+    File {
+        path: PathBuf,
+        seed: u64,
+        bugs: Vec<String>,
+        param: Option<ParamChoice>,
+    },
+    /// The YAML of a plan and of its scenario.
+    Planned { plan: String, scenario: String },
+}
+
+/// The place in which a failed run is saved.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) enum Save {
+    Nowhere,
+    /// An existing report directory.
+    In(OsString),
+    /// A new report directory below this one.
+    Below(OsString),
+}
+
+/// The request for one run of a sweep.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct SeedTask {
+    source: Source,
+    measurements: Option<Measurements>,
+    /// The number of the attempt to run, if the plan is a regression.
+    pub(crate) attempt: Option<u64>,
+    pub(crate) save: Save,
+    /// If true, the run ends at its first violation.
+    pub(crate) fail_fast: bool,
+    /// If true, a failed run is searched thoroughly for violations behind known ones.
+    pub(super) has_known_failures: bool,
+    /// The file to write the history to, for comparison with a second run.
+    pub(super) history: Option<OsString>,
+    /// If false, the run starts from scratch.
+    pub(super) may_clone: bool,
+}
+
+/// The result of a [`SeedTask`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SeedRun {
+    pub(crate) record: Record,
+    /// True if the run used a clone. It has then written no file.
+    pub(super) is_cloned: bool,
+    /// The details of a run that has a verdict, but did not simply pass.
+    pub(crate) notice: Option<Notice>,
+    pub(crate) aborted: Option<Aborted>,
+}
+
+/// What `run` prints about a run that it stops at.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Notice {
+    pub(crate) exit: Exit,
+    /// The verdict and the checkers that found a violation.
+    pub(crate) verdict: String,
+    /// The command that replays the run, or the reason why it could not be saved.
+    pub(crate) replay: String,
+}
+
+impl From<Record> for SeedRun {
+    fn from(record: Record) -> SeedRun {
+        SeedRun {
+            record,
+            is_cloned: false,
+            notice: None,
+            aborted: None,
+        }
+    }
+}
+
+/// Returns the file to which the system calls of binaries are written, next to their history.
+pub(super) fn calls_path(history: &Path) -> PathBuf {
+    history.with_extension("calls.log.gz")
+}
+
+impl SeedTask {
+    /// Creates a task that saves nothing. `measurements` are those of the scenario.
+    pub(crate) fn new(source: Source, measurements: Option<Measurements>) -> SeedTask {
+        SeedTask {
+            source,
+            measurements,
+            attempt: None,
+            save: Save::Nowhere,
+            fail_fast: false,
+            has_known_failures: false,
+            history: None,
+            may_clone: true,
+        }
+    }
+
+    /// Returns the scenario and the plan to run.
+    pub(super) fn load(&self, systems: &Systems) -> Result<(LoadedScenario, Plan), Error> {
+        let (loaded, plan) = match &self.source {
+            Source::File {
+                path,
+                seed,
+                bugs,
+                param,
+            } => {
+                let mut loaded = scenario::load_unmeasured(path, bugs, systems)?;
+                loaded.adopt(self.measurements.as_ref())?;
+                if let Some(ParamChoice { name, planned, .. }) = param {
+                    (loaded.scenario.set_param(name, planned)).map_err(Error::Usage)?;
+                }
+                let mut plan = loaded.plan(*seed);
+                if let Some(ParamChoice { name, actual, .. }) = param {
+                    plan.set_param(name, actual).map_err(Error::Usage)?;
+                }
+                (loaded, plan)
+            }
+            Source::Planned { plan, scenario } => {
+                let (plan, source) = (systems.parse_plan(plan)?, scenario.clone());
+                // A caller of the library may have built the scenario without a text.
+                let parsed = systems.parse("scenario", &source);
+                let mut scenario = parsed.unwrap_or_else(|_| plan.clone().into_scenario());
+                if let Some(measurements) = &self.measurements {
+                    scenario.set_measurements(measurements)?;
+                }
+                (LoadedScenario { scenario, source }, plan)
+            }
+        };
+        Ok((loaded, attempt_plan(&plan, self.attempt.unwrap_or(0))))
+    }
+
+    /// Returns the directory in which to save a run of `plan`, or `None` if runs are not saved.
+    fn dir(&self, plan: &Plan) -> Option<Result<PathBuf, Error>> {
+        match &self.save {
+            Save::Nowhere => None,
+            Save::In(dir) => Some(Ok(run_dir(dir.as_ref(), plan))),
+            Save::Below(dir) => Some(create_report_dir(dir.as_ref()).map(|it| run_dir(&it, plan))),
+        }
+    }
+
+    fn aborted(&self, mut aborted: Aborted, plan: &Plan, recording: &Recording) -> SeedRun {
+        let mut record = aborted.to_record(&plan.name, plan.seed.as_deref().unwrap_or_default());
+        if let Some(dir) = self.dir(plan) {
+            let saved = dir.and_then(|dir| save_aborted(plan, recording, &dir));
+            aborted.replay = Some(replay_hint(&saved));
+            record.kept = saved.ok().map(|saved| saved.dir().display().to_string());
+        }
+        record.cpu_s = round_cpu_s(job_cpu_s(0.0));
+        SeedRun {
+            aborted: Some(aborted),
+            ..record.into()
+        }
+    }
+
+    fn record(&self, scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> Record {
+        let mut record = match self.attempt {
+            Some(_) => attempt_record(&checked.report),
+            None => record_of(scenario, plan, checked),
+        };
+        if self.attempt.is_some() && may_test_startup(plan) {
+            record.allow_early_faults();
+        }
+        if record.test_result() == TestResult::Failed {
+            match (self.has_known_failures, &self.save) {
+                (true, _) => add_later_violations(&mut record, checked, later::THOROUGH),
+                (false, Save::Nowhere) => {}
+                (false, _) => add_later_violations(&mut record, checked, later::BRIEF),
+            }
+        }
+        record
+    }
+}
+
+/// Returns the record of a seed of `scenario`, with what the run has covered.
+pub(crate) fn record_of(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> Record {
+    let history = &checked.run.history;
+    let mut record = Record::of(&checked.report, plan.expect.checker());
+    record.note_failing_writes(history);
+    record.note_assertions(history);
+    note_goals(&mut record, scenario, plan, history);
+    record
+}
+
+impl Task for SeedTask {
+    const NAME: &'static str = "seed";
+    type Output = SeedRun;
+
+    fn execute(self, systems: &Systems) -> Result<SeedRun, Error> {
+        let (loaded, plan) = self.load(systems)?;
+        let stop_at = self.fail_fast.then(|| StopAt::first_violation(&plan));
+        let clone = || run_in_clone(&plan, Default::default(), stop_at.clone(), systems);
+        let cloned = self.may_clone.then(clone).flatten();
+        let (is_cloned, recording) = (cloned.is_some(), Recording::new(&plan, systems)?);
+        let checked = match cloned.map_or_else(|| recording.run_until(&plan, stop_at, systems), Ok)
+        {
+            Err(Error::Aborted(aborted)) => return Ok(self.aborted(aborted, &plan, &recording)),
+            result => result?,
+        };
+        if let Some(path) = self.history.as_ref().filter(|_| !is_cloned).map(Path::new) {
+            history::write_file(&checked.run.history, path).map_err(Error::io(path))?;
+            let calls = calls_path(path);
+            recording.write_calls(&calls).map_err(Error::io(&calls))?;
+        }
+        let (mut record, mut notice) = (self.record(&loaded.scenario, &plan, &checked), None);
+        // This saves failures, and also the run that catches a canary.
+        if !is_cloned
+            && record.test_result() != TestResult::Met
+            && let Some(dir) = self.dir(&plan)
+        {
+            let (source, report) = (Some(loaded.source.as_str()), &checked.report);
+            let saved =
+                dir.and_then(|it| save_recorded_to(&plan, source, &checked, &recording, &it));
+            // The verdict is reported even if the run cannot be saved.
+            match &saved {
+                Ok(saved) => record.kept = Some(saved.dir().display().to_string()),
+                Err(_) => _ = record.reasons.insert("harness".into(), replay_hint(&saved)),
+            }
+            notice = Some(Notice {
+                exit: checked.exit(),
+                verdict: format!("{} ({})", report.verdict(), report.violated().join(", ")),
+                replay: replay_hint(&saved),
+            });
+        }
+        record.cpu_s = round_cpu_s(job_cpu_s(record.cpu_s));
+        Ok(SeedRun {
+            is_cloned,
+            notice,
+            ..record.into()
+        })
+    }
+
+    fn is_clean(run: &SeedRun) -> bool {
+        run.is_cloned || run.record.verdict == RunStatus::Valid
+    }
+}
