@@ -8,6 +8,9 @@ mod binary;
 mod compat;
 mod error;
 mod existing;
+#[doc(hidden)]
+pub mod internal;
+mod project_file;
 mod source;
 mod template;
 
@@ -30,6 +33,11 @@ pub const HARNESS_CONFIG: &str = "harness/.cargo/config.toml";
 /// The command that builds the harness from the project's top directory.
 pub const BUILD_COMMAND: &str = "cargo build --release --locked --manifest-path \
     harness/Cargo.toml --config harness/.cargo/config.toml";
+
+/// The commands with which a summary ends.
+const NEXT_STEPS: &str = "    squall run      # one seed of scenarios/faults.yaml
+    squall sweep    # 20 seeds of every scenario
+After a failure, use `squall replay`, `squall shrink` and `squall explain`.";
 
 /// A file to write.
 struct File {
@@ -74,7 +82,7 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
         summary += &format!("Note: {note}\n");
     }
     Ok(format!(
-        "{summary}Next:\n{}    cargo harness run scenarios/faults.yaml",
+        "{summary}Next:\n{}{NEXT_STEPS}",
         change_dir(dir)
     ))
 }

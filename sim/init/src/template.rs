@@ -1,6 +1,6 @@
 //! Renders the files in `template/`.
 
-use crate::{BUILD_COMMAND, File, HARNESS_CONFIG, Source};
+use crate::{BUILD_COMMAND, File, HARNESS_CONFIG, Source, project_file::PROJECT_FILE};
 use std::path::Path;
 
 /// The kind of directory that `init` writes to.
@@ -19,6 +19,7 @@ pub(crate) const ALIAS: &str =
     "run --release --manifest-path harness/Cargo.toml --config harness/.cargo/config.toml --";
 
 const EVERY_PROJECT: &[(&str, &str)] = &[
+    (PROJECT_FILE, include_str!("../template/project.toml")),
     (
         "harness/Cargo.toml",
         include_str!("../template/harness.toml"),

@@ -1,15 +1,17 @@
-//! Writes the files for testing an unmodified program: a system file, a client and two scenarios.
+//! Writes the files for testing an unmodified program: a project with a system file, a client and
+//! two scenarios.
 
 mod command;
 mod existing_test;
 #[cfg(test)]
 mod tests;
 
-use crate::{Error, File, change_dir, reject_existing, resolve, write_files};
+use crate::{Error, File, NEXT_STEPS, project_file::PROJECT_FILE, change_dir, reject_existing, resolve, write_files};
 use command::Command;
 use std::path::{Path, PathBuf};
 
-const FILES: [(&str, &str); 4] = [
+const FILES: [(&str, &str); 5] = [
+    (PROJECT_FILE, include_str!("../../template/binary/project.toml")),
     (
         "system.yaml",
         include_str!("../../template/binary/system.yaml"),
@@ -60,8 +62,8 @@ impl Service {
     }
 }
 
-/// Writes a system file, a client and two scenarios for `service` into `dir`, which may have other
-/// files. Returns a summary for the user.
+/// Writes `squall.toml`, a system file, a client and two scenarios for `service` into `dir`, which
+/// may have other files. Returns a summary for the user.
 ///
 /// # Errors
 /// Fails if the program does not exist, if a file would be overwritten, or on an I/O error. All
@@ -94,8 +96,7 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
         .map(|note| format!("Note: {note}\n"))
         .collect();
     Ok(format!(
-        "Wrote {names} to {}\n{notes}{advice}. Then:\n{}    squall run scenarios/faults.yaml --system \
-         system.yaml\n    squall sweep scenarios --system system.yaml --count 10",
+        "Wrote {names} to {}\n{notes}{advice}. Then:\n{}{NEXT_STEPS}",
         root.display(),
         change_dir(dir)
     ))

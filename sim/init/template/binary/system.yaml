@@ -1,6 +1,7 @@
 # Describes how Squall starts your service and sends requests to it.
 # Every key is explained in docs/reference/system-file.md of Squall's manual.
 format: 1
+# The scenarios repeat this name as `system_file`, so that they run on nothing else.
 name: @NAME@
 
 # Each node runs this command in /data, its own simulated disk. The service must listen on

@@ -1,6 +1,7 @@
 format: 1
 name: faults
 about: Clients read and write while a node is stopped, killed and paused, and then all nodes lose power.
+system_file: @NAME@
 cluster: { nodes: @NODES@ }
 workloads:
   - @WORKLOAD@
