@@ -169,7 +169,12 @@ struct Flag {
 
 /// Returns the flags of a command and all its subcommands, according to `-h`.
 fn flags(command: &[String]) -> Vec<Flag> {
-    let args: Vec<&str> = command.iter().map(String::as_str).chain(["-h"]).collect();
+    let args: Vec<&str> = command
+        .iter()
+        .map(String::as_str)
+        .chain(["-h"])
+        .chain(command.is_empty().then_some("--all"))
+        .collect();
     let help = expect_exit(&squall(Path::new("."), &args), 0);
     let section = |title: &str| help.split_once(title).map_or("", |(_, rest)| rest);
     let entry = |text: &str| {

@@ -1,7 +1,53 @@
-//! The project in the current directory: how it rebuilds the running program, and paths within it.
+//! The user's project: how it rebuilds the running program, and paths within it.
+
+pub(crate) mod latest_failure;
+pub(crate) mod search;
+pub(crate) mod subject;
 
 use crate::Error;
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Component, Path, PathBuf},
+    sync::Mutex,
+};
+
+/// The path from the current directory to the directory of `squall.toml`.
+static ROOT: Mutex<Option<PathBuf>> = Mutex::new(None);
+
+/// Makes `root` the project's top directory, which is otherwise the current one.
+pub fn set_root(root: &Path) {
+    *ROOT.lock().expect("this mutex is never poisoned") = Some(root.to_path_buf());
+}
+
+/// Makes the top directory the current one.
+pub fn enter_root() -> Result<(), Error> {
+    let top = path(".");
+    std::env::set_current_dir(&top).map_err(Error::io(&top))?;
+    set_root(Path::new(""));
+    Ok(())
+}
+
+/// Returns the top directory, if there is a `squall.toml`.
+pub(crate) fn root() -> Option<PathBuf> {
+    ROOT.lock().expect("this mutex is never poisoned").clone()
+}
+
+/// Returns the path from the current directory to `name` in the project's top directory.
+pub fn path(name: impl AsRef<Path>) -> PathBuf {
+    root().unwrap_or_default().join(name)
+}
+
+/// Returns the present path of a file whose path was stored by a command in any directory of the
+/// project. That is `stored` itself, unless the file exists only below the top directory.
+pub(crate) fn relocate(stored: &Path) -> PathBuf {
+    let parts = stored.components();
+    let moved = path(PathBuf::from_iter(
+        parts.skip_while(|it| *it == Component::ParentDir),
+    ));
+    match root().is_some() && !stored.exists() && moved.exists() {
+        true => moved,
+        false => stored.to_path_buf(),
+    }
+}
 
 /// The build command and output directory of a Cargo project.
 pub struct Project {
@@ -24,9 +70,9 @@ const HARNESS: Project = Project {
 };
 
 impl Project {
-    /// Returns the layout of the project in the current directory.
+    /// Returns the layout of the project.
     pub fn current() -> Project {
-        if Path::new(squall_init::HARNESS_CONFIG).exists() {
+        if path(squall_init::HARNESS_CONFIG).exists() {
             HARNESS
         } else {
             WORKSPACE

@@ -4,8 +4,12 @@ use crate::{Error, Systems};
 use squall_input::atomic;
 use std::path::Path;
 
-/// The starter scenario. Words in capitals are placeholders.
+/// The starter scenarios, for a system in this program and for a system file.
 const TEMPLATE: &str = include_str!("scaffold.yaml");
+const BINARY_TEMPLATE: &str = include_str!("scaffold-binary.yaml");
+
+/// The words that the templates have between two `@`.
+const PLACEHOLDERS: [&str; 6] = ["NAME", "SYSTEM", "CLUSTER", "WORKLOAD", "VICTIM", "TARGET"];
 
 /// Returns true if `name` is non-empty and has only ASCII letters, digits, `-` and `_`.
 pub(crate) fn is_valid_name(name: &str) -> bool {
@@ -25,21 +29,45 @@ pub fn create_scenario(path: &Path, systems: &Systems) -> Result<(), Error> {
             path.display()
         )));
     }
-    let pack = systems.all().first();
-    let Some((pack, workload)) = pack.and_then(|pack| Some((pack, pack.workloads().first()?)))
-    else {
-        let message = "cannot write a scenario: the default system has no workloads";
-        return Err(Error::Usage(message.to_string()));
-    };
-    let (victim, target) = if pack.gives().leaders {
-        ("the leader", "leader")
+    let no_workloads =
+        || Error::Usage("cannot write a scenario: the default system has no workloads".to_string());
+    let pack = systems.all().first().ok_or_else(no_workloads)?;
+    let text = if let Some(binary) = pack.binary_system() {
+        let cluster = match binary.roles.is_empty() {
+            true => "cluster: { nodes: 1 }\n",
+            false => "",
+        };
+        let workload = binary.all_workloads.first().map(String::as_str);
+        let workload = workload.or(pack.workloads().first().map(|it| it.example));
+        let workload = workload.ok_or_else(no_workloads)?;
+        let system = serde_json::Value::from(binary.name.as_str());
+        fill(
+            BINARY_TEMPLATE,
+            [&name, &system.to_string(), cluster, workload, "", ""],
+        )
     } else {
-        ("a node", "one")
+        let workload = pack.workloads().first().ok_or_else(no_workloads)?;
+        let (victim, target) = if pack.gives().leaders {
+            ("the leader", "leader")
+        } else {
+            ("a node", "one")
+        };
+        // A harness's scenario must not run on a built-in system by mistake.
+        let system = match squall_report::program() {
+            "squall" => String::new(),
+            _ => format!("system: {}\n", pack.name()),
+        };
+        fill(
+            TEMPLATE,
+            [&name, &system, "", workload.example, victim, target],
+        )
     };
-    let text = TEMPLATE
-        .replace("VICTIM", victim)
-        .replace("TARGET", target)
-        .replace("WORKLOAD", workload.example)
-        .replace("NAME", &name);
     atomic::create(path, text).map_err(Error::io(path))
+}
+
+/// Replaces each of the [`PLACEHOLDERS`] in `template` by the value at the same position.
+fn fill(template: &str, values: [&str; PLACEHOLDERS.len()]) -> String {
+    let value = |piece| Some(values[PLACEHOLDERS.iter().position(|it| *it == piece)?]);
+    let pieces = template.split('@');
+    pieces.map(|piece| value(piece).unwrap_or(piece)).collect()
 }

@@ -1,15 +1,15 @@
 # For more options, see `squall list faults`, `workloads`, `targets` and `events`.
 format: 1
-name: NAME
+name: @NAME@
 about: Describe the property to test and the faults to inject.
-cluster: { nodes: 3 }
+@SYSTEM@cluster: { nodes: 3 }
 workloads:
-  - WORKLOAD
+  - @WORKLOAD@
 duration: 15s
 faults:
-  # Repeatedly: VICTIM is cut off from its peers, but not from its clients.
+  # Repeatedly: @VICTIM@ is cut off from its peers, but not from its clients.
   - every: 3s..6s
-    partition: { isolate: TARGET, for: 1s..2s }
+    partition: { isolate: @TARGET@, for: 1s..2s }
   # Once, at a random time: one node loses power.
   - between: 4s..9s
     kill: { target: one, power_loss: true, restart_after: 500ms }

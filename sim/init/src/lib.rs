@@ -81,10 +81,7 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
     for note in source.notes() {
         summary += &format!("Note: {note}\n");
     }
-    Ok(format!(
-        "{summary}Next:\n{}{NEXT_STEPS}",
-        change_dir(dir)
-    ))
+    Ok(format!("{summary}Next:\n{}{NEXT_STEPS}", change_dir(dir)))
 }
 
 fn reject_existing(files: &[File]) -> Result<(), Error> {

@@ -55,7 +55,8 @@ impl ProjectFile {
             );
             error(syntax.span(), message)
         })?;
-        let at_key = |key: &str, message| error(document.key(key).and_then(|it| it.span()), message);
+        let at_key =
+            |key: &str, message| error(document.key(key).and_then(|it| it.span()), message);
         match document.get("format").map(Item::as_integer) {
             None => {
                 let message = format!("`format` is missing: add the line `format = {FORMAT}`");
@@ -88,10 +89,15 @@ impl ProjectFile {
                 let found = found.map_or("a table".to_string(), |found| {
                     format!("`{}`", squall_input::excerpt(found))
                 });
-                let message = format!("`{key}` must be {expected}, found {found}: write `{example}`");
+                let message =
+                    format!("`{key}` must be {expected}, found {found}: write `{example}`");
                 at_key(key, message)
             };
-            let one = || item.as_value().and_then(path).ok_or_else(|| invalid("a path"));
+            let one = || {
+                item.as_value()
+                    .and_then(path)
+                    .ok_or_else(|| invalid("a path"))
+            };
             match key {
                 "format" if item.as_integer() == Some(FORMAT) => {}
                 "format" => return Err(invalid("the number 1")),

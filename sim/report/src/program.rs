@@ -13,9 +13,36 @@ static STARTED_AS: OnceLock<String> = OnceLock::new();
 /// The options with which the user selected a system file.
 static SYSTEM_OPTIONS: Mutex<Option<&[(&str, PathBuf)]>> = Mutex::new(None);
 
+/// The word that starts printed commands, if that is not this program's own path.
+static PRINTED_PROGRAM: OnceLock<String> = OnceLock::new();
+
+/// The canonical path of the system file that commands use by default.
+static PROJECT_SYSTEM: OnceLock<PathBuf> = OnceLock::new();
+
+/// Makes printed commands start with `program`, which builds and starts this one.
+pub fn set_printed_program(program: String) {
+    _ = PRINTED_PROGRAM.set(program);
+}
+
+/// Records the project's system file, so that printed commands omit `--system` with it.
+pub fn set_project_system(path: &Path) {
+    if let Ok(path) = path.canonicalize() {
+        _ = PROJECT_SYSTEM.set(path);
+    }
+}
+
+/// Returns whether a command has this option without stating it.
+fn is_implied(name: &str, value: &Path) -> bool {
+    let is_value = |system: &PathBuf| value.canonicalize().is_ok_and(|it| it == *system);
+    name == "--system" && PROJECT_SYSTEM.get().is_some_and(is_value)
+}
+
 /// The option that selects the programs of an archive. Its value follows a `=`, and is omitted if
 /// the command's own argument is that archive.
 pub const RUN_PROGRAMS: &str = "--run-programs";
+
+/// The option that gives a worker process the directory in which those programs are unpacked.
+pub const UNPACKED_PROGRAMS: &str = "--unpacked-programs";
 
 fn run_programs_of(archive: &Path) -> OsString {
     [RUN_PROGRAMS.as_ref(), archive.as_os_str()].join(OsStr::new("="))
@@ -117,12 +144,14 @@ enum Argument {
 }
 
 impl CommandLine {
-    /// Starts a command line with a subcommand, such as `replay`, and the [`system_options`].
+    /// Starts a command line with a subcommand, such as `replay`, and the [`system_options`] that
+    /// the project does not imply.
     pub fn new(subcommand: &str) -> CommandLine {
         let command = CommandLine { arguments: vec![] }.arg(subcommand);
         let options = system_options().iter();
         options.fold(command, |command, (name, path)| match *name {
             RUN_PROGRAMS => command.arg(run_programs_of(path)),
+            _ if *name == UNPACKED_PROGRAMS || is_implied(name, path) => command,
             _ => command.arg(name).path(path),
         })
     }
@@ -142,7 +171,9 @@ impl CommandLine {
         }
         let rest = self.arguments.split_off(self.arguments.len().min(1));
         for (name, path) in options {
-            if ["--system", "--node-binary", "--upgrade-binary", "--set"].contains(&name.as_str()) {
+            if ["--system", "--node-binary", "--upgrade-binary", "--set"].contains(&name.as_str())
+                && !is_implied(name, path.as_ref())
+            {
                 self = self.arg(name).path(path);
             }
         }
@@ -204,6 +235,9 @@ impl CommandLine {
     /// it is on `PATH`, otherwise its path.
     pub fn program() -> &'static str {
         static NAME: OnceLock<&str> = OnceLock::new();
+        if let Some(program) = PRINTED_PROGRAM.get() {
+            return program;
+        }
         let Some(path) = STARTED_AS.get() else {
             return "squall";
         };

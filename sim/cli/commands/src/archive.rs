@@ -1,54 +1,64 @@
 //! The `--run-programs` option, which takes the system file and its binaries from an archive.
 
-use crate::system_file::SystemOptions;
-#[cfg(feature = "binary")]
-use {
-    serde::{Deserialize, Serialize},
-    squall_engine::{
-        Error, Systems,
-        bundle::{self, UnpackedPrograms},
-    },
-    squall_supervisor::host,
-    std::path::{Path, PathBuf},
+use crate::{command_line::Invocation, system_file::SystemOptions};
+use clap::{Arg, ArgMatches, value_parser};
+use serde::{Deserialize, Serialize};
+use squall_engine::{
+    Error, Systems,
+    bundle::{self, UnpackedPrograms},
 };
+use squall_report::{RUN_PROGRAMS, internal::project::UNPACKED_PROGRAMS};
+use squall_supervisor::host;
+use std::path::{Path, PathBuf};
 
-/// The arguments of a command that takes a run, followed by the options that select its programs.
-#[derive(clap::Args)]
-pub(crate) struct WithPrograms<A: clap::Args> {
-    #[command(flatten)]
-    pub(crate) args: A,
-    #[command(flatten)]
-    pub(crate) options: SystemOptions,
-    /// Run the programs inside a zip from `export --portable`, which you must trust. Name the zip
-    /// here to use them with another plan
-    #[cfg(feature = "binary")]
-    #[arg(long, value_name = "ZIP", require_equals = true, group = "programs")]
-    #[arg(conflicts_with_all = ["node_binary", "upgrade_binary"], help_heading = "Binaries")]
-    run_programs: Option<Option<PathBuf>>,
+const ID: &str = "run_programs";
+
+/// Returns the definition of `--run-programs`.
+pub(crate) fn option() -> Arg {
+    Arg::new(ID)
+        .long("run-programs")
+        .help(
+            "Run the programs inside a zip from `export --portable`, which you must trust. Name \
+             the zip here to use them with another plan",
+        )
+        .help_heading("Binaries")
+        .value_name("ZIP")
+        .value_parser(value_parser!(PathBuf))
+        .num_args(0..=1)
+        .require_equals(true)
+        .conflicts_with_all(["system", "node_binary", "upgrade_binary"])
 }
 
-#[cfg(feature = "binary")]
-impl<A: clap::Args> WithPrograms<A> {
-    /// Returns the archive whose programs are to execute `run`. Fails if `run` has programs, but
-    /// the user has chosen neither these nor others.
-    pub(crate) fn archive(&self, run: &Path) -> Result<Option<PathBuf>, Error> {
-        match &self.run_programs {
-            Some(named) => Ok(Some(named.as_deref().unwrap_or(run).into())),
-            None if !self.options.is_given() && bundle::has_programs(run) => {
-                Err(Error::Usage(format!(
-                    "{} contains programs, and Squall is not a sandbox for hostile code. If you \
-                     trust its author, pass `--run-programs` to run them. To use your own \
-                     installation instead, pass `--system FILE`",
-                    run.display()
-                )))
-            }
-            None => Ok(None),
-        }
+/// Enters the archive whose programs are to execute the command's run, if there is one. Fails if the
+/// run has programs, but the user has chosen neither these nor others.
+pub(crate) fn enter_if_chosen(
+    given: &Invocation,
+    complete: &ArgMatches,
+    options: &SystemOptions,
+    builtin: &Systems,
+) -> Result<Option<(Systems, UnpackedPrograms)>, Error> {
+    let run = given
+        .accepts(ID)
+        .then(|| complete.get_one::<PathBuf>("plan"));
+    let Some(run) = run.flatten() else {
+        return Ok(None);
+    };
+    if given.has(ID) {
+        let archive = complete.get_one::<PathBuf>(ID).unwrap_or(run);
+        return enter(archive, options, builtin).map(Some);
     }
+    if !options.is_given() && bundle::has_programs(run) {
+        return Err(Error::Usage(format!(
+            "{} contains programs, and Squall is not a sandbox for hostile code. If you trust its \
+             author, pass `--run-programs` to run them. To use your own installation instead, pass \
+             `--system FILE`",
+            run.display()
+        )));
+    }
+    Ok(None)
 }
 
 /// The description of the host in a portable archive.
-#[cfg(feature = "binary")]
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Manifest {
     pub(crate) options: SystemOptions,
@@ -57,19 +67,42 @@ pub(crate) struct Manifest {
 
 /// Replaces the host with the one in `archive`. Returns its systems, with the settings in `given`,
 /// and the files that they need.
-#[cfg(feature = "binary")]
 pub(crate) fn enter(
     archive: &Path,
     given: &SystemOptions,
     builtin: &Systems,
 ) -> Result<(Systems, UnpackedPrograms), Error> {
-    let (manifest, files): (Manifest, _) = UnpackedPrograms::open(archive)?;
-    host::replace(manifest.host, &files.root()).map_err(|error| Error::InvalidFile {
-        path: archive.into(),
-        reason: format!("{error}: export the run again"),
-    })?;
-    let option = (squall_report::RUN_PROGRAMS, archive.into());
-    squall_report::set_system_options([vec![option], given.as_arguments()].concat());
-    let options = manifest.options.with_settings_of(given);
+    let (manifest, files) = UnpackedPrograms::open(archive)?;
+    let options = replace_host(manifest, archive, &files.root(), given)?;
     Ok((options.apply(builtin, true)?, files))
+}
+
+/// Like [`enter`], for a worker whose parent has unpacked the host's files below `root`.
+pub(crate) fn enter_unpacked(
+    archive: &Path,
+    root: &Path,
+    given: &SystemOptions,
+    builtin: &Systems,
+) -> Result<Systems, Error> {
+    let path = root.with_extension("json");
+    let text = std::fs::read(&path).map_err(Error::io(&path))?;
+    let manifest = serde_json::from_slice(&text).map_err(|it| Error::invalid_file(archive, it))?;
+    replace_host(manifest, archive, root, given)?.apply(builtin, false)
+}
+
+/// Returns the options that select the system file of the replaced host.
+fn replace_host(
+    manifest: Manifest,
+    archive: &Path,
+    root: &Path,
+    given: &SystemOptions,
+) -> Result<SystemOptions, Error> {
+    host::replace(manifest.host, root)
+        .map_err(|error| Error::invalid_file(archive, format!("{error}: export the run again")))?;
+    let own = vec![
+        (RUN_PROGRAMS, archive.into()),
+        (UNPACKED_PROGRAMS, root.into()),
+    ];
+    squall_report::set_system_options([own, given.as_arguments()].concat());
+    Ok(manifest.options.with_settings_of(given))
 }

@@ -1,26 +1,44 @@
 //! The top-level help, which groups the commands by task. clap itself supports only one list.
 
-use clap::Command;
+use clap::{ArgMatches, Command, Error};
+use std::ffi::OsString;
 
-/// Each heading, and the commands under it.
-const GROUPS: &[(&str, &[&str])] = &[
-    ("Set up", &["init", "examples", "doctor", "completions"]),
-    (
-        "Write scenarios",
-        &["new", "lint", "plan", "list", "schema"],
-    ),
-    ("Run", &["test", "run", "sweep", "merge", "night"]),
-    (
-        "Debug a failure",
-        &["replay", "debug", "shrink", "explain", "bisect", "export"],
-    ),
+type Groups = [(&'static str, &'static [&'static str])];
+
+/// The headings of `--help`, and the commands under each.
+const MAIN: &Groups = &[
+    ("Set up", &["init", "doctor", "lint"]),
+    ("Run", &["test", "run", "sweep"]),
+    ("Debug a failure", &["replay", "shrink", "explain", "debug"]),
     ("Guard a fix", &["keep", "verify"]),
-    ("Check real systems", &["record", "check"]),
-    ("Measure and tune", &["score", "bench", "tune"]),
 ];
 
+/// The groups that `help --all` adds.
+const OTHERS: &Groups = &[
+    (
+        "Write scenarios",
+        &["new", "examples", "plan", "list", "schema"],
+    ),
+    ("Run in CI", &["merge", "night"]),
+    ("Trace and share a failure", &["bisect", "export"]),
+    ("Check real systems", &["record", "check"]),
+    ("Measure and tune", &["score", "bench", "tune"]),
+    ("Configure a shell", &["completions"]),
+];
+
+/// Parses this process's arguments. Like clap, this returns a request for help as an error.
+pub(crate) fn parse(program: Command) -> Result<ArgMatches, Error> {
+    let mut arguments: Vec<OsString> = std::env::args_os().collect();
+    let is_all = matches!(&arguments[..], [_, help, all]
+        if all == "--all" && ["help", "--help", "-h"].iter().any(|it| help == it));
+    if is_all {
+        arguments.pop();
+    }
+    grouped(program, is_all).try_get_matches_from(arguments)
+}
+
 /// Makes `program` list its commands by task. Commands that this build lacks are left out.
-pub(crate) fn grouped(program: Command) -> Command {
+fn grouped(program: Command, is_all: bool) -> Command {
     let styles = program.get_styles();
     let (header, literal) = (*styles.get_header(), *styles.get_literal());
     let line = |name: &&str| {
@@ -28,25 +46,27 @@ pub(crate) fn grouped(program: Command) -> Command {
         Some(format!("  {literal}{name:11}{literal:#}  {about}\n"))
     };
     let mut template = "{about}\n\n{usage-heading} {usage}\n\n".to_string();
-    for (heading, names) in GROUPS {
+    for (heading, names) in MAIN.iter().chain(OTHERS.iter().filter(|_| is_all)) {
         let lines: String = names.iter().filter_map(line).collect();
         template += &format!("{header}{heading}:{header:#}\n{lines}\n");
     }
     template += &format!("{header}Options:{header:#}\n{{options}}{{after-help}}");
-    program
-        .help_template(template)
-        .after_help("Use `help COMMAND` or `COMMAND --help` for the options of a command.")
+    program.help_template(template).after_help(match is_all {
+        true => "Use `help COMMAND` for the options of a command.",
+        false => {
+            "Use `help COMMAND` for the options of a command, and `help --all` for more commands."
+        }
+    })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use clap::CommandFactory;
 
     #[test]
     fn every_command_is_listed_once_on_a_short_line() {
-        let program = crate::Cli::command();
-        let help = grouped(program.clone()).render_help().to_string();
+        let program = crate::command_line::command();
+        let help = grouped(program.clone(), true).render_help().to_string();
         for command in program.get_subcommands() {
             let (name, about) = (command.get_name(), command.get_about().unwrap());
             let line = format!("\n  {name:11}  {about}\n");
@@ -57,11 +77,11 @@ mod tests {
 
     #[test]
     fn a_harness_lists_only_its_own_commands() {
-        let harness = Command::new("my-harness").subcommand(Command::new("score").about("Score"));
-        let help = grouped(harness).render_help().to_string();
+        let harness = Command::new("my-harness").subcommand(Command::new("keep").about("Keep"));
+        let help = grouped(harness, false).render_help().to_string();
         assert!(help.contains("Usage: my-harness "), "{help}");
         assert!(
-            help.contains("Measure and tune:\n  score        Score\n\nOptions:"),
+            help.contains("Guard a fix:\n  keep         Keep\n\nOptions:"),
             "{help}"
         );
     }

@@ -1,82 +1,41 @@
 //! The `--system FILE` option, which replaces a built-in system by the binaries of a system file.
 //!
-//! Only this option and `--run-programs` start a binary. No file or environment variable does.
+//! Only this option, its default from the user's own `squall.toml`, and `--run-programs` start a
+//! binary. No saved run, archive or environment variable does.
 
 use squall_engine::{Error, Systems, night::JobExtras};
+use std::path::{Path, PathBuf};
 #[cfg(feature = "binary")]
 use {
     squall_binary::{BinaryPack, HostNeeds, Overrides, SystemFile},
+    squall_engine::scenario,
     squall_run::Pack,
-    std::{collections::BTreeMap, path::PathBuf, sync::Arc},
+    std::{
+        collections::BTreeMap,
+        sync::{Arc, Once},
+    },
 };
-
-/// The arguments of a command, followed by the options that select a system file.
-#[derive(clap::Args)]
-pub(crate) struct WithSystem<A: clap::Args> {
-    #[command(flatten)]
-    pub(crate) args: A,
-    #[command(flatten)]
-    pub(crate) options: SystemOptions,
-}
 
 #[derive(clap::Args, Clone, Default)]
 #[cfg_attr(feature = "binary", derive(serde::Serialize, serde::Deserialize))]
 pub(crate) struct SystemOptions {
-    /// Use the unmodified binaries that this system file describes as the nodes
+    /// Use the unmodified binaries that this system file describes as the nodes [default: the
+    /// one in squall.toml]
     #[cfg(feature = "binary")]
-    #[arg(
-        long,
-        value_name = "FILE",
-        group = "programs",
-        help_heading = "Binaries"
-    )]
+    #[arg(long, value_name = "FILE", help_heading = "Binaries")]
     system: Option<PathBuf>,
     /// Run this executable instead of the system file's `binary`, or of one role's
     #[cfg(feature = "binary")]
-    #[arg(
-        long,
-        value_name = "[ROLE=]PATH",
-        requires = "system",
-        help_heading = "Binaries"
-    )]
+    #[arg(long, value_name = "[ROLE=]PATH", help_heading = "Binaries")]
     node_binary: Vec<PathBuf>,
     /// Upgrade to this executable instead of the system file's `upgrade.binary`, or of one role's
     #[cfg(feature = "binary")]
-    #[arg(
-        long,
-        value_name = "[ROLE=]PATH",
-        requires = "system",
-        help_heading = "Binaries"
-    )]
+    #[arg(long, value_name = "[ROLE=]PATH", help_heading = "Binaries")]
     upgrade_binary: Vec<PathBuf>,
     /// Choose the value of one of the system file's `params`, overriding the scenario or plan
     #[cfg(feature = "binary")]
-    #[arg(
-        long,
-        value_name = "NAME=VALUE",
-        requires = "programs",
-        help_heading = "Binaries"
-    )]
+    #[arg(long, value_name = "NAME=VALUE", help_heading = "Binaries")]
     set: Vec<String>,
-}
-
-/// The options that a worker process gets from its parent.
-#[derive(clap::Parser)]
-#[command(no_binary_name = true)]
-struct WorkerOptions {
-    #[command(flatten)]
-    options: SystemOptions,
-}
-
-/// Returns the systems that this process must use if it is a worker, or else `builtin`.
-pub(crate) fn of_worker(builtin: &Systems) -> Result<Systems, Error> {
-    let Some(options) = squall_engine::worker_options().filter(|options| !options.is_empty())
-    else {
-        return Ok(builtin.clone());
-    };
-    let parsed: Result<WorkerOptions, _> = clap::Parser::try_parse_from(options);
-    let parsed = parsed.map_err(|error| Error::Usage(error.to_string()))?;
-    parsed.options.apply(builtin, false)
 }
 
 #[cfg(not(feature = "binary"))]
@@ -86,8 +45,19 @@ impl SystemOptions {
         Ok(JobExtras::default())
     }
 
+    /// Returns these options, because this build cannot run binaries.
+    pub(crate) fn or_file(self, _path: Option<PathBuf>) -> SystemOptions {
+        self
+    }
+
+    /// Does nothing, because this build has no paths in these options.
+    pub(crate) fn change_paths(&mut self, _change: &dyn Fn(&Path) -> PathBuf) {}
+
     /// Does nothing, because this build cannot run binaries.
     pub(crate) fn warn_about_host(&self) {}
+
+    /// Does nothing, because this build has no system files.
+    pub(crate) fn warn_about_default_system(&self, _inputs: &[PathBuf], _builtin: &Systems) {}
 
     /// Does nothing, because this build cannot run binaries.
     pub(crate) fn warn_about_project(&self) {}
@@ -104,6 +74,27 @@ impl SystemOptions {
         SystemOptions {
             system: Some(path),
             ..SystemOptions::default()
+        }
+    }
+
+    /// Selects the system file at `path`, unless these options have one.
+    pub(crate) fn or_file(mut self, path: Option<PathBuf>) -> SystemOptions {
+        self.system = self.system.or(path);
+        self
+    }
+
+    /// Applies `change` to each path that is relative to the current directory.
+    pub(crate) fn change_paths(&mut self, change: &dyn Fn(&Path) -> PathBuf) {
+        self.system = self.system.as_deref().map(change);
+        for value in self.node_binary.iter_mut().chain(&mut self.upgrade_binary) {
+            let (role, path) = split_role(value);
+            // A bare name is searched for in PATH.
+            if path.as_os_str().as_encoded_bytes().contains(&b'/') {
+                let role = role.map_or(String::new(), |role| format!("{role}="));
+                let mut changed = std::ffi::OsString::from(role);
+                changed.push(Path::new(".").join(change(path)));
+                *value = changed.into();
+            }
         }
     }
 
@@ -142,13 +133,48 @@ impl SystemOptions {
         self
     }
 
-    /// Prints the warnings of `squall doctor`, if a system file was given.
+    /// Names the checks of `squall doctor` that fail, once, if a system file was given.
     pub(crate) fn warn_about_host(&self) {
-        if self.system.is_some() {
-            let requirements = squall_supervisor::check_requirements();
-            for problem in requirements.into_iter().filter_map(|it| it.problem) {
-                eprintln!("warning: {problem}");
+        static ONCE: Once = Once::new();
+        let warn = || {
+            let requirements = squall_supervisor::check_requirements().into_iter();
+            let failed = requirements.filter(|it| it.problem.is_some());
+            let names = Vec::from_iter(failed.map(|it| it.name)).join(", ");
+            if !names.is_empty() {
+                let doctor = squall_report::command("doctor");
+                eprintln!("warning: this computer limits the simulation ({names}): see `{doctor}`");
             }
+        };
+        if self.system.is_some() {
+            ONCE.call_once(warn);
+        }
+    }
+
+    /// Warns if one of `inputs` runs on the built-in system only because no system was named,
+    /// although it is beside a system file.
+    pub(crate) fn warn_about_default_system(&self, inputs: &[PathBuf], builtin: &Systems) {
+        if self.is_given() || !builtin.all().iter().any(|pack| pack.needs_system_file()) {
+            return;
+        }
+        let default_of = |path: &PathBuf| {
+            let loaded = scenario::load_unmeasured(path, &[], builtin).ok()?;
+            let is_default = squall_scenario::internal::uses_default_system(&loaded.scenario);
+            (is_default && !loaded.is_plan()).then_some(loaded.scenario.system)
+        };
+        let found = inputs
+            .iter()
+            .filter(|it| it.is_file() || it.is_dir())
+            .find_map(|input| {
+                let file = system_file_beside(input)?;
+                let scenarios = scenario::find_files(std::slice::from_ref(input)).ok()?;
+                Some((file, scenarios.iter().find_map(default_of)?))
+            });
+        if let Some((file, system)) = found {
+            let file = squall_report::CommandLine::quote(file);
+            eprintln!(
+                "warning: this tests the built-in {system}, not {file}: pass `--system {file}`, or \
+                 name it in squall.toml"
+            );
         }
     }
 
@@ -195,7 +221,12 @@ impl SystemOptions {
     /// `will_run` is true, fails unless its binaries can run here.
     pub(crate) fn apply(&self, builtin: &Systems, will_run: bool) -> Result<Systems, Error> {
         let Some(path) = &self.system else {
-            return Ok(builtin.clone());
+            return match self.as_arguments().first() {
+                None => Ok(builtin.clone()),
+                Some((name, _)) => Err(Error::Usage(format!(
+                    "`{name}` needs a system file: pass `--system FILE`, or name one in squall.toml"
+                ))),
+            };
         };
         // Worker processes read the file again, and reports print its path.
         if squall_supervisor::host::metadata(path).is_ok_and(|meta| !meta.is_file()) {
@@ -243,6 +274,42 @@ pub(crate) fn name_or_file<'a>(
     Ok((given, builtin.clone()))
 }
 
+/// Splits `[ROLE=]PATH`.
+#[cfg(feature = "binary")]
+fn split_role(value: &Path) -> (Option<&str>, &Path) {
+    let parts = value.to_str().and_then(|text| text.split_once('='));
+    match parts.filter(|(role, _)| !role.contains('/')) {
+        Some((role, path)) => (Some(role), path.as_ref()),
+        None => (None, value),
+    }
+}
+
+/// Returns a system file in the directory of `input`, above a directory of scenarios, or else in
+/// the current directory.
+#[cfg(feature = "binary")]
+fn system_file_beside(input: &Path) -> Option<PathBuf> {
+    let dir = Some(input).filter(|it| it.is_dir()).or(input.parent())?;
+    let above = dir.parent().filter(|_| dir.ends_with("scenarios"));
+    let is_system_file = |path: &PathBuf| {
+        path.extension()
+            .is_some_and(|it| it == "yaml" || it == "yml")
+            && path.is_file()
+            && scenario::read_source(path).is_ok_and(|source| {
+                // The substring check avoids parsing most scenarios.
+                source.contains("binary") && SystemFile::is_system_file(&source)
+            })
+    };
+    let mut dirs = [Some(dir), above, Some(Path::new(""))]
+        .into_iter()
+        .flatten();
+    dirs.find_map(|dir| {
+        let entries = std::fs::read_dir(dir.join(".")).ok()?.flatten();
+        let paths = entries.map(|entry| dir.join(entry.file_name()));
+        let files = paths.filter(is_system_file);
+        files.min_by_key(|path| (!path.ends_with("system.yaml"), path.clone()))
+    })
+}
+
 /// Separates the values of `flag` into the one without a role and those of the form `ROLE=PATH`.
 #[cfg(feature = "binary")]
 fn by_role(
@@ -251,10 +318,9 @@ fn by_role(
 ) -> Result<(Option<PathBuf>, BTreeMap<String, PathBuf>), Error> {
     let (mut default, mut of_roles) = (None, BTreeMap::new());
     for value in values {
-        let parts = value.to_str().and_then(|text| text.split_once('='));
-        let earlier = match parts.filter(|(role, _)| !role.contains('/')) {
-            Some((role, path)) => of_roles.insert(role.to_string(), PathBuf::from(path)),
-            None => default.replace(value.clone()),
+        let earlier = match split_role(value) {
+            (Some(role), path) => of_roles.insert(role.to_string(), path.to_path_buf()),
+            (None, path) => default.replace(path.to_path_buf()),
         };
         if earlier.is_some() {
             return Err(Error::Usage(format!(
@@ -278,15 +344,15 @@ pub(crate) fn note_omitted_faults(scenario: &squall_scenario::Scenario) {
 
 /// Checks the file at `path` if it is a system file. Returns `None` if it is not.
 #[cfg(feature = "binary")]
-pub(crate) fn lint(path: &std::path::Path) -> Option<Result<(), Error>> {
-    let source = squall_engine::scenario::read_source(path).ok()?;
+pub(crate) fn lint(path: &Path) -> Option<Result<(), Error>> {
+    let source = scenario::read_source(path).ok()?;
     let parse = || SystemFile::parse(path, &source).map(drop).map_err(convert);
     SystemFile::is_system_file(&source).then(parse)
 }
 
 /// Returns `None`, because this build has no system files.
 #[cfg(not(feature = "binary"))]
-pub(crate) fn lint(_path: &std::path::Path) -> Option<Result<(), Error>> {
+pub(crate) fn lint(_path: &Path) -> Option<Result<(), Error>> {
     None
 }
 

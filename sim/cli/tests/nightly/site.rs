@@ -93,6 +93,7 @@ impl Site {
                 );
                 // The stand-in harness is Squall, which does not know the example service.
                 fs::remove_dir_all(site.project.join("scenarios")).unwrap();
+                fs::remove_file(site.project.join("squall.toml")).unwrap();
             }
         }
         site.git(&["init", "--quiet"]);

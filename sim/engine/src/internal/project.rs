@@ -1,1 +1,10 @@
-//! The project file.
+//! The user's project, and the commands that take their defaults from it.
+
+pub use crate::project::{
+    enter_root,
+    latest_failure::latest_failure,
+    path,
+    search::{IgnoredFile, UserProject, read as read_project_file},
+    set_root,
+    subject::Subject,
+};

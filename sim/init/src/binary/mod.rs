@@ -6,12 +6,18 @@ mod existing_test;
 #[cfg(test)]
 mod tests;
 
-use crate::{Error, File, NEXT_STEPS, project_file::PROJECT_FILE, change_dir, reject_existing, resolve, write_files};
+use crate::{
+    Error, File, NEXT_STEPS, change_dir, project_file::PROJECT_FILE, reject_existing, resolve,
+    write_files,
+};
 use command::Command;
 use std::path::{Path, PathBuf};
 
 const FILES: [(&str, &str); 5] = [
-    (PROJECT_FILE, include_str!("../../template/binary/project.toml")),
+    (
+        PROJECT_FILE,
+        include_str!("../../template/binary/project.toml"),
+    ),
     (
         "system.yaml",
         include_str!("../../template/binary/system.yaml"),

@@ -1,7 +1,7 @@
 //! `squall doctor`: checks whether this computer can run unmodified binaries, and has those of a
 //! system file.
 
-use crate::{system_file::WithSystem, terminal::show};
+use crate::{system_file::SystemOptions, terminal::show};
 use serde_json::{Value, json};
 use squall_engine::{Error, Exit, Systems};
 use squall_supervisor::{CpuModel, Requirement, check_requirements, cpu_profile};
@@ -47,8 +47,7 @@ impl Status {
     }
 }
 
-pub(crate) fn run(with: &WithSystem<Args>, systems: &Systems) -> Result<Exit, Error> {
-    let args = &with.args;
+pub(crate) fn run(args: &Args, options: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     let (requirements, cpu) = (check_requirements(), cpu_profile(CpuModel::Portable));
     let worst = requirements.iter().map(Status::of).max();
     let worst = worst.unwrap_or(Status::Ok);
@@ -59,7 +58,7 @@ pub(crate) fn run(with: &WithSystem<Args>, systems: &Systems) -> Result<Exit, Er
     }
     match worst {
         Status::Missing => Ok(Exit::Violation),
-        Status::Ok | Status::Warning => with.options.apply(systems, true).map(|_| Exit::Ok),
+        Status::Ok | Status::Warning => options.apply(systems, true).map(|_| Exit::Ok),
     }
 }
 

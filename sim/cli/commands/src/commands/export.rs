@@ -3,7 +3,7 @@
 #[cfg(feature = "binary")]
 mod portable;
 
-use crate::system_file::WithSystem;
+use crate::system_file::SystemOptions;
 use squall_engine::{Error, Exit, Systems, artifacts::SavedRun, bundle};
 use squall_report::CommandLine;
 use std::path::PathBuf;
@@ -11,14 +11,14 @@ use std::path::PathBuf;
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// The directory of a saved run, such as reports/latest/NAME/SEED
-    dir: PathBuf,
+    plan: PathBuf,
     /// The file to write [default: NAME-SEED.zip]
     #[arg(long)]
     out: Option<PathBuf>,
     /// Add the system file and every file of this computer that the run reads, so that it replays
     /// where the service is not installed
     #[cfg(feature = "binary")]
-    #[arg(long, requires = "system", help_heading = "Binaries")]
+    #[arg(long, help_heading = "Binaries")]
     portable: bool,
     /// With --portable, only list these files and their sizes
     #[cfg(feature = "binary")]
@@ -27,18 +27,19 @@ pub(crate) struct Args {
 }
 
 #[cfg_attr(not(feature = "binary"), expect(unused_variables))]
-pub(crate) fn run(with: &WithSystem<Args>, systems: &Systems) -> Result<Exit, Error> {
-    let args = &with.args;
+pub(crate) fn run(args: &Args, options: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     #[cfg(feature = "binary")]
     if args.portable {
-        return portable::run(args, &with.options, systems);
-    } else if with.options.is_given() {
-        let problem = "`--system` has no effect here: add `--portable` to export its programs";
-        return Err(Error::Usage(problem.into()));
+        return portable::run(args, options, systems);
+    } else if !options.as_arguments().is_empty() {
+        return Err(Error::Usage(format!(
+            "`{}` has no effect here: add `--portable` to export its programs",
+            options.as_arguments()[0].0
+        )));
     }
-    let archive = bundle::export(&SavedRun::new(&args.dir), args.out.as_deref())?;
+    let archive = bundle::export(&SavedRun::new(&args.plan), args.out.as_deref())?;
     let mut replay = CommandLine::replay(&archive.path);
-    if needs_system_file(&args.dir.join("plan.yaml")) {
+    if needs_system_file(&args.plan.join("plan.yaml")) {
         replay = replay.option("--system", "FILE");
     }
     println!(

@@ -3,7 +3,9 @@
 use crate::system_file;
 use serde_json::json;
 use squall_engine::{
-    Error, Exit, Systems, known,
+    Error, Exit, Systems,
+    internal::project::read_project_file,
+    known,
     scenario::{find_files, load_unmeasured},
 };
 use std::path::PathBuf;
@@ -27,6 +29,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     }
     let mut errors = 0;
     for file in &files {
+        if file.ends_with(squall_init::internal::PROJECT_FILE) {
+            read_project_file(file)?;
+            continue;
+        }
         let result = system_file::lint(file).unwrap_or_else(|| {
             if known::is_list(file) {
                 for warning in known::unknown_checkers(&known::read(file)?, systems) {

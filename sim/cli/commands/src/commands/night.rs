@@ -3,7 +3,7 @@
 mod history;
 mod init;
 
-use crate::system_file::{SystemOptions, WithSystem};
+use crate::system_file::SystemOptions;
 use squall_engine::{Error, Exit, Systems, night::NightWarning};
 
 #[derive(clap::Args)]
@@ -15,7 +15,7 @@ pub(crate) struct Args {
 #[derive(clap::Subcommand)]
 enum Command {
     /// Generate a scheduled job for cron, GitHub, GitLab, Kubernetes or Slurm
-    Init(Box<WithSystem<init::Args>>),
+    Init(Box<init::Args>),
     /// Add a sweep's results to the history of nightly runs, and report which findings (distinct
     /// failures) are new, ongoing, resolved or regressed
     Add(history::AddArgs),
@@ -27,19 +27,19 @@ enum Command {
 }
 
 impl Args {
-    /// Returns the options that select a system file, if the subcommand has them.
-    pub(crate) fn system_options(&self) -> Option<&SystemOptions> {
-        match &self.command {
-            Command::Init(with) => Some(&with.options),
-            Command::Add(_) | Command::MarkKnown(_) | Command::Page(_) => None,
+    /// Moves to the project's top directory, if the subcommand writes a job, which runs there.
+    pub(crate) fn enter_project(&mut self, options: &mut SystemOptions) -> Result<(), Error> {
+        match &mut self.command {
+            Command::Init(args) => args.enter_project(options),
+            Command::Add(_) | Command::MarkKnown(_) | Command::Page(_) => Ok(()),
         }
     }
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+pub(crate) fn run(args: &Args, options: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     let warn = &|warning: NightWarning| eprintln!("warning: {warning}");
     match &args.command {
-        Command::Init(with) => init::run(&with.args, with.options.job_extras()?, systems, warn),
+        Command::Init(args) => init::run(args, options.job_extras()?, systems, warn),
         Command::Add(args) => history::add(args, warn),
         Command::MarkKnown(args) => history::mark_known(args, warn),
         Command::Page(args) => history::page(args, warn),

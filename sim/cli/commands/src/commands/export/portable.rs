@@ -17,10 +17,15 @@ use squall_supervisor::host;
 use std::path::Path;
 
 pub(super) fn run(args: &Args, options: &SystemOptions, builtin: &Systems) -> Result<Exit, Error> {
-    let saved = SavedRun::new(&args.dir);
+    if !options.is_given() {
+        let problem = "`--portable` needs a system file: pass `--system FILE`, or name one in \
+                       squall.toml";
+        return Err(Error::Usage(problem.into()));
+    }
+    let saved = SavedRun::new(&args.plan);
     if !saved.plan_path().exists() {
         return Err(Error::NotASavedRun {
-            path: args.dir.clone(),
+            path: args.plan.clone(),
         });
     }
     host::record().map_err(|error| Error::Io {
@@ -29,7 +34,7 @@ pub(super) fn run(args: &Args, options: &SystemOptions, builtin: &Systems) -> Re
     })?;
     let systems = options.apply(builtin, true)?;
     options.warn_about_host();
-    let results = Results::of(&args.dir, &systems)?;
+    let results = Results::of(&args.plan, &systems)?;
     let manifest = Manifest {
         options: options.clone(),
         host: host::recorded(),

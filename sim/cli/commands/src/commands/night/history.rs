@@ -19,11 +19,11 @@ pub(super) struct AddArgs {
     /// The file that stores the history of nightly runs
     #[arg(
         long,
-        alias = "nights",
+        alias = "history",
         value_name = "FILE",
         default_value = "nights.jsonl"
     )]
-    history: PathBuf,
+    nights: PathBuf,
     /// The commit that was tested [default: the commit checked out in the current directory, or
     /// else the one in the sweep's records]
     #[arg(long, value_name = "COMMIT")]
@@ -61,9 +61,9 @@ pub(super) struct MarkKnownArgs {
     #[arg(long, value_name = "FILE", default_value = known::DEFAULT_FILE)]
     known_failures: PathBuf,
     /// Add a mark to this history of nightly runs instead
-    #[arg(long, alias = "nights", value_name = "FILE")]
+    #[arg(long, alias = "history", value_name = "FILE")]
     #[arg(conflicts_with_all = ["scenario", "witness", "known_failures"])]
-    history: Option<PathBuf>,
+    nights: Option<PathBuf>,
 }
 
 #[derive(clap::Args)]
@@ -89,7 +89,7 @@ pub(super) fn add(args: &AddArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, E
         }
         warn(warning)
     };
-    let history = night::add_sweeps(&args.history, &args.sweeps, args.commit.as_deref(), &warn)?;
+    let history = night::add_sweeps(&args.nights, &args.sweeps, args.commit.as_deref(), &warn)?;
     let (nights, known) = history.sorted();
     let findings = history.findings(&nights, &known, unix_ms());
     show(&findings_table(&history, &findings, &nights));
@@ -154,7 +154,7 @@ pub(super) fn mark_known(args: &MarkKnownArgs, warn: &dyn Fn(NightWarning)) -> R
     if until < unix_ms() {
         eprintln!("warning: --until is in the past, so the failure still fails sweeps");
     }
-    if let Some(history) = &args.history {
+    if let Some(history) = &args.nights {
         night::mark_known(
             history,
             KnownIssue {

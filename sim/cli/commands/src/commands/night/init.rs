@@ -1,12 +1,17 @@
 //! `squall night init`: generates a scheduled job.
 
+use crate::system_file::SystemOptions;
 use clap::{ValueEnum, value_parser};
 use squall_engine::{
     Error, Exit, Systems,
+    internal::project,
     night::{self, JobExtras, JobKind, JobOptions, JobValue, NightWarning},
     sweep::MAX_SEEDS,
 };
-use std::{path::PathBuf, time::Duration};
+use std::{
+    path::{Component, Path, PathBuf},
+    time::Duration,
+};
 
 #[derive(clap::Args)]
 pub(super) struct Args {
@@ -21,16 +26,17 @@ pub(super) struct Args {
     #[arg(long, value_parser = value_parser!(u64).range(1..=256))]
     tasks: Option<u64>,
     /// Time budget of each parallel task [default: depends on --mode and the scheduler's limits]
-    #[arg(long, value_name = "TIME", value_parser = squall_input::units::time_limit)]
-    time_budget: Option<Duration>,
+    #[arg(long, alias = "time-budget", value_name = "TIME")]
+    #[arg(value_parser = squall_input::units::time_limit)]
+    budget: Option<Duration>,
     /// Maximum number of seeds for each scenario [default: more than can run within the time
     /// budget]
     #[arg(long, value_parser = value_parser!(u64).range(1..=MAX_SEEDS))]
     count: Option<u64>,
-    /// The program that the job runs [default: this project's release build, or else an installed
+    /// The Squall or harness that the job runs [default: this project's release build, or else an installed
     /// squall]
-    #[arg(long, value_name = "PATH")]
-    binary: Option<JobValue>,
+    #[arg(long, alias = "binary", value_name = "PATH")]
+    squall: Option<JobValue>,
     /// Install Squall from this git repository [default: the one this program was built from]
     #[arg(long, value_name = "URL")]
     git: Option<JobValue>,
@@ -52,19 +58,66 @@ pub(super) struct Args {
     /// section; can be repeated
     #[arg(long, value_name = "COMMAND")]
     install: Vec<String>,
-    /// Apply this list of known failures in addition to ./known-failures.yaml and, with --system
-    /// NAME.yaml, NAME.known-failures.yaml; can be repeated
+    /// Apply this list of known failures in addition to known-failures.yaml; can be repeated
     #[arg(long, value_name = "FILE")]
     known_failures: Vec<PathBuf>,
-    /// Directory for the generated files
-    #[arg(long, value_name = "DIR", default_value = ".")]
-    out: PathBuf,
+    /// Directory for the generated files [default: the project's top directory]
+    #[arg(long, value_name = "DIR")]
+    out: Option<PathBuf>,
     /// Overwrite existing job files
     #[arg(long)]
     force: bool,
     /// Scenarios, or directories of them [default: scenarios/nightly if it exists, otherwise
     /// scenarios; with --system, those that fit the system]
     scenarios: Vec<JobValue>,
+    /// The path from the directory in which the command was started to the top directory.
+    #[arg(skip)]
+    top: PathBuf,
+}
+
+impl Args {
+    /// Changes to the project's top directory, and makes the given paths relative to that.
+    pub(super) fn enter_project(&mut self, options: &mut SystemOptions) -> Result<(), Error> {
+        self.top = project::path("");
+        let current = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
+        let depth = self.top.components().count();
+        if depth == 0 {
+            return Ok(());
+        }
+        let start = PathBuf::from_iter(current.iter().skip(current.iter().count() - depth));
+        let rebase = |path: &Path| {
+            let mut result = start.clone();
+            for part in path.components() {
+                match part {
+                    Component::ParentDir if result.file_name().is_some() => _ = result.pop(),
+                    Component::CurDir => {}
+                    _ => result.push(part),
+                }
+            }
+            match result.as_os_str().is_empty() {
+                true => ".".into(),
+                false => result,
+            }
+        };
+        options.change_paths(&rebase);
+        for path in self.known_failures.iter_mut().chain(&mut self.out) {
+            *path = rebase(path);
+        }
+        for value in &mut self.scenarios {
+            *value = rebase(Path::new(&**value)).to_string_lossy().parse()?;
+        }
+        // A bare name is searched for in PATH.
+        if let Some(value) = self.squall.as_mut().filter(|it| it.contains('/')) {
+            *value = Path::new(".")
+                .join(rebase(Path::new(&**value)))
+                .to_string_lossy()
+                .parse()?;
+        }
+        if let Some(value) = self.release.as_mut().filter(|it| !it.contains("://")) {
+            *value = rebase(Path::new(&**value)).to_string_lossy().parse()?;
+        }
+        project::enter_root()
+    }
 }
 
 #[derive(Clone, Copy, ValueEnum)]
@@ -114,14 +167,14 @@ pub(super) fn run(
         },
         scenarios: args.scenarios.clone(),
         shards: args.tasks,
-        time_budget: args.time_budget,
+        time_budget: args.budget,
         seed_count: args.count,
-        binary: args.binary.clone(),
+        binary: args.squall.clone(),
         git: args.git.clone(),
         rev: args.rev.clone(),
         image: args.image.clone(),
         repository: args.repository.clone(),
-        out: args.out.clone(),
+        out: args.out.clone().unwrap_or_else(|| ".".into()),
         overwrite: args.force,
     };
     extras.release.clone_from(&args.release);
@@ -132,7 +185,7 @@ pub(super) fn run(
     extras.known_failures.dedup();
     let job = night::generate_job_with(&options, &extras, systems, warn)?;
     for path in &job.files {
-        println!("{}", path.display());
+        println!("{}", args.top.join(path).display());
     }
     println!("\n{}", job.instructions);
     if let Some(line) = job.crontab_line {

@@ -1,0 +1,191 @@
+//! The subcommands, and the groups of options that they share.
+
+use crate::{commands, system_file::SystemOptions};
+use clap::{ArgMatches, Args as _, CommandFactory, Parser, Subcommand, parser::ValueSource};
+use std::path::PathBuf;
+
+/// The commands that can use a system file.
+const WITH_SYSTEM: [&str; 15] = [
+    "run",
+    "sweep",
+    "replay",
+    "debug",
+    "shrink",
+    "explain",
+    "keep",
+    "verify",
+    "score",
+    "export",
+    "plan",
+    "lint",
+    "list",
+    "doctor",
+    "night init",
+];
+
+/// The commands that can run the programs of an archive.
+#[cfg(feature = "binary")]
+const WITH_ARCHIVE: [&str; 6] = ["replay", "debug", "shrink", "explain", "keep", "verify"];
+
+#[derive(Parser)]
+#[command(
+    name = "squall",
+    version,
+    about = "Deterministic chaos testing for distributed systems",
+    max_term_width = 100
+)]
+pub(crate) struct Cli {
+    #[command(subcommand)]
+    pub(crate) command: Command,
+}
+
+#[derive(Subcommand)]
+pub(crate) enum Command {
+    /// Run one command under many thread schedules and, with --check, power losses
+    #[cfg(feature = "binary")]
+    Test(commands::test::Args),
+    /// Run a scenario or plan with one seed or a range of seeds, and check the result
+    Run(commands::run::Args),
+    /// Search for bugs: run many seeds of every scenario
+    Sweep(commands::sweep::Args),
+    /// Repeat a saved run or a plan exactly
+    Replay(commands::replay::Args),
+    /// Open gdb on a node of a replay, just before the violation
+    Debug(commands::debug::Args),
+    /// Find the smallest plan that still fails in the same way
+    Shrink(commands::shrink::Args),
+    /// Find the faults and targets that a failure needs, and when it became inevitable
+    Explain(commands::explain::Args),
+    /// Combine the results of a sweep that was split with --shard
+    Merge(commands::merge::Args),
+    /// Generate jobs for scheduled sweeps, and track their failures over time
+    Night(commands::night::Args),
+    /// Measure the runs and CPU time that scenarios need to detect each planted bug
+    Score(commands::score::Args),
+    /// Find the first commit at which a plan fails
+    Bisect(commands::bisect::Args),
+    /// Rebuild this program with profile-guided optimization
+    Tune(commands::tune::Args),
+    /// Write a saved run as one file, to replay on another machine
+    Export(commands::export::Args),
+    /// Save a failing plan as a regression test, which every sweep runs first
+    Keep(commands::keep::Args),
+    /// Find out whether a bug is fixed, by running its plan under many timings
+    Verify(commands::verify::Args),
+    /// Run a scenario's workloads against a real cluster, and check the recorded history
+    Record(commands::record::Args),
+    /// Check a saved run, or a history from Squall, Porcupine or Jepsen
+    Check(commands::check::Args),
+    /// Print the plan that a seed produces for a scenario
+    Plan(commands::plan::Args),
+    /// Report all errors in scenarios and system files without running them
+    Lint(commands::lint::Args),
+    /// Write a starter scenario
+    New(commands::new::Args),
+    /// Write the bundled scenarios: tutorial, smoke, nightly and more
+    #[cfg(feature = "etcd")]
+    Examples(commands::examples::Args),
+    /// Write a project that tests your service: an unmodified program, or a Rust harness
+    Init(commands::init::Args),
+    /// Print the JSON Schema for scenarios, for use in editors
+    Schema(commands::schema::Args),
+    /// List faults, workloads, checkers, bugs and more, or print the scenario reference
+    List(commands::list::Args),
+    /// Benchmark the simulator or the linearizability checker
+    #[cfg(feature = "etcd")]
+    Bench(commands::bench::Args),
+    /// Check that this computer can run unmodified binaries, and suggest fixes
+    #[cfg(feature = "binary")]
+    Doctor(commands::doctor::Args),
+    /// Print a shell completion script
+    Completions {
+        /// The shell to generate completions for
+        shell: clap_complete::Shell,
+    },
+}
+
+/// Returns the complete command line: every command, with all of its options.
+pub fn command() -> clap::Command {
+    map_commands(Cli::command(), &|name, mut command| {
+        if WITH_SYSTEM.contains(&name) {
+            command = SystemOptions::augment_args(command);
+        }
+        #[cfg(feature = "binary")]
+        if WITH_ARCHIVE.contains(&name) {
+            command = command.arg(crate::archive::option());
+        }
+        command
+    })
+}
+
+/// Applies `change` to every subcommand, with its full name, such as `night init`.
+pub(crate) fn map_commands(
+    program: clap::Command,
+    change: &dyn Fn(&str, clap::Command) -> clap::Command,
+) -> clap::Command {
+    program.mut_subcommands(|command| {
+        let name = command.get_name().to_string();
+        let command = map_commands(command, &|inner, it| change(&format!("{name} {inner}"), it));
+        change(&name, command)
+    })
+}
+
+/// The subcommand that the user chose, and its arguments by id.
+pub(crate) struct Invocation {
+    /// The full name, such as `night init`.
+    pub(crate) name: String,
+    pub(crate) matches: ArgMatches,
+    command: clap::Command,
+}
+
+impl Invocation {
+    pub(crate) fn new(mut command: &clap::Command, mut matches: &ArgMatches) -> Invocation {
+        let mut names = Vec::new();
+        while let Some((name, inner)) = matches.subcommand() {
+            names.push(name);
+            let found = command.find_subcommand(name);
+            (command, matches) = (found.expect("clap has matched this name"), inner);
+        }
+        Invocation {
+            name: names.join(" "),
+            matches: matches.clone(),
+            command: command.clone(),
+        }
+    }
+
+    /// Returns whether the command has the argument `id`.
+    pub(crate) fn accepts(&self, id: &str) -> bool {
+        self.command.get_arguments().any(|arg| arg.get_id() == id)
+    }
+
+    /// Returns whether the user gave the argument `id`.
+    pub(crate) fn has(&self, id: &str) -> bool {
+        self.accepts(id) && self.matches.value_source(id) == Some(ValueSource::CommandLine)
+    }
+
+    /// Returns whether the user omitted the argument `id`, which the command has.
+    pub(crate) fn lacks(&self, id: &str) -> bool {
+        self.accepts(id) && !self.has(id)
+    }
+
+    /// Returns the values that the user gave for `id`.
+    pub(crate) fn paths(&self, id: &str) -> Vec<PathBuf> {
+        let values = self.has(id).then(|| self.matches.get_raw(id));
+        values
+            .flatten()
+            .into_iter()
+            .flatten()
+            .map(PathBuf::from)
+            .collect()
+    }
+
+    /// Returns the default of `id` outside a project.
+    pub(crate) fn usual(&self, id: &str) -> Vec<PathBuf> {
+        let args = self
+            .command
+            .get_arguments()
+            .filter(|arg| arg.get_id() == id);
+        let values = args.flat_map(|arg| arg.get_default_values());
+        values.map(PathBuf::from).collect()
+    }
+}
