@@ -1,5 +1,5 @@
 //! Tests the `init` command and its project template, using the `ledger` example's binary. A
-//! separate documentation test runs the commands in docs/guides/in-process.md.
+//! separate documentation test runs the commands in docs/library/in-process.md.
 
 use crate::ledger::{output_text, run};
 use std::{fs, path::Path};

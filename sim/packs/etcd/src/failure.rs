@@ -43,12 +43,12 @@ mod tests {
     use super::*;
     use squall_rpc::outcome::{Certainty, classify};
 
-    /// Verifies the table of etcd's timeouts in `docs/reference/outcomes.md`.
+    /// Verifies the table of etcd's timeouts in `docs/library/outcomes.md`.
     #[test]
     fn etcd_timeouts_have_an_unknown_outcome() {
         let path = concat!(
             env!("CARGO_MANIFEST_DIR"),
-            "/../../../docs/reference/outcomes.md"
+            "/../../../docs/library/outcomes.md"
         );
         let page =
             std::fs::read_to_string(path).unwrap_or_else(|e| panic!("cannot read {path}: {e}"));
