@@ -1,7 +1,12 @@
-//! Deprecated names from earlier releases.
+//! The adapters for released types, and deprecated names from earlier releases.
+
+mod conversion;
+mod record;
+
+pub use record::{Goal, Record};
 
 use crate::{
-    CheckReport, FindingStatus, Format, Record, RunStatus, SelectedScenario, Sweep, TestResult,
+    CheckReport, FindingStatus, Format, RunStatus, SelectedScenario, Sweep, TestResult,
     VerdictCounts, ViolationCount,
 };
 use squall_judge::VerdictKind;

@@ -3,6 +3,7 @@
 
 use crate::{
     FailureGroup, Record, Sweep, failure::Violation, narrative::seconds, suspects::Suspect,
+    sweep::SweepResults,
 };
 use squall_history::{SimTime, stacks::StackDump};
 
@@ -32,7 +33,10 @@ impl Sweep {
     pub(crate) fn diagnosis_of(&self, record: &Record, fingerprint: &str) -> Diagnosis<'_> {
         let kept = record.kept.as_deref().unwrap_or_default();
         // A summary describes only the first violation of each checker.
-        let is_first = !record.reasons.contains_key(fingerprint);
+        let result = self.failed_result(&record.scenario, &record.seed);
+        let is_first = !result
+            .and_then(|it| it.findings.first())
+            .is_some_and(|it| it.is_later);
         let summary = |dir: &str| self.failure_summaries.get(dir).filter(|_| is_first);
         let violation = |dir: &str| summary(dir)?.violation(fingerprint);
         let shrunk = violation(&format!("{kept}/small"));

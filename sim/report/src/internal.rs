@@ -2,3 +2,9 @@
 
 pub mod project;
 pub mod run;
+
+pub use crate::{
+    coverage::{Coverage, GoalKind},
+    result::{FindingClass, RunFinding, RunResult},
+    sweep::SweepResults,
+};

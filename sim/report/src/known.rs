@@ -3,44 +3,36 @@
 use crate::{
     Record, RunStatus,
     cause::{NO_PANIC, covers, of_summary},
+    result::{FindingClass, KNOWN_FAILURES, RunFinding, RunResult, UNEXAMINED},
 };
 use std::collections::BTreeSet;
-
-/// The key in [`Record::reasons`] of the explanation of why a run is not a known failure.
-pub(crate) const NOTE: &str = "known-failures";
-
-/// The key in [`Record::reasons`] of the checkers that could not continue after a violation.
-const UNEXAMINED: &str = "unexamined";
-const UNEXAMINED_REASON: &str = "a violation kept these checkers from examining the whole run";
 
 /// Returns the last part of the fingerprint of a crash with this summary.
 pub fn crash_cause(summary: &str) -> String {
     of_summary(summary)
 }
 
-impl Record {
-    /// Records that `checker` may have violations besides those in this record.
-    pub fn mark_unexamined(&mut self, checker: &str) {
-        let reason = self.reasons.entry(UNEXAMINED.to_string());
-        reason
-            .and_modify(|names| *names += &format!(", {checker}"))
-            .or_insert_with(|| format!("{UNEXAMINED_REASON}: {checker}"));
+impl RunResult {
+    /// Returns whether the run has failures, all of which are known.
+    pub fn is_known(&self, known: &KnownFailures) -> bool {
+        !known.classify(&mut self.clone()).is_empty()
     }
 
-    fn unexamined(&self) -> impl Iterator<Item = &str> {
-        let reason = self
-            .reasons
-            .get(UNEXAMINED)
-            .and_then(|reason| reason.split_once(": "));
-        reason.into_iter().flat_map(|(_, names)| names.split(", "))
+    /// Returns the fingerprint of the first finding that is not known, or else the run's own.
+    pub fn new_fingerprint(&self, known: &KnownFailures) -> String {
+        let mut result = self.clone();
+        known.classify(&mut result);
+        result.group().to_string()
     }
 
-    /// Returns whether `checker` reached a verdict, and was not [marked](Record::mark_unexamined).
-    pub fn is_examined(&self, checker: &str) -> bool {
-        self.checkers
-            .get(checker)
-            .is_some_and(|verdict| verdict != "unknown")
-            && self.unexamined().all(|name| name != checker)
+    /// Returns the `witness` texts that distinguish known failures from the main finding, which has
+    /// the same fingerprint.
+    pub fn other_witnesses(&self, known: &KnownFailures) -> Vec<String> {
+        let texts = (known.entries.iter())
+            .filter(|entry| entry.names(&self.scenario, self.group()))
+            .flat_map(|entry| &entry.witnesses)
+            .filter(|text| !self.main_reason().contains(*text));
+        Vec::from_iter(BTreeSet::from_iter(texts.cloned()))
     }
 }
 
@@ -92,7 +84,7 @@ impl KnownFailure {
             && allows(&self.scenarios, |name| name == scenario)
     }
 
-    fn matches(&self, symptom: &Symptom<'_>, all: &[Symptom<'_>], record: &Record) -> bool {
+    fn matches(&self, symptom: &RunFinding, all: &[RunFinding], record: &RunResult) -> bool {
         self.names(&record.scenario, &symptom.fingerprint)
             && self.unmet_key(symptom, all, record).is_none()
     }
@@ -100,9 +92,9 @@ impl KnownFailure {
     /// Returns the key of the first condition, besides fingerprint and scenario, that is not met.
     fn unmet_key(
         &self,
-        symptom: &Symptom<'_>,
-        all: &[Symptom<'_>],
-        record: &Record,
+        symptom: &RunFinding,
+        all: &[RunFinding],
+        record: &RunResult,
     ) -> Option<&'static str> {
         let run_has = |known: &str| all.iter().any(|other| covers(known, &other.fingerprint));
         let is_quoted = |text: &str| symptom.summary.contains(text);
@@ -127,14 +119,6 @@ pub struct KnownFailures {
     now: u64,
 }
 
-/// One reason for which a run failed: a violation, an undecided checker or a missing verdict.
-struct Symptom<'r> {
-    fingerprint: String,
-    summary: &'r str,
-    /// True if the checker reported another violation first.
-    is_later: bool,
-}
-
 /// A violation that an entry covers.
 pub(crate) struct Match {
     /// The index of the entry.
@@ -154,7 +138,7 @@ impl KnownFailures {
 
     /// Returns whether `record` has failures, all of which are known.
     pub fn covers(&self, record: &Record) -> bool {
-        !self.classify(&mut record.clone()).is_empty()
+        RunResult::from(record).is_known(self)
     }
 
     /// Returns true if the list has no entries.
@@ -164,53 +148,36 @@ impl KnownFailures {
 
     /// Returns the fingerprint of the first failure in `record` that is not known, or else its own.
     pub fn new_fingerprint(&self, record: &Record) -> String {
-        let mut record = record.clone();
-        self.classify(&mut record);
-        record.group().to_string()
+        RunResult::from(record).new_fingerprint(self)
     }
 
     /// Returns the `witness` texts that distinguish known failures from the new one in `record`,
     /// which has the same fingerprint.
     pub fn other_witnesses(&self, record: &Record) -> Vec<String> {
-        let texts = self
-            .entries
-            .iter()
-            .filter(|entry| entry.names(&record.scenario, record.group()))
-            .flat_map(|entry| &entry.witnesses)
-            .filter(|text| !record.main_reason().contains(*text));
-        Vec::from_iter(BTreeSet::from_iter(texts.cloned()))
+        RunResult::from(record).other_witnesses(self)
     }
 
     /// Returns a symptom for each checker that did not examine the whole run, although the list
     /// covers one of its violations only by a `witness`, and so asks for each one to be examined.
-    fn blind_spots<'r>(&self, all: &[Symptom<'_>], record: &'r Record) -> Vec<Symptom<'r>> {
-        let needs_witness = |symptom: &Symptom<'_>| {
+    fn blind_spots(&self, all: &[RunFinding], record: &RunResult) -> Vec<RunFinding> {
+        let needs_witness = |symptom: &RunFinding| {
             !self.entries.iter().any(|entry| {
                 entry.until >= self.now
                     && entry.witnesses.is_empty()
                     && entry.matches(symptom, all, record)
             })
         };
-        record
-            .unexamined()
-            .filter(|checker| {
-                all.iter()
-                    .any(|s| covers(checker, &s.fingerprint) && needs_witness(s))
-            })
-            .map(|checker| Symptom {
-                fingerprint: format!("unknown/{UNEXAMINED}/{checker}"),
-                summary: &record.reasons[UNEXAMINED],
-                is_later: false,
-            })
-            .collect()
+        let is_blind = |name: &&String| all.iter().any(|s| s.checker == **name && needs_witness(s));
+        let blind = record.unexamined.iter().filter(is_blind);
+        blind.map(|name| RunFinding::unexamined(name)).collect()
     }
 
     /// Explains why an entry with the fingerprint of `symptom` does not cover it, if there is one.
     fn near_miss(
         &self,
-        symptom: &Symptom<'_>,
-        all: &[Symptom<'_>],
-        record: &Record,
+        symptom: &RunFinding,
+        all: &[RunFinding],
+        record: &RunResult,
     ) -> Option<String> {
         let mut entries = self.entries.iter();
         let entry = entries.find(|entry| entry.names(&record.scenario, &symptom.fingerprint))?;
@@ -232,7 +199,7 @@ impl KnownFailures {
 
     /// If every symptom of a failed run is known, returns the first one that each entry covers.
     /// Otherwise files the run under its first new symptom, and returns nothing.
-    pub(crate) fn classify(&self, record: &mut Record) -> Vec<Match> {
+    pub(crate) fn classify(&self, record: &mut RunResult) -> Vec<Match> {
         if self.entries.is_empty() {
             return vec![];
         }
@@ -245,14 +212,9 @@ impl KnownFailures {
                 let expired = self.entries.iter().filter(|entry| fits(entry));
                 let note = note(symptom, expired.max_by_key(|entry| entry.until), &matches)
                     .or_else(|| self.near_miss(symptom, &all, record));
-                let (fingerprint, summary) = (symptom.fingerprint.clone(), symptom.summary.into());
-                if symptom.is_later {
-                    record.reasons.insert(fingerprint.clone(), summary);
-                }
-                record
-                    .reasons
-                    .extend(note.map(|note| (NOTE.to_string(), note)));
-                record.fingerprint = Some(fingerprint);
+                let note = note.map(|note| (KNOWN_FAILURES.to_string(), note));
+                record.notes.extend(note);
+                record.file_under(symptom.clone());
                 return vec![];
             };
             if matches.iter().all(|earlier| earlier.entry != entry) {
@@ -260,10 +222,8 @@ impl KnownFailures {
                     entry,
                     fingerprint: symptom.fingerprint.clone(),
                     summary: symptom.summary.to_string(),
-                    may_hide_others: covers("unknown", &symptom.fingerprint)
-                        || record
-                            .unexamined()
-                            .any(|name| covers(name, &symptom.fingerprint)),
+                    may_hide_others: symptom.class == FindingClass::Undecided
+                        || record.unexamined.contains(&symptom.checker),
                 });
             }
         }
@@ -272,7 +232,7 @@ impl KnownFailures {
 }
 
 /// Explains why a run fails although the list has entries for it.
-fn note(symptom: &Symptom<'_>, expired: Option<&KnownFailure>, known: &[Match]) -> Option<String> {
+fn note(symptom: &RunFinding, expired: Option<&KnownFailure>, known: &[Match]) -> Option<String> {
     if let Some(entry) = expired {
         return Some(format!(
             "the known-failure entry for {} expired after {}: fix the failure, or extend `until`",
@@ -281,61 +241,42 @@ fn note(symptom: &Symptom<'_>, expired: Option<&KnownFailure>, known: &[Match]) 
         ));
     }
     let known = &known.first()?.fingerprint;
-    Some(
-        if covers(&format!("unknown/{UNEXAMINED}"), &symptom.fingerprint) {
-            format!(
-                "the known failure {known} may hide one that its `witness` does not match. If it is \
+    Some(if symptom.checker == UNEXAMINED {
+        format!(
+            "the known failure {known} may hide one that its `witness` does not match. If it is \
              frequent, shorten the scenario. To accept the risk, add an entry for {}",
-                symptom.fingerprint
-            )
-        } else {
-            format!("this run also has the known failure {known}")
-        },
-    )
+            symptom.fingerprint
+        )
+    } else {
+        format!("this run also has the known failure {known}")
+    })
 }
 
-/// Returns the symptoms of a failed run, in the order in which they may name it.
-fn symptoms(record: &Record) -> Vec<Symptom<'_>> {
-    let first = |fingerprint: String, checker: &str| Symptom {
-        fingerprint,
-        summary: record.reasons.get(checker).map_or("", String::as_str),
-        is_later: false,
-    };
-    if record.verdict > RunStatus::Invalid {
-        // Further reasons belong to violations whose kinds were not recorded.
-        let only = (record.reasons.len() == 1).then(|| first(record.group().into(), "harness"));
-        return Vec::from_iter(only);
+/// Returns the findings of a failed run, in the order in which they may name it.
+fn symptoms(result: &RunResult) -> Vec<RunFinding> {
+    // A run without a verdict is never known if it also has violations. Earlier releases kept only
+    // their summaries, which are now notes.
+    if result.verdict > RunStatus::Invalid && result.findings.len() + result.notes.len() > 1 {
+        return vec![];
     }
-    let with_verdict = |verdict: &'static str| {
-        let checkers = record.checkers.iter().filter(move |(_, v)| *v == verdict);
-        checkers.map(|(checker, _)| checker.as_str())
+    let rank = |it: &RunFinding| match (it.class == FindingClass::Violation, it.is_later) {
+        // A crash explains an outage, even if it was not the first crash.
+        (true, true) if it.checker == NO_PANIC => 0,
+        (true, false) => 1,
+        (true, true) => 2,
+        (false, _) => 3,
     };
-    let mut violated: Vec<&str> = with_verdict("invalid").collect();
-    // The main violation comes first, and then the earliest, which may have caused the others.
-    violated.sort_by(|a, b| record.violated_at(a).total_cmp(&record.violated_at(b)));
-    violated.sort_by_key(|checker| !covers(checker, record.group()));
-    let violations = violated
-        .into_iter()
-        .map(|name| first(record.fingerprint_of(name), name));
-    let later = record.later_violations().map(|(key, summary)| {
-        let parts = if covers(NO_PANIC, key) { usize::MAX } else { 2 };
-        Symptom {
-            fingerprint: key.split('/').take(parts).collect::<Vec<_>>().join("/"),
-            summary,
-            is_later: true,
-        }
-    });
-    // A run can also be undecided for a reason other than a checker.
-    let main = record.group().strip_prefix("unknown/");
-    let others = with_verdict("unknown").filter(|name| Some(*name) != main);
-    let undecided = main
-        .into_iter()
-        .chain(others)
-        .map(|name| first(format!("unknown/{name}"), name));
-    let mut all = Vec::from_iter(violations.chain(later).chain(undecided));
-    // A crash explains an outage, even if it was not the first crash.
+    // The earliest violation may have caused the others.
+    let time = |it: &RunFinding| it.at_s.filter(|_| !it.is_later).unwrap_or(f64::INFINITY);
+    let mut all = result.findings.clone();
     if let Some(rest) = all.get_mut(1..) {
-        rest.sort_by_key(|symptom| !(symptom.is_later && covers(NO_PANIC, &symptom.fingerprint)));
+        rest.sort_by(|a, b| {
+            let by_time = time(a).total_cmp(&time(b));
+            rank(a)
+                .cmp(&rank(b))
+                .then(by_time)
+                .then(a.checker.cmp(&b.checker))
+        });
     }
     all
 }

@@ -38,7 +38,10 @@ impl KnownGroup<'_> {
 
     /// Returns the command that reproduces the example.
     pub(crate) fn command(&self, sweep: &Sweep) -> Option<CommandLine> {
-        sweep.commands(&self.sample.example).into_iter().next()
+        sweep
+            .commands(&self.sample.example.record)
+            .into_iter()
+            .next()
     }
 }
 

@@ -27,7 +27,6 @@
 //! assert!(text.contains("n1 panicked: the log has a gap"));
 //! ```
 
-mod assertions;
 mod bands;
 mod binaries;
 mod cause;
@@ -35,7 +34,8 @@ mod chart;
 mod check;
 mod compat;
 mod context;
-mod crash_points;
+mod correlation;
+mod coverage;
 mod diagnosis;
 mod excerpt;
 mod failure;
@@ -61,6 +61,7 @@ mod record;
 mod recovery;
 mod renamed;
 mod reproduce;
+mod result;
 mod stacks;
 mod stalls;
 mod states;
@@ -73,13 +74,12 @@ mod testing;
 mod trace;
 mod traffic;
 mod triggering_calls;
-mod unreached;
-mod untested;
 mod writers;
 
 pub use binaries::BinaryDetails;
 pub use check::{CheckReport, CheckedBy, ModelCheck};
 pub use compat::*;
+pub use compat::{Goal, Record};
 pub use context::SweepContext;
 pub use excerpt::trace_excerpt;
 pub use failure::FailureSummary;
@@ -99,14 +99,13 @@ pub use program::{
     set_system_options, system_options,
 };
 pub use record::{
-    CanaryResult, FORMAT as RECORD_FORMAT, Provenance, Record, RunStatus, TestResult, fingerprint,
+    CanaryResult, FORMAT as RECORD_FORMAT, Provenance, RunStatus, TestResult, fingerprint,
 };
 pub use stacks::{StackLimits, format_stacks};
 pub use sweep::{FailureGroup, SelectedScenario, ShrunkRun, Sweep, ViolationCount};
 pub use tally::{AddResult, VerdictCounts};
 pub use trace::format_trace;
 pub use traffic::format_client_traffic;
-pub use unreached::Goal;
 pub use writers::nightly_page;
 pub use writers::{
     Format, REGISTRY, ReportKind, RunsWriter, UnsupportedReport, combined_junit, node_log_files,

@@ -11,9 +11,10 @@
 
 use crate::{
     CommandLine, KnownFailure, KnownFailures, ParseError, Record, Sweep,
-    cause::{NOT_CAUGHT, covers},
+    cause::{NO_PANIC, NOT_CAUGHT, covers},
     recovery::leaderless,
     renamed,
+    result::{RunFinding, RunResult},
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
@@ -252,25 +253,45 @@ fn add_known_failures(
         }
     };
     for ((_, fingerprint), runs) in sweep.tallies().flat_map(|tally| &tally.known) {
-        add(&runs.example, fingerprint, &runs.summary, runs.count());
+        add(
+            &runs.example.record,
+            fingerprint,
+            &runs.summary,
+            runs.count(),
+        );
     }
     // A known failure that occurs only with new ones has not been resolved.
-    for record in sweep.failures() {
-        let violated = record
-            .reasons
-            .iter()
-            .filter(|(checker, _)| record.violated_at(checker).is_finite());
-        for (checker, why) in violated {
-            let fingerprint = record.fingerprint_of(checker);
-            if sweep
+    for run in sweep.failed_runs() {
+        for it in first_violations(&run.result) {
+            let known = sweep
                 .known
-                .covering_all(&record.scenario, &fingerprint)
-                .is_some()
-            {
-                add(record, &fingerprint, why, 1);
+                .covering_all(&run.result.scenario, &it.fingerprint);
+            if known.is_some() {
+                add(&run.record, &it.fingerprint, &it.summary, 1);
             }
         }
     }
+}
+
+/// Returns one violation of each checker: the one under which the run is filed, or else the first.
+fn first_violations(result: &RunResult) -> impl Iterator<Item = &RunFinding> {
+    let mut seen = BTreeSet::new();
+    result
+        .violations()
+        .filter(move |it| seen.insert(&it.checker))
+}
+
+/// Returns `CHECKER/KIND` of the violations that may be consequences of the main one: those that are
+/// neither earlier nor crashes.
+fn consequences(result: &RunResult) -> impl Iterator<Item = String> {
+    let first = || result.violations().filter(|it| !it.is_later);
+    let main = result.filed_violation();
+    let start = main.and_then(|(checker, _)| first().find(|it| it.checker == checker)?.at_s);
+    let follows = move |it: &&RunFinding| {
+        start.is_some() && it.at_s >= start && main != Some((&it.checker, &it.kind))
+    };
+    let others = first().filter(follows).filter(|it| it.checker != NO_PANIC);
+    others.map(RunFinding::violation)
 }
 
 /// The contents of one or more `nights.jsonl` files.
@@ -357,7 +378,7 @@ impl NightlyHistory {
     pub fn line(night: &NightlyRun, sweep: &Sweep) -> String {
         let mut failures = sweep.failures();
         let known = sweep.tallies().flat_map(|tally| tally.known.values());
-        failures.extend(known.map(|runs| &runs.example));
+        failures.extend(known.map(|runs| &runs.example.record));
         let stored = |found: &NightlyFailure| {
             let arguments = match failures
                 .iter()
@@ -388,19 +409,14 @@ impl NightlyHistory {
             .iter()
             .filter_map(|found| StoredIssue::of(found, sweep));
         line["night"]["issues"] = serde_json::json!(issues.collect::<Vec<_>>());
-        let consequences = sweep.failures().into_iter().flat_map(|record| {
-            record
-                .consequences()
-                .map(move |kind| (&record.scenario, record.group(), kind))
-        });
+        let results = || sweep.failed_runs().map(|run| &run.result);
+        let consequences = results()
+            .flat_map(|it| consequences(it).map(move |kind| (&it.scenario, it.group(), kind)));
         line["night"]["consequences"] = serde_json::json!(BTreeSet::from_iter(consequences));
-        let violations = failures.iter().flat_map(|record| {
-            let checkers = record
-                .broken
-                .keys()
-                .filter_map(|kind| kind.split('/').next());
-            checkers.map(|checker| (&record.scenario, record.fingerprint_of(checker)))
-        });
+        let known = sweep.tallies().flat_map(|tally| tally.known.values());
+        let violations = results()
+            .chain(known.map(|runs| &runs.example.result))
+            .flat_map(|it| first_violations(it).map(|found| (&it.scenario, &found.fingerprint)));
         line["night"]["violations"] = serde_json::json!(BTreeSet::from_iter(violations));
         if let Some(missing) = &sweep.context.incomplete {
             line["night"]["incomplete"] = missing.as_str().into();

@@ -1,6 +1,14 @@
-//! Lists the reasons, other than failed runs, for which a sweep does not pass.
+//! Lists the reasons, other than failed runs, for which a sweep does not pass, and its coverage gaps.
 
-use crate::{CommandLine, Sweep, sweep::SEEDS_FOR_SOMETIMES};
+use crate::{
+    CommandLine, Sweep,
+    coverage::{
+        GoalKind,
+        assessment::{Assessment, Standing},
+    },
+    plain::count,
+    sweep::SEEDS_FOR_SOMETIMES,
+};
 
 /// A reason, other than a failed run, for which a sweep exits with a nonzero code.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,6 +31,15 @@ pub struct Problem {
     pub command: Option<CommandLine>,
 }
 
+fn problem(scenario: Option<&str>, kind: &'static str, message: String) -> Problem {
+    Problem {
+        scenario: scenario.map(str::to_string),
+        kind,
+        message,
+        command: None,
+    }
+}
+
 impl Sweep {
     /// Returns whether the sweep's exit code is 0.
     pub fn passed(&self) -> bool {
@@ -32,12 +49,6 @@ impl Sweep {
     /// Returns every reason for a nonzero exit code except the failed runs. Coverage gaps count
     /// only in a strict sweep.
     pub fn problems(&self) -> Vec<Problem> {
-        let problem = |scenario: Option<&str>, kind, message| Problem {
-            scenario: scenario.map(str::to_string),
-            kind,
-            message,
-            command: None,
-        };
         let mut all = self.untested_scenarios();
         let missed = self.missed_canaries().into_iter();
         for canary in missed.filter(|canary| self.known_miss(canary).is_none()) {
@@ -60,86 +71,70 @@ impl Sweep {
             all.push(problem(Some(&canary.scenario), "undecided-canary", message));
         }
         if self.context.strict {
-            for selected in self
-                .selected
-                .iter()
-                .filter(|s| s.canary.is_none() && self.runs_of(&s.scenario) == 0)
-            {
-                all.push(problem(
-                    Some(&selected.scenario),
-                    "not-run",
-                    "the sweep stopped before this scenario ran".to_string(),
-                ));
+            for name in self.ordinary_scenarios().filter(|it| self.runs_of(it) == 0) {
+                let message = "the sweep stopped before this scenario ran".to_string();
+                all.push(problem(Some(name), "not-run", message));
             }
-            all.extend(
-                self.gap_messages()
-                    .into_iter()
-                    .map(|(scenario, message)| problem(Some(scenario), "coverage-gap", message)),
-            );
-            all.extend(
-                self.assertion_gaps()
-                    .into_iter()
-                    .map(|message| problem(None, "coverage-gap", message)),
-            );
+            for (scenario, message) in self.strict_gaps() {
+                all.push(problem(scenario, "coverage-gap", message));
+            }
         }
         let nothing_ran = (self.runs() == 0).then(|| "no run was completed".to_string());
-        all.extend(
-            self.context
-                .incomplete
-                .clone()
-                .or(nothing_ran)
-                .map(|message| problem(None, "incomplete", message)),
-        );
+        let missing = self.context.incomplete.clone().or(nothing_ran);
+        all.extend(missing.map(|message| problem(None, "incomplete", message)));
         all
     }
 
-    /// Returns each coverage gap that makes [`Sweep::has_full_coverage`] false, as (scenario,
-    /// message).
-    pub(crate) fn gap_messages(&self) -> Vec<(&str, String)> {
-        let mut gaps = self.barely_tested();
-        for (scenario, points) in self.crash_coverages() {
-            if !points.missed.is_empty() && !self.context.is_shard {
-                gaps.push((scenario, "not every crash point was covered".to_string()));
+    /// Returns a problem for each scenario that has only empty runs, unless chance can explain that.
+    pub fn untested_scenarios(&self) -> Vec<Problem> {
+        let describe = |it: Assessment<'_>| {
+            let example = self.tally(it.scenario).empty_example.as_ref();
+            let example = example.filter(|_| it.goal == GoalKind::Evidence);
+            Problem {
+                command: example.and_then(|run| self.rerun_command(&run.record)),
+                ..problem(Some(it.scenario), "untested", it.message)
             }
-        }
-        let events = self.missing_events().into_iter();
-        for (scenario, event) in events.filter(|(name, _)| !self.may_miss_event(name)) {
-            gaps.push((
-                scenario,
-                format!("`{event}` is listed under `sometimes` but never happened"),
-            ));
-        }
-        let faults = self.unfired_faults().into_iter();
-        for (scenario, fault) in faults.filter(|(name, fault)| !self.may_miss_fault(name, fault)) {
-            gaps.push((scenario, format!("the fault `{fault}` never fired")));
-        }
-        for it in self
-            .unreached()
-            .filter(|it| !self.context.is_shard && self.runs_of(it.scenario) >= SEEDS_FOR_SOMETIMES)
-        {
-            let describe = |name| {
-                (
-                    it.scenario,
-                    format!("the command `{name}` never exited with 0"),
-                )
+        };
+        self.standing(Standing::Untested).map(describe).collect()
+    }
+
+    fn standing(&self, standing: Standing) -> impl Iterator<Item = Assessment<'_>> {
+        let all = self.goals().into_iter();
+        all.filter(move |it| it.standing == standing && it.goal != GoalKind::Assertion)
+    }
+
+    /// Returns the gaps that fail a strict sweep, each with its scenario if it has one.
+    pub(crate) fn strict_gaps(&self) -> impl Iterator<Item = (Option<&str>, String)> {
+        let assertions = self.assertion_gaps().into_iter().map(|gap| (None, gap));
+        let gaps = self.standing(Standing::Gap);
+        gaps.map(|it| (Some(it.scenario), it.message))
+            .chain(assertions)
+    }
+
+    /// Returns what the scenarios were meant to test but did not, as (scenario, message). It omits
+    /// what [`Sweep::problems`] lists.
+    pub(crate) fn coverage_gaps(&self) -> Vec<(&str, String)> {
+        let strict = self
+            .standing(Standing::Gap)
+            .filter(|_| !self.context.strict);
+        let single = strict.chain(self.standing(Standing::Advisory));
+        let mut gaps = Vec::from_iter(single.map(|it| (it.scenario, it.message)));
+        let mut grouped = Vec::from_iter(self.standing(Standing::ByChance));
+        grouped.sort_by_key(|it| it.scenario);
+        grouped.extend(self.standing(Standing::Pending));
+        for group in grouped.chunk_by(|a, b| (a.scenario, a.standing) == (b.scenario, b.standing)) {
+            let names = Vec::from_iter(group.iter().map(|it| it.name)).join("`, `");
+            let runs = count(self.runs_of(group[0].scenario) as u64, "run");
+            let message = match group[0].standing == Standing::ByChance {
+                true => {
+                    format!("`{names}` did not occur in {runs} of the swarm, possibly by chance")
+                }
+                false => format!(
+                    "`{names}` did not happen in {runs} (`sometimes` is enforced only with at \
+                     least {SEEDS_FOR_SOMETIMES} runs)"
+                ),
             };
-            gaps.extend(it.commands.iter().map(describe));
-        }
-        for (scenario, verb, count) in self.verbs_without_success() {
-            gaps.push((
-                scenario,
-                format!("none of {count} `{verb}` operations succeeded"),
-            ));
-        }
-        for (scenario, checker, runs) in self
-            .checkers_without_verdict()
-            .into_iter()
-            .filter(|(_, _, runs)| *runs >= SEEDS_FOR_SOMETIMES)
-        {
-            gaps.push((
-                scenario,
-                format!("`{checker}` had nothing to check in {runs} runs"),
-            ));
+            gaps.push((group[0].scenario, message));
         }
         gaps
     }

@@ -3,9 +3,11 @@
 use crate::{
     AddResult, FailureSummary, KnownFailure, KnownFailures, Record, RunReport, RunStatus,
     TestResult, VerdictCounts,
-    cause::{NOT_CAUGHT, covers},
+    cause::NOT_CAUGHT,
+    coverage::{Coverage, GoalKind},
     known::Match,
-    tally::Tally,
+    result::{FindingClass, RunResult},
+    tally::{FullRun, Tally},
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -102,17 +104,53 @@ pub struct ViolationCount<'s> {
 /// enforced.
 pub(crate) const SEEDS_FOR_SOMETIMES: usize = 20;
 
-/// The number of runs from which `sometimes` is enforced for a swarm. An event that occurs in 3 % of
-/// the runs is then missed by about one sweep in 10,000.
-const SWARM_RUNS_FOR_SOMETIMES: usize = 300;
+/// The methods of [`Sweep`] that work with whole results.
+pub trait SweepResults {
+    /// Adds a run. If the sweep already has its seed, the value says whether the two runs agree.
+    fn add_result(&mut self, result: RunResult) -> AddResult;
 
-/// The number of runs, for each kind that a swarm draws from, by which every kind must have fired.
-/// A kind that fires a tenth as often as its share is then missed by one sweep in 20,000.
-const SWARM_RUNS_PER_KIND: usize = 100;
+    /// Adds the assertions of `result` to the sweep, and removes from it those that add nothing, so
+    /// that a large catalog is stored once.
+    fn omit_repeated_assertions(&mut self, result: &mut RunResult);
 
-/// The minimum number of times that a kind of operation must be attempted before a report warns
-/// that it never succeeded.
-const UNSUCCESSFUL_OPS_MIN: u64 = 20;
+    /// Returns whether `result` has only known failures, each of which already has a saved run.
+    fn repeats_known(&self, result: &RunResult) -> bool;
+
+    /// Returns a run that fails the sweep, filed under its first new finding.
+    fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult>;
+}
+
+impl SweepResults for Sweep {
+    fn add_result(&mut self, mut result: RunResult) -> AddResult {
+        self.omit_repeated_assertions(&mut result);
+        result.coverage.retain(|it| it.goal != GoalKind::Assertion);
+        let matches = self.classify(&mut result);
+        let tally = match self.tallies.get_mut(&result.scenario) {
+            Some(tally) => tally,
+            None => self.tallies.entry(result.scenario.clone()).or_default(),
+        };
+        tally.add(result, matches)
+    }
+
+    fn omit_repeated_assertions(&mut self, result: &mut RunResult) {
+        result.coverage.retain(|it| self.merge_assertion(it));
+    }
+
+    fn repeats_known(&self, result: &RunResult) -> bool {
+        let matches = self.classify(&mut result.clone());
+        let is_saved = |found: Match| {
+            let known = &self.tally(&result.scenario).known;
+            let runs = known.get(&(found.entry, found.fingerprint));
+            let example = runs.map(|runs| &runs.example.result);
+            example.is_some_and(|it| it.kept.is_some() && it.seed != result.seed)
+        };
+        !matches.is_empty() && matches.into_iter().all(is_saved)
+    }
+
+    fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult> {
+        Some(&self.failed_run(scenario, seed)?.result)
+    }
+}
 
 impl Sweep {
     /// Creates a sweep from records in any order.
@@ -144,7 +182,7 @@ impl Sweep {
         &self.known
     }
 
-    fn classify(&self, record: &mut Record) -> Vec<Match> {
+    fn classify(&self, record: &mut RunResult) -> Vec<Match> {
         match record.test_result() {
             TestResult::Failed => self.known.classify(record),
             TestResult::Met | TestResult::Caught => vec![],
@@ -153,15 +191,33 @@ impl Sweep {
 
     /// Returns whether `record` has only known failures, each of which already has a saved run.
     pub fn repeats_known_failures(&self, record: &Record) -> bool {
-        let (matches, tally) = (
-            self.classify(&mut record.clone()),
-            self.tally(&record.scenario),
-        );
-        let is_saved = |found: Match| {
-            let runs = tally.known.get(&(found.entry, found.fingerprint));
-            runs.is_some_and(|runs| runs.example.kept.is_some() && runs.example.seed != record.seed)
-        };
-        !matches.is_empty() && matches.into_iter().all(is_saved)
+        self.repeats_known(&record.into())
+    }
+
+    /// Adds an assertion to the sweep. Returns false if that changed nothing, and true for any
+    /// other kind of goal.
+    pub(crate) fn merge_assertion(&mut self, goal: &Coverage) -> bool {
+        goal.property().is_none_or(|property| {
+            let known = self
+                .assertions
+                .properties
+                .entry(goal.name.clone())
+                .or_default();
+            let before = known.clone();
+            known.merge(&property);
+            *known != before
+        })
+    }
+
+    /// Returns the number of runs that [tested nothing](Record::is_empty_run).
+    pub fn empty_runs(&self) -> usize {
+        self.tallies().map(Tally::empty_runs).sum()
+    }
+
+    /// Returns one of the runs that tested nothing.
+    pub fn empty_example(&self) -> Option<&Record> {
+        self.tallies()
+            .find_map(|tally| Some(&tally.empty_example.as_ref()?.record))
     }
 
     /// Returns the number of runs that failed only in known ways.
@@ -171,8 +227,25 @@ impl Sweep {
 
     /// Returns the record of a run that fails the sweep, filed under its first new violation.
     pub fn failure(&self, scenario: &str, seed: &str) -> Option<&Record> {
-        let record = self.tally(scenario).record(seed);
-        record.filter(|record| record.test_result() == TestResult::Failed)
+        Some(&self.failed_run(scenario, seed)?.record)
+    }
+
+    fn failed_run(&self, scenario: &str, seed: &str) -> Option<&FullRun> {
+        let run = self.tally(scenario).full_run(seed);
+        run.filter(|run| run.result.test_result() == TestResult::Failed)
+    }
+
+    /// Returns the notes on the run that `record` stands for.
+    pub(crate) fn notes_on(&self, record: &Record) -> impl Iterator<Item = &str> {
+        let result = self.failed_result(&record.scenario, &record.seed);
+        let notes = result.into_iter().flat_map(RunResult::notes);
+        notes.filter(|note| *note != record.main_reason())
+    }
+
+    /// Returns the names of the selected scenarios that are not canaries.
+    pub(crate) fn ordinary_scenarios(&self) -> impl Iterator<Item = &str> {
+        let ordinary = self.selected.iter().filter(|it| it.canary.is_none());
+        ordinary.map(|it| it.scenario.as_str())
     }
 
     /// Returns the known failure that allows `canary` to miss its planted bug.
@@ -182,17 +255,8 @@ impl Sweep {
 
     /// Adds a run. If the sweep already has a run with the same seed, the result says whether the
     /// two runs agree.
-    pub fn add(&mut self, mut record: Record) -> AddResult {
-        self.take_assertions(&mut record);
-        let matches = self.classify(&mut record);
-        match self.tallies.get_mut(&record.scenario) {
-            Some(tally) => tally.add(record, matches),
-            None => self
-                .tallies
-                .entry(record.scenario.clone())
-                .or_default()
-                .add(record, matches),
-        }
+    pub fn add(&mut self, record: Record) -> AddResult {
+        self.add_result(record.into())
     }
 
     /// Creates a sweep that consists of a single run.
@@ -274,6 +338,10 @@ impl Sweep {
 
     /// Returns the failed runs, grouped by scenario, except those that have only known failures.
     pub fn failures(&self) -> Vec<&Record> {
+        self.failed_runs().map(|run| &run.record).collect()
+    }
+
+    pub(crate) fn failed_runs(&self) -> impl Iterator<Item = &FullRun> {
         // Use the order of selection, and put scenarios that were not selected last.
         let rank = |name: &str| {
             self.selected
@@ -284,9 +352,8 @@ impl Sweep {
         let mut all: Vec<(&String, &Tally)> = self.tallies.iter().collect();
         all.sort_by_key(|(name, _)| rank(name));
         all.into_iter()
-            .flat_map(|(_, tally)| tally.full_records())
-            .filter(|r| r.test_result() == TestResult::Failed)
-            .collect()
+            .flat_map(|(_, tally)| tally.full_runs())
+            .filter(|run| run.result.test_result() == TestResult::Failed)
     }
 
     /// Returns the canary scenarios that ran all their seeds without finding their planted bug.
@@ -315,8 +382,9 @@ impl Sweep {
     pub(crate) fn caught_canaries(&self) -> Vec<(&str, &Record)> {
         let first = |scenario: &str| {
             self.tally(scenario)
-                .full_records()
-                .find(|record| record.test_result() == TestResult::Caught)
+                .full_runs()
+                .find(|run| run.result.test_result() == TestResult::Caught)
+                .map(|run| &run.record)
         };
         self.selected
             .iter()
@@ -327,56 +395,8 @@ impl Sweep {
     /// Returns whether the expected checker found a violation in any run of the canary `scenario`.
     pub fn is_caught(&self, scenario: &str) -> bool {
         self.tally(scenario)
-            .full_records()
+            .full_results()
             .any(|r| r.test_result() == TestResult::Caught)
-    }
-
-    /// Returns the events that a scenario lists under `sometimes` but that never occurred, as
-    /// (scenario, event). Only scenarios with at least 20 valid, invalid or empty runs are included.
-    pub fn missing_events(&self) -> Vec<(&str, &str)> {
-        self.never_happened(|runs| runs >= SEEDS_FOR_SOMETIMES)
-    }
-
-    /// Returns the events that a scenario lists under `sometimes` but that have not occurred yet,
-    /// as (scenario, event). Only scenarios with 1 to 19 valid, invalid or empty runs are included,
-    /// which is too few for [`Sweep::missing_events`] to report them.
-    pub fn pending_events(&self) -> Vec<(&str, &str)> {
-        self.never_happened(|runs| runs > 0 && runs < SEEDS_FOR_SOMETIMES)
-    }
-
-    fn never_happened(&self, counts: impl Fn(usize) -> bool) -> Vec<(&str, &str)> {
-        let mut never = Vec::new();
-        for s in &self.selected {
-            let tally = self.tally(&s.scenario);
-            let decided = tally.count(RunStatus::Valid) + tally.count(RunStatus::Invalid);
-            if counts(decided + tally.empty_runs()) {
-                never.extend(
-                    s.sometimes
-                        .iter()
-                        .filter(|e| !tally.happened(e))
-                        .map(|e| (s.scenario.as_str(), e.as_str())),
-                );
-            }
-        }
-        never
-    }
-
-    /// Returns the kinds of operation that were invoked often but never succeeded, and so were not
-    /// tested, as (scenario, kind, number of operations).
-    pub fn verbs_without_success(&self) -> Vec<(&str, &str, u64)> {
-        let mut all = Vec::new();
-        for s in self.selected.iter().filter(|s| s.canary.is_none()) {
-            let unanswered = self
-                .tally(&s.scenario)
-                .kinds
-                .iter()
-                .filter(|(_, ops)| ops.ok == 0 && ops.fail + ops.info >= UNSUCCESSFUL_OPS_MIN);
-            all.extend(
-                unanswered
-                    .map(|(verb, ops)| (s.scenario.as_str(), verb.as_str(), ops.fail + ops.info)),
-            );
-        }
-        all
     }
 
     /// Returns the faults that fired but never had an effect, as (scenario, fault).
@@ -387,58 +407,10 @@ impl Sweep {
             tally
                 .missed
                 .iter()
-                .filter(|id| !tally.fault_took_effect(id))
+                .filter(|id| tally.effects(id) == 0)
                 .map(|id| (scenario.as_str(), id.as_str()))
         };
         self.tallies.iter().flat_map(of).collect()
-    }
-
-    /// Returns the faults that never fired in a scenario with at least 20 runs, as (scenario,
-    /// fault). Canary scenarios are excluded.
-    pub fn unfired_faults(&self) -> Vec<(&str, &str)> {
-        let enough = |s: &&SelectedScenario| {
-            s.canary.is_none() && self.runs_of(&s.scenario) >= SEEDS_FOR_SOMETIMES
-        };
-        let fired = |tally: &Tally, fault: &str| {
-            tally.fault_took_effect(fault) || tally.missed.contains(fault)
-        };
-        let of = |s| -> Vec<(&str, &str)> {
-            let s: &SelectedScenario = s;
-            let tally = self.tally(&s.scenario);
-            s.faults
-                .iter()
-                .filter(|fault| !fired(tally, fault))
-                .map(|fault| (s.scenario.as_str(), fault.as_str()))
-                .collect()
-        };
-        self.selected.iter().filter(enough).flat_map(of).collect()
-    }
-
-    /// Returns the checkers that a scenario names but that never reached `valid` or `invalid`, as
-    /// (scenario, checker, number of runs).
-    pub fn checkers_without_verdict(&self) -> Vec<(&str, &str, usize)> {
-        let named = |s| -> Vec<(&str, &str, usize)> {
-            let s: &SelectedScenario = s;
-            let tally = self.tally(&s.scenario);
-            let has_verdict = |name: &String| {
-                tally
-                    .verdict_counts
-                    .get(name)
-                    .is_some_and(|counts| counts.held + counts.broken > 0)
-            };
-            let never = s
-                .checkers
-                .iter()
-                .filter(|name| tally.len() > 0 && !has_verdict(name));
-            never
-                .map(|name| (s.scenario.as_str(), name.as_str(), tally.len()))
-                .collect()
-        };
-        self.selected
-            .iter()
-            .filter(|s| s.canary.is_none())
-            .flat_map(named)
-            .collect()
     }
 
     /// Returns each checker's verdict counts over all runs, excluding canaries.
@@ -458,28 +430,6 @@ impl Sweep {
             }
         }
         all
-    }
-
-    /// Returns whether the sweep has no coverage gap. A gap is a `sometimes` event that never
-    /// occurred, a fault that never fired, a kind of operation that never succeeded, a checker
-    /// that never reached a verdict, or a scenario that tested almost nothing. Gaps in a swarm do
-    /// not count while chance can explain them. An assertion that was never reached or never true is also a gap.
-    pub fn has_full_coverage(&self) -> bool {
-        self.gap_messages().is_empty() && self.assertion_gaps().is_empty()
-    }
-
-    /// Returns whether chance can explain that an event never occurred in `scenario`.
-    pub(crate) fn may_miss_event(&self, scenario: &str) -> bool {
-        self.context.swarms.contains_key(scenario)
-            && self.runs_of(scenario) < SWARM_RUNS_FOR_SOMETIMES
-    }
-
-    /// Returns whether chance can explain that `fault` never fired in `scenario`.
-    pub(crate) fn may_miss_fault(&self, scenario: &str, fault: &str) -> bool {
-        self.context.swarms.get(scenario).is_some_and(|kinds| {
-            kinds.iter().any(|kind| kind == fault)
-                && self.runs_of(scenario) < SWARM_RUNS_PER_KIND * kinds.len()
-        })
     }
 
     /// Returns two labelled maps of run counts. `faults` counts the runs in which each fault kind
@@ -572,12 +522,11 @@ impl Sweep {
             .any(is_new)
             .then_some(RunStatus::Invalid);
         let undecided = (!self.undecided_canaries().is_empty()).then_some(RunStatus::Unknown);
-        self.failures()
-            .iter()
-            .map(|r| match r.verdict {
+        self.failed_runs()
+            .map(|run| match (run.result.verdict, run.result.main_class()) {
                 // The violations of this run are known.
-                RunStatus::Invalid if covers("unknown", r.group()) => RunStatus::Unknown,
-                verdict => verdict,
+                (RunStatus::Invalid, Some(FindingClass::Undecided)) => RunStatus::Unknown,
+                (verdict, _) => verdict,
             })
             .max()
             .max(missed)

@@ -1,9 +1,11 @@
 //! Aggregates the runs of one scenario. To scale to large sweeps, a full record is kept only for a
 //! run that failed or found a canary's planted bug.
 
-use crate::{Record, RunStatus, TestResult, known::Match, recovery::RecoveryTimes};
+use crate::{
+    Record, RunStatus, TestResult, coverage::GoalKind, known::Match, recovery::RecoveryTimes,
+    result::RunResult,
+};
 use squall_history::{Event, OpCounts};
-use squall_judge::VerdictKind;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The kind of fault that a phase without load is planned as.
@@ -43,6 +45,21 @@ pub(crate) struct RunSummary {
     pub(crate) saved_dir: Option<Box<str>>,
 }
 
+/// A run that is kept in full.
+#[derive(Clone, Debug)]
+pub(crate) struct FullRun {
+    pub(crate) result: RunResult,
+    /// The released form of `result`, to which the API returns references.
+    pub(crate) record: Record,
+}
+
+impl FullRun {
+    fn of(result: RunResult) -> FullRun {
+        let record = result.to_record();
+        FullRun { result, record }
+    }
+}
+
 /// The runs of one scenario that have the same known failure.
 #[derive(Clone, Debug)]
 pub(crate) struct KnownRuns {
@@ -50,7 +67,7 @@ pub(crate) struct KnownRuns {
     /// The runs that the violation's checker did not examine to their end.
     pub(crate) unexamined: BTreeSet<Seed>,
     /// The first run that was saved, or else the first run.
-    pub(crate) example: Record,
+    pub(crate) example: FullRun,
     /// The summary of the example's violation.
     pub(crate) summary: String,
 }
@@ -66,9 +83,8 @@ impl KnownRuns {
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Frequency {
     pub(crate) runs: u64,
-    /// The number of runs that had the event or fault kind and whose verdict is `valid` or
-    /// `invalid`.
-    decided_runs: u64,
+    /// The occurrences in runs whose verdict is `valid` or `invalid`.
+    decided: u64,
     pub(crate) total: u64,
 }
 
@@ -101,21 +117,21 @@ pub enum AddResult {
 /// The coverage of one scenario's checked runs.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reach {
-    /// Whether any run reached each goal of [`Record::note_goal`].
-    pub(crate) goals: BTreeMap<String, bool>,
+    /// How often the runs reached each goal that only they know of.
+    pub(crate) goals: BTreeMap<(GoalKind, String), u64>,
     /// The number of runs with each number of acknowledged writes, and of effective faults.
     pub(crate) writes: BTreeMap<u64, usize>,
     pub(crate) faults: BTreeMap<u64, usize>,
 }
 
 impl Reach {
-    fn add(&mut self, record: &Record) {
-        for (name, count) in record
-            .sometimes
-            .iter()
-            .filter(|(name, _)| name.contains(": "))
-        {
-            *self.goals.entry(name.clone()).or_default() |= *count > 0;
+    fn add(&mut self, record: &RunResult) {
+        use GoalKind::{Command, Site, Situation, Trigger};
+        for it in &record.coverage {
+            if matches!(it.goal, Command | Site | Situation | Trigger) {
+                let sum = self.goals.entry((it.goal, it.name.clone())).or_default();
+                *sum = sum.saturating_add(it.count);
+            }
         }
         let writes = record.events.get(Event::WriteAcknowledged.name());
         *self.writes.entry(writes.copied().unwrap_or(0)).or_default() += 1;
@@ -132,18 +148,20 @@ impl Reach {
 pub(crate) struct Tally {
     runs: BTreeMap<Seed, RunSummary>,
     /// The full records of the runs that failed or found a canary's planted bug.
-    full_records: BTreeMap<Seed, Record>,
+    full_records: BTreeMap<Seed, FullRun>,
     /// The runs that failed only in known ways, by the index of the entry and the fingerprint.
     pub(crate) known: BTreeMap<(usize, String), KnownRuns>,
     /// The number of runs that are not canary runs.
     pub(crate) non_canary_runs: u64,
     /// The empty run with the lowest seed.
-    pub(crate) empty_example: Option<Record>,
+    pub(crate) empty_example: Option<FullRun>,
     /// The number of runs that are not empty, and in which a fault took effect.
     pub(crate) runs_with_tested_faults: usize,
     pub(crate) runs_with_failing_writes: usize,
     /// The run with the lowest seed among those in which writes kept failing.
-    pub(crate) writes_example: Option<Record>,
+    pub(crate) writes_example: Option<FullRun>,
+    /// The systems that the runs tested. Plans with one name may have several.
+    pub(crate) systems: BTreeSet<String>,
     pub(crate) reach: Reach,
     pub(crate) ok: u64,
     /// The total virtual time of all runs, in milliseconds. This and the following sums are
@@ -154,7 +172,7 @@ pub(crate) struct Tally {
     pub(crate) leaderless_ms: u64,
     pub(crate) events: BTreeMap<String, Frequency>,
     pub(crate) faults: BTreeMap<String, Frequency>,
-    named_faults: BTreeSet<String>,
+    named_faults: BTreeMap<String, Frequency>,
     pub(crate) missed: BTreeSet<String>,
     pub(crate) kinds: BTreeMap<String, OpCounts>,
     /// The verdict counts, by checker.
@@ -183,27 +201,27 @@ fn count(into: &mut BTreeMap<String, Frequency>, from: &BTreeMap<String, u64>, i
             Some(seen) => seen,
             None => into.entry(name.clone()).or_default(),
         };
-        (seen.runs, seen.decided_runs, seen.total) = (
+        (seen.runs, seen.decided, seen.total) = (
             seen.runs + 1,
-            seen.decided_runs + u64::from(is_decided),
+            seen.decided + n * u64::from(is_decided),
             seen.total + n,
         );
     }
 }
 
 /// Makes `record` the example, unless that has a lower seed.
-fn offer_example(example: &mut Option<Record>, record: &Record) {
+fn offer_example(example: &mut Option<FullRun>, record: &RunResult) {
     if example
         .as_ref()
-        .is_none_or(|it| Seed::of(&record.seed) < Seed::of(&it.seed))
+        .is_none_or(|it| Seed::of(&record.seed) < Seed::of(&it.result.seed))
     {
-        *example = Some(record.clone());
+        *example = Some(FullRun::of(record.clone()));
     }
 }
 
 impl Tally {
     /// Adds a run. `matches` is empty unless the run failed only in known ways.
-    pub(crate) fn add(&mut self, record: Record, matches: Vec<Match>) -> AddResult {
+    pub(crate) fn add(&mut self, record: RunResult, matches: Vec<Match>) -> AddResult {
         let seed = Seed::of(&record.seed);
         if let Some(known) = self.runs.get(&seed) {
             if !has_verdict(record.verdict) {
@@ -227,26 +245,20 @@ impl Tally {
         AddResult::New
     }
 
-    fn mark_nondeterministic(&mut self, seed: Seed, other: &Record) -> AddResult {
+    fn mark_nondeterministic(&mut self, seed: Seed, other: &RunResult) -> AddResult {
         let why = format!(
             "the same seed produced two different runs, {} and {} (the digests of the runs)",
             self.runs[&seed].digest, other.digest
         );
-        let record = Record {
-            canary: other.canary.clone(),
-            ..Record::without_verdict(
-                &other.scenario,
-                &other.seed,
-                RunStatus::NonDeterministic,
-                why,
-            )
-        };
+        let status = RunStatus::NonDeterministic;
+        let mut record = RunResult::without_verdict(&other.scenario, &other.seed, status, why);
+        (record.canary, record.system) = (other.canary.clone(), other.system.clone());
         if let Some(summary) = self.runs.get_mut(&seed) {
             (summary.verdict, summary.test_result) = (record.verdict, record.test_result());
             (summary.is_known, summary.is_empty) = (false, false);
         }
         self.remove_known(&seed);
-        self.full_records.insert(seed, record);
+        self.full_records.insert(seed, FullRun::of(record));
         AddResult::Differs
     }
 
@@ -257,19 +269,19 @@ impl Tally {
         });
     }
 
-    fn insert_known(&mut self, seed: &Seed, record: &Record, found: Match) {
+    fn insert_known(&mut self, seed: &Seed, record: &RunResult, found: Match) {
         let entry = self.known.entry((found.entry, found.fingerprint));
         let runs = entry.or_insert_with(|| KnownRuns {
             unexamined: BTreeSet::new(),
             seeds: BTreeSet::new(),
-            example: record.clone(),
+            example: FullRun::of(record.clone()),
             summary: found.summary.clone(),
         });
         runs.seeds.insert(seed.clone());
         runs.unexamined
             .extend(found.may_hide_others.then(|| seed.clone()));
-        if runs.example.kept.is_none() && record.kept.is_some() {
-            (runs.example, runs.summary) = (record.clone(), found.summary);
+        if runs.example.result.kept.is_none() && record.kept.is_some() {
+            (runs.example, runs.summary) = (FullRun::of(record.clone()), found.summary);
         }
     }
 
@@ -283,14 +295,14 @@ impl Tally {
     }
 
     /// Counts what the run tested, and returns whether it is empty.
-    fn count_evidence(&mut self, record: &Record) -> bool {
+    fn count_evidence(&mut self, record: &RunResult) -> bool {
         let is_empty = record.is_empty_run() && record.canary.is_none();
         if is_empty {
             offer_example(&mut self.empty_example, record);
         } else if record.faults.keys().any(|kind| kind != IDLE_PHASE) {
             self.runs_with_tested_faults += 1;
         }
-        if record.failing_writes().is_some() {
+        if record.missed_goal(GoalKind::Writes).is_some() {
             self.runs_with_failing_writes += 1;
             offer_example(&mut self.writes_example, record);
         }
@@ -302,7 +314,7 @@ impl Tally {
         self.faults.keys().any(|kind| kind != IDLE_PHASE)
     }
 
-    fn insert(&mut self, seed: Seed, record: Record, matches: Vec<Match>) {
+    fn insert(&mut self, seed: Seed, record: RunResult, matches: Vec<Match>) {
         let (verdict, test_result) = (record.verdict, record.test_result());
         let is_decided = matches!(verdict, RunStatus::Valid | RunStatus::Invalid);
         self.non_canary_runs += u64::from(record.canary.is_none());
@@ -324,15 +336,15 @@ impl Tally {
             (sum.ok, sum.fail, sum.info) =
                 (sum.ok + ops.ok, sum.fail + ops.fail, sum.info + ops.info);
         }
-        for (checker, word) in &record.checkers {
+        for (checker, verdict) in &record.checkers {
             let counts = match self.verdict_counts.get_mut(checker) {
                 Some(counts) => counts,
                 None => self.verdict_counts.entry(checker.clone()).or_default(),
             };
-            let count = match VerdictKind::from_name(word) {
-                Some(VerdictKind::Valid) => &mut counts.held,
-                Some(VerdictKind::Invalid) => &mut counts.broken,
-                Some(VerdictKind::Unknown) | None => &mut counts.undecided,
+            let count = match verdict {
+                RunStatus::Valid => &mut counts.held,
+                RunStatus::Invalid => &mut counts.broken,
+                _ => &mut counts.undecided,
             };
             *count += 1;
         }
@@ -354,32 +366,18 @@ impl Tally {
             saved_dir: record.kept.as_deref().map(Into::into),
         };
         // A crash point is not covered by a run whose check did not finish.
-        let is_tested = !summary.is_empty;
+        if !summary.is_empty {
+            count(&mut self.named_faults, &record.named, is_decided);
+        }
         self.runs.insert(seed.clone(), summary);
-        for name in record
-            .named
-            .keys()
-            .filter(|name| is_tested && !self.named_faults.contains(*name))
-            .cloned()
-            .collect::<Vec<_>>()
-        {
-            self.named_faults.insert(name);
-        }
-        for name in record
-            .missed
-            .iter()
-            .filter(|name| !self.missed.contains(*name))
-            .cloned()
-            .collect::<Vec<_>>()
-        {
-            self.missed.insert(name);
-        }
+        self.missed.extend(record.missed.iter().cloned());
+        self.systems.extend(record.system.clone());
         if !matches.is_empty() {
             for found in matches {
                 self.insert_known(&seed, &record, found);
             }
         } else if test_result != TestResult::Met {
-            self.full_records.insert(seed, record);
+            self.full_records.insert(seed, FullRun::of(record));
         }
     }
 
@@ -400,13 +398,17 @@ impl Tally {
             .map(|(seed, summary)| (seed.to_string(), summary))
     }
 
-    /// Returns the full records of the runs that failed or found a canary's planted bug.
-    pub(crate) fn full_records(&self) -> impl Iterator<Item = &Record> {
+    /// Returns the runs that failed or found a canary's planted bug.
+    pub(crate) fn full_runs(&self) -> impl Iterator<Item = &FullRun> {
         self.full_records.values()
     }
 
-    /// Returns the full record of a seed's run, if the run failed or found a canary's planted bug.
-    pub(crate) fn record(&self, seed: &str) -> Option<&Record> {
+    pub(crate) fn full_results(&self) -> impl Iterator<Item = &RunResult> {
+        self.full_runs().map(|run| &run.result)
+    }
+
+    /// Returns a seed's run, if it failed or found a canary's planted bug.
+    pub(crate) fn full_run(&self, seed: &str) -> Option<&FullRun> {
         self.full_records.get(&Seed::of(seed))
     }
 
@@ -425,17 +427,15 @@ impl Tally {
             / 1e3
     }
 
-    /// Returns whether `event` occurred in a run whose verdict is `valid` or `invalid`.
-    pub(crate) fn happened(&self, event: &str) -> bool {
-        self.events
-            .get(event)
-            .is_some_and(|seen| seen.decided_runs > 0)
+    /// Returns how often `event` occurred in runs whose verdict is `valid` or `invalid`.
+    pub(crate) fn occurrences(&self, event: &str) -> u64 {
+        self.events.get(event).map_or(0, |seen| seen.decided)
     }
 
-    /// Returns whether `fault` took effect in any run. `fault` is either a fault kind or the id of
-    /// a fault in the scenario.
-    pub(crate) fn fault_took_effect(&self, fault: &str) -> bool {
-        self.faults.contains_key(fault) || self.named_faults.contains(fault)
+    /// Returns how often faults of this kind or with this id took effect.
+    pub(crate) fn effects(&self, fault: &str) -> u64 {
+        let seen = self.faults.get(fault).or(self.named_faults.get(fault));
+        seen.map_or(0, |seen| seen.total)
     }
 
     /// Returns one line for each run with its scenario, seed, status and digest, none of which

@@ -5,7 +5,11 @@ use crate::{
     Error,
     sweep::{legacy, records::parse_record},
 };
-use squall_report::{AddResult, CommandLine, Record, Sweep, with_replay_command};
+use squall_report::{
+    AddResult, CommandLine, Sweep,
+    internal::{RunResult, SweepResults},
+    with_replay_command,
+};
 use std::{
     fs::{self, File},
     io::{self, BufRead, BufReader, Write},
@@ -14,7 +18,7 @@ use std::{
 };
 
 /// Lines of a record file, each with its parsed record.
-type Batch = Vec<(Vec<u8>, Record)>;
+type Batch = Vec<(Vec<u8>, RunResult)>;
 
 /// The number of records that the parsing thread sends at once.
 const BATCH_SIZE: usize = 256;
@@ -34,15 +38,11 @@ pub(super) fn copy_sweep(
         let mut count = 0;
         for (mut line, mut record) in batches.iter().flatten() {
             count += 1;
-            if legacy::upgrade(&mut record, &input.manifest.scenarios) {
+            let is_upgraded = legacy::upgrade(&mut record, &line, &input.manifest.scenarios);
+            let new_dir = copy_saved_run(&record, input, dir)?;
+            if is_upgraded || new_dir.is_some() {
+                record.kept = new_dir.or(record.kept);
                 line = record.to_line().into_bytes();
-            }
-            if let Some(new_dir) = copy_saved_run(&record, input, dir)? {
-                // `record` has only the fields that the totals need, so the line is parsed again.
-                let mut full: Record = serde_json::from_slice(&line)
-                    .map_err(|e| Error::invalid_file(&input.dir, format!("invalid record: {e}")))?;
-                (full.kept, record.kept) = (Some(new_dir.clone()), Some(new_dir));
-                line = full.to_line().into_bytes();
             }
             if !line.ends_with(b"\n") {
                 line.push(b'\n');
@@ -50,7 +50,7 @@ pub(super) fn copy_sweep(
             let is_rechecked = record.made.as_ref().is_some_and(|made| made.twice);
             sweep.rechecked +=
                 u64::from(is_rechecked && !sweep.has(&record.scenario, &record.seed));
-            if sweep.add(record) != AddResult::Again {
+            if sweep.add_result(record) != AddResult::Again {
                 out.write_all(&line).map_err(Error::io(dir))?;
             }
         }
@@ -84,7 +84,7 @@ fn send_records(path: &Path, sender: &SyncSender<Batch>) -> Result<(), Error> {
 /// Copies a record's saved run from one sweep directory to another. Returns the run's new
 /// directory, or `None` if there is no saved run.
 fn copy_saved_run(
-    record: &Record,
+    record: &RunResult,
     input: &InputSweep,
     target: &Path,
 ) -> Result<Option<String>, Error> {

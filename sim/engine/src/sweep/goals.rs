@@ -5,72 +5,69 @@ use squall_history::{
     assertions::quote,
     calls::{CallFilter, FileCall, NodeCall, Side, matches_pattern, parse_trigger},
 };
-use squall_report::{Goal, Record};
+use squall_report::{
+    Record,
+    internal::{GoalKind, RunResult},
+};
 use squall_scenario::{Plan, Scenario, Site, SiteCause};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// Adds the goals of a run to its record, if the scenario is a search or has commands.
+/// Like [`note_coverage`], for a record.
 pub(super) fn note_goals(record: &mut Record, scenario: &Scenario, plan: &Plan, history: &[Entry]) {
+    let mut result = RunResult::from(&*record);
+    note_coverage(&mut result, scenario, plan, history);
+    *record = Record::from_line(result.to_line().as_bytes()).expect("a result is a record");
+}
+
+/// Adds the coverage of a run to its result: its writes, assertions and commands and, if the
+/// scenario is a search, its triggers, file sites and situations.
+pub(crate) fn note_coverage(
+    result: &mut RunResult,
+    scenario: &Scenario,
+    plan: &Plan,
+    history: &[Entry],
+) {
+    result.note_history(history);
     for command in plan.possible_commands() {
-        let has_passed = record
-            .kinds
-            .get(&command.to_string())
-            .is_some_and(|it| it.ok > 0);
-        record.note_goal(Goal::Command, &command.name, has_passed);
+        let passed = result.kinds.get(&command.to_string()).map_or(0, |it| it.ok);
+        result.note_goal(GoalKind::Command, &command.name, passed);
     }
     let triggers = triggers(plan, history);
     if let Some(calibration) = scenario.calibration() {
-        note_sites(record, &calibration.sites, history);
+        note_sites(result, &calibration.sites, history);
         if let Some(keys) = calibration.max_keys {
             let name = format!("many keys (only {keys} worked during calibration)");
-            record.note_goal(Goal::Situation, &name, false);
+            result.note_goal(GoalKind::Situation, &name, 0);
         }
     } else if scenario.swarm.is_none() && triggers.is_empty() {
         return;
     }
     for (filter, has_fired) in &triggers {
-        let name = format!(
-            "{} {}",
-            filter.point,
-            filter
-                .message
-                .as_deref()
-                .map(quote)
-                .or(filter.path.clone())
-                .unwrap_or_default()
-        );
-        record.note_goal(Goal::Trigger, name.trim_end(), *has_fired);
+        let subject = filter.message.as_deref().map(quote).or(filter.path.clone());
+        let name = format!("{} {}", filter.point, subject.unwrap_or_default());
+        result.note_goal(GoalKind::Trigger, name.trim_end(), (*has_fired).into());
     }
-    let occurred = |event: Event| record.events.contains_key(event.name());
-    if plan.nodes() > 1 && (plan.profile().capabilities.leaders || occurred(LEADER_INFERRED)) {
-        let has_changed = occurred(Event::LeaderChanged);
-        record.note_goal(Goal::Situation, "a change of leader", has_changed);
+    let count = |event: Event| result.events.get(event.name()).copied().unwrap_or(0);
+    if plan.nodes() > 1 && (plan.profile().capabilities.leaders || count(LEADER_INFERRED) > 0) {
+        let changes = count(Event::LeaderChanged);
+        result.note_goal(GoalKind::Situation, "a change of leader", changes);
     }
-    record.note_goal(
-        Goal::Situation,
-        "overlapping clients",
-        clients_overlap(history),
-    );
+    let overlap = clients_overlap(history).into();
+    result.note_goal(GoalKind::Situation, "overlapping clients", overlap);
 }
 
-fn note_sites(record: &mut Record, sites: &[Site], history: &[Entry]) {
+fn note_sites(result: &mut RunResult, sites: &[Site], history: &[Entry]) {
     let calls = BTreeSet::from_iter(fired_calls(history).map(|(_, call)| call));
     for site in sites {
-        let is_reached = calls.iter().any(|call| is_at(site.call, &site.path, call));
-        record.note_goal(
-            Goal::Site,
-            &format!("{} {}", site.call.name(), site.path),
-            is_reached,
-        );
+        let hits = calls.iter().filter(|it| is_at(site.call, &site.path, it));
+        let name = format!("{} {}", site.call.name(), site.path);
+        result.note_goal(GoalKind::Site, &name, hits.count() as u64);
     }
     let rotates = |site: &Site| {
         site.cause == SiteCause::Load && !matches!(site.call, FileCall::Write | FileCall::Sync)
     };
-    record.note_goal(
-        Goal::Situation,
-        "a rotation or snapshot during calibration",
-        sites.iter().any(rotates),
-    );
+    let name = "a rotation or snapshot during calibration";
+    result.note_goal(GoalKind::Situation, name, sites.iter().any(rotates).into());
 }
 
 /// Returns whether the call with this `description` is of the given kind, on a matching path.

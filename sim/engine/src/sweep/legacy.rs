@@ -6,7 +6,7 @@
 
 use super::schedule::ScenarioEntry;
 use crate::Error;
-use squall_report::{CanaryResult, Record, RunStatus, SelectedScenario, TestResult};
+use squall_report::{CanaryResult, Record, RunStatus, SelectedScenario, internal::RunResult};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
@@ -161,8 +161,8 @@ fn match_files(
 }
 
 /// Converts an old record to the current format if its scenario is a canary (one that is expected
-/// to fail). Returns true if the record changed.
-pub(crate) fn upgrade(record: &mut Record, scenarios: &[ScenarioEntry]) -> bool {
+/// to fail). `line` is its stored form. Returns true if the record changed.
+pub(crate) fn upgrade(record: &mut RunResult, line: &[u8], scenarios: &[ScenarioEntry]) -> bool {
     if record.format > OLD_FORMAT || record.canary.is_some() {
         return false;
     }
@@ -174,11 +174,8 @@ pub(crate) fn upgrade(record: &mut Record, scenarios: &[ScenarioEntry]) -> bool 
     };
     record.canary = Some(CanaryResult {
         checker,
-        caught: record.met,
+        caught: Record::from_line(line).is_ok_and(|stored| stored.met),
     });
-    (record.format, record.met) = (
-        squall_report::RECORD_FORMAT,
-        record.test_result() != TestResult::Failed,
-    );
+    record.format = squall_report::RECORD_FORMAT;
     true
 }

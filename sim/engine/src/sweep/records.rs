@@ -12,7 +12,10 @@ use super::{
     usage::Usage,
 };
 use crate::{Error, known::KnownSources};
-use squall_report::{AddResult, KnownFailures, KnownIssue, RECORD_FORMAT, Record, Sweep};
+use squall_report::{
+    AddResult, KnownFailures, KnownIssue, RECORD_FORMAT, Record, Sweep,
+    internal::{RunResult, SweepResults},
+};
 use std::{
     collections::BTreeMap,
     fs::{self, File},
@@ -36,8 +39,8 @@ pub(crate) fn record_files(dir: &Path) -> Result<Vec<PathBuf>, Error> {
 
 /// Parses the fields of a record that a sweep's totals need. Returns `None` for a damaged line,
 /// such as one that a kill or a full disk cut short.
-pub(crate) fn parse_record(line: &[u8], path: &Path) -> Result<Option<Record>, Error> {
-    match Record::from_line(line) {
+pub(crate) fn parse_record(line: &[u8], path: &Path) -> Result<Option<RunResult>, Error> {
+    match RunResult::from_line(line) {
         Ok(record) if record.format > RECORD_FORMAT => Err(Error::NewerFormat {
             path: path.to_path_buf(),
         }),
@@ -65,8 +68,8 @@ pub(crate) fn read_sweep(
     for path in files {
         for line in lines(&fs::read(&path).map_err(Error::io(&path))?) {
             if let Some(mut record) = parse_record(line, &path)? {
-                legacy::upgrade(&mut record, &manifest.scenarios);
-                sweep.add(record);
+                legacy::upgrade(&mut record, line, &manifest.scenarios);
+                sweep.add_result(record);
             }
         }
     }
@@ -152,8 +155,9 @@ impl RecordLog {
     }
 
     /// Appends a record to this process's file.
-    pub(super) fn append(&mut self, mut record: Record) -> Result<(), Error> {
-        self.sweep.omit_known_assertions(&mut record);
+    pub(super) fn append(&mut self, record: Record) -> Result<(), Error> {
+        let mut record = RunResult::from(record);
+        self.sweep.omit_repeated_assertions(&mut record);
         let line = record.to_line() + "\n";
         if let Err(error) = self.file.write_all(line.as_bytes()) {
             // End any partial line, so that the next record starts on a new one.
@@ -164,12 +168,12 @@ impl RecordLog {
         Ok(())
     }
 
-    fn count(&mut self, record: Record) {
+    fn count(&mut self, record: RunResult) {
         if !self.sweep.has(&record.scenario, &record.seed) {
-            self.usage.add(&record);
+            self.usage.add(&record.to_record());
         }
         let is_rechecked = record.made.as_ref().is_some_and(|made| made.twice);
-        let is_new = self.sweep.add(record) == AddResult::New;
+        let is_new = self.sweep.add_result(record) == AddResult::New;
         self.sweep.rechecked += u64::from(is_new && is_rechecked);
     }
 }

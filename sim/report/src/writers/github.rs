@@ -89,15 +89,11 @@ fn sweep(sweep: &Sweep) -> String {
             data(&(problem.message + &command))
         )
     });
-    let gaps = if sweep.context.strict {
-        vec![]
-    } else {
-        let assertions = sweep
-            .assertion_gaps()
-            .into_iter()
-            .map(|gap| ("assertions", gap));
-        assertions.chain(sweep.gap_messages()).collect()
-    };
+    let mut gaps = Vec::from_iter(sweep.strict_gaps().filter(|_| !sweep.context.strict));
+    gaps.sort_by_key(|(scenario, _)| scenario.is_some());
+    let gaps = gaps
+        .into_iter()
+        .map(|(scenario, gap)| (scenario.unwrap_or("assertions"), gap));
     let warnings = sweep
         .warnings()
         .into_iter()

@@ -3,7 +3,7 @@
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CheckReport, CheckedBy, ModelCheck, Record, RunReport, SelectedScenario, Sweep,
-    lost_operations::LostOperations, tally::Frequency,
+    lost_operations::LostOperations, result::RunResult, tally::Frequency,
 };
 use serde_json::{Map, Value, json};
 use squall_history::stacks::StackDump;
@@ -62,11 +62,11 @@ pub(super) fn run(
     lost: Option<&LostOperations>,
     stacks: &[StackDump],
 ) -> String {
-    let record = Record::of(report, report.canary.as_deref());
+    let result = RunResult::of_verdicts(report, report.canary.as_deref());
     if lost.is_none() && stacks.is_empty() {
-        return line(&record);
+        return result.to_line() + "\n";
     }
-    let mut object = json!(record.with_standard_names());
+    let mut object = result.to_json();
     if let Some(lost) = lost {
         object["lost_file_operations"] = json!(lost);
     }
@@ -160,11 +160,18 @@ fn sweep(sweep: &Sweep) -> String {
         .unfired_faults()
         .into_iter()
         .map(|(scenario, fault)| json!({ "scenario": scenario, "fault": fault }));
-    let gaps = sweep
-        .gap_messages()
-        .into_iter()
-        .chain(sweep.assertion_gaps().into_iter().map(|gap| ("", gap)))
-        .map(|(scenario, message)| json!({ "scenario": scenario, "message": message }));
+    let gaps = sweep.strict_gaps().map(
+        |(scenario, message)| json!({ "scenario": scenario.unwrap_or(""), "message": message }),
+    );
+    let goals = sweep.goals().into_iter().map(|it| {
+        json!({
+            "scenario": it.scenario,
+            "goal": it.goal,
+            "name": it.name,
+            "count": it.count,
+            "fails_strict": it.fails_strict(),
+        })
+    });
     let known = sweep.known_groups().into_iter().map(|group| {
         json!({
             "fingerprints": group.fingerprints,
@@ -173,10 +180,10 @@ fn sweep(sweep: &Sweep) -> String {
             "link": group.entry.link,
             "until": group.entry.last_day(),
             "about": group.entry.about,
-            "scenario": group.sample.example.scenario,
-            "seed": group.sample.example.seed,
+            "scenario": group.sample.example.result.scenario,
+            "seed": group.sample.example.result.seed,
             "reason": group.sample.summary,
-            "commands": strings(&sweep.commands(&group.sample.example)),
+            "commands": strings(&sweep.commands(&group.sample.example.record)),
         })
     });
     let checkers = sweep.verdict_counts().into_iter().map(|(name, runs)| {
@@ -202,13 +209,14 @@ fn sweep(sweep: &Sweep) -> String {
         "operations_without_success": Value::from_iter(failing_verbs),
         "unfired_faults": Value::from_iter(unfired_faults),
         "coverage": sweep.coverage().into_iter().collect::<BTreeMap<_, _>>(),
-        "failures": Vec::from_iter(sweep.failures().into_iter().map(Record::with_standard_names)),
+        "failures": Value::from_iter(sweep.failed_runs().map(|run| run.result.to_json())),
         "empty_runs": sweep.empty_runs(),
         "coverage_gaps": Value::from_iter(gaps),
         "known_runs": sweep.known_runs(),
         "known_failures": Value::from_iter(known),
     });
-    all["unreached"] = json!(Vec::from_iter(sweep.unreached()));
+    all["unreached"] = sweep.unreached().map(|it| it.to_json()).collect();
+    all["goals"] = goals.collect();
     if let Some(assertions) = sweep.assertions_json() {
         all["assertions"] = assertions;
     }

@@ -4,7 +4,7 @@
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CheckReport, CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
-    assertions::Status,
+    coverage::assessment::Shortfall,
     plain::{count, one_line, xml},
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
@@ -108,7 +108,7 @@ fn known_cases(sweep: &Sweep, scenario: &str) -> Vec<TestCase> {
                 one_line(&format!("known {fingerprint} {link}"), 300),
                 status,
             );
-            if let Some(command) = sweep.commands(&runs.example).first() {
+            if let Some(command) = sweep.commands(&runs.example.record).first() {
                 case.set_system_out(command.to_string());
             }
             case
@@ -119,7 +119,7 @@ fn known_cases(sweep: &Sweep, scenario: &str) -> Vec<TestCase> {
 /// Returns one skipped case for the runs of a scenario that tested nothing.
 fn empty_case(sweep: &Sweep, scenario: &str) -> Option<TestCase> {
     let (tally, mut status) = (sweep.tally(scenario), TestCaseStatus::skipped());
-    let example = tally.empty_example.as_ref()?;
+    let example = &tally.empty_example.as_ref()?.record;
     status.set_message(format!(
         "{} tested nothing",
         count(tally.empty_runs() as u64, "run")
@@ -137,14 +137,14 @@ fn assertion_suite(sweep: &Sweep) -> Option<TestSuite> {
     const SDK_SUITE: &str = "SDK assertions";
     let ((totals, lines), mut suite) = (sweep.assertion_section(20)?, TestSuite::new(SDK_SUITE));
     suite.set_system_out(format!("{totals}\n{}", lines.join("\n")));
-    for gap in Status::GAPS {
+    for gap in Shortfall::GAPS {
         for name in gap
             .list(&sweep.assertions)
             .into_iter()
             .take(LISTED_FAILURES_MAX)
         {
             let mut status = TestCaseStatus::skipped();
-            status.set_message(gap.label());
+            status.set_message(gap.words().1);
             suite.add_test_case(case(SDK_SUITE, name, status));
         }
     }
@@ -222,16 +222,16 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
         {
             let time = Duration::from_millis(run.cpu_ms.into());
             let mut listed = match tally
-                .record(&seed)
+                .full_run(&seed)
                 .filter(|_| run.test_result == TestResult::Failed)
             {
                 Some(_) if failures_left == 0 => {
                     unlisted += 1;
                     continue;
                 }
-                Some(record) => {
+                Some(run) => {
                     failures_left -= 1;
-                    failure_case(sweep, record)
+                    failure_case(sweep, &run.record)
                 }
                 None if lists_passes => {
                     let mut listed = case(name, format!("seed {seed}"), TestCaseStatus::success());

@@ -3,7 +3,6 @@
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CheckReport, CheckedBy, Sweep,
-    known::NOTE,
     plain::{escape_markdown, one_line, printable},
 };
 
@@ -48,8 +47,10 @@ fn sweep(sweep: &Sweep) -> String {
     let mut commands = String::new();
     for (i, group) in groups.iter().enumerate() {
         let r = group.cheapest;
-        let note = r.reasons.get(NOTE).map(|note| format!(" ({note})"));
-        let reason = r.main_reason().to_string() + &note.unwrap_or_default();
+        let notes = sweep.notes_on(r);
+        let reason = notes.fold(r.main_reason().to_string(), |all, it| {
+            format!("{all} ({it})")
+        });
         let cells = [
             &group.fingerprint,
             &group.count.to_string(),

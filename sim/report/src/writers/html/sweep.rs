@@ -7,7 +7,6 @@ use super::{
 };
 use crate::{
     FailureGroup, RunStatus, Sweep, TestResult, VerdictCounts,
-    known::NOTE,
     plain::{count, flat, one_line},
     recovery::distributions,
     tally::{RunSummary, Tally},
@@ -170,7 +169,7 @@ fn known_failures(sweep: &Sweep) -> Markup {
                 @for group in &groups {
                     p { strong { (flat(&group.title())) } br; (flat(&group.issue())) }
                     p class="note" {
-                        @match link(group.sample.example.kept.as_deref(), "report.html") {
+                        @match link(group.sample.example.result.kept.as_deref(), "report.html") {
                             Some(link) => a href=(link) { "Example" },
                             None => "Example",
                         }
@@ -314,7 +313,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
             @if groups.len() > 1 { (index(sweep, &groups)) }
             @for (position, group) in groups.iter().enumerate() {
                 (failure(sweep, position, group))
-                @if let Some(note) = group.cheapest.reasons.get(NOTE) {
+                @for note in sweep.notes_on(group.cheapest) {
                     p { b { "Note: " } (flat(note)) }
                 }
             }

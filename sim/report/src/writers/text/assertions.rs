@@ -2,8 +2,8 @@
 
 use crate::{
     RunReport,
-    assertions::{Status, totals},
     chart::sorted_violations,
+    coverage::{assessment::Shortfall, sections::totals},
     plain::flat,
 };
 use squall_history::{
@@ -18,7 +18,7 @@ pub(super) fn assertion_lines(report: &RunReport, history: &[Entry]) -> String {
         return String::new();
     };
     let mut out = format!("assertions  {}\n", totals(&summary)) + &other_failures(report, history);
-    for message in Status::NeverSent.list(&summary) {
+    for message in Shortfall::NeverSent.list(&summary) {
         out += &format!(
             "warning: a fault waits for {message}, which no program declared or sent in this run. Check its spelling\n"
         );

@@ -4,7 +4,6 @@
 use crate::{
     CommandLine, FailureGroup, RunStatus, Sweep,
     binaries::executable_lines,
-    known::NOTE,
     lost_operations::describe,
     plain::{count, flat, one_line},
     recovery::distributions,
@@ -173,15 +172,7 @@ fn failure(sweep: &Sweep, group: &FailureGroup<'_>) -> String {
             .main_reason()
             .replace('\n', if is_checked { "\\n" } else { "\n" }),
     ));
-    // The harness may add a note, such as why the run could not be saved.
-    out.extend(
-        record
-            .reasons
-            .get("harness")
-            .filter(|why| *why != record.main_reason())
-            .map(|why| field("note", why)),
-    );
-    out.extend(record.reasons.get(NOTE).map(|note| field("note", note)));
+    out.extend(sweep.notes_on(record).map(|note| field("note", note)));
     if !diagnosis.stacks.is_empty() {
         out += &field(
             "where",

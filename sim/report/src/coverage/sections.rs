@@ -1,0 +1,275 @@
+//! The parts of a sweep's reports that describe its reach, its crash points and its assertions.
+
+use super::{GoalKind, assessment::Shortfall};
+use crate::{
+    Sweep,
+    plain::{count, flat},
+    sweep::SEEDS_FOR_SOMETIMES,
+};
+use serde_json::{Value, json};
+use squall_history::assertions::{AssertionSummary, Facts, Property, quote};
+use std::collections::BTreeMap;
+
+/// The most names that a line about a scenario's reach lists. The JSON output has all of them.
+const NAMES_MAX: usize = 8;
+
+/// The most missed crash points that a readable report lists.
+const POINTS_MAX: usize = 20;
+
+/// The most messages that a coverage gap names.
+const MESSAGES_MAX: usize = 3;
+
+/// The goals that a scenario's reach lists, each with its key in JSON and its label in text.
+const REACH: [(GoalKind, &str, &str); 6] = [
+    (GoalKind::Trigger, "triggers", "triggers that never fired"),
+    (GoalKind::Site, "sites", "file sites without a fault"),
+    (GoalKind::Fault, "faults", "faults that never had an effect"),
+    (
+        GoalKind::Command,
+        "commands",
+        "commands that never exited with 0",
+    ),
+    (
+        GoalKind::Operation,
+        "operations",
+        "operations that never succeeded",
+    ),
+    (GoalKind::Situation, "situations", "never observed"),
+];
+
+/// The work of one scenario's runs, and the goals that none reached.
+pub(crate) struct Unreached<'s> {
+    pub(crate) scenario: &'s str,
+    median_writes: u64,
+    median_faults: u64,
+    /// The sorted names, for each row of [`REACH`].
+    names: [Vec<&'s str>; REACH.len()],
+}
+
+impl Unreached<'_> {
+    /// Returns the medians, followed by a line for each kind of goal that was not reached.
+    pub(crate) fn lines(&self) -> Vec<String> {
+        let writes = count(self.median_writes, "acknowledged write");
+        let faults = count(self.median_faults, "fault");
+        let mut lines = vec![format!("the median run has {writes} and {faults}")];
+        for ((.., label), names) in REACH.iter().zip(&self.names) {
+            let listed = flat(&names[..names.len().min(NAMES_MAX)].join(", "));
+            match names.len() {
+                0 => {}
+                1..=NAMES_MAX => lines.push(format!("{label}: {listed}")),
+                all => lines.push(format!("{label}: {listed} and {} more", all - NAMES_MAX)),
+            }
+        }
+        lines
+    }
+
+    pub(crate) fn to_json(&self) -> Value {
+        let mut all = json!({ "scenario": self.scenario });
+        all["median_writes"] = self.median_writes.into();
+        all["median_faults"] = self.median_faults.into();
+        for ((goal, key, _), names) in REACH.iter().zip(&self.names) {
+            if *goal != GoalKind::Command || !names.is_empty() {
+                all[key] = json!(names);
+            }
+        }
+        all
+    }
+}
+
+/// Returns the lower median of values that are given with their frequencies.
+fn median(frequencies: &BTreeMap<u64, usize>) -> Option<u64> {
+    let middle = frequencies.values().sum::<usize>().checked_sub(1)? / 2;
+    let repeated = |(value, runs): (&u64, &usize)| std::iter::repeat_n(*value, *runs);
+    frequencies.iter().flat_map(repeated).nth(middle)
+}
+
+/// The coverage of one scenario's crash points.
+#[derive(serde::Serialize)]
+pub(crate) struct CrashCoverage<'s> {
+    total: usize,
+    /// The number of points that had a crash with every state.
+    covered: usize,
+    states: usize,
+    missed: Vec<MissedPoint<'s>>,
+}
+
+#[derive(serde::Serialize)]
+struct MissedPoint<'s> {
+    point: &'s str,
+    states_covered: usize,
+}
+
+impl Shortfall {
+    pub(crate) const GAPS: [Shortfall; 3] = [Self::NeverSent, Self::NeverTrue, Self::NeverReached];
+
+    fn all() -> impl Iterator<Item = Shortfall> {
+        [Shortfall::Failed].into_iter().chain(Shortfall::GAPS)
+    }
+
+    /// Returns the key in JSON, and the label in other formats.
+    pub(crate) fn words(self) -> (&'static str, &'static str) {
+        match self {
+            Shortfall::Failed => ("failed", "failed"),
+            Shortfall::NeverTrue => ("never_true", "never true"),
+            Shortfall::NeverReached => ("never_reached", "never reached"),
+            Shortfall::NeverSent => ("never_sent", "named in `when` but never sent"),
+        }
+    }
+
+    fn select(self, summary: &AssertionSummary) -> impl Iterator<Item = (&String, &Property)> {
+        let all = summary.properties.iter();
+        all.filter(move |(_, it)| Shortfall::of(it.0) == Some(self))
+    }
+
+    /// Returns each message with this shortfall, quoted and followed by its location.
+    pub(crate) fn list(self, summary: &AssertionSummary) -> Vec<String> {
+        let describe = |(message, it): (&String, &Property)| match it.1.as_str() {
+            "" => quote(message),
+            location => format!("{} at {}", quote(message), flat(location)),
+        };
+        self.select(summary).map(describe).collect()
+    }
+}
+
+/// Returns a phrase such as `3 of 5 evaluated, 1 failed`.
+pub(crate) fn totals(summary: &AssertionSummary) -> String {
+    let [evaluated, all, failed] =
+        [Facts::EVALUATED, Facts::ASSERTION, Facts::FAILED].map(|it| summary.count(it));
+    format!("{evaluated} of {all} evaluated, {failed} failed")
+}
+
+impl Sweep {
+    /// Returns the reach of each scenario that is a search, or of all with `show_coverage`.
+    pub(crate) fn unreached(&self) -> impl Iterator<Item = Unreached<'_>> {
+        let mut missed = self.goals();
+        missed.retain(|it| it.count == 0 && !it.is_command_operation());
+        missed.sort_by_key(|it| it.name);
+        self.ordinary_scenarios().filter_map(move |scenario| {
+            let reach = &self.tally(scenario).reach;
+            let is_search = !reach.goals.is_empty() || self.context.swarms.contains_key(scenario);
+            (is_search || self.show_coverage).then_some(())?;
+            let names = REACH.map(|(goal, ..)| {
+                let is_listed =
+                    |kind| kind == goal || (kind, goal) == (GoalKind::FaultEffect, GoalKind::Fault);
+                let own = missed.iter().filter(|it| it.scenario == scenario);
+                let mut names =
+                    Vec::from_iter(own.filter(|it| is_listed(it.goal)).map(|it| it.name));
+                names.dedup();
+                names
+            });
+            Some(Unreached {
+                scenario,
+                median_writes: median(&reach.writes)?,
+                median_faults: median(&reach.faults)?,
+                names,
+            })
+        })
+    }
+
+    pub(crate) fn crash_coverage(&self, scenario: &str) -> Option<CrashCoverage<'_>> {
+        let (points, tally) = (
+            self.context.crash_points.get(scenario)?,
+            self.tally(scenario),
+        );
+        let missed = Vec::from_iter(points.iter().filter_map(|(point, ids)| {
+            let states_covered = ids.iter().filter(|id| tally.effects(id) > 0).count();
+            (states_covered < ids.len()).then_some(MissedPoint {
+                point,
+                states_covered,
+            })
+        }));
+        Some(CrashCoverage {
+            total: points.len(),
+            covered: points.len() - missed.len(),
+            states: points.first().map_or(0, |(_, ids)| ids.len()),
+            missed,
+        })
+    }
+
+    /// Returns the number of crash points of `scenario` that had a crash with every state, and the
+    /// number of all of them.
+    pub fn covered_crash_points(&self, scenario: &str) -> Option<(usize, usize)> {
+        self.crash_coverage(scenario)
+            .map(|it| (it.covered, it.total))
+    }
+
+    /// Returns a heading and the missed crash points for each scenario. The texts are untrusted.
+    pub(crate) fn crash_sections(&self) -> impl Iterator<Item = (String, Vec<String>)> {
+        self.ordinary_scenarios().filter_map(|name| {
+            let all = self.crash_coverage(name)?;
+            let (covered, points) = (all.covered, count(all.total as u64, "crash point"));
+            let each = count(all.states as u64, "state");
+            let line = |it: &MissedPoint<'_>| {
+                format!(
+                    "{} of {} states: {}",
+                    it.states_covered, all.states, it.point
+                )
+            };
+            let mut lines = Vec::from_iter(all.missed.iter().take(POINTS_MAX).map(line));
+            let more = all.missed.len() - lines.len();
+            lines.extend((more > 0).then(|| format!("and {more} more")));
+            Some((
+                format!("{name}: covered {covered} of {points}, {each} each"),
+                lines,
+            ))
+        })
+    }
+
+    /// Describes the coverage gaps among the assertions. They concern the whole sweep.
+    pub(crate) fn assertion_gaps(&self) -> Vec<String> {
+        let describe = |gap: Shortfall| {
+            let all = gap.list(&self.assertions);
+            let (number, label) = (count(all.len() as u64, "assertion"), gap.words().1);
+            let named = all[..all.len().min(MESSAGES_MAX)].join(", ");
+            let more = if all.len() > MESSAGES_MAX {
+                ", ..."
+            } else {
+                ""
+            };
+            (!all.is_empty() && self.is_whole(self.runs()))
+                .then(|| format!("{number} {label}: {named}{more}"))
+        };
+        Shortfall::GAPS.into_iter().filter_map(describe).collect()
+    }
+
+    /// Returns the totals and up to `limit` lines for each shortfall, if the sweep has assertions.
+    pub(crate) fn assertion_section(&self, limit: usize) -> Option<(String, Vec<String>)> {
+        self.assertions.properties.first_key_value()?;
+        let (mut lines, mut has_gap) = (Vec::new(), false);
+        for shortfall in Shortfall::all() {
+            let (all, label) = (shortfall.list(&self.assertions), shortfall.words().1);
+            lines.extend(all.iter().take(limit).map(|it| format!("{label}: {it}")));
+            if let more @ 1.. = all.len().saturating_sub(limit) {
+                lines.push(format!("{label}: {more} more, which the JSON report lists"));
+            }
+            has_gap |= shortfall != Shortfall::Failed && !all.is_empty();
+        }
+        if has_gap && !self.is_whole(self.runs()) {
+            let condition = match self.context.is_shard {
+                true => "after the shards are merged".to_string(),
+                false => format!("with at least {SEEDS_FOR_SOMETIMES} runs"),
+            };
+            lines.push(format!("coverage is enforced only {condition}"));
+        }
+        Some((totals(&self.assertions), lines))
+    }
+
+    /// Returns the lines of a text report about the sweep's assertions, if it has any.
+    pub fn describe_assertions(&self) -> Option<String> {
+        let (totals, lines) = self.assertion_section(20)?;
+        let lines = String::from_iter(lines.iter().map(|line| format!("  {line}\n")));
+        Some(format!("assertions: {totals}\n{lines}"))
+    }
+
+    pub(crate) fn assertions_json(&self) -> Option<Value> {
+        let summary = &self.assertions;
+        summary.properties.first_key_value()?;
+        let [total, evaluated] = [Facts::ASSERTION, Facts::EVALUATED].map(|it| summary.count(it));
+        let mut all = json!({ "total": total, "evaluated": evaluated });
+        let item = |(message, it): (_, &Property)| json!({ "message": message, "location": it.1 });
+        for shortfall in Shortfall::all() {
+            all[shortfall.words().0] = shortfall.select(summary).map(item).collect();
+        }
+        Some(all)
+    }
+}

@@ -1,0 +1,419 @@
+//! The result of one run: its findings, its coverage and its statistics.
+
+use crate::{
+    CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
+    cause::{self, NO_PANIC},
+    coverage::{Coverage, GoalKind},
+    fingerprint, renamed,
+};
+use serde::{Deserialize, Serialize};
+use squall_history::{Entry, Latency, OpCounts, Recovery};
+use squall_judge::{EARLY_FAULTS, EMPTY_RUN, Verdict, Witness};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The label of a finding or a note that comes from Squall instead of a checker.
+pub(crate) const HARNESS: &str = "harness";
+
+/// The source of the note that explains why a run is not a known failure.
+pub(crate) const KNOWN_FAILURES: &str = "known-failures";
+
+/// The label of the finding that a known failure may hide others.
+pub(crate) const UNEXAMINED: &str = "unexamined";
+pub(crate) const UNEXAMINED_REASON: &str =
+    "a violation kept these checkers from examining the whole run";
+
+/// What a finding says about its run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum FindingClass {
+    /// The run violated a property.
+    Violation,
+    /// A check could not decide.
+    Undecided,
+    /// The checkers had too little to compare.
+    EmptyRun,
+    /// Every fault preceded the service's first work.
+    EarlyFaults,
+    /// The run ended without a verdict.
+    NoVerdict,
+}
+
+/// One reason why a run is not valid, in the form in which it is stored.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct RunFinding {
+    /// What the finding says about the run.
+    pub class: FindingClass,
+    /// The checker that reported it, or `harness`.
+    pub checker: String,
+    /// The kind of violation, or the status of a run without a verdict. Otherwise it is empty.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub kind: String,
+    /// The key that groups findings with the same probable cause.
+    pub fingerprint: String,
+    /// The name under which reports list the finding, which is unique in its run.
+    pub label: String,
+    /// A description for people.
+    pub summary: String,
+    /// The time of a violation, in virtual seconds.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub at_s: Option<f64>,
+    /// True if the checker reported another violation first.
+    #[serde(default, rename = "later", skip_serializing_if = "std::ops::Not::not")]
+    pub is_later: bool,
+}
+
+impl RunFinding {
+    pub(crate) fn violation_of(
+        checker: &str,
+        kind: &str,
+        at_s: Option<f64>,
+        summary: String,
+    ) -> RunFinding {
+        RunFinding {
+            class: FindingClass::Violation,
+            checker: checker.to_string(),
+            kind: kind.to_string(),
+            fingerprint: format!("{checker}/{kind}"),
+            label: checker.to_string(),
+            summary,
+            at_s,
+            is_later: false,
+        }
+    }
+
+    fn of_witness(checker: &str, witness: &Witness) -> RunFinding {
+        let (at_s, summary) = (rounded(witness.at.0 as f64 / 1e9), witness.summary.clone());
+        let mut finding = RunFinding::violation_of(checker, witness.kind, Some(at_s), summary);
+        if checker == NO_PANIC {
+            finding.fingerprint += &format!("/{}", cause::of_summary(&witness.summary));
+        }
+        finding
+    }
+
+    pub(crate) fn undecided(checker: &str, reason: String) -> RunFinding {
+        RunFinding {
+            class: match checker {
+                EMPTY_RUN => FindingClass::EmptyRun,
+                EARLY_FAULTS => FindingClass::EarlyFaults,
+                _ => FindingClass::Undecided,
+            },
+            fingerprint: format!("unknown/{checker}"),
+            ..RunFinding::violation_of(checker, "", None, reason)
+        }
+    }
+
+    /// Returns the finding that `checker` did not examine the whole run.
+    pub(crate) fn unexamined(checker: &str) -> RunFinding {
+        RunFinding {
+            fingerprint: format!("unknown/{UNEXAMINED}/{checker}"),
+            ..RunFinding::undecided(UNEXAMINED, format!("{UNEXAMINED_REASON}: {checker}"))
+        }
+    }
+
+    pub(crate) fn no_verdict(status: RunStatus, fingerprint: String, reason: String) -> RunFinding {
+        RunFinding {
+            class: FindingClass::NoVerdict,
+            fingerprint,
+            ..RunFinding::violation_of(HARNESS, status.as_str(), None, reason)
+        }
+    }
+
+    /// Returns `CHECKER/KIND`.
+    pub fn violation(&self) -> String {
+        format!("{}/{}", self.checker, self.kind)
+    }
+}
+
+/// The result of one run, which a sweep stores for each seed.
+///
+/// [`Record`](crate::Record) documents the fields that it shares with this type.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+#[allow(missing_docs)]
+pub struct RunResult {
+    pub format: u32,
+    pub scenario: String,
+    pub seed: String,
+    /// The system that was tested. Earlier releases did not store it.
+    pub system: Option<String>,
+    pub verdict: RunStatus,
+    pub canary: Option<CanaryResult>,
+    pub checkers: BTreeMap<String, RunStatus>,
+    /// The reasons why the run is not valid. It is filed under the first one.
+    pub findings: Vec<RunFinding>,
+    /// The goals that the run could have reached.
+    pub coverage: Vec<Coverage>,
+    /// The checkers that may have violations besides those in `findings`.
+    #[serde(default)]
+    pub unexamined: Vec<String>,
+    /// Remarks for people, by their source.
+    #[serde(default)]
+    pub notes: BTreeMap<String, String>,
+    #[serde(default, with = "renamed")]
+    pub fingerprint: Option<String>,
+    pub events: BTreeMap<String, u64>,
+    pub faults: BTreeMap<String, u64>,
+    #[serde(default)]
+    pub named: BTreeMap<String, u64>,
+    pub missed: Vec<String>,
+    pub digest: String,
+    pub nodes: u32,
+    pub sim_s: f64,
+    pub cpu_s: f64,
+    pub rss_mb: f64,
+    pub ops: OpCounts,
+    pub kinds: BTreeMap<String, OpCounts>,
+    pub answered_by: BTreeMap<String, u64>,
+    pub latency_ms: Latency,
+    pub leaderless_s: f64,
+    pub recovery: Recovery,
+    pub made: Option<Provenance>,
+    pub kept: Option<String>,
+}
+
+fn rounded(x: f64) -> f64 {
+    (x * 1000.0).round() / 1000.0
+}
+
+impl RunResult {
+    fn new(scenario: &str, seed: &str, verdict: RunStatus, findings: Vec<RunFinding>) -> RunResult {
+        RunResult {
+            format: RECORD_FORMAT,
+            scenario: scenario.to_string(),
+            seed: seed.to_string(),
+            system: None,
+            verdict,
+            canary: None,
+            checkers: BTreeMap::new(),
+            fingerprint: findings.first().map(|main| main.fingerprint.clone()),
+            findings,
+            coverage: vec![],
+            unexamined: vec![],
+            notes: BTreeMap::new(),
+            events: BTreeMap::new(),
+            faults: BTreeMap::new(),
+            named: BTreeMap::new(),
+            missed: vec![],
+            digest: String::new(),
+            nodes: 0,
+            sim_s: 0.0,
+            cpu_s: 0.0,
+            rss_mb: 0.0,
+            ops: OpCounts::default(),
+            kinds: BTreeMap::new(),
+            answered_by: BTreeMap::new(),
+            latency_ms: Latency::default(),
+            leaderless_s: 0.0,
+            recovery: Recovery::default(),
+            made: None,
+            kept: None,
+        }
+    }
+
+    /// Creates the result of a checked run. Its coverage has only the `sometimes` events.
+    pub fn of(report: &RunReport, _history: &[Entry]) -> RunResult {
+        RunResult::of_verdicts(report, report.canary.as_deref())
+    }
+
+    pub(crate) fn of_verdicts(report: &RunReport, canary: Option<&str>) -> RunResult {
+        let (facts, verdicts) = (&report.facts, report.verdicts.iter());
+        let findings = verdicts.clone().filter_map(|(name, it)| match it {
+            Verdict::Valid => None,
+            Verdict::Unknown(reason) => Some(RunFinding::undecided(name, reason.clone())),
+            Verdict::Invalid(witness) => Some(RunFinding::of_witness(name, witness)),
+        });
+        let (mut findings, main) = (Vec::from_iter(findings), fingerprint(&report.verdicts));
+        findings.sort_by_key(|it| Some(it.violation()) != main);
+        let status = RunStatus::of(report);
+        let mut result = RunResult::new(&report.scenario, &report.seed, status, findings);
+        for fault in facts.faults.keys() {
+            *result.faults.entry(fault.kind.clone()).or_default() += 1;
+            if fault.name() != fault.kind {
+                *result.named.entry(fault.name().to_string()).or_default() += 1;
+            }
+        }
+        for event in BTreeSet::from_iter(&report.sometimes) {
+            let count = facts.events.get(event).copied().unwrap_or(0);
+            result.note_goal(GoalKind::Event, event.name(), count);
+        }
+        let missed = BTreeSet::from_iter(facts.missed.iter().map(|fault| fault.name()));
+        let (events, servers) = (facts.events.iter(), facts.answered_by.iter());
+        RunResult {
+            canary: canary.map(|checker| CanaryResult {
+                checker: checker.to_string(),
+                caught: report.violated().contains(&checker),
+            }),
+            checkers: verdicts
+                .map(|(name, it)| (name.to_string(), RunStatus::of_verdict(it.kind())))
+                .collect(),
+            events: events.map(|(it, n)| (it.name().to_string(), *n)).collect(),
+            missed: missed.into_iter().map(String::from).collect(),
+            digest: report.digest.clone(),
+            nodes: report.nodes,
+            sim_s: rounded(facts.sim_s),
+            cpu_s: rounded(report.cpu_s),
+            rss_mb: rounded(report.rss_mb),
+            ops: facts.ops,
+            kinds: facts.kinds.clone(),
+            answered_by: servers.map(|(node, n)| (node.to_string(), *n)).collect(),
+            latency_ms: Latency {
+                p50: rounded(facts.latency.p50),
+                p99: rounded(facts.latency.p99),
+            },
+            leaderless_s: rounded(facts.leaderless_s),
+            recovery: facts.recovery.clone(),
+            ..result
+        }
+    }
+
+    /// Creates the result of a run that ended without a verdict, for the reason `why`.
+    pub fn without_verdict(scenario: &str, seed: &str, status: RunStatus, why: String) -> Self {
+        let mut fingerprint = format!("{HARNESS}/{}", status.as_str());
+        if status == RunStatus::Crashed {
+            fingerprint += &format!("/{}", cause::of_crash(&why));
+        }
+        RunResult::aborted(scenario, seed, status, &fingerprint, why)
+    }
+
+    /// Like [`RunResult::without_verdict`], with the given fingerprint.
+    pub fn aborted(
+        scenario: &str,
+        seed: &str,
+        status: RunStatus,
+        fingerprint: &str,
+        why: String,
+    ) -> RunResult {
+        let finding = RunFinding::no_verdict(status, fingerprint.to_string(), why);
+        RunResult::new(scenario, seed, status, vec![finding])
+    }
+
+    /// Adds `count` to the number of times that the run reached a goal.
+    pub fn note_goal(&mut self, goal: GoalKind, name: &str, count: u64) {
+        let mut all = self.coverage.iter_mut();
+        match all.find(|it| it.goal == goal && it.name == name) {
+            Some(known) => known.count += count,
+            None => self.coverage.push(Coverage::new(goal, name, count)),
+        }
+    }
+
+    /// Adds the coverage that only the history shows: failing writes, and the assertions.
+    pub fn note_history(&mut self, history: &[Entry]) {
+        let writes = Coverage::of_writes(self.verdict, self.ops, history);
+        self.coverage.extend(writes);
+        self.coverage.extend(Coverage::of_assertions(history));
+    }
+
+    /// Adds the reason why the run could not be saved.
+    pub fn note_unsaved(&mut self, reason: impl std::fmt::Display) {
+        self.notes
+            .insert(HARNESS.to_string(), format!("not saved: {reason}"));
+    }
+
+    /// Adds a violation that follows the first one of `checker`. Crashes with one cause count once.
+    pub fn add_later_violation(&mut self, checker: &str, witness: &Witness) {
+        let mut finding = RunFinding::of_witness(checker, witness);
+        (finding.label, finding.is_later) = (finding.fingerprint.clone(), true);
+        if checker != NO_PANIC {
+            // A known failure may be narrowed by keys and values, so each summary is stored.
+            finding.label += &format!("/{}", self.findings.len());
+        } else if self.violations().any(|it| it.fingerprint == finding.label) {
+            return;
+        }
+        self.findings.push(finding);
+    }
+
+    /// Records that `checker` may have violations besides those in `findings`.
+    pub fn mark_unexamined(&mut self, checker: &str) {
+        self.unexamined.push(checker.to_string());
+    }
+
+    /// Makes the run `unknown`, and files it under `check`, which could not decide.
+    pub fn mark_undecided(&mut self, check: &str, reason: String) {
+        self.verdict = RunStatus::Unknown;
+        self.file_under(RunFinding::undecided(check, reason));
+    }
+
+    /// Makes `finding` the main one.
+    pub(crate) fn file_under(&mut self, finding: RunFinding) {
+        self.fingerprint = Some(finding.fingerprint.clone());
+        self.findings.retain(|other| *other != finding);
+        self.findings.insert(0, finding);
+    }
+
+    /// Makes the run valid if its only flaw is that its faults preceded the service's first work.
+    /// This is for a plan that is known to have exposed a bug.
+    pub fn allow_early_faults(&mut self) {
+        if self.is_unknown_by(FindingClass::EarlyFaults) {
+            (self.verdict, self.fingerprint) = (RunStatus::Valid, None);
+            self.checkers.remove(&self.findings.remove(0).checker);
+        }
+    }
+
+    fn is_unknown_by(&self, class: FindingClass) -> bool {
+        self.verdict == RunStatus::Unknown && self.main_class() == Some(class)
+    }
+
+    pub(crate) fn main_class(&self) -> Option<FindingClass> {
+        self.findings.first().map(|main| main.class)
+    }
+
+    /// Returns whether the run is `unknown` only because it tested nothing.
+    pub fn is_empty_run(&self) -> bool {
+        self.is_unknown_by(FindingClass::EmptyRun) || self.is_unknown_by(FindingClass::EarlyFaults)
+    }
+
+    /// Returns whether the run passed, failed or found a canary's planted bug.
+    pub fn test_result(&self) -> TestResult {
+        match self.is_empty_run() {
+            true => TestResult::Met,
+            false => TestResult::of(self.verdict, self.canary.as_ref().map(|it| it.caught)),
+        }
+    }
+
+    /// Returns the findings that are violations.
+    pub fn violations(&self) -> impl Iterator<Item = &RunFinding> {
+        let all = self.findings.iter();
+        all.filter(|it| it.class == FindingClass::Violation)
+    }
+
+    /// Returns the checker and the kind of the main finding, if it is a violation.
+    pub fn filed_violation(&self) -> Option<(&str, &str)> {
+        let main = self.findings.first()?;
+        (main.class == FindingClass::Violation).then_some((&main.checker, &main.kind))
+    }
+
+    /// Returns the fingerprint, or the verdict for an older record that has none.
+    pub fn group(&self) -> &str {
+        self.fingerprint.as_deref().unwrap_or(self.verdict.as_str())
+    }
+
+    /// Returns the summary of the main finding, or an empty string.
+    pub fn main_reason(&self) -> &str {
+        self.findings.first().map_or("", |main| &main.summary)
+    }
+
+    /// Returns whether `checker` reached a verdict, and examined the whole run.
+    pub fn is_examined(&self, checker: &str) -> bool {
+        let verdict = self.checkers.get(checker);
+        verdict.is_some_and(|it| *it != RunStatus::Unknown)
+            && self.unexamined.iter().all(|name| name != checker)
+    }
+
+    /// Returns whether a fault of this kind or with this id took effect.
+    pub fn fault_took_effect(&self, name: &str) -> bool {
+        self.faults.contains_key(name) || self.named.contains_key(name)
+    }
+
+    /// Returns why the run was not saved, and why it is not a known failure.
+    pub(crate) fn notes(&self) -> impl Iterator<Item = &str> {
+        let notes = [HARNESS, KNOWN_FAILURES].map(|source| self.notes.get(source));
+        notes.into_iter().flatten().map(String::as_str)
+    }
+
+    pub(crate) fn missed_goal(&self, goal: GoalKind) -> Option<&Coverage> {
+        let mut all = self.coverage.iter();
+        all.find(|it| it.goal == goal && it.count == 0)
+    }
+}
