@@ -1,0 +1,12 @@
+#!/usr/bin/env bash
+# The Rust API has every released item and no unreviewed one, and its documentation builds without warnings.
+# shellcheck source=.ci/lib.sh
+source "$(dirname "$0")/../lib.sh"
+
+# rustdoc's lints apply to JSON as they do to HTML.
+RUSTDOC=$root/.ci/api/rustdoc-json RUSTDOCFLAGS="--cfg madsim -D warnings" \
+  cargo doc --workspace --lib --no-deps --locked --keep-going --features squall/binary,squall/tonic
+
+export PYTHONDONTWRITEBYTECODE=1
+python3 -m unittest discover --quiet --start-directory .ci/api
+.ci/api/check.py target/doc/squall*.json ${SQUALL_API:+"$SQUALL_API"}
