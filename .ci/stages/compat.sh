@@ -1,25 +1,30 @@
 #!/usr/bin/env bash
-# Files and programs of earlier releases still work.
+# The frozen programs of earlier releases compile. The stage `test` checks their stored files, flags and JSON keys.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-expect_exit 0 cargo test --workspace --locked --tests -- compat:: compat_tests::
-programs=$(grep -c '^test result: ok. [1-9]' "$work/output" || true)
-[ "$programs" -ge 3 ] || fail "expected compatibility tests of squall, squall-server and squall-linear, but only $programs programs ran any"
-
-# Only the manifests change: their paths point to this checkout, and their profiles are dropped so that artifacts are shared.
 frozen=$root/target/frozen
 rm -rf "$frozen"
+mkdir -p "$root/target"
 cp -r .ci/fixtures/6ceb66f/programs "$frozen"
 for release in eedefd9c 3c40734a; do cp -r ".ci/fixtures/$release/programs" "$frozen/$release"; done
-find "$frozen" -name Cargo.toml -exec sed -i "s|\"SQUALL/|\"$root/|; s|\"\.\./\.\./|\"$root/sim/|; /^\[profile/,\$d" {} +
-for program in template pack linear-docs eedefd9c 3c40734a; do cp Cargo.lock "$frozen/$program"; done
 
-for program in template worked pack eedefd9c 3c40734a; do
-  echo "checking the frozen $program"
-  cargo check --quiet --manifest-path "$frozen/$program/Cargo.toml" --workspace --lib --bins --examples
+# Only the manifests change. Their paths point to this checkout, and all programs join one workspace, so that Squall and its
+# dependencies are checked once. Packages get their release as a suffix where their names would collide.
+cd "$frozen"
+find . -name Cargo.toml -exec sed -i "s|\"SQUALL/|\"$root/|; s|\"\.\./\.\./|\"$root/sim/|; /^\[profile/,\$d" {} +
+sed -i '/^\[workspace\]$/d' {pack,linear-docs}/Cargo.toml
+for release in eedefd9c 3c40734a; do
+  sed -i -E "/^\[package\]/,/^name/s/^(name = \"[^\"]*)/\1-$release/; s/^ledger = \{/& package = \"ledger-$release\",/" "$release"/*/Cargo.toml
 done
+members=$(find . -name Cargo.toml -exec grep -l '^\[package\]' {} + | sed 's|^\./\(.*\)/Cargo.toml|"\1",|' | tr -d '\n')
+sed "s|^members = .*|members = [$members]|; s|path = \"service\"|path = \"template/service\"|" template/Cargo.toml >Cargo.toml
+rm {template,worked,eedefd9c,3c40734a}/Cargo.toml
+# Dependencies have the checkout's versions, or else those that the worked example locked.
+awk -F '"' -v RS= -v ORS='\n\n' '{ split($4, version, ".") } !seen[$2, version[1], version[1] ? "" : version[2]]++' \
+  "$root/Cargo.lock" worked/Cargo.lock >Cargo.lock
+
+cargo check --quiet --workspace --lib --bins --examples
 echo "checking the frozen services for production"
-without_flags cargo check --quiet --manifest-path "$frozen/template/Cargo.toml" --package ledger
-without_flags cargo check --quiet --manifest-path "$frozen/worked/Cargo.toml" --package raftkv --package quorumkv
-cargo test --quiet --manifest-path "$frozen/linear-docs/Cargo.toml" --doc
+without_flags cargo check --quiet --package ledger --package raftkv --package quorumkv
+cargo test --quiet --package linear-docs --doc

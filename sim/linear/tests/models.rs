@@ -1130,18 +1130,10 @@ fn a_long_easy_history_is_searched_once() {
     );
 }
 
+/// The CI stage `smoke` runs a hundred times as many rounds, with `squall bench checker`.
 #[test]
 fn all_searches_agree_on_random_histories() {
-    compare_engines(250);
-}
-
-#[test]
-#[ignore = "exhaustive; CI runs it"]
-fn full_all_searches_agree_on_random_histories() {
-    compare_engines(20_000);
-}
-
-fn compare_engines(histories: u32) {
+    let histories: u32 = 250;
     let round = |seed: u64| {
         let mut rng = stream(seed, "linear");
         fuzz::round(&mut |n| rng.below(n)).unwrap_or_else(|why| panic!("seed {seed}: {why}"))

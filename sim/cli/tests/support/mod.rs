@@ -9,7 +9,7 @@ use squall_scenario::{Diagnostics, Scenario, Vocabulary};
 use std::{
     path::{Path, PathBuf},
     process::{Command, Output},
-    sync::{Arc, Mutex},
+    sync::{Arc, LazyLock, Mutex},
 };
 
 /// Returns the top directory of the repository.
@@ -85,8 +85,14 @@ pub fn parse(name: &str, text: &str) -> Result<Scenario, Diagnostics> {
     })
 }
 
+/// Returns the `squall` that was built with the tests, unless `SQUALL_UNDER_TEST` names another.
+/// The other programs and `examples/` must be beside it.
 pub fn binary() -> &'static Path {
-    Path::new(env!("CARGO_BIN_EXE_squall"))
+    static BINARY: LazyLock<PathBuf> = LazyLock::new(|| {
+        let chosen = std::env::var_os("SQUALL_UNDER_TEST");
+        chosen.map_or(env!("CARGO_BIN_EXE_squall").into(), PathBuf::from)
+    });
+    &BINARY
 }
 
 /// Returns the path of the `misbehaving` example, and builds it if it is missing. Plain `cargo
