@@ -73,3 +73,10 @@ check_finding() {
   [ "$(sort -u "$work/digests" | wc -l)" = 1 ] || fail "the replays of $plan differ: $(sort "$work/digests" | uniq -c)"
   echo "$reruns of $reruns replays of $plan have the same digest"
 }
+
+# sweep_finds VIOLATION SWEEP...: the command SWEEP must fail with a fingerprint that starts with VIOLATION.
+sweep_finds() {
+  expect_exit 1 "${@:2}"
+  expect_output "FAIL  $1"
+  echo "${*:2}: finds $1"
+}

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Strict sweeps of the tutorial, nightly and classic scenarios, and checks of determinism.
+# Strict sweeps of the tutorial and classic scenarios, a sample of the nightly ones, and checks of determinism.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -10,21 +10,12 @@ sweep=("$squall" sweep --reports "$work/reports")
 "${sweep[@]}" scenarios/tutorial scenarios/smoke --count 20 --strict
 "${sweep[@]}" scenarios/classics --count 20 --strict --recheck 0% --no-regressions
 
-# A swarm does not draw every fault in so few runs, which --strict would demand. Its other conditions are checked in the JSON report.
-check_swarms() {
-  "${sweep[@]}" "$@" --recheck 20% --no-regressions
-  "$squall" merge "$work/reports/latest" --json --reports "$work/merged" >"$work/report.json"
-  for gap in vacuous unjudged unanswered; do
-    grep -qF "\"$gap\":[]" "$work/report.json" || fail "the sweep has gaps in coverage, which are listed above (JSON key: $gap)"
-  done
-}
-mapfile -t swarms < <(find scenarios/nightly -name '*.yaml' ! -name everything.yaml | sort)
-check_swarms "${swarms[@]}" --count 20
-check_swarms scenarios/nightly/everything.yaml --count 50
+# The slow stage `swarms` runs more seeds, and checks their coverage.
+"${sweep[@]}" scenarios/nightly --count 6 --recheck 20% --no-regressions
 
 # The debug build has overflow checks in every crate.
 build_debug
-target/debug/squall sweep scenarios/nightly --count 2 --recheck 0% --no-regressions --reports "$work/reports"
+target/debug/squall sweep scenarios/nightly --seeds 6..7 --recheck 0% --no-regressions --reports "$work/reports"
 
 echo "All linearizability algorithms agree on random histories"
 "$squall" bench checker --differential 25000

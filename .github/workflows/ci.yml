@@ -14,12 +14,20 @@ jobs:
   stages:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        group: ${{ fromJSON((github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && '["lint", "debug", "release", "slow"]' || '["lint", "debug", "release"]') }}
     env:
-      STAGES: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
+      GROUP: ${{ matrix.group }}
     steps:
       - uses: actions/checkout@de0fac2e4500dabe0009e67214ff5f5447ce83dd # v6.0.2
         # Cargo cannot install from a shallow clone.
         with: { persist-credentials: false, fetch-depth: 0 }
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: ${{ runner.temp }}/cache
+          key: ${{ matrix.group }}-${{ hashFiles('Cargo.lock', 'Cargo.toml', '.github/workflows/ci.yml') }}
       - name: Build a Debian image
         run: |
           docker build --tag ci - <<'IMAGE'
@@ -31,5 +39,7 @@ jobs:
       # Docker's default seccomp profile forbids the fixed addresses that the tests of in-process services need.
       - name: Run the stages
         run: |
-          docker run --rm --init --security-opt seccomp=unconfined --volume "$PWD:/checkout:ro" ci \
-            sh -c "cp -r /checkout /squall && /squall/.ci/run $STAGES"
+          docker run --rm --init --security-opt seccomp=unconfined --volume "$PWD:/checkout:ro" \
+            --volume "$RUNNER_TEMP/cache/registry:/usr/local/cargo/registry" --volume "$RUNNER_TEMP/cache/target:/squall/target" ci \
+            sh -c "cp -r /checkout/. /squall && /squall/.ci/run $GROUP"
+          sudo chown -R "$USER" "$RUNNER_TEMP/cache"
