@@ -16,6 +16,8 @@ check_harness() {
   expect_output 'VALID  faults'
   expect_exit 0 cargo harness sweep scenarios --strict --count 20
   expect_output '1 of 1 canaries caught'
+  (cd scenarios && expect_exit 0 "$squall" sweep faults.yaml --count 2)
+  expect_output 'PASS  2 passed'
 }
 
 # Prints a program that fails unless it was built without the simulator and can use real sockets.

@@ -3,6 +3,7 @@
 
 mod binaries;
 mod interface;
+mod listings;
 mod sweeps;
 
 use crate::support::{expect_exit, squall, text};

@@ -2,9 +2,9 @@
 //! emitted.
 
 use super::{FIRST, FOURTH, SECOND, THIRD, compile_programs, documents, fixture, read, stored};
-use crate::support::{expect_exit, squall, text};
+use crate::support::{expect_exit, root, squall, text};
 use serde_json::{Value, json};
-use std::fs;
+use std::{fs, path::Path};
 
 #[test]
 fn released_flags_are_accepted() {
@@ -59,8 +59,16 @@ fn renamed_flags_and_commands_keep_their_old_spellings() {
         ("check", "--nil-means-absent", "--nil-is-seen", ""),
         ("init", "--path", "--squall", " dir"),
         ("night init", "--scheduler", "--engine", " cron"),
-        ("night add", "--history", "--nights", " a.jsonl"),
-        ("night mark-known", "--history", "--nights", " a.jsonl"),
+        ("night init", "--squall", "--binary", " x"),
+        ("night init", "--budget", "--time-budget", " 1h"),
+        ("bisect", "--squall", "--binary", " x"),
+        ("check", "--budget", "--time-limit", " 1s"),
+        ("sweep", "--budget", "--time-budget", " 1h"),
+        ("sweep", "--run-timeout", "--timeout", " 1m"),
+        ("test", "--simulated-timeout", "--timeout", " 1m"),
+        ("verify", "--count", "--timings", " 5"),
+        ("night add", "--nights", "--history", " a.jsonl"),
+        ("night mark-known", "--nights", "--history", " a.jsonl"),
     ] {
         expect_exit(&run(&format!("{command} {old}{value} --help")), 0);
         // Giving both spellings repeats one argument, which shows that they mean the same.
@@ -122,10 +130,14 @@ fn a_missing_key_or_another_type_is_noticed() {
 }
 
 fn keys_are_emitted(release: &str) {
-    let (dir, steps) = (
-        stored(release),
-        fs::read_to_string(fixture(release, "json-keys.txt")).unwrap(),
-    );
+    let checked = check_keys(release, &fixture(release, "json-keys.txt"));
+    assert!(checked > 200, "{checked} keys of {release} were checked");
+}
+
+/// Runs the steps of `listing` among a release's stored files, and returns the number of its keys,
+/// which must all be present.
+fn check_keys(release: &str, listing: &Path) -> usize {
+    let (dir, steps) = (stored(release), fs::read_to_string(listing).unwrap());
     compile_programs(&dir);
     let (mut step, mut output, mut errors, mut values) = ("", String::new(), String::new(), None);
     let (mut checked, mut missing) = (0, vec![]);
@@ -148,11 +160,8 @@ fn keys_are_emitted(release: &str) {
             }
         }
     }
-    assert!(
-        checked > 200 && missing.is_empty(),
-        "{checked} keys of {release} checked; missing:\n{}",
-        missing.join("\n")
-    );
+    assert!(missing.is_empty(), "missing:\n{}", missing.join("\n"));
+    checked
 }
 
 #[test]
@@ -173,4 +182,9 @@ fn json_keys_of_eedefd9c_are_emitted() {
 #[test]
 fn json_keys_of_3c40734a_are_emitted() {
     keys_are_emitted(FOURTH);
+}
+
+#[test]
+fn listed_json_keys_are_emitted() {
+    assert!(check_keys(FOURTH, &root().join(".ci/api/json-keys.txt")) > 0);
 }
