@@ -69,22 +69,22 @@ mkdir "$work/own" && cd "$work/own"
 install "$root/sim/init/tests/server.py" my-server
 PATH=$(dirname "$squall"):/usr/bin:/bin
 squall init --binary ./my-server --port 8080 -- --listen 0.0.0.0:8080
-squall run scenarios/faults.yaml --system system.yaml
-squall sweep scenarios --system system.yaml --count 10
+squall run
+squall sweep --count 10
 
 echo "A saved run opens in gdb, and replays from a portable export"
 install_debian gdb
-squall run scenarios/faults.yaml --system system.yaml --save
-expect_exit 0 squall debug reports/latest/faults/0 --system system.yaml <<<quit
+squall run --save
+expect_exit 0 squall debug reports/latest/faults/0 <<<quit
 expect_output 'the same as the saved run'
-squall export reports/latest/faults/0 --system system.yaml --portable --out failure.zip
+squall export reports/latest/faults/0 --portable --out failure.zip
 squall replay --run-programs failure.zip
 
 echo "The commented request templates work too, and the scenarios detect a missing sync"
 sed -i -e '/^protocol:/,/workloads:/d' -e '/^# protocol: http/,$s/^# //' system.yaml
-expect_exit 0 squall run scenarios/faults.yaml --system system.yaml --recheck
+expect_exit 0 squall run --recheck
 sed -i 's/^args: \[/&--no-sync, /' system.yaml
-expect_exit 1 squall sweep scenarios/faults.yaml --system system.yaml --count 5
+expect_exit 1 squall sweep scenarios/faults.yaml --count 5
 expect_output 'FAIL  '
 
 echo "Nodes that do not replicate are detected"

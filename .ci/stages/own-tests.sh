@@ -39,4 +39,4 @@ install "$root/sim/init/tests/server.py" my-server
 cp "$root/sim/init/tests/test_server.py" tests
 PATH=$(dirname "$squall"):/usr/bin:/bin
 squall init --binary ./my-server --test 'URL=http://localhost:8080 pytest -x tests' -- --listen 0.0.0.0:8080
-squall run scenarios/faults.yaml --system system.yaml
+squall run
