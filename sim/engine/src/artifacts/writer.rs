@@ -55,10 +55,10 @@ fn summarize(checked: &CheckedRun, recording: &Recording) -> FailureSummary {
 }
 
 fn details(plan: &Plan, checked: &CheckedRun, recording: &Recording) -> BinaryDetails {
-    let mut details = BinaryDetails::default();
+    let mut details = checked.system_details();
     details.environment = checked.pack.environment();
     details.output = recording.output();
-    details.stacks = recording.stacks(&checked.report);
+    details.stacks = recording.stacks(&checked.report, &checked.run.history);
     let roles = plan.roles(plan.nodes()).into_iter();
     details.roles = roles
         .map(|(role, nodes)| (role.name.clone(), nodes))

@@ -79,9 +79,13 @@ impl Recording {
     }
 
     /// Returns the stacks that explain the verdicts in `report`.
-    pub(crate) fn stacks(&self, report: &RunReport) -> Vec<StackDump> {
+    pub(crate) fn stacks(
+        &self,
+        report: &RunReport,
+        history: &[squall_history::Entry],
+    ) -> Vec<StackDump> {
         self.binaries.as_ref().map_or(vec![], |it| {
-            with_relative_paths(explaining(report, it.stacks()))
+            with_relative_paths(explaining(report, history, it.stacks()))
         })
     }
 

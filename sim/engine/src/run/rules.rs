@@ -1,5 +1,6 @@
 //! Provides a plain-English statement of the rule that each kind of violation breaks.
 
+use squall_judge::internal::{NO_PANIC, rule_of};
 use squall_run::Pack;
 
 /// Returns a sentence that states the rule broken by a violation of this `checker` and `kind`.
@@ -51,22 +52,7 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
             "After the faults end, every operation must complete within `latency_bound.within`."
         }
         ("never", _) => "An event that the scenario lists under `never` must not occur.",
-        ("no-panic", "panic") => "A node must not panic.",
-        ("no-panic", "refusal") => "A node with a healthy disk must not exit with an error.",
-        ("no-panic", "child-crash") => "No process of a program may crash.",
-        ("no-panic", "client-crash") => "A client program must not crash.",
-        ("no-panic", "client-assertion") => "The assertions of a client program must hold.",
-        ("no-panic", "restart-loop") => "Without faults, a restarted node must keep running.",
-        ("no-panic", "unexpected-exit") => "A node must run until it is stopped.",
-        ("no-panic", "failed-command") => {
-            "A command must exit with 0, unless it meets an outage that a fault caused."
-        }
-        ("no-panic", "failed-check") => "The system file's checks must pass after recovery.",
-        ("no-panic", "failed-test") => "A test program must exit with code 0.",
-        ("no-panic", "hung-test") => "A test program must finish within its time limit.",
-        ("no-panic", "assertion") => "The assertions in a program's code must hold.",
-        ("no-panic", "data-race") => "A program must not have a data race.",
-        ("no-panic", "sanitizer") => "A program must pass the checks of its sanitizers.",
+        (NO_PANIC, _) => rule_of(kind)?,
         _ => return None,
     })
 }

@@ -8,10 +8,14 @@ use super::{
 use crate::{Error, Exit, Systems, process::peak_rss_mb};
 use squall_history::{
     Entry, EntryKind, Event, SimTime, View,
-    assertions::{ASSERTION_EVALUATED, AssertionSummary, Facts},
+    assertions::{ASSERTION_EVALUATED, Facts},
+    internal::assertions,
 };
 use squall_judge::{Verdict, check_all, check_history, without_minimization};
-use squall_report::{FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult};
+use squall_report::{
+    BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult,
+    internal::run::set_system,
+};
 use squall_run::{Branch, ContinueFn, Overrides, Pack, Run, RunOptions};
 use squall_scenario::Plan;
 use std::{
@@ -55,8 +59,24 @@ impl CheckedRun {
     /// Renders the verdicts and witnesses as plain text, as `squall run` prints them.
     pub fn to_text(&self) -> String {
         Format::TEXT
-            .run(&self.report, &self.run.history)
+            .run_detailed(
+                &self.report,
+                &self.run.history,
+                &FailureSummary::default,
+                &self.system_details(),
+            )
             .expect("the text format must be able to render a run report")
+    }
+
+    /// Returns the details with which a report names the system.
+    pub(crate) fn system_details(&self) -> BinaryDetails {
+        let (mut details, file) = (BinaryDetails::default(), self.pack.binary_system());
+        set_system(
+            &mut details,
+            self.pack.name(),
+            file.as_ref().map(|it| &*it.name),
+        );
+        details
     }
 
     /// Returns a summary with, for each violation, the violated rule, the likely triggers and the
@@ -252,7 +272,7 @@ fn check(
     if let Some(count) = results.facts.events.get_mut(&Event::WriteAcknowledged) {
         *count = acknowledged_writes(&run.history);
     }
-    let evaluated = AssertionSummary::of(&run.history).map_or(0, |it| it.count(Facts::EVALUATED));
+    let evaluated = assertions(&run.history).map_or(0, |it| it.count(Facts::EVALUATED));
     if evaluated > 0 {
         results.facts.events.insert(ASSERTION_EVALUATED, evaluated);
     }

@@ -1,21 +1,26 @@
 //! Selects the captured stacks that explain a run's verdict.
 
 use squall_history::{
-    Incident, IncidentKind, SimTime,
+    Entry, Incident, IncidentKind, SimTime,
     stacks::{DumpReason, StackDump},
 };
-use squall_judge::{Verdict, Witness};
+use squall_judge::{
+    Verdict,
+    internal::{Finding, NO_PANIC, finding_of},
+};
 use squall_machine::StackLog;
 use squall_report::RunReport;
 
-pub(super) fn explaining(report: &RunReport, log: &StackLog) -> Vec<StackDump> {
+pub(super) fn explaining(report: &RunReport, history: &[Entry], log: &StackLog) -> Vec<StackDump> {
     let mut dumps = Vec::new();
     for (checker, verdict) in &report.verdicts {
         match (*checker, verdict) {
-            ("no-panic", Verdict::Invalid(it)) if it.kind == IncidentKind::HungTest.name() => {
+            (NO_PANIC, Verdict::Invalid(it)) if it.kind == IncidentKind::HungTest.name() => {
                 dumps.extend(stuck(log, it.at, &it.summary))
             }
-            ("no-panic", Verdict::Invalid(witness)) => dumps.extend(crash(log, witness)),
+            (NO_PANIC, Verdict::Invalid(witness)) => {
+                dumps.extend(crash(log, &finding_of(NO_PANIC, witness, history)))
+            }
             ("liveness", Verdict::Invalid(it)) => dumps.extend(stuck(log, it.at, &it.summary)),
             ("liveness", Verdict::Unknown(why)) => dumps.extend(stuck(log, SimTime::MAX, why)),
             _ => {}
@@ -25,14 +30,15 @@ pub(super) fn explaining(report: &RunReport, log: &StackLog) -> Vec<StackDump> {
     dumps
 }
 
-fn crash(log: &StackLog, witness: &Witness) -> Option<StackDump> {
+fn crash(log: &StackLog, finding: &Finding) -> Option<StackDump> {
+    let (witness, host) = (&finding.witness, finding.host?.to_string());
     // The violation may be recorded a whole window after the crash, by the node's own clock.
     let dumps = log.dumps(&|it| {
         it.reason == DumpReason::Crash
-            && witness.summary.split(' ').next() == Some(&it.host)
+            && it.host == host
             && (it.at..=it.at + 2 * Incident::EXIT_WINDOW).contains(&witness.at)
     });
-    if Incident::parse_assertion(&witness.summary).is_some() {
+    if finding.assertion().is_some() {
         // The state of the thread that failed an assertion is the start of the incident.
         return dumps.into_iter().find(|dump| {
             dump.stacks
@@ -41,7 +47,7 @@ fn crash(log: &StackLog, witness: &Witness) -> Option<StackDump> {
                 .any(|it| witness.summary.contains(&it.state))
         });
     }
-    let (_, function) = Incident::split_function(&witness.summary);
+    let function = finding.function.as_deref();
     dumps.into_iter().max_by_key(|dump| {
         let mut frames = dump.stacks.iter().flat_map(|it| &it.frames);
         function.is_some() && frames.any(|it| it.function.as_deref() == function)

@@ -1,7 +1,7 @@
 //! The entries of `expected_failures`.
 
 use super::values::Pattern;
-use squall_history::{Incident, IncidentKind};
+use squall_history::{Incident, IncidentKind, internal::identity_of};
 use squall_scenario::language::{arguments, word_value};
 
 arguments! {
@@ -26,12 +26,14 @@ impl ExpectedFailure {
     }
 
     pub(crate) fn covers(&self, incident: &Incident) -> bool {
-        let (error, _) = Incident::split_function(&incident.message);
+        let mut identity = identity_of(incident);
+        identity.function = None;
+        let error = identity.to_string();
         let mut lines = incident
             .output
             .iter()
             .map(String::as_str)
-            .chain([error, &incident.message]);
+            .chain([&*error, &incident.message]);
         self.kind.0 == incident.kind
             && (self.matches.as_ref()).is_none_or(|it| lines.any(|line| it.0.is_match(line)))
     }
