@@ -103,8 +103,9 @@ fn every_command_writes_supported_formats_and_rejects_the_others() {
                     "<testcase name=\"linearizable\"",
                     "</testsuites>",
                 ],
-                // A valid result has no annotations.
-                ("github", _) => &[],
+                // A valid history has no annotations.
+                ("github", ReportKind::Check) => &[],
+                ("github", _) => &["::notice title=system::", " on the built-in "],
                 ("markdown", ReportKind::Check) => &["| linearizable | valid |"],
                 ("markdown", _) => &["## squall", " 0 failed"],
                 ("verdicts", ReportKind::Run) => &["\"tickets\": {"],

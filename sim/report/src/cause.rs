@@ -72,15 +72,6 @@ pub(crate) fn of_run(
     Some(all.find(|it| covers(&base, it)).unwrap_or(base))
 }
 
-/// Like [`of_run`], for callers of the released API, which pass no history.
-pub(crate) fn extend(base: Option<String>, verdicts: &[(&'static str, Verdict)]) -> Option<String> {
-    of_run(
-        base,
-        verdicts,
-        &squall_judge::internal::findings(verdicts, &[]),
-    )
-}
-
 /// Returns `CHECKER/KIND`, followed by `/CAUSE` if the finding has a subject.
 pub fn fingerprint_of(finding: &Finding) -> String {
     let Finding { checker, kind, .. } = finding;
@@ -272,7 +263,8 @@ mod tests {
     use squall_history::{Incident, SimTime};
 
     fn fingerprint_with_cause(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
-        extend(crate::fingerprint(verdicts), verdicts)
+        let findings = squall_judge::internal::findings(verdicts, &[]);
+        of_run(crate::fingerprint(verdicts), verdicts, &findings)
     }
 
     #[test]

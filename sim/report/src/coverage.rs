@@ -7,7 +7,8 @@ use crate::RunStatus;
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry, OpCounts,
-    assertions::{AssertionSummary, Facts, Property},
+    assertions::{Facts, Property},
+    internal::assertions,
 };
 
 /// A kind of thing that some run should reach. Reports list gaps in this order.
@@ -113,7 +114,7 @@ impl Coverage {
     }
 
     pub(crate) fn of_assertions(history: &[Entry]) -> impl Iterator<Item = Coverage> {
-        let all = AssertionSummary::of(history).unwrap_or_default().properties;
+        let all = assertions(history).unwrap_or_default().properties;
         all.into_iter()
             .map(|(message, property)| Coverage::of_assertion(message, property))
     }

@@ -27,7 +27,7 @@ pub(crate) const WARNINGS: [(&str, &str); 2] = [
 ];
 
 impl Sweep {
-    /// Returns one line with the run counts, the CPU time and, if nothing failed, an upper bound on
+    /// Returns one line with the run counts, the CPU time, the systems and, if nothing failed, an upper bound on
     /// the failure rate.
     pub fn summary(&self) -> String {
         let (runs, failed) = (self.runs(), self.failures().len());
@@ -58,7 +58,7 @@ impl Sweep {
         } else {
             String::new()
         };
-        text.push_str(&format!(" ({cpu:.1} CPU-s{reruns})"));
+        text.push_str(&format!(" ({cpu:.1} CPU-s{reruns}){}", self.on_systems()));
         if let Some(why) = &self.cut_short {
             text.push_str(&format!("; cut short: {why}"));
         }

@@ -5,6 +5,7 @@ pub mod run;
 
 pub use crate::{
     coverage::{Coverage, GoalKind},
+    nightly::system_of,
     result::{FindingClass, RunFinding, RunResult},
     sweep::SweepResults,
 };

@@ -15,6 +15,7 @@ use crate::{
     recovery::leaderless,
     renamed,
     result::{RunFinding, RunResult},
+    tally::list_systems,
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
@@ -305,6 +306,8 @@ pub struct NightlyHistory {
     consequences: BTreeSet<Consequence>,
     /// The violations of failed runs, whichever fingerprint the runs are filed under.
     violations: BTreeSet<FailureKey>,
+    /// The systems that each scenario tested, by the start time and digest of a nightly run.
+    systems: BTreeMap<(u64, String), BTreeMap<String, String>>,
     /// The runs that each nightly run lacks, if any, by its start time and digest.
     missing: BTreeMap<(u64, String), Option<String>>,
 }
@@ -372,6 +375,14 @@ struct StoredCommand {
 /// its quotes would be escaped there.
 const LINE_STARTS: [&str; 2] = [r#"{"night":"#, r#"{"known":"#];
 
+/// Returns the words that name the system of a finding's latest occurrence, such as `store`. Earlier
+/// releases did not store them.
+pub fn system_of<'h>(history: &'h NightlyHistory, finding: &Finding<'_>) -> Option<&'h str> {
+    let night = finding.nights.1;
+    let systems = history.systems.get(&(night.at, night.digest.clone()))?;
+    systems.get(&finding.last.scenario).map(String::as_str)
+}
+
 impl NightlyHistory {
     /// Serializes `night` as one line of JSON, without a trailing newline. The line includes the
     /// command that reproduces each failure, which is derived from `sweep`.
@@ -418,6 +429,11 @@ impl NightlyHistory {
             .chain(known.map(|runs| &runs.example.result))
             .flat_map(|it| first_violations(it).map(|found| (&it.scenario, &found.fingerprint)));
         line["night"]["violations"] = serde_json::json!(BTreeSet::from_iter(violations));
+        let systems = night
+            .scenarios
+            .keys()
+            .filter_map(|name| Some((name, list_systems(&sweep.tally(name).systems)?)));
+        line["night"]["systems"] = serde_json::json!(BTreeMap::from_iter(systems));
         if let Some(missing) = &sweep.context.incomplete {
             line["night"]["incomplete"] = missing.as_str().into();
         }
@@ -580,6 +596,9 @@ impl NightlyHistory {
             let stored = self.missing.entry((night.at, night.digest.clone()));
             let stored = stored.or_insert(missing.clone());
             *stored = stored.take().min(missing);
+            let systems = BTreeMap::<String, String>::deserialize(&value["night"]["systems"]);
+            let stored = self.systems.entry((night.at, night.digest.clone()));
+            stored.or_default().extend(systems.unwrap_or_default());
             let violations = Vec::<(String, String)>::deserialize(&value["night"]["violations"]);
             for (scenario, fingerprint) in violations.unwrap_or_default() {
                 self.violations.insert(key(night, &scenario, &fingerprint));

@@ -1,14 +1,18 @@
 //! The result of one run: its findings, its coverage and its statistics.
 
 use crate::{
-    CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
-    cause::{self, NO_PANIC},
+    BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
+    binaries::system_label,
+    cause,
     coverage::{Coverage, GoalKind},
     fingerprint, renamed,
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{Entry, Latency, OpCounts, Recovery};
-use squall_judge::{EARLY_FAULTS, EMPTY_RUN, Verdict, Witness};
+use squall_history::{Entry, Latency, OpCounts, Recovery, internal::Subject};
+use squall_judge::{
+    EARLY_FAULTS, EMPTY_RUN, Verdict, Witness,
+    internal::{Finding, finding_of, row_of},
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The label of a finding or a note that comes from Squall instead of a checker.
@@ -50,6 +54,12 @@ pub struct RunFinding {
     /// The kind of violation, or the status of a run without a verdict. Otherwise it is empty.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub kind: String,
+    /// The check, command, assertion or error that failed, if the kind alone does not identify it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub subject: Option<Subject>,
+    /// The function that crashed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub function: Option<String>,
     /// The key that groups findings with the same probable cause.
     pub fingerprint: String,
     /// The name under which reports list the finding, which is unique in its run.
@@ -75,6 +85,8 @@ impl RunFinding {
             class: FindingClass::Violation,
             checker: checker.to_string(),
             kind: kind.to_string(),
+            subject: None,
+            function: None,
             fingerprint: format!("{checker}/{kind}"),
             label: checker.to_string(),
             summary,
@@ -83,12 +95,17 @@ impl RunFinding {
         }
     }
 
-    fn of_witness(checker: &str, witness: &Witness) -> RunFinding {
-        let (at_s, summary) = (rounded(witness.at.0 as f64 / 1e9), witness.summary.clone());
-        let mut finding = RunFinding::violation_of(checker, witness.kind, Some(at_s), summary);
-        if checker == NO_PANIC {
-            finding.fingerprint += &format!("/{}", cause::of_summary(&witness.summary));
-        }
+    pub(crate) fn of(checker: &str, found: &Finding) -> RunFinding {
+        let (at_s, summary) = (
+            found.witness.at.as_secs_f64(),
+            found.witness.summary.clone(),
+        );
+        let mut finding =
+            RunFinding::violation_of(checker, found.kind, Some(rounded(at_s)), summary);
+        finding
+            .fingerprint
+            .extend(cause::cause_of(found).map(|cause| format!("/{cause}")));
+        (finding.subject, finding.function) = (found.subject.clone(), found.function.clone());
         finding
     }
 
@@ -120,6 +137,14 @@ impl RunFinding {
         }
     }
 
+    /// Returns the name that reports show in place of the checker's, such as `tests`.
+    pub fn row(&self) -> &str {
+        match self.class == FindingClass::Violation {
+            true => row_of(&self.checker, &self.kind),
+            false => &self.checker,
+        }
+    }
+
     /// Returns `CHECKER/KIND`.
     pub fn violation(&self) -> String {
         format!("{}/{}", self.checker, self.kind)
@@ -136,8 +161,11 @@ pub struct RunResult {
     pub format: u32,
     pub scenario: String,
     pub seed: String,
-    /// The system that was tested. Earlier releases did not store it.
+    /// The name of the system file, or else of the pack. Earlier releases did not store it.
     pub system: Option<String>,
+    /// True if the system has no system file.
+    #[serde(default)]
+    pub builtin: bool,
     pub verdict: RunStatus,
     pub canary: Option<CanaryResult>,
     pub checkers: BTreeMap<String, RunStatus>,
@@ -184,6 +212,7 @@ impl RunResult {
             scenario: scenario.to_string(),
             seed: seed.to_string(),
             system: None,
+            builtin: false,
             verdict,
             canary: None,
             checkers: BTreeMap::new(),
@@ -213,16 +242,27 @@ impl RunResult {
     }
 
     /// Creates the result of a checked run. Its coverage has only the `sometimes` events.
-    pub fn of(report: &RunReport, _history: &[Entry]) -> RunResult {
-        RunResult::of_verdicts(report, report.canary.as_deref())
+    pub fn of(report: &RunReport, history: &[Entry]) -> RunResult {
+        RunResult::with_canary(report, history, report.canary.as_deref())
     }
 
-    pub(crate) fn of_verdicts(report: &RunReport, canary: Option<&str>) -> RunResult {
+    /// Like [`RunResult::of`], with the system that `details` names.
+    pub(crate) fn detailed(report: &RunReport, history: &[Entry], details: &BinaryDetails) -> Self {
+        let mut result = RunResult::of(report, history);
+        if let Some((system, file)) = &details.system {
+            result.set_system(system, file.as_deref());
+        }
+        result
+    }
+
+    pub(crate) fn with_canary(report: &RunReport, history: &[Entry], canary: Option<&str>) -> Self {
         let (facts, verdicts) = (&report.facts, report.verdicts.iter());
         let findings = verdicts.clone().filter_map(|(name, it)| match it {
             Verdict::Valid => None,
             Verdict::Unknown(reason) => Some(RunFinding::undecided(name, reason.clone())),
-            Verdict::Invalid(witness) => Some(RunFinding::of_witness(name, witness)),
+            Verdict::Invalid(witness) => {
+                Some(RunFinding::of(name, &finding_of(name, witness, history)))
+            }
         });
         let (mut findings, main) = (Vec::from_iter(findings), fingerprint(&report.verdicts));
         findings.sort_by_key(|it| Some(it.violation()) != main);
@@ -289,6 +329,19 @@ impl RunResult {
         RunResult::new(scenario, seed, status, vec![finding])
     }
 
+    /// Names the pack that was tested, and its system file if it has one.
+    pub fn set_system(&mut self, system: &str, system_file: Option<&str>) {
+        self.system = Some(system_file.unwrap_or(system).to_string());
+        self.builtin = system_file.is_none();
+    }
+
+    /// Returns the system's name, and the words that follow "on" in a headline.
+    pub(crate) fn named_system(&self) -> Option<(String, String)> {
+        let name = self.system.as_deref()?;
+        let label = system_label(name, (!self.builtin).then_some(name));
+        Some((name.to_string(), label))
+    }
+
     /// Adds `count` to the number of times that the run reached a goal.
     pub fn note_goal(&mut self, goal: GoalKind, name: &str, count: u64) {
         let mut all = self.coverage.iter_mut();
@@ -311,11 +364,20 @@ impl RunResult {
             .insert(HARNESS.to_string(), format!("not saved: {reason}"));
     }
 
-    /// Adds a violation that follows the first one of `checker`. Crashes with one cause count once.
-    pub fn add_later_violation(&mut self, checker: &str, witness: &Witness) {
-        let mut finding = RunFinding::of_witness(checker, witness);
+    /// Like [`RunResult::add_later_finding`], without the history.
+    pub fn add_later_violation(&mut self, checker: &'static str, witness: &Witness) {
+        self.add_later_finding(&finding_of(checker, witness, &[]));
+    }
+
+    /// Adds a violation that follows the first one of its checker. Those with one subject and cause
+    /// count once.
+    pub fn add_later_finding(&mut self, finding: &Finding) {
+        self.add_later(RunFinding::of(finding.checker, finding));
+    }
+
+    pub(crate) fn add_later(&mut self, mut finding: RunFinding) {
         (finding.label, finding.is_later) = (finding.fingerprint.clone(), true);
-        if checker != NO_PANIC {
+        if finding.subject.is_none() {
             // A known failure may be narrowed by keys and values, so each summary is stored.
             finding.label += &format!("/{}", self.findings.len());
         } else if self.violations().any(|it| it.fingerprint == finding.label) {

@@ -1,17 +1,17 @@
 //! The report model for a sweep, which counts runs and groups failures by fingerprint.
 
 use crate::{
-    AddResult, FailureSummary, KnownFailure, KnownFailures, Record, RunReport, RunStatus,
-    TestResult, VerdictCounts,
+    AddResult, BinaryDetails, FailureSummary, KnownFailure, KnownFailures, Record, RunReport,
+    RunStatus, TestResult, VerdictCounts,
     cause::NOT_CAUGHT,
     coverage::{Coverage, GoalKind},
     known::Match,
-    result::{FindingClass, RunResult},
-    tally::{FullRun, Tally},
+    result::{FindingClass, RunFinding, RunResult},
+    tally::{FullRun, Tally, list_systems},
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_history::assertions::AssertionSummary;
+use squall_history::{Entry, assertions::AssertionSummary};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A scenario that was selected for a sweep, with its expectations.
@@ -242,6 +242,22 @@ impl Sweep {
         notes.filter(|note| *note != record.main_reason())
     }
 
+    /// Returns the reasons of a failed run. That of a checker's first violation is named by its row.
+    pub(crate) fn reasons_of<'r>(
+        &'r self,
+        record: &'r Record,
+    ) -> impl Iterator<Item = (&'r str, &'r str)> {
+        let result = self.failed_result(&record.scenario, &record.seed);
+        record.reasons.iter().map(move |(label, why)| {
+            let mut first = result
+                .into_iter()
+                .flat_map(RunResult::violations)
+                .filter(|it| !it.is_later);
+            let row = first.find(|it| it.label == *label).map(RunFinding::row);
+            (row.unwrap_or(label), why.as_str())
+        })
+    }
+
     /// Returns the names of the selected scenarios that are not canaries.
     pub(crate) fn ordinary_scenarios(&self) -> impl Iterator<Item = &str> {
         let ordinary = self.selected.iter().filter(|it| it.canary.is_none());
@@ -260,7 +276,7 @@ impl Sweep {
     }
 
     /// Creates a sweep that consists of a single run.
-    pub(crate) fn of_one(report: &RunReport) -> Sweep {
+    pub(crate) fn of_one(report: &RunReport, history: &[Entry], details: &BinaryDetails) -> Sweep {
         let sometimes = report
             .sometimes
             .iter()
@@ -280,10 +296,19 @@ impl Sweep {
             faults: vec![],
             seeds: 1,
         };
-        Sweep::of(
-            vec![selected],
-            [Record::of(report, report.canary.as_deref())],
-        )
+        let mut sweep = Sweep::of(vec![selected], []);
+        sweep.add_result(RunResult::detailed(report, history, details));
+        sweep
+    }
+
+    /// Returns the name and the label of each system that was tested.
+    pub(crate) fn systems(&self) -> BTreeSet<&(String, String)> {
+        self.tallies().flat_map(|tally| &tally.systems).collect()
+    }
+
+    /// Returns the end of a headline, such as ` on store`. It is empty if no run names its system.
+    pub(crate) fn on_systems(&self) -> String {
+        list_systems(self.systems()).map_or(String::new(), |all| format!(" on {all}"))
     }
 
     /// Returns the aggregated runs of a scenario.

@@ -160,8 +160,9 @@ pub(crate) struct Tally {
     pub(crate) runs_with_failing_writes: usize,
     /// The run with the lowest seed among those in which writes kept failing.
     pub(crate) writes_example: Option<FullRun>,
-    /// The systems that the runs tested. Plans with one name may have several.
-    pub(crate) systems: BTreeSet<String>,
+    /// The name and the label of each system that the runs tested. Plans that share a name may have
+    /// different ones.
+    pub(crate) systems: BTreeSet<(String, String)>,
     pub(crate) reach: Reach,
     pub(crate) ok: u64,
     /// The total virtual time of all runs, in milliseconds. This and the following sums are
@@ -219,6 +220,18 @@ fn offer_example(example: &mut Option<FullRun>, record: &RunResult) {
     }
 }
 
+/// Lists the labels of `systems`, as in `store and the built-in etcd`.
+pub(crate) fn list_systems<'t>(
+    systems: impl IntoIterator<Item = &'t (String, String)>,
+) -> Option<String> {
+    let mut labels = Vec::from_iter(systems.into_iter().map(|(_, label)| label.as_str()));
+    let last = labels.pop()?;
+    Some(match labels.is_empty() {
+        true => last.to_string(),
+        false => format!("{} and {last}", labels.join(", ")),
+    })
+}
+
 impl Tally {
     /// Adds a run. `matches` is empty unless the run failed only in known ways.
     pub(crate) fn add(&mut self, record: RunResult, matches: Vec<Match>) -> AddResult {
@@ -252,7 +265,8 @@ impl Tally {
         );
         let status = RunStatus::NonDeterministic;
         let mut record = RunResult::without_verdict(&other.scenario, &other.seed, status, why);
-        (record.canary, record.system) = (other.canary.clone(), other.system.clone());
+        record.canary.clone_from(&other.canary);
+        (record.system, record.builtin) = (other.system.clone(), other.builtin);
         if let Some(summary) = self.runs.get_mut(&seed) {
             (summary.verdict, summary.test_result) = (record.verdict, record.test_result());
             (summary.is_known, summary.is_empty) = (false, false);
@@ -371,7 +385,7 @@ impl Tally {
         }
         self.runs.insert(seed.clone(), summary);
         self.missed.extend(record.missed.iter().cloned());
-        self.systems.extend(record.system.clone());
+        self.systems.extend(record.named_system());
         if !matches.is_empty() {
             for found in matches {
                 self.insert_known(&seed, &record, found);

@@ -1,10 +1,16 @@
 //! Writes Markdown drafts of bug reports for failures that are new, or that have returned after
 //! being resolved.
 
-use crate::{Error, artifacts::SavedRun, project::Project, violation::saved_target};
+use crate::{
+    Error,
+    artifacts::SavedRun,
+    project::{Project, relocate},
+    violation::saved_target,
+};
 use squall_input::atomic;
 use squall_report::{
     CommandLine, Finding, FindingStatus, NightlyHistory, escape_line, escape_markdown,
+    internal::system_of,
 };
 use std::{
     collections::BTreeSet,
@@ -113,11 +119,13 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
         ),
         _ => "It is new.".to_string(),
     };
+    let system = system_of(history, finding).map(|it| format!(" on {}", escape_markdown(it)));
     let mut text = format!(
-        "# {} in {}\n\n{}\nThis failure occurred in {} of {runs} runs at commit {}. It has \
+        "# {} in {}{}\n\n{}\nThis failure occurred in {} of {runs} runs at commit {}. It has \
          occurred {count} times across all recorded sweeps. {origin}\n\n",
         escape_markdown(&last.fingerprint),
         escape_markdown(&last.scenario),
+        system.unwrap_or_default(),
         code_block("", &escape_line(&last.why)),
         last.count,
         escape_markdown(short_commit(&night.commit))
@@ -130,7 +138,11 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
         "To reproduce it at commit {}:\n\n{rerun}\n",
         escape_markdown(&night.commit)
     ));
-    let Some(saved) = last.kept.as_deref().map(SavedRun::new) else {
+    let Some(saved) = last
+        .kept
+        .as_ref()
+        .map(|dir| SavedRun::new(relocate(dir.as_ref())))
+    else {
         return text;
     };
     // A single replay cannot show that two runs differ.

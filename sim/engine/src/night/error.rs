@@ -32,7 +32,7 @@ pub enum NightError {
     UnusedRepository,
     /// The time budget is too long for the time limit of a hosted CI runner.
     #[error(
-        "hosted runners stop a job after {limit_minutes} minutes, so --time-budget can be at most \
+        "hosted runners stop a job after {limit_minutes} minutes, so --budget can be at most \
          {max_budget_minutes}m"
     )]
     BudgetTooLong {
@@ -60,28 +60,28 @@ pub enum NightError {
     /// A git repository or commit from which to install Squall was given, but the job does not
     /// install Squall.
     #[error(
-        "--git and --rev install Squall, but this job already gets its program from --binary or \
+        "--git and --rev install Squall, but this job already gets its program from --squall or \
          --image. Remove --git and --rev"
     )]
     UnusedGitSource,
-    /// This `--binary` path is inside Cargo's output directory, but its file name is not a valid
+    /// This `--squall` path is inside Cargo's output directory, but its file name is not a valid
     /// Cargo binary name.
-    #[error("--binary {0}: the file name is not a valid name for a Cargo binary")]
+    #[error("--squall {0}: the file name is not a valid name for a Cargo binary")]
     InvalidBinaryName(String),
     /// This program is not on `PATH`.
-    #[error("`{0}` is not on PATH: pass its path with --binary")]
+    #[error("`{0}` is not on PATH: pass its path with --squall")]
     BinaryNotOnPath(String),
     /// The job would have to build the named program, but the current directory is not that
     /// program's project.
     #[error(
         "the job cannot build `{0}`, because the current directory is not that program's project. \
-         Run this command in the project's directory, or pass the program's path with --binary"
+         Run this command in the project's directory, or pass the program's path with --squall"
     )]
     CannotBuild(String),
     /// The repository from which to install Squall is unknown.
     #[error(
         "the job must install Squall, but the repository that this program was built from is \
-         unknown. Pass --git URL or --binary PATH"
+         unknown. Pass --git URL or --squall PATH"
     )]
     UnknownOrigin,
     /// The commit of Squall to install is unknown.

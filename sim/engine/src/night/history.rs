@@ -127,7 +127,10 @@ pub fn add_known_failure(
     on_warning: &dyn Fn(NightWarning),
 ) -> Result<Option<KnownFailure>, Error> {
     known::append(list, entry)?;
-    let (path, mut history) = (Path::new(known::DEFAULT_HISTORY), NightlyHistory::default());
+    let (path, mut history) = (
+        &crate::project::path(known::DEFAULT_HISTORY),
+        NightlyHistory::default(),
+    );
     // The failure may come from a job whose history is elsewhere.
     if !path.exists() {
         return Ok(None);

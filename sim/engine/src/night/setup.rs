@@ -194,7 +194,7 @@ impl Setup {
         let others = [&options.git, &options.rev, &options.binary];
         if host == Host::Image || others.iter().any(|it| it.is_some()) {
             return Err(NightError::UnusableRelease(
-                "--git, --rev, --binary and a Kubernetes --image also provide the program. Pass only one",
+                "--git, --rev, --squall and a Kubernetes --image also provide the program. Pass only one",
             ));
         }
         if squall_report::program() != "squall" {

@@ -12,7 +12,7 @@ pub(super) type OnWarning<'a> = &'a dyn Fn(NightWarning);
 pub enum NightWarning {
     /// The time budget is too long for the time limit of a hosted GitLab runner.
     #[error(
-        "hosted runners stop a job after {limit_minutes} minutes. Set --time-budget to at most \
+        "hosted runners stop a job after {limit_minutes} minutes. Set --budget to at most \
          {max_budget_minutes}m, or use your own runners"
     )]
     BudgetTooLong {

@@ -83,6 +83,8 @@ impl RunResult {
             released: R,
             #[serde(skip_serializing_if = "Option::is_none")]
             system: Option<&'r str>,
+            #[serde(skip_serializing_if = "std::ops::Not::not")]
+            builtin: bool,
             findings: &'r [RunFinding],
             coverage: &'r [Coverage],
             #[serde(skip_serializing_if = "<[_]>::is_empty")]
@@ -93,6 +95,7 @@ impl RunResult {
         Line {
             released: record.with_standard_names(),
             system: self.system.as_deref(),
+            builtin: self.builtin,
             findings: &self.findings,
             coverage: &self.coverage,
             unexamined: &self.unexamined,
@@ -122,6 +125,7 @@ impl From<&Record> for RunResult {
         let checkers = record.checkers.iter();
         convert!(record => RunResult {
             system: None,
+            builtin: false,
             checkers: checkers.map(|(name, word)| (name.clone(), status(word))).collect(),
             coverage: coverage.chain(writes).collect(),
             unexamined: unexamined.into_iter().flatten().map(String::from).collect(),

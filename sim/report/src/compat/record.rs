@@ -6,12 +6,12 @@ use crate::{
     CanaryResult, Provenance, RunReport, RunStatus, Sweep, TestResult, cause,
     coverage::{Coverage, GoalKind},
     renamed,
-    result::{RunResult, UNEXAMINED, UNEXAMINED_REASON},
+    result::{RunFinding, RunResult, UNEXAMINED, UNEXAMINED_REASON},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use squall_history::{Entry, Latency, OpCounts, Recovery, assertions::quote};
-use squall_judge::{EARLY_FAULTS, Witness};
+use squall_judge::{EARLY_FAULTS, Witness, internal::finding_of};
 use std::collections::BTreeMap;
 
 /// The summary of one run. A line of a sweep's `records.jsonl` has all of these fields.
@@ -127,7 +127,7 @@ impl Record {
     /// Creates the record of a checked run. `canary` is the checker that the scenario expects to
     /// fail, if any.
     pub fn of(r: &RunReport, canary: Option<&str>) -> Record {
-        RunResult::of_verdicts(r, canary).to_record()
+        RunResult::with_canary(r, &[], canary).to_record()
     }
 
     /// Creates the record of a run that ended without a verdict, for the reason `why`.
@@ -257,7 +257,13 @@ impl Record {
     /// Adds a violation that follows the first one of `checker`. Crashes with one cause count once.
     pub fn add_later_violation(&mut self, checker: &str, witness: &Witness) {
         let mut result = RunResult::from(&*self);
-        result.add_later_violation(checker, witness);
+        // The checker's name is not static, so a `Finding` cannot hold it.
+        let name = if checker == cause::NO_PANIC {
+            cause::NO_PANIC
+        } else {
+            ""
+        };
+        result.add_later(RunFinding::of(checker, &finding_of(name, witness, &[])));
         let later = result.findings.into_iter().filter(|it| it.is_later);
         self.reasons.extend(later.map(|it| (it.label, it.summary)));
     }

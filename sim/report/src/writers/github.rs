@@ -8,7 +8,7 @@ use crate::{
 use squall_judge::VerdictKind;
 
 pub(super) const FORMAT: Format = Format {
-    run: Some(|report, _| sweep(&Sweep::of_one(report))),
+    run: Some(|report, history| sweep(&Sweep::of_one(report, history, &Default::default()))),
     runs: Some(RunsWriter::Together(sweep)),
     sweep: Some(sweep),
     check: Some(CheckWriter {
@@ -43,13 +43,12 @@ fn property(text: &str) -> String {
 
 /// Formats a sweep as GitHub annotations. Each group of failed runs, and any other reason why the
 /// sweep fails, becomes an error. The sweep's warnings and gaps in test coverage become warnings,
-/// and known failures become notices.
+/// and its systems, known failures and reach become notices.
 fn sweep(sweep: &Sweep) -> String {
     let failures = sweep.groups().into_iter().map(|group| {
         let r = group.cheapest;
-        let reasons = r
-            .reasons
-            .iter()
+        let reasons = sweep
+            .reasons_of(r)
             .map(|(name, why)| format!("{name}: {}", one_line(why, REASON_MAX)));
         let lines: Vec<String> = reasons
             .chain(sweep.commands(r).iter().map(ToString::to_string))
@@ -112,11 +111,18 @@ fn sweep(sweep: &Sweep) -> String {
         let title = property(&format!("reach of {}", it.scenario));
         format!("::notice title={title}::{}\n", data(&it.lines().join("\n")))
     });
+    let systems = Some(sweep.on_systems())
+        .filter(|it| !it.is_empty())
+        .map(|on| {
+            let runs = count(sweep.runs() as u64, "run");
+            format!("::notice title=system::{runs}{}\n", data(&on))
+        });
+    let notices = systems.into_iter().chain(known).chain(unreached);
     failures
         .chain(problems)
         .take(ANNOTATIONS_MAX)
         .chain(warnings.take(ANNOTATIONS_MAX))
-        .chain(known.chain(unreached).take(ANNOTATIONS_MAX))
+        .chain(notices.take(ANNOTATIONS_MAX))
         .collect()
 }
 

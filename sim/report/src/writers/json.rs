@@ -2,11 +2,11 @@
 
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    CheckReport, CheckedBy, ModelCheck, Record, RunReport, SelectedScenario, Sweep,
+    BinaryDetails, CheckReport, CheckedBy, ModelCheck, Record, RunReport, SelectedScenario, Sweep,
     lost_operations::LostOperations, result::RunResult, tally::Frequency,
 };
 use serde_json::{Map, Value, json};
-use squall_history::stacks::StackDump;
+use squall_history::Entry;
 use squall_judge::{Verdict, former_fingerprint, former_kind};
 use squall_linear::{
     Anomaly, CallId, Counterexample, HistoryVerdict, PartialLinearization, Remark,
@@ -14,7 +14,7 @@ use squall_linear::{
 use std::{borrow::Cow, collections::BTreeMap, time::Duration};
 
 pub(super) const FORMAT: Format = Format {
-    run: Some(|report, _| run(report, None, &[])),
+    run: Some(|report, history| run(report, history, &BinaryDetails::default(), None)),
     runs: Some(RunsWriter::Each(line)),
     sweep: Some(sweep),
     check: Some(CheckWriter {
@@ -59,10 +59,15 @@ fn surviving(partial: &PartialLinearization) -> Value {
 
 pub(super) fn run(
     report: &RunReport,
+    history: &[Entry],
+    details: &BinaryDetails,
     lost: Option<&LostOperations>,
-    stacks: &[StackDump],
 ) -> String {
-    let result = RunResult::of_verdicts(report, report.canary.as_deref());
+    let (mut result, stacks) = (
+        RunResult::detailed(report, history, details),
+        &details.stacks,
+    );
+    result.note_history(history);
     if lost.is_none() && stacks.is_empty() {
         return result.to_line() + "\n";
     }
@@ -93,6 +98,7 @@ fn scenario(sweep: &Sweep, selected: &SelectedScenario) -> Value {
     };
     let mut all = json!({
         "scenario": selected.scenario,
+        "system": tally.systems.first().map(|(name, _)| name),
         "canary": selected.canary,
         "seeds": selected.seeds,
         "runs": tally.len(),
@@ -215,6 +221,9 @@ fn sweep(sweep: &Sweep) -> String {
         "known_runs": sweep.known_runs(),
         "known_failures": Value::from_iter(known),
     });
+    let systems = Vec::from_iter(sweep.systems().into_iter().map(|(name, _)| name));
+    all["system"] = json!(systems.first().filter(|_| systems.len() == 1));
+    all["systems"] = json!(systems);
     all["unreached"] = sweep.unreached().map(|it| it.to_json()).collect();
     all["goals"] = goals.collect();
     if let Some(assertions) = sweep.assertions_json() {

@@ -12,7 +12,7 @@ use squall_judge::{VerdictKind, former_fingerprint};
 use std::time::Duration;
 
 pub(super) const FORMAT: Format = Format {
-    run: Some(|report, _| sweep(&Sweep::of_one(report))),
+    run: Some(|report, history| sweep(&Sweep::of_one(report, history, &Default::default()))),
     runs: Some(RunsWriter::Together(sweep)),
     sweep: Some(sweep),
     check: Some(CheckWriter {
@@ -71,11 +71,11 @@ fn failure_case(sweep: &Sweep, record: &Record) -> TestCase {
         .fingerprint
         .as_deref()
         .unwrap_or(record.verdict.as_str());
-    let why: String = record
-        .reasons
-        .iter()
-        .map(|(name, why)| reason(name, why))
-        .collect();
+    let why = String::from_iter(
+        sweep
+            .reasons_of(record)
+            .map(|(name, why)| reason(name, why)),
+    );
     let commands: Vec<String> = sweep
         .commands(record)
         .iter()
@@ -200,6 +200,8 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
     let unreached = Vec::from_iter(sweep.unreached());
     for name in names {
         let mut suite = TestSuite::new(name.to_string());
+        let systems = sweep.tally(name).systems.iter();
+        suite.add_properties(systems.map(|(_, label)| ("system", label.as_str())));
         if let Some(it) = unreached.iter().find(|it| it.scenario == name) {
             suite.set_system_out(it.lines().join("\n"));
         }

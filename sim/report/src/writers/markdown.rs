@@ -7,7 +7,7 @@ use crate::{
 };
 
 pub(super) const FORMAT: Format = Format {
-    run: Some(|report, _| sweep(&Sweep::of_one(report))),
+    run: Some(|report, history| sweep(&Sweep::of_one(report, history, &Default::default()))),
     runs: Some(RunsWriter::Together(sweep)),
     sweep: Some(sweep),
     check: Some(CheckWriter {

@@ -268,9 +268,18 @@ impl Format {
         } else if self.name == json::FORMAT.name {
             Ok(json::run(
                 report,
+                history,
+                details,
                 summary().lost_operations(),
-                &details.stacks,
             ))
+        } else if [
+            junit::FORMAT.name,
+            github::FORMAT.name,
+            markdown::FORMAT.name,
+        ]
+        .contains(&self.name)
+        {
+            self.sweep(&Sweep::of_one(report, history, details))
         } else if self.name == verdicts::FORMAT.name {
             let summary = summary();
             Ok(verdicts::write(

@@ -7,7 +7,7 @@
 %end
 %end
 # Each run takes up to @RUNNER_MINUTES@ runner-minutes for its sweeps, which may be billed. For less, generate
-# the job again with a smaller `--tasks` or `--time-budget`.
+# the job again with a smaller `--tasks` or `--budget`.
 # The `merge` job gives the result, and uploads the reports as the artifact `merged`.
 name: squall @MODE@
 on:

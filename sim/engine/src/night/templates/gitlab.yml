@@ -12,7 +12,7 @@
 %end
 %end
 # Each run takes up to @RUNNER_MINUTES@ runner-minutes for its sweeps, which may be billed. For less, generate
-# the job again with a smaller `--tasks` or `--time-budget`.
+# the job again with a smaller `--tasks` or `--budget`.
 .squall-@MODE@:
   image: @IMAGE@
   rules:

@@ -12,6 +12,7 @@ use crate::{
     tally::{RunSummary, Tally},
 };
 use maud::{Markup, html};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// The size of the mark that represents one run in the chart of runs, in pixels.
 const MARK_SIZE: usize = 8;
@@ -261,6 +262,14 @@ fn scenarios(sweep: &Sweep) -> Markup {
 }
 
 fn verdict_table(sweep: &Sweep) -> Markup {
+    // The number of failed runs in each row of a checker that has several, such as `tests`.
+    let mut rows = BTreeMap::<_, u64>::new();
+    for run in sweep.failed_runs() {
+        let split = run.result.violations().filter(|it| it.row() != it.checker);
+        for key in BTreeSet::from_iter(split.map(|it| (it.checker.as_str(), it.row()))) {
+            *rows.entry(key).or_default() += 1;
+        }
+    }
     html! {
         table {
             thead { tr { th { "checker" } th { "valid" } th { "invalid" } th { "unknown" } } }
@@ -271,6 +280,9 @@ fn verdict_table(sweep: &Sweep) -> Markup {
                         @if counts == VerdictCounts::default() { strong { " had nothing to check" } }
                     }
                     @for runs in [counts.held, counts.broken, counts.undecided] { td { (runs) } }
+                }
+                @for ((_, row), runs) in rows.iter().filter(|((checker, _), _)| *checker == name) {
+                    tr { td { "of which " (row) } td {} td { (runs) } td {} }
                 }
             } }
         }
@@ -299,6 +311,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
             count(groups.len() as u64, "distinct failure")
         ),
     };
+    let result = result + &sweep.on_systems();
     let body = html! {
         header {
             h1 { span class=(class) { (word) } " " (result) }

@@ -2,19 +2,21 @@
 
 use crate::{
     RunReport,
-    chart::sorted_violations,
+    chart::by_time,
     coverage::{assessment::Shortfall, sections::totals},
     plain::flat,
 };
-use squall_history::{
-    Entry, EntryKind, Incident, IncidentKind, Observation, assertions::AssertionSummary,
+use squall_history::{Entry, internal::assertions};
+use squall_judge::{
+    Witness,
+    internal::{NO_PANIC, program_findings, rows},
 };
 
 /// The number of further failures that are listed.
 const LINES_MAX: usize = 10;
 
 pub(super) fn assertion_lines(report: &RunReport, history: &[Entry]) -> String {
-    let Some(summary) = AssertionSummary::of(history) else {
+    let Some(summary) = assertions(history) else {
         return String::new();
     };
     let mut out = format!("assertions  {}\n", totals(&summary)) + &other_failures(report, history);
@@ -31,35 +33,21 @@ pub(super) fn assertion_lines(report: &RunReport, history: &[Entry]) -> String {
     out
 }
 
-/// Lists the failures behind the only one that the `no-panic` checker reports.
+/// Lists the failures of programs behind the first one of each row.
 fn other_failures(report: &RunReport, history: &[Entry]) -> String {
-    use IncidentKind::{Aborted, RestartLoop, UnclearFailure, Unfinished};
-    let shown = sorted_violations(report);
-    if shown
-        .iter()
-        .all(|(checker, _)| *checker != crate::cause::NO_PANIC)
-    {
+    if !report.violated().contains(&NO_PANIC) {
         return String::new();
     }
-    let mut lines = history.iter().filter_map(|entry| {
-        let EntryKind::Node { node, saw } = &entry.what else {
-            return None;
-        };
-        let phrase = match saw {
-            Observation::Panicked { message } => format!("panicked: {message}"),
-            _ => Incident::of(saw)
-                .filter(|it| {
-                    !it.is_expected
-                        && !matches!(it.kind, Aborted | RestartLoop | UnclearFailure | Unfinished)
-                })?
-                .to_string(),
-        };
-        let text = format!("{} {phrase}", Incident::host(*node, saw));
+    let rows = rows(&report.verdicts, history);
+    let (shown, mut all) = (by_time(&rows), program_findings(history));
+    all.retain(|it| {
         shown
             .iter()
-            .all(|(_, it)| it.summary != text)
-            .then(|| format!("also        at {}: {}\n", entry.t, flat(&text)))
+            .all(|(_, first)| first.summary != it.witness.summary)
     });
+    all.sort_by_key(|it| it.witness.at);
+    let line = |it: &Witness| format!("also        at {}: {}\n", it.at, flat(&it.summary));
+    let mut lines = all.iter().map(|it| line(&it.witness));
     let listed: String = lines.by_ref().take(LINES_MAX).collect();
     match lines.count() {
         0 => listed,

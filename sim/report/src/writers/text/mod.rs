@@ -215,7 +215,7 @@ pub(super) fn run_detailed(
             .collect();
         writeln!(out, "served by   {}", all.join(", ")).expect(infallible);
     }
-    for (_, verb, attempts) in Sweep::of_one(r).verbs_without_success() {
+    for (_, verb, attempts) in Sweep::of_one(r, history, details).verbs_without_success() {
         writeln!(
             out,
             "            none of {attempts} `{verb}` operations succeeded, so `{verb}` was not \

@@ -249,12 +249,13 @@ pub(super) fn runs(sweep: &Sweep) -> String {
     let points = crash_points(sweep) + &sweep.describe_assertions().unwrap_or_default();
     let executables = executable_lines(&sweep.context.environment);
     format!(
-        "{warnings}{executables}{points}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds; {}\n",
+        "{warnings}{executables}{points}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds{}; {}\n",
         flat(&names.join(", ")),
         count(sweep.runs() as u64, "run"),
         sum(&|tally| tally.ok as f64),
         sum(&|tally| tally.sim_ms as f64 / 1e3),
         sum(&Tally::cpu_s),
+        sweep.on_systems(),
         flat(&coverage.join(", "))
     )
 }
