@@ -78,7 +78,7 @@ fn a_cancelled_keep_saves_the_measurement_so_far() {
     let mut limits = MeasureOptions::default();
     limits.budget = Duration::MAX;
     let report = keep_measured(&path, &options, &limits, &systems, &cancel, &|progress| {
-        cancel.store(progress.runs > 1, Ordering::Relaxed)
+        cancel.store(progress.runs > 2, Ordering::Relaxed)
     })
     .unwrap();
     assert_eq!(report.exit(), Exit::Interrupted);

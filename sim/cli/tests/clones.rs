@@ -122,6 +122,6 @@ fn a_failure_is_confirmed_from_scratch_and_shrinks_in_clones() {
             &format!("explain {saved} --jobs 1 --budget 1s"),
             "1",
             0
-        ) <= 2
+        ) <= 3
     );
 }

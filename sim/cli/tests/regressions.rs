@@ -1,5 +1,7 @@
 //! Tests that a regression guards its bug under other timings, and that `verify` recognizes a fix.
 
+mod samples;
+
 use crate::support::{broken_store, expect_exit, quick, squall, text};
 use std::{fs, path::Path};
 use tempfile::TempDir;

@@ -9,21 +9,23 @@ mod faults;
 mod finding;
 mod response;
 mod runner;
-mod tally;
 
+pub use crate::experiment::Tally;
 pub use faults::{FaultResult, FaultRole};
 pub use finding::{ExplainEvent, Finding, PlanOrigin, Search, Threshold};
 pub(crate) use response::TraceResponseJob;
-pub use tally::Tally;
 
 use crate::{
     Error, Exit, Systems,
     artifacts::{environment_mismatch, smallest_plan_path},
     budget::Budget,
     bundle::RunInput,
+    executor::Executor,
+    experiment::{AttemptProgress, Lab, Store, SystemName, describe_runs, find_failure},
+    input,
     plural::plural,
     scenario::{load_plan, without_regression},
-    violation::{Selection, find_failure, saved_target, single_line},
+    violation::{Selection, saved_target, single_line},
 };
 use runner::Runner;
 use squall_history::SimTime;
@@ -68,8 +70,13 @@ pub struct Explanation {
     pub budget_spent: bool,
     /// True if the explanation was cancelled, so that findings may be missing.
     pub cancelled: bool,
-    plan_name: String,
-    origin: PlanOrigin,
+    pub(crate) plan_name: String,
+    pub(crate) origin: PlanOrigin,
+    pub(crate) system: SystemName,
+    /// The number of stored results that took the place of runs.
+    pub(crate) reused: usize,
+    /// The number of runs that had no result.
+    pub(crate) uncounted: usize,
 }
 
 impl Explanation {
@@ -81,8 +88,15 @@ impl Explanation {
             (false, true) => " (the budget is spent: raise --budget to run more experiments)",
             (false, false) => "",
         };
-        let runs = plural(self.runs, "run");
+        let runs = describe_runs(self.runs, self.reused);
         let mut text = format!("\n{runs}, {:.1} CPU-seconds{note}\n", self.cpu_s);
+        if self.uncounted > 0 {
+            text += &format!(
+                "The counts above omit {} that crashed, or exceeded --run-timeout or \
+                 --memory-limit.\n",
+                plural(self.uncounted, "run")
+            );
+        }
         if let Some((from, to)) = self.damage {
             // Given an archive, `replay` would run the original plan.
             let (first_step, plan) = match self.origin {
@@ -142,8 +156,10 @@ pub fn explain(
     if let Some(mismatch) = environment_mismatch(&path, systems) {
         on_event(ExplainEvent::EnvironmentMismatch(&mismatch));
     }
+    let store = Store::open(&path, &input::read(&path)?)?;
     let selection = saved_target(&path)?.map_or(Selection::Earliest, Selection::Matching);
-    let Some((failure, history)) = find_failure(&plan, selection, systems, cancel)? else {
+    let executor = Executor::new(systems, options.jobs, cancel);
+    let Some((failure, history)) = find_failure(&executor, &plan, selection)? else {
         let operation = "explain";
         return Err(Error::DoesNotFail { name, operation });
     };
@@ -155,42 +171,47 @@ pub fn explain(
         false => PlanOrigin::File,
     };
 
+    let on_progress =
+        |AttemptProgress { runs, cpu_s }| on_event(ExplainEvent::Progress { runs, cpu_s });
     let mut runner = Runner {
-        systems,
-        target: &saved_target(&path)?.unwrap_or_else(|| failure.target()),
-        jobs: options.jobs.max(1),
-        runs: 1,
+        lab: Lab::new(&executor, &on_progress),
+        target: &failure.target,
         budget: budget.share(FAULT_BUDGET_SHARE),
         findings: Vec::new(),
-        missing_file: None,
         on_event,
     };
+    runner.lab.runs = 1;
+    let system = SystemName::of(&plan, systems)?;
+    on_event(ExplainEvent::System(&system.to_string()));
     runner.report(Finding::Plan {
         name: single_line(&name),
         origin,
     });
     runner.report(Finding::Violation {
-        violation: failure.violation.clone(),
+        violation: failure.target.violation.clone(),
         at: failure.at,
         summary: failure.summary.clone(),
     });
     response::trace_response(&mut runner, &plan, &history, &failure.ops)?;
-    let failing_seeds = experiments::find_failing_seeds(&mut runner, &plan);
-    experiments::test_faults(&mut runner, &plan, &failing_seeds);
+    let (failing, reused) = experiments::find_failing_timings(&mut runner, &plan, store)?;
+    experiments::test_faults(&mut runner, &plan, &failing);
     experiments::test_targets(&mut runner, &plan, &history);
     runner.budget = budget;
     let damage = experiments::test_timing(&mut runner, &plan, failure.at);
-    if let Some(aborted) = runner.missing_file {
+    if let Some(aborted) = runner.lab.missing_file {
         return Err(Error::Aborted(aborted));
     }
     Ok(Explanation {
         findings: runner.findings,
         damage,
-        runs: runner.runs,
+        runs: runner.lab.runs,
         cpu_s: budget.used_s(),
         budget_spent: budget.used_s() >= budget.limit_s,
         cancelled: budget.is_cancelled(),
         plan_name: name,
         origin,
+        system,
+        reused,
+        uncounted: runner.lab.uncounted,
     })
 }

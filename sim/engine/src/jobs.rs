@@ -2,21 +2,19 @@
 
 use crate::{
     executor::{Handler, handler},
+    experiment::{DetectJob, FindFailureJob, ResultJob},
     explain::TraceResponseJob,
-    regression::AttemptJob,
     replay::FilesJob,
     run::RerunJob,
     shrink::SaveTracedJob,
-    violation::{CandidateJob, FindFailureJob, VariantJob},
 };
 
 pub(crate) const JOBS: &[Handler] = &[
-    handler::<AttemptJob>(),
-    handler::<CandidateJob>(),
+    handler::<DetectJob>(),
     handler::<FilesJob>(),
     handler::<FindFailureJob>(),
     handler::<RerunJob>(),
+    handler::<ResultJob>(),
     handler::<SaveTracedJob>(),
     handler::<TraceResponseJob>(),
-    handler::<VariantJob>(),
 ];

@@ -8,20 +8,22 @@ pub use report::KeepReport;
 
 use crate::{
     Error, Systems,
-    artifacts::{plan_path, smallest_plan_path},
+    artifacts::{SavedRun, plan_path, smallest_plan_path},
     budget::Budget,
     build_info,
     bundle::RunInput,
+    executor::Executor,
+    experiment::{AttemptProgress, Experiment, Lab, Sample, Store, SystemName, Timings},
     input,
-    regression::{self, AttemptProgress, Attempts, confidence::attempts_needed, header},
+    regression::{self, header},
     scaffold::is_valid_name,
     scenario::{load_plan, without_regression},
-    violation::{Target, Violation, saved_target},
+    violation::{Target, saved_target, single_line},
 };
-use measure::{Sample, measure};
+use measure::{Candidate, Measurement};
 use squall_input::atomic;
 use squall_judge::EARLY_FAULTS;
-use squall_report::Record;
+use squall_report::internal::RunResult;
 use squall_scenario::{ATTEMPTS_MAX, Expect, Plan, Regression, Scenario, shrink::variations};
 use std::{
     fs,
@@ -113,72 +115,111 @@ pub fn keep_measured(
     let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
     let (name, out) = destination(&plan, options)?;
 
-    let mut attempts = Attempts::new(systems, limits.jobs, on_progress);
-    let recorded = header::recorded(&plan, &source);
+    let store = Store::open(&file, &source)?;
+    let recorded = regression::recorded(&plan, (&file, &source), &store)?;
     let saved = saved_target(&file)?
         .or_else(|| Target::of_regression(&recorded).filter(|_| !recorded.except.is_empty()));
-    attempts.job.finds_later_violations = saved.iter().any(|target| !target.is_plain());
-    let plan = without_regression(plan);
-    let found = first_failure(&plan, &recorded, saved.as_ref(), &mut attempts, budget)?;
-    let Some((plan, first, target)) = found else {
-        let (name, operation) = (opened.display_name(&file), "keep");
-        return Err(Error::DoesNotFail { name, operation });
+    let finds_later = saved.iter().any(|target| !target.is_plain());
+
+    let (executor, stored) = (
+        Executor::new(systems, limits.jobs, cancel),
+        without_regression(plan),
+    );
+    let mut lab = Lab::new(&executor, on_progress);
+    let own = lab.run_own(&stored, finds_later)?;
+    let choose = |number: u64, result: &RunResult| {
+        let target = saved
+            .clone()
+            .or_else(|| main_target(&stored, &recorded, number, result));
+        Some((
+            number,
+            target.filter(|it| it.is_in(result))?,
+            result.clone(),
+        ))
     };
+    // The plan's own timing fails, unless the code has changed since the plan was saved.
+    let (mut found, mut number) = (choose(0, &own.result), 0);
+    let experiment = Experiment::from(stored.clone());
+    if found.is_none() {
+        let others = (1..recorded.attempts).map(|it| experiment.under(Timings::Whole, it));
+        lab.results(others, finds_later, budget, |result| {
+            number += 1;
+            found = choose(number, &result);
+            found.is_some()
+        })?;
+    }
+    let Some((number, target, first)) = found else {
+        let (name, operation) = (opened.display_name(&file), "keep");
+        return Err(match lab.missing_file {
+            _ if budget.is_cancelled() => Error::Interrupted,
+            Some(aborted) => Error::Aborted(aborted),
+            None => Error::DoesNotFail { name, operation },
+        });
+    };
+
+    let candidate = |plan: Plan, origin| Candidate {
+        sample: Sample::new(&plan, Timings::Whole, finds_later),
+        plan,
+        origin,
+    };
+    let mut given = candidate(
+        experiment.under(Timings::Whole, number).plan,
+        KeptPlan::Given,
+    );
+    let reused = store.resume(&stored, &own, &mut given.sample);
     let mut alternatives = Vec::new();
     if !limits.exact {
         let original = plan_path(&opened.path);
         if original != file && original.exists() {
-            let original = load_plan(&original, systems)?;
-            alternatives.push(Sample::new(original, KeptPlan::Original, &target));
+            alternatives.push(candidate(
+                load_plan(&original, systems)?,
+                KeptPlan::Original,
+            ));
         }
-        let sample = |plan| Sample::new(plan, KeptPlan::Variation, &target);
-        alternatives.extend(variations(&plan).into_iter().map(sample));
+        let changed = variations(&given.plan).into_iter();
+        alternatives.extend(changed.map(|plan| candidate(plan, KeptPlan::Variation)));
     }
-    let mut given = Sample::new(plan, KeptPlan::Given, &target);
-    let better = measure(&mut given, alternatives, &mut attempts, budget)?;
-    let kept = better.as_ref().unwrap_or(&given);
-
-    let own_run = better.is_none().then_some(&first);
-    let runs: Vec<&Record> = kept.records.iter().chain(own_run).collect();
-    let attempt_cpu_s = runs.iter().map(|run| run.cpu_s).sum::<f64>() / runs.len() as f64;
-    let (failing, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| kept.fails(run));
-    let violation = target.violation.to_string();
-    // A failure that is too rare to measure gets all the attempts that are affordable.
-    let needed = match kept.rate() {
-        (_, 0) => header::DEFAULT_ATTEMPTS,
-        rate => attempts_needed(rate).unwrap_or(ATTEMPTS_MAX),
+    let mut measurement = Measurement {
+        lab: &mut lab,
+        target: &target,
+        budget,
     };
+    let better = measurement.find_better(&mut given, alternatives)?;
+    store.save(&stored, Some(&own), &given.sample);
+
+    let (kept, own_run) = (
+        better.as_ref().unwrap_or(&given),
+        better.is_none().then_some(&first),
+    );
+    let runs: Vec<&RunResult> = kept.sample.results.iter().chain(own_run).collect();
+    let attempt_cpu_s = runs.iter().map(|run| run.cpu_s).sum::<f64>() / runs.len() as f64;
+    let (failing, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| target.is_in(run));
     let affordable = (limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64;
-    let mut regression = Regression::new(needed.max(header::ATTEMPTS_MIN).min(affordable.max(1)));
-    regression.violation = Some(violation.clone());
-    regression.except.clone_from(&target.known_witnesses);
-    regression.cause.clone_from(&target.cause);
-    regression.faults = common_faults(&kept.plan, &failing);
-    regression.after_startup = regression.faults.is_some()
-        && failing
-            .iter()
-            .all(|run| !run.events.contains_key(EARLY_FAULTS));
-    regression.rate = Some(kept.rate()).filter(|(_, timings)| *timings > 0);
+    let regression = settings(kept, &target, &failing, affordable);
 
     let mut scenario = kept.plan.clone().into_scenario();
-    scenario.expect = expectation(&scenario, &violation);
+    scenario.expect = expectation(&scenario, &target);
     (scenario.name, scenario.regression) = (name, Some(regression.clone()));
     let text = comments(&source, kept) + &scenario.to_yaml_text();
     fs::create_dir_all(&options.dir).map_err(Error::io(&options.dir))?;
-    atomic::create(&out, text).map_err(Error::io(&out))?;
+    atomic::create(&out, &text).map_err(Error::io(&out))?;
+    if let Some(saved) = SavedRun::of_plan(&file) {
+        // Without this copy, `verify` tests the run's own plan.
+        _ = atomic::write(&saved.regression_path(), text);
+    }
+    let fingerprints = others.iter().filter_map(|run| run.fingerprint.as_deref());
     Ok(KeepReport {
         path: out,
         regression,
         origin: kept.origin,
-        given_rate: given.rate(),
-        other_failures: others
-            .iter()
-            .filter_map(|r| r.fingerprint.clone())
-            .collect(),
+        given_rate: given.sample.tally(&target).rate().unwrap_or_default(),
+        other_failures: fingerprints.map(single_line).collect(),
         attempt_cpu_s,
-        runs: attempts.runs,
+        runs: lab.runs,
         cpu_s: budget.used_s(),
         cancelled: budget.is_cancelled(),
+        system: SystemName::of(&stored, systems)?,
+        reused,
     })
 }
 
@@ -196,70 +237,71 @@ fn destination(plan: &Plan, options: &KeepOptions) -> Result<(String, PathBuf), 
     Ok((name, path))
 }
 
-/// Returns the plan, the record and the violation of the first attempt that fails. That is the
-/// plan's own timing, unless the code has changed since the plan was saved.
-fn first_failure(
+/// Returns the violation to keep, given the result of the attempt `number`.
+fn main_target(
     plan: &Plan,
     recorded: &Regression,
-    saved: Option<&Target>,
-    attempts: &mut Attempts<'_>,
-    budget: Budget<'_>,
-) -> Result<Option<(Plan, Record, Target)>, Error> {
-    for number in (0..recorded.attempts).take_while(|number| *number == 0 || !budget.is_spent()) {
-        let plan = regression::attempt_plan(plan, number);
-        let Some(record) = attempts.run(std::slice::from_ref(&plan), budget)?.pop() else {
-            break;
-        };
-        if let Some(aborted) = crate::Aborted::from_record(&record) {
-            return Err(Error::Aborted(aborted));
-        }
-        let fingerprint = record.fingerprint.as_deref().unwrap_or_default();
-        let main = record.broken.keys().max_by_key(|violation| {
-            (
-                recorded.violation.as_ref() == Some(violation),
-                violation.split('/').next() == plan.expect.checker(),
-                fingerprint.starts_with(*violation),
-            )
-        });
-        // Another timing may expose an unrelated bug.
-        let is_wanted = |v: &&String| number == 0 || recorded.violation.iter().all(|r| r == *v);
-        let target = saved.cloned().or_else(|| {
-            let (checker, kind) = main.filter(is_wanted)?.split_once('/')?;
-            let (checker, kind) = (checker.into(), kind.into());
-            let mut target = Target::from(Violation { checker, kind });
-            target.narrow_to_cause(record.reasons.get(&target.violation.checker)?);
-            Some(target)
-        });
-        if let Some(target) = target.filter(|target| target.is_in(&record)) {
-            return Ok(Some((plan, record, target)));
-        }
-    }
-    if budget.is_cancelled() {
-        return Err(Error::Interrupted);
-    }
-    Ok(None)
+    number: u64,
+    result: &RunResult,
+) -> Option<Target> {
+    let is_recorded = |violation: String| recorded.violation == Some(violation);
+    // The first finding is the run's main one.
+    let main = result.violations().min_by_key(|it| {
+        (
+            !is_recorded(it.violation()),
+            plan.expect.checker() != Some(&it.checker),
+        )
+    })?;
+    // Another timing may expose an unrelated bug.
+    let is_wanted = number == 0 || recorded.violation.is_none() || is_recorded(main.violation());
+    is_wanted.then(|| Target::of_finding(main))
 }
 
-/// Returns the ids of the faults that took effect in all `failing` runs, if the plan has faults.
-fn common_faults(plan: &Plan, failing: &[&Record]) -> Option<Vec<String>> {
-    let ids = plan.planned_faults().iter().map(|f| f.id.to_string());
-    let common = ids.filter(|id| failing.iter().all(|run| run.named.contains_key(id)));
-    (!plan.faults.is_empty()).then(|| common.collect())
+/// Returns the `regression` section of `kept`, given its `failing` runs and the number of attempts
+/// that a sweep can afford.
+fn settings(
+    kept: &Candidate,
+    target: &Target,
+    failing: &[&RunResult],
+    affordable: u64,
+) -> Regression {
+    let tally = kept.sample.tally(target);
+    // A failure that is too rare to measure gets all the attempts that are affordable.
+    let needed = match tally.total {
+        0 => header::DEFAULT_ATTEMPTS,
+        _ => tally.attempts_needed().unwrap_or(ATTEMPTS_MAX),
+    };
+    let mut regression = Regression::new(needed.max(header::ATTEMPTS_MIN).min(affordable.max(1)));
+    target.describe_in(&mut regression);
+    regression.rate = tally.rate();
+    if !kept.plan.faults.is_empty() {
+        let ids = kept
+            .plan
+            .planned_faults()
+            .iter()
+            .map(|it| it.id.to_string());
+        let common = ids.filter(|id| failing.iter().all(|run| run.named.contains_key(id)));
+        regression.faults = Some(common.collect());
+        regression.after_startup = failing
+            .iter()
+            .all(|run| !run.events.contains_key(EARLY_FAULTS));
+    }
+    regression
 }
 
 /// Returns what the regression expects: a planted bug must be found, and a real one must be gone.
-fn expectation(plan: &Scenario, violation: &str) -> Expect {
-    match violation.split_once('/') {
-        Some((checker, _)) if !plan.bugs.is_empty() => Expect::Violation {
-            checker: checker.to_string(),
+fn expectation(plan: &Scenario, target: &Target) -> Expect {
+    match plan.bugs.is_empty() {
+        true => Expect::Valid,
+        false => Expect::Violation {
+            checker: target.violation.checker.clone(),
             within_seeds: 1,
         },
-        _ => Expect::Valid,
     }
 }
 
 /// Returns the comments of `source` that still apply to the kept plan, and one about its origin.
-fn comments(source: &str, kept: &Sample<'_>) -> String {
+fn comments(source: &str, kept: &Candidate) -> String {
     let applies =
         |line: &&str| kept.origin != KeptPlan::Original && !line.starts_with(header::RATE);
     let earlier = header::comments(source).filter(applies);

@@ -12,7 +12,7 @@ use squall_judge::{
     internal::{Finding, Sink, finding_of},
     without_minimization,
 };
-use squall_report::Record;
+use squall_report::internal::RunResult;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of violations to look for in each checker and part, if any failure is known.
@@ -26,7 +26,7 @@ const ENTRIES_MAX: usize = 2_000_000;
 
 /// Adds to `record` the violations that follow the first one of each checker, up to `limit` for each
 /// part, and names the checkers that did not reach the end.
-pub(crate) fn add_later_violations(record: &mut Record, checked: &CheckedRun, limit: usize) {
+pub(crate) fn add_later_violations(record: &mut RunResult, checked: &CheckedRun, limit: usize) {
     for checker in all_checkers(checked.pack.checkers()) {
         let mut verdicts = checked.report.verdicts.iter();
         let Some((_, Verdict::Invalid(first))) = verdicts.find(|(name, _)| *name == checker.name)

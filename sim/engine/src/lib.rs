@@ -67,7 +67,6 @@ pub mod known;
 mod later;
 pub mod merge;
 pub mod night;
-mod parallel;
 mod plural;
 pub mod portable;
 pub mod process;

@@ -3,22 +3,66 @@
 //! Any change to a service, even a log line, gives a plan a different run. A regression therefore
 //! has several *attempts*: the plan's own timing seed, followed by a fixed sequence of others.
 
-mod attempt;
-pub(crate) mod confidence;
 pub(crate) mod header;
 
-pub(crate) use attempt::{AttemptJob, Attempts};
-pub use attempt::{AttemptProgress, attempt_plan, attempt_record, may_test_startup};
+pub use crate::experiment::{AttemptProgress, may_test_startup};
 
 use crate::{
     Error, Systems,
     budget::{Budget, round_cpu_s},
+    clock::unix_ms,
+    executor::Executor,
+    experiment::{Experiment, Lab, Store, Tally, Timings, rate::CONFIDENCE},
     plural::plural,
     scenario::LoadedScenario,
+    violation::{Target, has_bug, saved_target},
 };
-use squall_report::{KnownFailures, Record, RunStatus, TestResult};
+use squall_judge::current_fingerprint;
+use squall_report::{KnownFailures, Record, RunReport, TestResult, internal::RunResult};
 use squall_scenario::{CommandPhase, Plan, Regression};
 use std::{path::Path, sync::atomic::AtomicBool, time::Duration};
+
+/// Returns the plan of the attempt with this number. Attempt 0 is the plan itself.
+pub fn attempt_plan(plan: &Plan, number: u64) -> Plan {
+    Experiment::from(plan.clone())
+        .under(Timings::Whole, number)
+        .plan
+}
+
+/// Returns the record of an attempt. Unlike that of other runs, its `named` field also has the
+/// generated ids of faults, so that two faults of one kind can be distinguished.
+pub fn attempt_record(report: &RunReport) -> Record {
+    let mut record = Record::of(report, report.canary.as_deref());
+    for fault in report.facts.faults.keys() {
+        record.named.entry(fault.id.clone()).or_insert(1);
+    }
+    record
+}
+
+/// Returns what is known about the failure of `plan`, whose `file` has the text `source`: its
+/// `regression` section, or else its samples, or else its comments. The violation has its current name.
+pub(crate) fn recorded(
+    plan: &Plan,
+    (file, source): (&Path, &str),
+    store: &Store,
+) -> Result<Regression, Error> {
+    let mut recorded = plan
+        .regression
+        .clone()
+        .unwrap_or_else(|| header::settings(source));
+    let violation = recorded.violation.as_deref();
+    recorded.violation = violation.map(|stored| current_fingerprint(stored).into_owned());
+    let stored = saved_target(file)?.or_else(|| store.violation.clone());
+    let target = stored.or_else(|| Target::of_regression(&recorded));
+    let results = store.earlier_results().iter();
+    let tally = Tally::of(results.map(|result| has_bug(target.as_ref(), result)));
+    if tally.total > 0 && plan.regression.is_none() {
+        recorded = header::with_rate(tally);
+    }
+    recorded.rate = recorded.rate.or(tally.rate());
+    target.inspect(|target| target.describe_in(&mut recorded));
+    Ok(recorded)
+}
 
 /// Returns the regression settings of the file at `path`, or `None` if it is not a regression.
 ///
@@ -39,9 +83,8 @@ pub fn settings(loaded: &LoadedScenario, path: &Path) -> Option<Regression> {
 
 /// Returns true if the attempts are known to detect the bug with less than 99% probability.
 pub(crate) fn is_weak(settings: &Regression) -> bool {
-    settings
-        .rate
-        .is_some_and(|rate| confidence::detection(rate, settings.attempts) < confidence::TARGET)
+    let tally = Tally::of_rate(settings.rate);
+    tally.total > 0 && tally.detection(settings.attempts) < CONFIDENCE
 }
 
 /// The directory whose plans every sweep runs first.
@@ -55,8 +98,18 @@ pub fn ineffective_faults(
     regression: &Regression,
     attempts: &[Record],
 ) -> Option<String> {
+    let results = Vec::from_iter(attempts.iter().cloned().map(RunResult::from));
+    why_untested(plan, regression, &results)
+}
+
+/// Like [`ineffective_faults`], for the results of attempts.
+pub(crate) fn why_untested(
+    plan: &Plan,
+    regression: &Regression,
+    attempts: &[RunResult],
+) -> Option<String> {
     if let Some(first) = attempts.first()
-        && attempts.iter().all(Record::is_empty_run)
+        && attempts.iter().all(RunResult::is_empty_run)
     {
         return Some(first.main_reason().to_string());
     }
@@ -118,44 +171,69 @@ fn missing_command<'r>(plan: &Plan, regression: &'r Regression) -> Option<&'r st
         .then_some(name)
 }
 
-/// Returns the record that stands for a regression's `attempts`, of which there is at least one: the
+/// Runs a regression's attempts in a sweep, until one has a failure that is not known. `attempt` runs
+/// the attempt with the given number, or returns `None` to give up. Returns one result that stands for
+/// all attempts.
+pub(crate) fn sweep_attempts(
+    (plan, regression): (&Plan, &Regression),
+    known: &KnownFailures,
+    mut attempt: impl FnMut(u64) -> Result<Option<RunResult>, Error>,
+) -> Result<Option<RunResult>, Error> {
+    let mut results = Vec::new();
+    for number in 0..regression.attempts.max(1) {
+        let Some(result) = attempt(number)? else {
+            return Ok(None);
+        };
+        // A known failure may have the same kind as the regression's bug, and yet another cause.
+        let is_last = match result.test_result() {
+            TestResult::Failed => !result.is_known(known),
+            other => other == TestResult::Caught,
+        };
+        results.push(result);
+        if is_last {
+            break;
+        }
+    }
+    let mut made = results[0].made.clone();
+    made.iter_mut()
+        .for_each(|it| it.took_s = unix_ms().saturating_sub(it.at) as f64 / 1e3);
+    let mut result = combine(plan, regression, results, known);
+    result.made = made;
+    Ok(Some(result))
+}
+
+/// Returns the result that stands for a regression's `attempts`, of which there is at least one: the
 /// last that did not pass, or else the first that tested something. It has their total cost.
-pub(crate) fn combine(
+fn combine(
     plan: &Plan,
     regression: &Regression,
-    mut attempts: Vec<Record>,
+    mut attempts: Vec<RunResult>,
     known: &KnownFailures,
-) -> Record {
-    let cpu_s = round_cpu_s(attempts.iter().map(|record| record.cpu_s).sum());
-    let reason = ineffective_faults(plan, regression, &attempts);
-    if let Some(index) = attempts.iter().rposition(is_decisive)
-        && (reason.is_none() || attempts[index].canary.is_some() || !known.covers(&attempts[index]))
-    {
-        return Record {
-            cpu_s,
-            ..attempts.swap_remove(index)
-        };
-    }
+) -> RunResult {
+    let cpu_s = round_cpu_s(attempts.iter().map(|result| result.cpu_s).sum());
+    let reason = why_untested(plan, regression, &attempts);
+    let decisive = attempts.iter().rposition(is_decisive).filter(|index| {
+        reason.is_none() || attempts[*index].canary.is_some() || !attempts[*index].is_known(known)
+    });
     let tested = attempts.iter().position(|run| !run.is_empty_run());
-    let mut record = Record {
-        cpu_s,
-        ..attempts.swap_remove(tested.unwrap_or(0))
-    };
+    let mut result = attempts.swap_remove(decisive.or(tested).unwrap_or(0));
+    result.cpu_s = cpu_s;
+    if decisive.is_some() {
+        return result;
+    }
     // With a list of required faults, the others are allowed to have no effect.
-    record.missed.retain(|fault| {
+    result.missed.retain(|fault| {
         regression.faults.is_none() && !attempts.iter().any(|other| other.fault_took_effect(fault))
     });
     // A canary that passed is a failure anyway.
-    if let Some(reason) = reason.filter(|_| record.canary.is_none()) {
-        (record.verdict, record.met) = (RunStatus::Unknown, false);
-        record.fingerprint = Some("unknown/regression".to_string());
-        record.reasons.insert("regression".to_string(), reason);
+    if let Some(reason) = reason.filter(|_| result.canary.is_none()) {
+        result.mark_undecided("regression", reason);
     }
-    record
+    result
 }
 
 /// Returns true if an attempt failed, or found a canary's planted bug.
-fn is_decisive(attempt: &Record) -> bool {
+fn is_decisive(attempt: &RunResult) -> bool {
     attempt.test_result() != TestResult::Met
 }
 
@@ -179,17 +257,22 @@ pub fn run_attempts(
     cancel: &AtomicBool,
     on_progress: &(dyn Fn(AttemptProgress) + Sync),
 ) -> Result<AttemptsOutcome, Error> {
-    let mut attempts = Attempts::new(systems, 1, on_progress);
-    let (budget, mut records) = (Budget::start(Duration::MAX, cancel), Vec::new());
-    let is_done = |records: &[Record]| records.last().is_some_and(is_decisive);
-    attempts.extend(&mut records, plan, 0..regression.attempts, budget, is_done)?;
+    let (executor, budget) = (
+        Executor::new(systems, 1, cancel),
+        Budget::start(Duration::MAX, cancel),
+    );
+    let (experiment, mut results) = (Experiment::from(plan.clone()), Vec::new());
+    let attempts = (0..regression.attempts).map(|number| experiment.under(Timings::Whole, number));
+    Lab::new(&executor, on_progress).results(attempts, false, budget, |result| {
+        results.push(result);
+        results.last().is_some_and(is_decisive)
+    })?;
     if budget.is_cancelled() {
         return Err(Error::Interrupted);
     }
-    let decisive = records.iter().position(is_decisive);
+    let decisive = results.iter().position(is_decisive);
     Ok(AttemptsOutcome {
         decisive: decisive.map(|index| index as u64),
-        ineffective_faults: ineffective_faults(plan, regression, &records)
-            .filter(|_| decisive.is_none()),
+        ineffective_faults: why_untested(plan, regression, &results).filter(|_| decisive.is_none()),
     })
 }

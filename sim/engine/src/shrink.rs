@@ -17,12 +17,16 @@ use crate::{
     artifacts::{SavedRun, plan_path, save_recorded_to},
     budget::Budget,
     bundle::{self, RunInput},
-    isolate::Job,
+    executor::{Executor, Job},
+    experiment::{
+        AttemptProgress, Lab, OwnRun, Sample, Store, SystemName, Tally, Timings, find_failure,
+        occurs, timing_seed,
+    },
     plural::plural,
     regression::header::{RATE, SHRUNK, VIOLATION},
     run::Recording,
     scenario::load_plan,
-    violation::{Failure, Selection, Target, Violation, find_failure, saved_target, timing_seed},
+    violation::{Failure, Selection, Target, Violation, saved_target},
 };
 use candidate_errors::CandidateErrors;
 use oracle::TrialOracle;
@@ -106,6 +110,7 @@ pub struct ShrinkReport {
     /// An error that did not prevent writing the shrunk plan: either the shrunk plan's run could
     /// not be saved, or some candidate plans could not be checked.
     pub error: Option<Error>,
+    pub(crate) system: SystemName,
 }
 
 impl ShrinkReport {
@@ -117,19 +122,30 @@ impl ShrinkReport {
             (None, Some(_)) => Ok(Exit::Ok),
         }
     }
+
+    /// Returns the results of the other timing seeds. There are none if the search was cancelled.
+    pub(crate) fn tally(&self) -> Tally {
+        let total = self.validation_runs;
+        let tally = self.reproductions.map(|failed| Tally { failed, total });
+        tally.unwrap_or_default()
+    }
 }
 
 impl fmt::Display for ShrinkReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let before = describe_size(&self.original_size);
         let after = describe_size(&PlanSize::of(&self.plan));
-        writeln!(f, "{}: {before} -> {after}", self.violation)?;
+        writeln!(
+            f,
+            "{}: {before} -> {after} on {}",
+            self.violation, self.system
+        )?;
         let note = match (self.reproductions, self.stopped_early) {
             (None, _) => " (interrupted: this is the smallest plan found so far)",
             (Some(_), true) => " (stopped early because the budget is spent)",
             (Some(_), false) => "",
         };
-        let rate = describe_rate(self.reproductions, self.validation_runs);
+        let rate = describe_rate(self.tally());
         let (runs, cpu_s) = (plural(self.runs as usize, "run"), self.cpu_s);
         writeln!(f, "{rate}; {runs}, {cpu_s:.1} CPU-seconds{note}")?;
         write!(f, "{}", CommandLine::replay(&self.path))
@@ -196,33 +212,32 @@ pub(crate) fn shrink_within(
         )));
     }
     let plan = load_plan(&path, systems)?;
+    let executor = Executor::new(systems, options.jobs, cancel);
     let selection = saved_target(&path)?.map_or(Selection::Primary, Selection::Matching);
-    let Some((failure, history)) = find_failure(&plan, selection, systems, cancel)? else {
+    let Some((failure, history)) = find_failure(&executor, &plan, selection)? else {
         return Err(Error::DoesNotFail {
             name: path.display().to_string(),
             operation: "shrink",
         });
     };
 
-    let target = saved_target(&path)?.unwrap_or_else(|| failure.target());
+    let target = failure.target.clone();
     let errors = CandidateErrors::default();
     let trial = |plan: &Plan, seed: u64| {
-        let plan = plan.with_world_seed(seed);
-        let result = errors.record(&plan, target.test(&plan, systems, cancel));
-        result.unwrap_or_default()
+        let experiment = plan.with_world_seed(seed).into();
+        let result = occurs(&executor, &target, &experiment);
+        errors.record(&experiment.plan, result).unwrap_or_default()
     };
     let rerun = |plan: &Plan, seed: u64| {
-        let (plan, selection) = (
-            plan.with_world_seed(seed),
-            Selection::Matching(target.clone()),
-        );
-        let (failure, history) =
-            errors.record(&plan, find_failure(&plan, selection, systems, cancel))??;
+        let plan = plan.with_world_seed(seed);
+        let found = find_failure(&executor, &plan, Selection::Matching(target.clone()));
+        let (failure, history) = errors.record(&plan, found)??;
         Some(failing_run(&failure, history))
     };
+    // The result is chosen for failing under these timings, so its rate is measured under others.
     let other_seeds = (1_001..).take(SEARCH_SEEDS - 1).map(timing_seed);
     let seeds = std::iter::once(plan.world_seed()).chain(other_seeds);
-    let mut oracle = TrialOracle::new(&trial, seeds.collect(), budget, options.jobs);
+    let mut oracle = TrialOracle::new(&trial, seeds.collect(), budget, executor.pool());
     (oracle.rerun, oracle.on_progress) = (&rerun, on_progress);
     let shrunk = shrink_run(&plan, &failing_run(&failure, history), &mut oracle);
     let stopped_early = oracle.is_spent();
@@ -231,70 +246,98 @@ pub(crate) fn shrink_within(
     let saved = SavedRun::new(path.with_file_name(""));
     let out = options.out.clone();
     let out = out.unwrap_or_else(|| saved.shrunk_plan_path());
-    let write = |rate: String| write_plan(&shrunk, &failure, &rate, &out);
     // The plan is written at once, in case the process is killed during the remaining runs.
-    write(describe_rate(None, 0))?;
+    write_plan(&shrunk, &failure, Tally::default(), &out)?;
+    let search = oracle.progress();
+    let on_progress = |AttemptProgress { runs, cpu_s }| {
+        let runs = search.runs + runs as u64;
+        on_progress(ShrinkProgress {
+            runs,
+            cpu_s,
+            ..search
+        })
+    };
+    let mut lab = Lab::new(&executor, &on_progress);
     let run_dir = options.out.is_none().then(|| saved.shrunk_run());
-    let saving = save_run(&shrunk, &target, run_dir, systems, budget);
-    let seeds: Vec<u64> = (1..=VALIDATION_SEEDS).map(timing_seed).collect();
-    let results = oracle.validate(&shrunk, &seeds);
-    let reproductions = (!budget.is_cancelled()).then(|| results.iter().filter(|r| **r).count());
-    write(describe_rate(reproductions, results.len()))?;
-    let runs = oracle.runs + 1 + u64::from(matches!(saving, Ok(true)));
-    let error = saving.and_then(|_| errors.check(&out.with_extension("error.yaml")));
-    Ok(ShrinkReport {
-        violation: failure.violation,
+    let own = run_from_scratch(&mut lab, &shrunk, &target, run_dir, budget);
+    let mut sample = Sample::new(&shrunk, Timings::AfterSetup, !target.is_plain());
+    let measured = lab.measure(
+        &target,
+        (&shrunk, &mut sample),
+        VALIDATION_SEEDS,
+        budget,
+        |_| false,
+    );
+    errors.record(&shrunk, measured);
+    let (tally, mut store) = (
+        sample.tally(&target),
+        Store::create(&out, &shrunk.to_yaml_text()),
+    );
+    store.violation = Some(target.clone());
+    store.save(&shrunk, own.as_ref().ok().and_then(Option::as_ref), &sample);
+
+    let error = own.and_then(|_| errors.check(&out.with_extension("error.yaml")));
+    let report = ShrinkReport {
+        violation: target.violation.clone(),
         original_size: PlanSize::of(&plan),
         plan: shrunk,
         path: out,
-        reproductions,
-        validation_runs: results.len(),
-        runs,
+        reproductions: (!budget.is_cancelled()).then_some(tally.failed),
+        validation_runs: tally.total,
+        runs: 1 + search.runs + lab.runs as u64,
         cpu_s: budget.used_s(),
         stopped_early,
         error: error.err(),
-    })
+        system: SystemName::of(&plan, systems)?,
+    };
+    write_plan(&report.plan, &failure, report.tally(), &report.path)?;
+    Ok(report)
 }
 
 /// Atomically writes the shrunk plan, below the comments that give its violation and rate.
-fn write_plan(shrunk: &Plan, failure: &Failure, rate: &str, out: &Path) -> Result<(), Error> {
+fn write_plan(shrunk: &Plan, failure: &Failure, tally: Tally, out: &Path) -> Result<(), Error> {
     let text = format!(
         "{SHRUNK}{}`, seed {}{VIOLATION}{}.\n\
-         # Original failure: {:.SUMMARY_MAX$}\n{RATE}{rate}.\n{}",
+         # Original failure: {:.SUMMARY_MAX$}\n{RATE}{}.\n{}",
         shrunk.name,
         shrunk.seed.as_deref().unwrap_or("?"),
-        failure.violation,
+        failure.target.violation,
         failure.summary,
+        describe_rate(tally),
         shrunk.to_yaml_text()
     );
     atomic::write(out, text).map_err(Error::io(out))
 }
 
-/// Runs the shrunk plan from scratch, and returns whether it did. The run is saved in `saved` if the
-/// budget allows. A result of clones is confirmed in any case.
-fn save_run(
+/// Runs the shrunk plan from scratch and saves the run in `saved`, if the budget allows. A result of
+/// clones is confirmed in any case.
+fn run_from_scratch(
+    lab: &mut Lab<'_>,
     shrunk: &Plan,
     target: &Target,
     saved: Option<SavedRun>,
-    systems: &Systems,
     budget: Budget<'_>,
-) -> Result<bool, Error> {
+) -> Result<Option<OwnRun>, Error> {
     // The run of an earlier result would not match the new plan.
     if let Some(saved) = saved.as_ref().filter(|saved| saved.plan_path().exists()) {
         fs::remove_dir_all(saved.dir()).map_err(Error::io(saved.dir()))?;
     }
-    if !shrunk.has_setup_phase() && (saved.is_none() || budget.is_spent()) {
-        return Ok(false);
+    if !shrunk.has_setup_phase() && budget.is_spent() {
+        return Ok(None);
     }
     let job = SaveTracedJob(saved.map(|saved| saved.dir().into()), target.clone());
-    match job.run_cancellable(shrunk, systems, budget.cancel) {
-        Err(Error::Interrupted) => Ok(false),
-        Ok(false) if shrunk.has_setup_phase() => Err(Error::NonDeterminism(
+    match lab.run(job, shrunk) {
+        Err(Error::Interrupted) => Ok(None),
+        Err(error) => Err(error),
+        Ok((false, _)) if shrunk.has_setup_phase() => Err(Error::NonDeterminism(
             "the shrunk plan failed in a clone, but not from scratch. Set SQUALL_CLONES=0 and \
              shrink again"
                 .to_string(),
         )),
-        result => result.map(|_| true),
+        Ok((_, own)) => {
+            lab.trust(&own);
+            Ok(Some(own))
+        }
     }
 }
 
@@ -312,10 +355,10 @@ fn failing_run(failure: &Failure, history: History) -> FailingRun {
     run
 }
 
-fn describe_rate(reproductions: Option<usize>, runs: usize) -> String {
-    match reproductions.filter(|_| runs > 0) {
-        Some(count) => format!("{count} of {runs} other timing seeds fail too"),
-        None => "no other timing seeds were tried".to_string(),
+fn describe_rate(tally: Tally) -> String {
+    match tally.total {
+        0 => "no other timing seeds were tried".to_string(),
+        _ => format!("{tally} other timing seeds fail too"),
     }
 }
 
@@ -335,21 +378,22 @@ fn describe_size(size: &PlanSize) -> String {
 }
 
 /// A job that runs a plan and saves the run in the given directory, including the messages sent
-/// during the final [`TRACE_WINDOW`]. It returns whether the run has the violation.
+/// during the final [`TRACE_WINDOW`]. It returns whether the run has the violation, and the run.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SaveTracedJob(Option<OsString>, Target);
 
 impl Job for SaveTracedJob {
     const NAME: &'static str = "save-traced";
-    type Output = bool;
+    type Output = (bool, OwnRun);
 
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let from = SimTime(0) + plan.duration.saturating_sub(TRACE_WINDOW);
         let recording = Recording::new(plan, systems)?;
         let checked = recording.run_traced(plan, (from, SimTime::MAX), systems)?;
         if let Some(dir) = &self.0 {
             save_recorded_to(plan, None, &checked, &recording, Path::new(dir))?;
         }
-        Ok(self.1.find(&checked).is_some())
+        let own = OwnRun::recorded(plan, &checked, &recording);
+        Ok((self.1.find(&checked).is_some(), own))
     }
 }

@@ -4,21 +4,22 @@
 use crate::{
     Error, Exit, Systems,
     artifacts::{SavedRun, create_report_dir, run_dir, save_plan, smallest_plan_path},
-    budget::Budget,
+    budget::{Budget, round_cpu_s},
     bundle::RunInput,
+    executor::Executor,
+    experiment::{
+        AttemptProgress, Experiment, Lab, Sample, Store, SystemName, Tally, Timings,
+        rate::{CONFIDENCE, lowest_excluded, percent},
+    },
     input,
     known::KnownSources,
     plural::plural,
-    regression::{
-        AttemptProgress, Attempts, attempt_plan,
-        confidence::{TARGET, attempts_needed, detection, percent},
-        header, ineffective_faults,
-    },
+    regression::{attempt_plan, recorded, why_untested},
     scenario::load_plan,
-    violation::{Target, saved_target, single_line},
+    violation::{Target, has_bug, single_line},
 };
-use squall_report::{Record, RunStatus};
-use squall_scenario::Regression;
+use squall_report::{RunStatus, internal::RunResult};
+use squall_scenario::{Plan, Regression};
 use std::{
     collections::BTreeMap,
     fmt,
@@ -99,6 +100,10 @@ pub struct Verification {
     pub cpu_s: f64,
     /// True if the runs were cancelled.
     pub cancelled: bool,
+    pub(crate) system: SystemName,
+    pub(crate) runs: usize,
+    /// One result that stands for all timings, and passes only if the bug is fixed.
+    pub(crate) result: RunResult,
 }
 
 impl Verification {
@@ -128,7 +133,11 @@ impl fmt::Display for Verification {
             None => write!(f, "{failed} of {timings} timings now")?,
         }
         let note = if self.cancelled { ", interrupted" } else { "" };
-        write!(f, " ({:.1} CPU-seconds{note})", self.cpu_s)?;
+        write!(
+            f,
+            " ({:.1} CPU-seconds{note}) on {}",
+            self.cpu_s, self.system
+        )?;
         if let Some(violation) = &self.before.violation {
             write!(f, "\nbefore      {}", single_line(violation))?;
         }
@@ -158,8 +167,9 @@ impl fmt::Display for Verification {
 
 /// Runs the plan at `path` under many timing seeds, and reports whether its bug is fixed.
 ///
-/// `path` is a regression, a plan file, a saved run or an exported archive. The shrunk plan is used
-/// if there is one. The plan's `expect` is ignored.
+/// `path` is a regression, a plan file, a saved run or an exported archive. Of a saved run, it uses the
+/// regression that `keep` made, or else the shrunk plan if there is one. The plan's `expect` is
+/// ignored. Stored samples give only the earlier rate: the conclusion rests on new runs.
 ///
 /// ```no_run
 /// use squall_engine::{Error, Systems, verify::{Conclusion, VerifyOptions, verify}};
@@ -179,102 +189,154 @@ pub fn verify(
 ) -> Result<Verification, Error> {
     let budget = Budget::start(options.budget, cancel);
     let opened = RunInput::open(path)?;
-    let file = smallest_plan_path(&opened.path)?;
-    let plan = load_plan(&file, systems)?;
-    let before = header::recorded(&plan, &input::read(&file)?);
-    let target = saved_target(&file)?.or_else(|| Target::of_regression(&before));
-    let known = options.known.load(vec![])?;
-    let has_bug = |record: &Record| match &target {
-        Some(target) => target.is_in(record),
-        None => record.verdict == RunStatus::Invalid,
+    let file = match SavedRun::new(&opened.path).regression_path() {
+        kept if kept.is_file() => kept,
+        _ => smallest_plan_path(&opened.path)?,
     };
-    let needed = before.rate.and_then(attempts_needed).unwrap_or(0);
-    let default_timings = needed.max(before.attempts).max(DEFAULT_TIMINGS);
-    let numbers = 0..options.timings.unwrap_or(default_timings);
-    let mut attempts = Attempts::new(systems, options.jobs, on_progress);
-    attempts.job.finds_later_violations = !known.is_empty()
-        || target
-            .iter()
-            .any(|target| target.cause.is_some() || !target.known_witnesses.is_empty());
-    let mut records = Vec::new();
-    attempts.extend(&mut records, &plan, numbers, budget, |done| {
-        options.timings.is_none() && done.len() >= TIMINGS_IF_FAILING && done.iter().any(has_bug)
+    let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
+    let store = Store::open(&file, &source)?;
+    let before = recorded(&plan, (&file, &source), &store)?;
+    let (target, earlier) = (Target::of_regression(&before), Tally::of_rate(before.rate));
+    let has_bug = |result: &RunResult| has_bug(target.as_ref(), result);
+    let known = options.known.load(vec![])?;
+
+    let needed = earlier.attempts_needed().unwrap_or(0).max(before.attempts);
+    let numbers = 0..options.timings.unwrap_or(needed.max(DEFAULT_TIMINGS));
+    let experiment = Experiment::from(plan.clone());
+    let experiments = numbers.map(|number| experiment.under(Timings::Whole, number));
+    let finds_later = !known.is_empty() || target.iter().any(Target::is_narrow);
+    let (executor, mut results) = (Executor::new(systems, options.jobs, cancel), Vec::new());
+    Lab::new(&executor, on_progress).results(experiments, finds_later, budget, |result| {
+        results.push(result);
+        options.timings.is_none()
+            && results.len() >= TIMINGS_IF_FAILING
+            && results.iter().any(has_bug)
     })?;
 
     let (excused, failed): (Vec<_>, Vec<_>) = (0..)
-        .zip(&records)
-        .filter(|(_, record)| record.verdict != RunStatus::Valid && !record.is_empty_run())
-        .partition(|(_, record)| !has_bug(record) && known.covers(record));
+        .zip(&results)
+        .filter(|(_, run)| run.verdict != RunStatus::Valid && !run.is_empty_run())
+        .partition(|(_, run)| !has_bug(run) && run.is_known(&known));
     let mut failures = BTreeMap::new();
-    for (_, record) in &failed {
+    for (_, run) in &failed {
         let name = match &target {
-            Some(target) if has_bug(record) => target.violation.to_string(),
-            _ => known.new_fingerprint(record),
+            Some(target) if has_bug(run) => target.violation.to_string(),
+            _ => run.new_fingerprint(&known),
         };
         *failures.entry(name).or_default() += 1;
     }
     let example = failed
         .into_iter()
-        .min_by_key(|(_, r)| (!has_bug(r), r.verdict != RunStatus::Invalid));
-    // A timing proves nothing if a known failure hid the bug, or stopped the service first.
-    let may_hide = |record: &Record| {
-        let is_violated = |checker| record.checkers.get(checker).is_some_and(|v| v == "invalid");
-        is_violated("no-panic")
-            || is_violated("liveness")
-            || !target
-                .iter()
-                .any(|target| record.is_examined(&target.violation.checker))
-    };
-    let tested = records.iter().filter(|run| !run.is_empty_run()).count();
-    let timings = (tested - excused.iter().filter(|(_, r)| may_hide(r)).count()) as u64;
+        .min_by_key(|(_, run)| (!has_bug(run), run.verdict != RunStatus::Invalid));
+    let tested = results.iter().filter(|run| !run.is_empty_run()).count();
+    let hidden = excused
+        .iter()
+        .filter(|(_, run)| may_hide(target.as_ref(), run));
+    let timings = (tested - hidden.count()) as u64;
     let conclusion = match example {
-        Some((_, record)) if has_bug(record) => Conclusion::NotFixed,
-        Some((_, record)) if record.verdict == RunStatus::Invalid => Conclusion::FailsDifferently,
-        Some((_, record)) => Conclusion::Unknown(single_line(record.main_reason())),
-        None if records.is_empty() => Conclusion::Unknown("no run finished".to_string()),
+        Some((_, run)) if has_bug(run) => Conclusion::NotFixed,
+        Some((_, run)) if run.verdict == RunStatus::Invalid => Conclusion::FailsDifferently,
+        Some((_, run)) => Conclusion::Unknown(single_line(run.main_reason())),
+        None if results.is_empty() => Conclusion::Unknown("no run finished".to_string()),
         None if timings == 0 && tested > 0 => {
             Conclusion::Unknown("a known failure may hide the bug in every timing".to_string())
         }
-        None => ineffective_faults(&plan, &before, &records)
-            .or_else(|| weak_evidence(before.rate, timings))
+        None => why_untested(&plan, &before, &results)
+            .or_else(|| weak_evidence(earlier, timings))
             .map_or(Conclusion::Fixed, Conclusion::Unknown),
     };
+
+    // If the bug's rate was not known, these runs have measured it for the next verification.
+    let (mut sample, mut for_next) = (
+        Sample::new(&plan, Timings::Whole, finds_later),
+        before.clone(),
+    );
+    sample.results.extend(results.iter().skip(1).cloned());
+    let now = Tally::of(sample.results.iter().map(has_bug));
+    if earlier.failed == 0 && now.failed > 0 {
+        for_next.rate = now.rate();
+        store.save(&plan, None, &sample);
+    }
     let save = |(number, _)| {
         let dir = run_dir(&create_report_dir(&options.reports)?, &plan);
-        save_plan(&attempt_plan(&plan, number), &dir)
+        save_plan(
+            &with_regression(attempt_plan(&plan, number), for_next),
+            &dir,
+        )
     };
+    let (saved, cpu_s) = (example.map(save).transpose()?, budget.used_s());
+    let mut result = overall_result(&plan, example.map(|(_, run)| run), &conclusion);
+    result.kept = saved.as_ref().map(|it| it.dir().display().to_string());
+    result.cpu_s = round_cpu_s(cpu_s);
     Ok(Verification {
         name: plan.name.clone(),
         conclusion,
         rate: (
-            records.iter().filter(|r| has_bug(r)).count() as u64,
+            results.iter().filter(|run| has_bug(run)).count() as u64,
             timings,
         ),
         failures,
         known: excused.len(),
-        example: example.map(save).transpose()?,
+        example: saved,
         before,
-        cpu_s: budget.used_s(),
+        cpu_s,
         cancelled: budget.is_cancelled(),
+        system: SystemName::of(&plan, systems)?,
+        runs: results.len(),
+        result,
     })
+}
+
+/// Returns true if the known failures of `run` may have hidden the bug, or stopped the service first.
+fn may_hide(target: Option<&Target>, run: &RunResult) -> bool {
+    let is_violated = |checker| run.checkers.get(checker) == Some(&RunStatus::Invalid);
+    is_violated("no-panic")
+        || is_violated("liveness")
+        || !target.is_some_and(|target| run.is_examined(&target.violation.checker))
 }
 
 /// Returns the reason why `passed` passing timings do not show that a bug with the failure rate
 /// `before` is fixed, if they do not.
-fn weak_evidence(before: Option<(u64, u64)>, passed: u64) -> Option<String> {
-    let Some(rate) = before.filter(|(failed, _)| *failed > 0) else {
-        let missed = 100.0 * (1.0 - (1.0 - TARGET).powf(1.0 / passed as f64));
+fn weak_evidence(before: Tally, passed: u64) -> Option<String> {
+    if before.failed == 0 {
+        let missed = 100.0 * lowest_excluded(passed);
         return Some(format!(
             "no other timing is known to have failed before, and these runs could miss a bug that \
              fails under {missed:.1}% of timings. Measure the rate with `keep` on the code that \
              had the bug"
         ));
-    };
-    let probability = detection(rate, passed);
-    (probability < TARGET).then(|| {
+    }
+    let probability = before.detection(passed);
+    (probability < CONFIDENCE).then(|| {
         format!(
-            "these runs would detect the bug with only {} probability: raise --timings or --budget",
+            "these runs would detect the bug with only {} probability: raise --count or --budget",
             percent(probability)
         )
     })
+}
+
+/// Adds what is known about the bug to a plan, so that it can be verified in turn.
+fn with_regression(plan: Plan, regression: Regression) -> Plan {
+    let mut scenario = plan.into_scenario();
+    if regression.rate.is_some() || regression.violation.is_some() {
+        scenario.regression = Some(regression);
+    }
+    Plan::try_from(scenario).expect("a `regression` section has no random choices")
+}
+
+/// Returns the result that stands for all timings. `example` is the one that did not pass.
+fn overall_result(plan: &Plan, example: Option<&RunResult>, conclusion: &Conclusion) -> RunResult {
+    let seed = plan.seed.as_deref().unwrap_or_default();
+    let mut result = example.cloned().unwrap_or_else(|| {
+        let mut passed =
+            RunResult::without_verdict(&plan.name, seed, RunStatus::Valid, String::new());
+        (passed.findings, passed.fingerprint) = Default::default();
+        passed
+    });
+    // A planted bug that remains is a failure here.
+    result.canary = None;
+    if let (None, Conclusion::Unknown(reason)) = (example, conclusion) {
+        result.mark_undecided("regression", reason.clone());
+    }
+    result
 }

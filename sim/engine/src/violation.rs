@@ -1,22 +1,16 @@
-//! Finds the violation in a failing plan, and tests whether modified plans reproduce it.
-//!
-//! Every run is executed as a [`Job`], in a worker process if necessary, so these functions can be
-//! called repeatedly for any system.
+//! Identifies a violation, so that other runs can be tested for the same one.
 
-use crate::{
-    Error, Systems, history, input,
-    isolate::{Job, on_thread},
-    later::find_violation,
-    run::{CheckedRun, StopAt, has_violation, run_once, run_with_overrides},
-};
+use crate::{Error, input, later::find_violation, run::CheckedRun};
 use serde::{Deserialize, Serialize};
-use squall_history::{History, Incident, OpId, Party, SimTime, stream};
+use squall_history::{OpId, SimTime};
 use squall_input::atomic;
-use squall_judge::{Verdict, Witness, without_minimization};
-use squall_report::{KnownFailures, Record, crash_cause, fingerprint};
-use squall_run::{Exemption, Overrides};
+use squall_judge::{Verdict, Witness, internal::finding_of};
+use squall_report::{
+    KnownFailures, RunStatus, fingerprint,
+    internal::{RunFinding, RunResult, run::cause_of},
+};
 use squall_scenario::{Plan, Regression};
-use std::{fmt, path::Path, sync::atomic::AtomicBool};
+use std::{fmt, path::Path};
 
 /// The identity of a violation. Two runs fail in the same way if both fields are equal.
 ///
@@ -78,83 +72,74 @@ impl Target {
         })
     }
 
-    /// Returns true if the first violation of the checker decides a run, by its kind alone.
-    pub(crate) fn is_plain(&self) -> bool {
-        self.known_witnesses.is_empty() && self.cause.is_none() && !self.is_later
+    /// The inverse of [`Target::of_regression`].
+    pub(crate) fn describe_in(&self, regression: &mut Regression) {
+        regression.violation = Some(self.violation.to_string());
+        regression.except.clone_from(&self.known_witnesses);
+        regression.cause.clone_from(&self.cause);
     }
 
-    /// If this is a crash, narrows it to those with the same cause as the one with this `summary`.
-    pub(crate) fn narrow_to_cause(&mut self, summary: &str) {
-        if self.violation.checker == "no-panic" {
-            self.cause.get_or_insert_with(|| crash_cause(summary));
+    /// Returns the violation of `finding`. If it is a crash, the cause must be the same too.
+    pub(crate) fn of_finding(finding: &RunFinding) -> Target {
+        let (checker, kind) = (finding.checker.clone(), finding.kind.clone());
+        Target {
+            cause: cause_in(finding).map(str::to_string),
+            ..Target::from(Violation { checker, kind })
         }
     }
 
-    /// Returns true if a violation of the right kind, with this `summary`, is another bug.
-    fn is_other(&self, summary: &str) -> bool {
-        self.known_witnesses
-            .iter()
-            .any(|text| summary.contains(text))
-            || self
-                .cause
-                .iter()
-                .any(|cause| !(crash_cause(summary) + "/").starts_with(&format!("{cause}/")))
+    /// Returns true if the first violation of the checker decides a run, by its kind alone.
+    pub(crate) fn is_plain(&self) -> bool {
+        !self.is_narrow() && !self.is_later
     }
 
-    /// Returns whether the record of a run has this violation.
-    pub(crate) fn is_in(&self, record: &Record) -> bool {
-        let name = self.violation.to_string();
-        record.reasons.iter().any(|(key, summary)| {
-            let is_first = *key == self.violation.checker && record.broken.contains_key(&name);
-            (is_first || key.starts_with(&format!("{name}/"))) && !self.is_other(summary)
-        })
+    /// Returns true if another bug can have the same kind of violation.
+    pub(crate) fn is_narrow(&self) -> bool {
+        self.cause.is_some() || !self.known_witnesses.is_empty()
+    }
+
+    /// Returns true if a violation of the right checker is this one. A stored cause may lack the last
+    /// parts of the current one.
+    fn matches(&self, kind: &str, cause: Option<&str>, summary: &str) -> bool {
+        let has_cause = |wanted: &String| {
+            let rest = cause.and_then(|cause| cause.strip_prefix(wanted));
+            rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        };
+        kind == self.violation.kind
+            && self.cause.iter().all(has_cause)
+            && !self.known_witnesses.iter().any(|it| summary.contains(it))
+    }
+
+    /// Returns whether the result of a run has this violation.
+    pub(crate) fn is_in(&self, result: &RunResult) -> bool {
+        let mut own = result
+            .violations()
+            .filter(|it| it.checker == self.violation.checker);
+        own.any(|it| self.matches(&it.kind, cause_in(it), &it.summary))
     }
 
     pub(crate) fn find(&self, checked: &CheckedRun) -> Option<Witness> {
-        let Violation { checker, kind } = &self.violation;
-        let matches = |witness: &Witness| witness.kind == kind && !self.is_other(&witness.summary);
-        match witnesses(checked).find(|(name, _)| name == checker)? {
-            (_, first) if matches(first) => Some(first.clone()),
-            _ if self.is_plain() => None,
-            _ => find_violation(checked, checker, matches),
-        }
-    }
-
-    /// Runs `plan`, and returns whether this violation occurred.
-    pub(crate) fn test(
-        &self,
-        plan: &Plan,
-        systems: &Systems,
-        cancel: &AtomicBool,
-    ) -> Result<bool, Error> {
-        CandidateJob(self.clone()).run_cancellable(plan, systems, cancel)
-    }
-
-    /// Runs `plan` with `overrides` applied, and returns whether this violation occurred.
-    pub(crate) fn test_with_overrides(
-        &self,
-        plan: &Plan,
-        overrides: Overrides,
-        systems: &Systems,
-        cancel: &AtomicBool,
-    ) -> Result<bool, Error> {
-        let job = VariantJob {
-            target: self.clone(),
-            rerandomize: overrides.drawn_anew,
-            spared: overrides.spared.map(|spared| match spared {
-                Exemption::Link(a, b) => (a, Some(b)),
-                Exemption::Party(host) => (host, None),
-            }),
-            stop_clients_at: overrides.clients_leave,
+        let (checker, first) = witnesses(checked).find(|(it, _)| *it == self.violation.checker)?;
+        let matches = |witness: &Witness| {
+            let cause = cause_of(&finding_of(checker, witness, &checked.run.history));
+            self.matches(witness.kind, cause.as_deref(), &witness.summary)
         };
-        job.run_cancellable(plan, systems, cancel)
+        match matches(first) {
+            true => Some(first.clone()),
+            false if self.is_plain() => None,
+            false => find_violation(checked, checker, matches),
+        }
     }
 }
 
-/// Returns element `index` of a fixed sequence of seeds, which are used to rerun a plan with
-/// different random timing. The sequence is the same for every plan.
-pub(crate) fn timing_seed(index: u64) -> u64 {
-    stream(index, "a fresh world seed").bits() >> 1
+/// Returns whether a run has the violation `target`, or any violation if that is not known.
+pub(crate) fn has_bug(target: Option<&Target>, result: &RunResult) -> bool {
+    target.map_or(result.verdict == RunStatus::Invalid, |it| it.is_in(result))
+}
+
+/// Returns the part of a fingerprint that follows `CHECKER/KIND`.
+fn cause_in(finding: &RunFinding) -> Option<&str> {
+    finding.fingerprint.splitn(3, '/').nth(2)
 }
 
 /// Replaces control characters with spaces, so that `text` is one line and safe for a terminal.
@@ -163,7 +148,7 @@ pub(crate) fn single_line(text: &str) -> String {
 }
 
 /// The rule for choosing one of a run's violations.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum Selection {
     /// Chooses the violation of the checker that the plan's `expect` names. If there is none,
     /// chooses the violation whose `checker/kind` is the run's fingerprint.
@@ -180,25 +165,20 @@ const TARGET_FILE: &str = "new-violation.json";
 /// Stores the violation under which a saved run is filed, for [`saved_target`], if the run's main
 /// violation does not identify it. `is_refiled` is true if the main one has another fingerprint.
 pub(crate) fn save_target(
-    record: &Record,
+    result: &RunResult,
     is_refiled: bool,
     known: &KnownFailures,
 ) -> Result<(), Error> {
-    let (Some(dir), Some((checker, kind))) = (&record.kept, record.filed_violation()) else {
+    let main = result
+        .findings
+        .first()
+        .filter(|_| result.filed_violation().is_some());
+    let (Some(dir), Some(main)) = (&result.kept, main) else {
         return Ok(());
     };
-    let mut target = Target::from(Violation {
-        checker: checker.into(),
-        kind: kind.into(),
-    });
-    target.known_witnesses = known.other_witnesses(record);
-    target.is_later = record
-        .fingerprint
-        .iter()
-        .any(|key| record.reasons.contains_key(key));
-    if !known.is_empty() {
-        target.narrow_to_cause(record.main_reason());
-    }
+    let mut target = Target::of_finding(main);
+    (target.known_witnesses, target.is_later) = (result.other_witnesses(known), main.is_later);
+    target.cause.take_if(|_| known.is_empty());
     if target.is_plain() && !is_refiled {
         return Ok(());
     }
@@ -225,9 +205,8 @@ pub(crate) fn saved_target(plan: &Path) -> Result<Option<Target>, Error> {
 }
 
 impl Selection {
-    fn choose(&self, plan: &Plan, checked: &CheckedRun) -> Option<Failure> {
-        let found;
-        let (checker, witness): (&str, &Witness) = match self {
+    pub(crate) fn choose(&self, plan: &Plan, checked: &CheckedRun) -> Option<Failure> {
+        let (checker, witness) = match self {
             Selection::Primary => {
                 let fingerprint = fingerprint(&checked.report.verdicts);
                 let expected =
@@ -240,19 +219,17 @@ impl Selection {
             }
             Selection::Earliest => witnesses(checked).min_by_key(|(_, witness)| witness.at),
             Selection::Matching(target) => {
-                found = target.find(checked)?;
-                Some((target.violation.checker.as_str(), &found))
+                return Some(Failure::new(target.clone(), &target.find(checked)?));
             }
         }?;
-        Some(Failure {
-            violation: Violation {
-                checker: checker.to_string(),
-                kind: witness.kind.to_string(),
-            },
-            at: witness.at,
-            summary: single_line(&witness.summary),
-            ops: witness.ops.clone(),
-        })
+        let finding = finding_of(checker, witness, &checked.run.history);
+        let mut target = Target::from(Violation {
+            checker: checker.to_string(),
+            kind: witness.kind.to_string(),
+        });
+        // Each assertion is a separate bug.
+        target.cause = finding.assertion().and_then(|_| cause_of(&finding));
+        Some(Failure::new(target, witness))
     }
 }
 
@@ -268,7 +245,8 @@ fn witnesses(checked: &CheckedRun) -> impl Iterator<Item = (&'static str, &Witne
 /// A violation as it occurred in one run.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Failure {
-    pub(crate) violation: Violation,
+    /// The violation that modified plans must reproduce.
+    pub(crate) target: Target,
     /// The time at which the checker could first detect the violation.
     pub(crate) at: SimTime,
     /// A one-line summary of the violation, from the checker.
@@ -278,110 +256,12 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
-    /// Returns the violation that modified plans must reproduce. Each assertion is a separate bug.
-    pub(crate) fn target(&self) -> Target {
-        let mut target = Target::from(self.violation.clone());
-        if Incident::parse_assertion(&self.summary).is_some() {
-            target.narrow_to_cause(&self.summary);
+    fn new(target: Target, witness: &Witness) -> Failure {
+        Failure {
+            target,
+            at: witness.at,
+            summary: single_line(&witness.summary),
+            ops: witness.ops.clone(),
         }
-        target
-    }
-}
-
-/// Runs `plan`, and returns the violation that `selection` chooses, along with the run's history.
-/// Returns `None` if the run has no such violation.
-pub(crate) fn find_failure(
-    plan: &Plan,
-    selection: Selection,
-    systems: &Systems,
-    cancel: &AtomicBool,
-) -> Result<Option<(Failure, History)>, Error> {
-    let pack = systems.get(&plan.system)?;
-    if pack.may_share_process() {
-        // Without a worker, the history need not be encoded and decoded.
-        let (plan, systems) = (plan.clone(), systems.clone());
-        let find = move || {
-            let checked = run_with_overrides(&plan, Overrides::default(), None, &systems)?;
-            let failure = selection.choose(&plan, &checked);
-            Ok(failure.map(|failure| (failure, checked.run.history)))
-        };
-        return on_thread(find, cancel);
-    }
-    let Some((failure, lines)) =
-        FindFailureJob(selection).run_cancellable(plan, systems, cancel)?
-    else {
-        return Ok(None);
-    };
-    Ok(Some((failure, history::decode(&lines, &*pack)?)))
-}
-
-/// A job that runs a plan for [`find_failure`], and returns the selected violation and the encoded
-/// history.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct FindFailureJob(Selection);
-
-impl Job for FindFailureJob {
-    const NAME: &'static str = "find-failure";
-    type Output = Option<(Failure, String)>;
-
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
-        let checked = run_once(plan, systems)?;
-        let failure = self.0.choose(plan, &checked);
-        Ok(failure.map(|failure| (failure, history::encode(&checked.run.history))))
-    }
-}
-
-/// A job that runs a plan and returns whether the given violation occurred. [`Target::test`]
-/// uses it.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct CandidateJob(Target);
-
-impl Job for CandidateJob {
-    const NAME: &'static str = "candidate";
-    type Output = bool;
-
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
-        let Violation { checker, kind } = &self.0.violation;
-        if self.0.is_plain() {
-            return has_violation(plan, (checker, kind), systems);
-        }
-        let checked = run_with_overrides(plan, Overrides::default(), None, systems)?;
-        Ok(self.0.find(&checked).is_some())
-    }
-}
-
-/// A job that runs a plan with overrides and returns whether the given violation occurred. It holds
-/// the arguments of [`Target::test_with_overrides`] in serializable form.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct VariantJob {
-    target: Target,
-    /// The simulated time at which the run switches to a new seed for its random timing, and the
-    /// new seed.
-    rerandomize: Option<(SimTime, u64)>,
-    /// The host, or the link between two hosts, that faults do not affect.
-    spared: Option<(Party, Option<Party>)>,
-    stop_clients_at: Option<SimTime>,
-}
-
-impl Job for VariantJob {
-    const NAME: &'static str = "variant";
-    type Output = bool;
-
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
-        let overrides = Overrides {
-            drawn_anew: self.rerandomize,
-            spared: self.spared.map(|spared| match spared {
-                (a, Some(b)) => Exemption::Link(a, b),
-                (host, None) => Exemption::Party(host),
-            }),
-            clients_leave: self.stop_clients_at,
-        };
-        let Violation { checker, kind } = &self.target.violation;
-        let run = |stop_at| run_with_overrides(plan, overrides, stop_at, systems);
-        let checked = match self.target.is_plain() {
-            true => without_minimization(|| run(Some(StopAt::violation(checker, kind))))?,
-            false => run(None)?,
-        };
-        Ok(self.target.find(&checked).is_some())
     }
 }

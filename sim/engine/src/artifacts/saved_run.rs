@@ -80,6 +80,18 @@ impl SavedRun {
         SavedRun::new(self.dir.join("small"))
     }
 
+    /// Returns the saved run of which `file` is the original or the shrunk plan.
+    pub(crate) fn of_plan(file: &Path) -> Option<SavedRun> {
+        let saved = SavedRun::new(file.parent()?);
+        let is_plan = file == saved.plan_path() || file == saved.shrunk_plan_path();
+        (is_plan && saved.provenance_path().exists()).then_some(saved)
+    }
+
+    /// Returns the path of `regression.yaml`, which exists once `keep` has saved the run.
+    pub(crate) fn regression_path(&self) -> PathBuf {
+        self.dir.join("regression.yaml")
+    }
+
     /// Returns the path of `story.txt`, which lists the events that led to a violation.
     pub fn story_path(&self) -> PathBuf {
         self.dir.join("story.txt")

@@ -4,12 +4,15 @@
 use super::{
     faults::{FaultResult, rank},
     finding::{Finding, RERANDOMIZED_RUNS, Search, Threshold},
-    runner::{Runner, Variant},
-    tally::Tally,
+    runner::{OWN_TIMING, Runner},
 };
-use crate::violation::timing_seed;
+use crate::{
+    Error,
+    experiment::{Experiment, Sample, Store, Tally, Timings},
+};
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind, SimTime};
 use squall_judge::all_checkers;
+use squall_report::RunStatus;
 use squall_run::{Exemption, Overrides};
 use squall_scenario::{
     Plan, PlannedStart, format_duration,
@@ -30,47 +33,52 @@ const OBSERVATION_MARGIN: Duration = Duration::from_millis(50);
 /// The minimum duration of a shortened plan.
 const MIN_DURATION: Duration = Duration::from_millis(1);
 
-fn with_seeds(plan: &Plan, seeds: &[u64]) -> Vec<Variant> {
-    let variant = |seed: &u64| (plan.with_world_seed(*seed), Overrides::default());
-    seeds.iter().map(variant).collect()
-}
-
-/// Returns timing seeds (the seeds for latencies and scheduling) with which the unchanged plan
-/// fails. The plan's own timing seed comes first.
-pub(super) fn find_failing_seeds(runner: &mut Runner<'_>, plan: &Plan) -> Vec<u64> {
-    let (mut failing, mut tally) = (vec![plan.world_seed()], Tally::default());
-    let seeds: Vec<u64> = (1..=TRIED_SEEDS_MAX).map(timing_seed).collect();
-    for batch in seeds.chunks(runner.jobs) {
-        for (seed, fails) in batch.iter().zip(runner.run_batch(&with_seeds(plan, batch))) {
-            tally.add(fails);
-            failing.extend(fails.then_some(*seed));
-        }
-        if failing.len() >= FAILING_SEEDS_MAX {
-            break;
-        }
+/// Returns the numbers of timings under which the unchanged plan fails, starting with its own, and
+/// the number of results that came from `store`.
+pub(super) fn find_failing_timings(
+    runner: &mut Runner<'_>,
+    plan: &Plan,
+    store: Store,
+) -> Result<(Vec<u64>, usize), Error> {
+    let (target, mut reused) = (runner.target, 0);
+    let mut sample = Sample::new(plan, Timings::AfterSetup, !target.is_plain());
+    if !runner.is_stopped() {
+        // Without this run, the stored results are merely not reused.
+        let own = runner.lab.run_own(plan, false).ok();
+        reused = own
+            .as_ref()
+            .map_or(0, |own| store.resume(plan, own, &mut sample));
+        let is_enough = |tally: Tally| tally.failed >= FAILING_SEEDS_MAX;
+        let measured = (plan, &mut sample);
+        runner
+            .lab
+            .measure(target, measured, TRIED_SEEDS_MAX, runner.budget, is_enough)?;
+        store.save(plan, own.as_ref(), &sample);
     }
+    let (finished, unfinished): (Vec<_>, Vec<_>) = (1..)
+        .zip(&sample.results)
+        .partition(|(_, run)| run.verdict <= RunStatus::Invalid);
+    runner.lab.uncounted += unfinished.len();
+    let tally = Tally::of(finished.iter().map(|(_, run)| target.is_in(run)));
     runner.report(Finding::Reproducibility(tally));
-    failing.truncate(FAILING_SEEDS_MAX);
-    failing
+    let failing = finished.iter().filter(|(_, run)| target.is_in(run));
+    let numbers = [0].into_iter().chain(failing.map(|(number, _)| *number));
+    Ok((numbers.take(FAILING_SEEDS_MAX).collect(), reused))
 }
 
-/// Runs the plan without each fault, and with each fault alone, using each of `failing_seeds`.
-pub(super) fn test_faults(runner: &mut Runner<'_>, plan: &Plan, failing_seeds: &[u64]) {
+/// Runs the plan without each fault, and with each fault alone, under the timings `failing`.
+pub(super) fn test_faults(runner: &mut Runner<'_>, plan: &Plan, failing: &[u64]) {
     let faults = plan.planned_faults();
     let mut results = Vec::new();
     for (index, fault) in faults.iter().enumerate() {
-        let mut tally_with = |keep: &dyn Fn(usize) -> bool| match with_faults(plan, keep) {
-            Some(changed) => runner.tally(&with_seeds(&changed, failing_seeds)),
-            // A fault that other faults refer to cannot be removed on its own.
-            None => Tally::default(),
+        // A fault that other faults refer to cannot be removed on its own.
+        let mut tally_with = |keep: &dyn Fn(usize) -> bool| {
+            let changed = with_faults(plan, keep).map(Experiment::from);
+            runner.tally(changed, (Timings::AfterSetup, failing), |_| false)
         };
         let without = tally_with(&|other| other != index);
         let alone = if faults.len() == 1 {
-            let total = failing_seeds.len();
-            Tally {
-                failed: total,
-                total,
-            }
+            Tally::of(failing.iter().map(|_| true))
         } else {
             tally_with(&|other| other == index)
         };
@@ -98,15 +106,15 @@ pub(super) fn test_targets(runner: &mut Runner<'_>, plan: &Plan, history: &[Entr
     if affected.is_empty() {
         return;
     }
-    let mut needed = affected.clone();
+    let (mut needed, mut is_complete) = (affected.clone(), true);
     needed.retain(|target| {
-        let overrides = Overrides {
-            spared: Some(*target),
-            ..Default::default()
-        };
-        runner.tally(&[(plan.clone(), overrides)]).none_failed()
+        let mut experiment = Experiment::from(plan.clone());
+        experiment.overrides.spared = Some(*target);
+        let tally = runner.tally(Some(experiment), (Timings::Whole, OWN_TIMING), |_| false);
+        is_complete &= tally.total > 0;
+        tally.none_failed()
     });
-    let needed = (!runner.is_stopped()).then_some(needed);
+    let needed = is_complete.then_some(needed);
     runner.report(Finding::Targets { affected, needed });
 }
 
@@ -146,7 +154,8 @@ pub(super) fn test_timing(
     let end = (violated_at + OBSERVATION_MARGIN).min(SimTime(0) + plan.duration);
     runner.report(Finding::Search(Search::EndEarly));
     let ending_early = |at| ending_at(plan, at, Overrides::default());
-    let inevitable = match runner.verify_and_search((SimTime(0), end), &ending_early) {
+    let inevitable = match runner.verify_and_search((SimTime(0), end), (&ending_early, OWN_TIMING))
+    {
         // A threshold this close to 0 cannot be distinguished from the start of the run.
         Threshold::Between(SimTime(0), _) => Threshold::Always,
         other => other,
@@ -162,26 +171,21 @@ pub(super) fn test_timing(
     // failure is visible without them.
     let shortened = cut_off(plan, end.since(SimTime(0))).filter(|_| inevitable != Threshold::Never);
     let plan = shortened.as_ref().unwrap_or(plan);
-    let rerandomized = |at: SimTime| {
-        let overrides = (1..=RERANDOMIZED_RUNS).map(|index| Overrides {
-            drawn_anew: Some((at, timing_seed(index))),
-            ..Default::default()
-        });
-        overrides.map(|each| (plan.clone(), each)).collect()
-    };
+    let unchanged = |_| Some(Experiment::from(plan.clone()));
+    let numbers = Vec::from_iter(1..=RERANDOMIZED_RUNS);
     if !runner.is_stopped() {
         runner.report(Finding::Search(Search::Rerandomize));
-        let threshold = runner.search((SimTime(0), violated_at), &rerandomized);
+        let threshold = runner.search((SimTime(0), violated_at), (&unchanged, &numbers));
         runner.report(Finding::TimingMatters(threshold));
     }
     damage
 }
 
-/// Returns a list whose only element is `plan`, shortened to end at `at`, paired with `overrides`.
-/// The list is empty if the shortened plan is not valid.
-fn ending_at(plan: &Plan, at: SimTime, overrides: Overrides) -> Vec<Variant> {
+/// Returns `plan`, shortened to end at `at`, with `overrides`. Returns `None` if the shortened plan
+/// is not valid.
+fn ending_at(plan: &Plan, at: SimTime, overrides: Overrides) -> Option<Experiment> {
     let duration = at.since(SimTime(0)).min(plan.duration).max(MIN_DURATION);
-    Vec::from_iter(cut_off(plan, duration).map(|plan| (plan, overrides)))
+    cut_off(plan, duration).map(|plan| Experiment { plan, overrides })
 }
 
 /// Returns the interval in which the system does the damage that causes the violation.
@@ -204,12 +208,13 @@ fn find_damage(
         ending_at(plan, at, overrides)
     };
     // A checker that also observes nodes could mistake stopped clients for unserved ones.
-    let mut checkers = all_checkers(runner.systems.get(&plan.system).ok()?.checkers());
+    let pack = runner.lab.executor.systems().get(&plan.system).ok()?;
+    let mut checkers = all_checkers(pack.checkers());
     let threshold = if checkers.any(|c| c.name == runner.target.violation.checker && c.client_side)
     {
         runner.report(Finding::Search(Search::StopClients));
         let range = (inevitable.1, violated_at + OBSERVATION_MARGIN);
-        runner.verify_and_search(range, &without_clients)
+        runner.verify_and_search(range, (&without_clients, OWN_TIMING))
     } else {
         Threshold::Always
     };

@@ -1,7 +1,11 @@
 //! Ranks a plan's faults by their importance for a failure. The ranking uses how often the plan
 //! fails without each fault, and with that fault alone.
 
-use super::tally::{MIN_RUNS_FOR_CONCLUSION, Tally};
+use crate::experiment::Tally;
+
+/// The minimum number of runs that must support a conclusion. With fewer, it is reported as
+/// uncertain.
+pub(super) const MIN_RUNS_FOR_CONCLUSION: usize = 4;
 
 /// The importance of a fault for a failure. Variants are ordered from most to least important.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

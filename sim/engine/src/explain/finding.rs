@@ -1,10 +1,7 @@
 //! The findings and events that `explain` reports, and their text.
 
-use super::{
-    faults::{FaultResult, table},
-    tally::{MIN_RUNS_FOR_CONCLUSION, Tally},
-};
-use crate::{plural::plural, violation::Violation};
+use super::faults::{FaultResult, MIN_RUNS_FOR_CONCLUSION, table};
+use crate::{experiment::Tally, plural::plural, violation::Violation};
 use squall_history::{ClientId, SimTime};
 use squall_run::Exemption;
 use std::fmt;
@@ -17,7 +14,7 @@ pub(super) const RERANDOMIZED_RUNS: u64 = 12;
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum ExplainEvent<'a> {
-    /// A batch of runs has finished.
+    /// A run has finished.
     Progress {
         /// The number of runs so far.
         runs: usize,
@@ -28,6 +25,8 @@ pub enum ExplainEvent<'a> {
     Finding(&'a Finding),
     /// The run was saved with other binaries, or on another kind of computer.
     EnvironmentMismatch(&'a crate::EnvironmentMismatch),
+    /// The system that runs the plan, such as `the built-in etcd`. This precedes all findings.
+    System(&'a str),
 }
 
 /// The source of the plan that is explained.
@@ -253,7 +252,7 @@ fn count_targets(targets: &[Exemption]) -> String {
 
 fn describe_needed(needed: Option<&[Exemption]>) -> String {
     match needed {
-        None => "the CPU budget ran out before every host and link was tested".to_string(),
+        None => "not every host and link could be tested within the limits".to_string(),
         Some([]) => "exempting any single host or link from the faults does not prevent the \
                      failure"
             .to_string(),

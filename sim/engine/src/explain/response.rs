@@ -2,7 +2,7 @@
 //! violation.
 
 use super::{finding::Finding, runner::Runner};
-use crate::{Error, Systems, isolate::Job, run::run_traced, violation::single_line};
+use crate::{Error, Systems, executor::Job, run::run_traced, violation::single_line};
 use serde::{Deserialize, Serialize};
 use squall_history::{ClientId, Entry, OpEnd, OpId, Party, SimTime, View};
 use squall_run::{Destination, causal_chain};
@@ -31,11 +31,14 @@ pub(super) fn trace_response(
         invoked: op.invoked,
         responded,
     };
-    let trace = match job.run_cancellable(plan, runner.systems, runner.budget.cancel) {
+    let trace = match runner.lab.run(job, plan) {
         Err(Error::Interrupted) => return Ok(()),
+        Err(Error::Unfinished { .. }) => {
+            runner.lab.uncounted += 1;
+            return Ok(());
+        }
         result => result?,
     };
-    runner.runs += 1;
     if let Some(messages) = trace.messages {
         runner.report(Finding::Response {
             client: op.client,

@@ -3,8 +3,10 @@
 use super::measure::KeptPlan;
 use crate::{
     Exit,
-    plural::plural,
-    regression::confidence::{TARGET, attempts_needed, detection, percent},
+    experiment::{
+        SystemName, Tally, describe_runs,
+        rate::{CONFIDENCE, percent},
+    },
 };
 use squall_report::CommandLine;
 use squall_scenario::Regression;
@@ -32,19 +34,21 @@ pub struct KeepReport {
     pub cpu_s: f64,
     /// True if the measurement was cancelled. The regression was still saved.
     pub cancelled: bool,
+    pub(crate) system: SystemName,
+    /// The number of stored results that took the place of runs.
+    pub(crate) reused: usize,
 }
 
 impl KeepReport {
     /// Returns the probability that the regression detects its bug after an unrelated change. It is
     /// 0 if no other timing is known to fail.
     pub fn detection(&self) -> f64 {
-        let Regression { rate, attempts, .. } = self.regression;
-        detection(rate.unwrap_or_default(), attempts)
+        Tally::of_rate(self.regression.rate).detection(self.regression.attempts)
     }
 
     /// Returns a warning, with advice, if [`KeepReport::detection`] is below 99%.
     pub fn warning(&self) -> Option<String> {
-        let advice = match self.regression.rate.and_then(attempts_needed) {
+        let advice = match Tally::of_rate(self.regression.rate).attempts_needed() {
             Some(needed) => format!(
                 "That takes {needed} attempts: raise --max-cost to {:.0}s, or raise --budget for a \
                  better estimate",
@@ -55,7 +59,7 @@ impl KeepReport {
                     .into()
             }
         };
-        (self.detection() < TARGET).then(|| {
+        (self.detection() < CONFIDENCE).then(|| {
             format!(
                 "this regression cannot detect its bug with 99% probability, so it may pass after \
                  an unrelated change. {advice}"
@@ -75,7 +79,12 @@ impl KeepReport {
 
 impl fmt::Display for KeepReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "{}: saved as a regression test", self.path.display())?;
+        writeln!(
+            f,
+            "{}: saved as a regression test on {}",
+            self.path.display(),
+            self.system
+        )?;
         let replacement = match self.origin {
             KeptPlan::Given => None,
             KeptPlan::Original => Some("the original, because the shrunk plan"),
@@ -93,7 +102,7 @@ impl fmt::Display for KeepReport {
             f,
             "measured    {} in {failed} of {timings} other timings ({}, {:.1} CPU-seconds{})",
             self.regression.violation.as_deref().unwrap_or_default(),
-            plural(self.runs, "run"),
+            describe_runs(self.runs, self.reused),
             self.cpu_s,
             if self.cancelled { ", interrupted" } else { "" }
         )?;

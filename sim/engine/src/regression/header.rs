@@ -1,10 +1,9 @@
-//! Reads the comments that `shrink` and `keep` write above a plan. For a plan without a
-//! `regression` section, they are the only record of its violation and failure rate. Their
-//! wording is therefore a stored format, and must not change.
+//! Reads the comments that `shrink` and `keep` write above a plan. For a plan of an earlier release,
+//! or one that was copied without its samples, they are the only record of its violation and failure
+//! rate. Their wording is therefore a stored format, and must not change.
 
-use super::confidence::attempts_needed;
-use squall_judge::current_fingerprint;
-use squall_scenario::{ATTEMPTS_MAX, Plan, Regression};
+use crate::experiment::Tally;
+use squall_scenario::{ATTEMPTS_MAX, Regression};
 
 /// The number of attempts of a regression whose failure rate is unknown.
 pub(crate) const DEFAULT_ATTEMPTS: u64 = 20;
@@ -12,7 +11,7 @@ pub(crate) const DEFAULT_ATTEMPTS: u64 = 20;
 /// The fewest attempts that a measurement leads to. A later change may make the failure rarer.
 pub(crate) const ATTEMPTS_MIN: u64 = 5;
 
-/// The most attempts that are derived from a comment, which does not give the cost of a run.
+/// The most attempts that are derived from a rate, without the cost of a run.
 const DERIVED_ATTEMPTS_MAX: u64 = 60;
 
 /// The start of the comment that `keep` adds.
@@ -38,13 +37,15 @@ pub(super) fn is_kept(source: &str) -> bool {
     comments(source).any(|line| line.starts_with(KEPT))
 }
 
-/// Returns the `regression` section of `plan`, or else what the comments in its `source` say. The
-/// violation has its current name.
-pub(crate) fn recorded(plan: &Plan, source: &str) -> Regression {
-    let mut recorded = plan.regression.clone().unwrap_or_else(|| settings(source));
-    let violation = recorded.violation.as_deref();
-    recorded.violation = violation.map(|stored| current_fingerprint(stored).into_owned());
-    recorded
+/// Returns the settings for a plan whose failure rate is `tally`.
+pub(super) fn with_rate(tally: Tally) -> Regression {
+    let needed = tally.attempts_needed().unwrap_or(ATTEMPTS_MAX);
+    let mut regression = Regression::new(match tally.total {
+        0 => DEFAULT_ATTEMPTS,
+        _ => needed.clamp(ATTEMPTS_MIN, DERIVED_ATTEMPTS_MAX),
+    });
+    regression.rate = tally.rate();
+    regression
 }
 
 /// Returns the settings for a plan that has no `regression` section.
@@ -54,12 +55,7 @@ pub(crate) fn settings(source: &str) -> Regression {
         let (failed, timings) = (failed.parse().ok()?, rest.split(' ').next()?.parse().ok()?);
         (failed <= timings && timings <= ATTEMPTS_MAX).then_some((failed, timings))
     });
-    let attempts = rate.map_or(DEFAULT_ATTEMPTS, |rate| {
-        let needed = attempts_needed(rate).unwrap_or(ATTEMPTS_MAX);
-        needed.clamp(ATTEMPTS_MIN, DERIVED_ATTEMPTS_MAX)
-    });
-    let mut regression = Regression::new(attempts);
-    regression.rate = rate;
+    let mut regression = with_rate(Tally::of_rate(rate));
     regression.violation = comments(source).find_map(|line| {
         let rest = line.strip_prefix(SHRUNK)?.strip_suffix('.')?;
         Some(rest.split_once(VIOLATION)?.1.to_string())

@@ -224,7 +224,11 @@ impl Results<'_> {
         self.sweep.rechecked += u64::from(record.made.as_ref().is_some_and(|made| made.twice));
         self.sweep.add(record);
         if let Some(failure) = self.sweep.failure(&scenario, &seed_text) {
-            save_target(failure, failure.fingerprint != original, known)?;
+            save_target(
+                &failure.clone().into(),
+                failure.fingerprint != original,
+                known,
+            )?;
         }
         let Some(notice) = notice.filter(|_| !is_known) else {
             return Ok(false);

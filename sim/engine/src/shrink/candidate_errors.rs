@@ -6,6 +6,7 @@
 
 use crate::Error;
 use squall_input::atomic;
+use squall_report::RunStatus;
 use squall_run::RunError;
 use squall_scenario::Plan;
 use std::{collections::BTreeMap, path::Path, sync::Mutex};
@@ -16,7 +17,7 @@ pub(super) struct CandidateErrors(Mutex<BTreeMap<String, String>>);
 
 impl CandidateErrors {
     /// Returns the value of `result`, which comes from running `candidate`. If it is an error,
-    /// returns `None`, and records the error unless a node merely failed to start.
+    /// returns `None`, and records the error unless a node failed to start or the run exceeded a limit.
     pub(super) fn record<T>(&self, candidate: &Plan, result: Result<T, Error>) -> Option<T> {
         let message = match result {
             Ok(value) => return Some(value),
@@ -24,6 +25,7 @@ impl CandidateErrors {
             // The plan that is being shrunk did start, so this candidate has removed something that
             // the service needs, such as a node.
             Err(Error::Aborted(aborted)) if aborted.is_startup => return None,
+            Err(Error::Unfinished { status, .. }) if status != RunStatus::Crashed => return None,
             Err(Error::Run(RunError::Harness(message))) => message,
             Err(other) => {
                 let text = other.to_string();

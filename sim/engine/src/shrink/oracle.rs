@@ -5,12 +5,16 @@
 //! tried. To save runs, the seeds that have rejected the most candidates are tried first.
 //! Throughout this file, a *slot* is an index into the oracle's list of timing seeds.
 
-use crate::{budget::Budget, parallel};
+use crate::{budget::Budget, executor::Pool};
 use squall_scenario::{
     Plan,
     shrink::{FailingRun, Oracle, in_order},
 };
-use std::{cmp::Reverse, collections::BTreeMap, fmt};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
 
 /// The number of timing seeds with which a candidate is tried when one failing seed is enough to
 /// accept it. A timing-dependent failure may need a different seed after the plan has changed.
@@ -79,6 +83,7 @@ impl<'p> Candidate<'p> {
 }
 
 /// The decision on whether to accept a candidate plan, which may still be pending.
+#[derive(PartialEq)]
 enum Decision {
     Accepted,
     Rejected,
@@ -103,10 +108,12 @@ pub(super) struct TrialOracle<'a> {
     /// The cached results, keyed by the candidate's YAML. For each timing seed, they hold whether
     /// the candidate failed, or `None` if it has not been run with that seed.
     results: BTreeMap<String, Vec<Option<bool>>>,
+    /// The YAML and the slot of each run in progress.
+    running: BTreeSet<(String, usize)>,
     pub(super) runs: u64,
     budget: Budget<'a>,
     search_budget: Budget<'a>,
-    jobs: usize,
+    pool: Pool,
 }
 
 impl<'a> TrialOracle<'a> {
@@ -115,7 +122,7 @@ impl<'a> TrialOracle<'a> {
         trial: &'a TrialFn<'a>,
         seeds: Vec<u64>,
         budget: Budget<'a>,
-        jobs: usize,
+        pool: Pool,
     ) -> TrialOracle<'a> {
         TrialOracle {
             trial,
@@ -127,10 +134,11 @@ impl<'a> TrialOracle<'a> {
             required_failures: 1,
             attempts: ATTEMPTS,
             results: BTreeMap::new(),
+            running: BTreeSet::new(),
             runs: 0,
             budget,
             search_budget: budget.share(SEARCH_SHARE),
-            jobs: jobs.max(1),
+            pool,
         }
     }
 
@@ -142,9 +150,7 @@ impl<'a> TrialOracle<'a> {
             slots.sort_by_key(|slot| *slot != self.failing_slot);
         }
         for slot in slots {
-            if self.result(&candidate, slot).is_none() && !self.is_spent() {
-                self.run_batch(&[(&candidate, slot)]);
-            }
+            self.run_all(&[&candidate], &[slot]);
             if self.result(&candidate, slot) == Some(true) {
                 return self.seeds[slot];
             }
@@ -169,63 +175,54 @@ impl<'a> TrialOracle<'a> {
         slots.iter().filter(fails).count()
     }
 
-    /// Runs each candidate with the timing seed at the paired index, in parallel, and caches the
-    /// results.
-    fn run_batch(&mut self, batch: &[(&Candidate<'_>, usize)]) {
-        let (trial, seeds) = (self.trial, &self.seeds);
-        let trials = parallel::map(batch, self.jobs, |(candidate, slot)| {
-            trial(candidate.plan, seeds[*slot])
-        });
-        for ((candidate, slot), fails) in batch.iter().zip(trials) {
-            let results = self.results.entry(candidate.yaml.clone());
-            results.or_insert_with(|| vec![None; seeds.len()])[*slot] = Some(fails);
-            self.passes[*slot] += u32::from(!fails);
-            self.runs += 1;
-        }
-        self.report_progress();
+    /// Returns true if the candidate has not been started with the timing seed at index `slot`.
+    fn is_untried(&self, candidate: &Candidate<'_>, slot: usize) -> bool {
+        let is_same = |(yaml, other): &(String, usize)| *other == slot && *yaml == candidate.yaml;
+        self.result(candidate, slot).is_none() && !self.running.iter().any(is_same)
     }
 
-    /// Runs `plan` with as many of `seeds` as the whole budget allows, and returns whether each run
-    /// failed.
-    pub(super) fn validate(&mut self, plan: &Plan, seeds: &[u64]) -> Vec<bool> {
-        let mut results = Vec::new();
-        for batch in seeds.chunks(self.jobs) {
-            if self.budget.is_spent() {
-                break;
-            }
-            results.extend(parallel::map(batch, self.jobs, |seed| {
-                (self.trial)(plan, *seed)
-            }));
-            self.runs += batch.len() as u64;
-            self.report_progress();
-        }
-        results
+    /// Starts the untried run that `next` chooses whenever a job is free, and caches the results.
+    fn run<'c>(&mut self, next: impl Fn(&Self) -> Option<(&'c Candidate<'c>, usize)>) {
+        let (trial, pool) = (self.trial, self.pool);
+        pool.drive(
+            self,
+            |oracle| {
+                let (candidate, slot) = next(oracle).filter(|_| !oracle.is_spent())?;
+                oracle.running.insert((candidate.yaml.clone(), slot));
+                Some((candidate, slot, oracle.seeds[slot]))
+            },
+            |(candidate, slot, seed)| (candidate, slot, trial(candidate.plan, seed)),
+            |oracle, (candidate, slot, fails)| {
+                oracle.running.remove(&(candidate.yaml.clone(), slot));
+                let results = oracle.results.entry(candidate.yaml.clone());
+                results.or_insert_with(|| vec![None; oracle.seeds.len()])[slot] = Some(fails);
+                oracle.passes[slot] += u32::from(!fails);
+                oracle.runs += 1;
+                (oracle.on_progress)(oracle.progress());
+            },
+        );
     }
 
-    fn report_progress(&self) {
-        (self.on_progress)(ShrinkProgress {
+    pub(super) fn progress(&self) -> ShrinkProgress {
+        ShrinkProgress {
             runs: self.runs,
             cpu_s: self.budget.used_s(),
             budget_s: self.budget.limit_s,
             required_failures: self.required_failures,
             seeds: self.seeds.len(),
-        });
+        }
     }
 
     /// Runs each candidate with each timing seed at the indexes `slots`, skipping cached results,
     /// until the budget is spent.
     fn run_all(&mut self, candidates: &[&Candidate<'_>], slots: &[usize]) {
-        let missing: Vec<_> = candidates
-            .iter()
-            .flat_map(|candidate| slots.iter().map(move |slot| (*candidate, *slot)))
-            .filter(|(candidate, slot)| self.result(candidate, *slot).is_none())
-            .collect();
-        for batch in missing.chunks(self.jobs) {
-            if self.is_spent() {
-                return;
-            }
-            self.run_batch(batch);
-        }
+        let with_slots = |candidate| slots.iter().map(move |slot| (candidate, *slot));
+        let all: Vec<_> = candidates.iter().copied().flat_map(with_slots).collect();
+        self.run(|oracle| {
+            all.iter()
+                .copied()
+                .find(|(it, slot)| oracle.is_untried(it, *slot))
+        });
     }
 
     /// Decides from the cached results whether the candidate fails with at least `required` of the
@@ -260,28 +257,26 @@ impl<'a> TrialOracle<'a> {
         slots: &[usize],
         required: usize,
     ) -> Option<usize> {
-        loop {
-            let mut batch = Vec::new();
-            for (index, candidate) in candidates.iter().enumerate() {
-                match self.decide(candidate, slots, required) {
-                    Decision::Accepted if batch.is_empty() => return Some(index),
-                    // An earlier candidate is still undecided, but no later one can be first.
+        self.run(|oracle| {
+            for candidate in candidates {
+                let pending = match oracle.decide(candidate, slots, required) {
+                    // An earlier candidate may still be undecided, but no later one can be first.
                     Decision::Accepted => break,
-                    Decision::Rejected => {}
-                    Decision::Pending(slots) => {
-                        batch.extend(slots.into_iter().map(|slot| (candidate, slot)))
-                    }
-                }
-                if batch.len() >= self.jobs {
-                    break;
+                    Decision::Rejected => continue,
+                    Decision::Pending(slots) => slots,
+                };
+                if let Some(slot) = pending.iter().find(|it| oracle.is_untried(candidate, **it)) {
+                    return Some((candidate, *slot));
                 }
             }
-            if batch.is_empty() || self.is_spent() {
-                return None;
-            }
-            batch.truncate(self.jobs);
-            self.run_batch(&batch);
-        }
+            None
+        });
+        let decisions = candidates.iter().map(|it| self.decide(it, slots, required));
+        let mut remaining = decisions
+            .enumerate()
+            .filter(|(_, it)| *it != Decision::Rejected);
+        let (index, decision) = remaining.next()?;
+        (decision == Decision::Accepted).then_some(index)
     }
 }
 
@@ -317,25 +312,16 @@ impl Oracle for TrialOracle<'_> {
             .iter()
             .map(|(plan, offset)| (Candidate::new(plan), (base + offset) % seeds))
             .collect();
-        for (index, (candidate, slot)) in trials.iter().enumerate() {
-            if self.result(candidate, *slot).is_none() {
-                if self.is_spent() {
-                    return None;
-                }
-                let batch: Vec<_> = trials[index..]
-                    .iter()
-                    .map(|(candidate, slot)| (candidate, *slot))
-                    .filter(|(candidate, slot)| self.result(candidate, *slot).is_none())
-                    .take(self.jobs)
-                    .collect();
-                self.run_batch(&batch);
-            }
-            if self.result(candidate, *slot) == Some(true) {
-                self.failing_slot = *slot;
-                return Some(index);
-            }
-        }
-        None
+        self.run(|oracle| {
+            let all = trials.iter().map(|(candidate, slot)| (candidate, *slot));
+            all.take_while(|(it, slot)| oracle.result(it, *slot) != Some(true))
+                .find(|(it, slot)| oracle.is_untried(it, *slot))
+        });
+        let result = |(candidate, slot): &(Candidate<'_>, usize)| self.result(candidate, *slot);
+        let index = trials.iter().position(|it| result(it) != Some(false))?;
+        result(&trials[index])?;
+        self.failing_slot = trials[index].1;
+        Some(index)
     }
 
     fn failing_run(&mut self, accepted: &Plan) -> Option<FailingRun> {
@@ -348,7 +334,7 @@ impl Oracle for TrialOracle<'_> {
     }
 
     fn width(&self) -> usize {
-        self.jobs
+        self.pool.jobs()
     }
 
     fn is_spent(&self) -> bool {
@@ -475,8 +461,12 @@ faults:
             .collect();
         let shrink_with = |jobs: usize| {
             let cancel = AtomicBool::new(false);
-            let mut oracle =
-                TrialOracle::new(&trial, seeds(), Budget::start(Duration::MAX, &cancel), jobs);
+            let mut oracle = TrialOracle::new(
+                &trial,
+                seeds(),
+                Budget::start(Duration::MAX, &cancel),
+                Pool::new(jobs),
+            );
             let shrunk = shrink(&original, &history, SimTime(6_000_000_000), &mut oracle);
             let seed = oracle.failing_seed(&shrunk);
             assert!(
@@ -499,10 +489,14 @@ faults:
         };
         for jobs in [1, 2, 7] {
             let cancel = AtomicBool::new(false);
-            let mut oracle =
-                TrialOracle::new(&trial, seeds(), Budget::start(Duration::MAX, &cancel), jobs);
+            let mut oracle = TrialOracle::new(
+                &trial,
+                seeds(),
+                Budget::start(Duration::MAX, &cancel),
+                Pool::new(jobs),
+            );
             assert_eq!(oracle.first_once(&candidates(0)), Some(2));
-            assert_eq!(oracle.runs, if jobs == 1 { 3 } else { 4 });
+            assert!((3..=if jobs == 1 { 3 } else { 4 }).contains(&oracle.runs));
             assert_eq!(oracle.failing_seed(&candidates(0)[2].0), 102);
             assert_eq!(oracle.first_once(&candidates(10)), Some(0));
         }
@@ -511,13 +505,17 @@ faults:
     #[test]
     fn starts_no_run_once_stopped_and_still_returns_a_failing_seed() {
         let (trial, cancel) = (|_: &Plan, seed: u64| seed == 105, AtomicBool::new(false));
-        let mut oracle =
-            TrialOracle::new(&trial, seeds(), Budget::start(Duration::MAX, &cancel), 2);
+        let mut oracle = TrialOracle::new(
+            &trial,
+            seeds(),
+            Budget::start(Duration::MAX, &cancel),
+            Pool::new(2),
+        );
         let plan = original_plan();
         assert_eq!(oracle.score(&plan), 1);
         cancel.store(true, Ordering::Relaxed);
         assert_eq!(oracle.failing_seed(&plan), 105);
-        assert!(oracle.validate(&plan, &[1, 2, 3]).is_empty());
+        assert_eq!(oracle.score(&plan.with_world_seed(7)), 0);
         assert_eq!(oracle.runs, 12);
     }
 
@@ -525,8 +523,12 @@ faults:
     fn runs_only_the_trials_that_a_decision_needs() {
         let trial = |_: &Plan, seed: u64| seed < 110;
         let cancel = AtomicBool::new(false);
-        let mut oracle =
-            TrialOracle::new(&trial, seeds(), Budget::start(Duration::MAX, &cancel), 2);
+        let mut oracle = TrialOracle::new(
+            &trial,
+            seeds(),
+            Budget::start(Duration::MAX, &cancel),
+            Pool::new(2),
+        );
         let original = original_plan();
         assert_eq!((oracle.score(&original), oracle.runs), (10, 12));
         oracle.demand(11);

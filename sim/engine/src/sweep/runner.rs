@@ -11,7 +11,7 @@ use super::{
     usage::Usage,
 };
 use crate::{Error, clock::unix_ms, regression, scenario, violation::save_target};
-use squall_report::{Record, TestResult};
+use squall_report::Record;
 use squall_scenario::{Plan, Regression};
 use std::{fs, path::Path};
 
@@ -132,30 +132,16 @@ impl Runner<'_> {
         let Some((plan, settings)) = self.regression(run) else {
             return Ok(Some(self.launcher.run(&request, recheck)?.record));
         };
-        // A known failure may have the same kind as the regression's bug, and yet another cause.
-        let known = &self.launcher.known;
-        let is_decisive = |record: &Record| match record.test_result() {
-            TestResult::Failed => !known.covers(record),
-            result => result == TestResult::Caught,
-        };
-        let mut records = Vec::new();
-        for number in 0..settings.attempts.max(1) {
-            if records.last().is_some_and(is_decisive) {
-                break;
-            }
-            if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
-                return Ok(None);
-            }
-            request.task.attempt = Some(number);
-            records.push(self.launcher.run(&request, recheck && number == 0)?.record);
-        }
-        // One record stands for all attempts, and has their total cost.
-        let mut made = records[0].made.clone();
-        made.iter_mut()
-            .for_each(|it| it.took_s = unix_ms().saturating_sub(it.at) as f64 / 1e3);
-        let mut record = regression::combine(&plan, &settings, records, known);
-        record.made = made;
-        Ok(Some(record))
+        let result =
+            regression::sweep_attempts((&plan, &settings), &self.launcher.known, |number| {
+                if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
+                    return Ok(None);
+                }
+                request.task.attempt = Some(number);
+                let run = self.launcher.run(&request, recheck && number == 0)?;
+                Ok(Some(run.record.into()))
+            })?;
+        Ok(result.map(|it| it.to_record()))
     }
 
     /// Returns the plan and the settings of `run` if it is a regression. An error in the file is
@@ -215,7 +201,7 @@ impl Runner<'_> {
         if let Some(failure) = log.sweep.failure(&scenario, &seed) {
             (self.on_event)(SweepEvent::RunFailed(failure));
             save_target(
-                failure,
+                &failure.clone().into(),
                 failure.fingerprint != original,
                 &self.launcher.known,
             )?;

@@ -6,9 +6,10 @@ use crate::{
     artifacts::{create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to},
     budget::round_cpu_s,
     executor::{Task, job_cpu_s},
+    experiment::attempt_result,
     history,
     later::{self, add_later_violations},
-    regression::{attempt_plan, attempt_record, may_test_startup},
+    regression::attempt_plan,
     run::{CheckedRun, Recording, StopAt, run_in_clone},
     scenario::{self, LoadedScenario},
 };
@@ -183,12 +184,9 @@ impl SeedTask {
 
     fn record(&self, scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> Record {
         let mut record = match self.attempt {
-            Some(_) => attempt_record(&checked.report),
-            None => record_of(scenario, plan, checked),
+            Some(_) => attempt_result(plan, checked),
+            None => record_of(scenario, plan, checked).into(),
         };
-        if self.attempt.is_some() && may_test_startup(plan) {
-            record.allow_early_faults();
-        }
         if record.test_result() == TestResult::Failed {
             match (self.has_known_failures, &self.save) {
                 (true, _) => add_later_violations(&mut record, checked, later::THOROUGH),
@@ -196,7 +194,7 @@ impl SeedTask {
                 (false, _) => add_later_violations(&mut record, checked, later::BRIEF),
             }
         }
-        record
+        record.to_record()
     }
 }
 

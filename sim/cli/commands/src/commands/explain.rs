@@ -5,9 +5,10 @@ use crate::terminal::{Progress, show};
 use squall_engine::{
     Error, Exit, Systems,
     explain::{ExplainEvent, ExplainOptions, Finding, explain},
+    internal::experiment::explain_json,
     interrupt,
 };
-use std::{path::PathBuf, time::Duration};
+use std::{path::PathBuf, sync::OnceLock, time::Duration};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -21,6 +22,9 @@ pub(crate) struct Args {
     /// Number of parallel runs
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=64))]
     jobs: u64,
+    /// Print the result as one JSON object
+    #[arg(long)]
+    json: bool,
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
@@ -29,14 +33,17 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         jobs: args.jobs as usize,
     };
     let (progress, budget_s) = (Progress::new(), args.budget.as_secs_f64());
+    let system = OnceLock::new();
     let on_event = |event: ExplainEvent<'_>| match event {
         ExplainEvent::Progress { runs, cpu_s } => {
             progress.update(|| format!("{runs} runs, {cpu_s:.0} of {budget_s:.0} CPU-seconds"))
         }
-        ExplainEvent::Finding(finding) => {
+        ExplainEvent::System(name) => _ = system.set(name.to_string()),
+        ExplainEvent::Finding(finding) if !args.json => {
             progress.clear();
-            match finding {
-                Finding::Messages(table) => show(table),
+            match (finding, system.get()) {
+                (Finding::Plan { .. }, Some(system)) => println!("{finding} on {system}"),
+                (Finding::Messages(table), _) => show(table),
                 _ => println!("{finding}"),
             }
         }
@@ -45,6 +52,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     };
     let explanation = explain(&args.plan, &options, systems, interrupt::flag(), &on_event)?;
     drop(progress);
-    print!("{}", explanation.footer());
+    match args.json {
+        true => println!("{}", explain_json(&explanation)),
+        false => print!("{}", explanation.footer()),
+    }
     Ok(explanation.exit())
 }

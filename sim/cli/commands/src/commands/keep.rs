@@ -2,7 +2,10 @@
 
 use crate::terminal::{Progress, warn_about_environment};
 use squall_engine::{
-    Error, Exit, Systems, artifacts, interrupt,
+    Error, Exit, Systems, artifacts,
+    bundle::{self, RunInput},
+    internal::experiment::keep_json,
+    interrupt,
     keep::{KeepOptions, MeasureOptions, keep_measured},
 };
 use std::{path::PathBuf, time::Duration};
@@ -11,7 +14,7 @@ use std::{path::PathBuf, time::Duration};
 pub(crate) struct Args {
     /// The failing plan: a plan file, an exported zip, or a saved run's directory (uses
     /// plan.min.yaml if present, otherwise plan.yaml)
-    plan: PathBuf,
+    pub(crate) plan: PathBuf,
     /// The name of the regression test [default: the scenario's name and the seed]
     #[arg(long)]
     name: Option<String>,
@@ -32,10 +35,17 @@ pub(crate) struct Args {
     /// Number of parallel runs
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=64))]
     jobs: u64,
+    /// Print the result as one JSON object
+    #[arg(long)]
+    json: bool,
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
-    warn_about_environment(&artifacts::smallest_plan_path(&args.plan)?, systems);
+    let unpacked = bundle::is_archive(&args.plan)
+        .then(|| RunInput::open(&args.plan))
+        .transpose()?;
+    let run = unpacked.as_ref().map_or(&args.plan, |it| &it.path);
+    warn_about_environment(&artifacts::smallest_plan_path(run)?, systems);
     let options = KeepOptions {
         name: args.name.clone(),
         dir: args.into.clone(),
@@ -50,7 +60,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         progress.update(|| event.to_string())
     })?;
     drop(progress);
-    println!("{report}");
+    match args.json {
+        true => println!("{}", keep_json(&report)),
+        false => println!("{report}"),
+    }
     if let Some(warning) = report.warning() {
         eprintln!("warning: {warning}");
     }

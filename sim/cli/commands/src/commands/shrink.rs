@@ -4,6 +4,7 @@ use crate::terminal::{Progress, warn_about_environment};
 use squall_engine::{
     Error, Exit, Systems, artifacts,
     bundle::{self, RunInput},
+    internal::experiment::shrink_json,
     interrupt,
     shrink::{ShrinkOptions, shrink},
 };
@@ -25,6 +26,9 @@ pub(crate) struct Args {
     /// or NAME.min.yaml for NAME.zip]
     #[arg(long)]
     out: Option<PathBuf>,
+    /// Print the result as one JSON object
+    #[arg(long)]
+    json: bool,
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
@@ -43,6 +47,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         progress.update(|| event.to_string())
     })?;
     drop(progress);
-    println!("{report}");
+    match args.json {
+        true => println!("{}", shrink_json(&report)),
+        false => println!("{report}"),
+    }
     report.into_exit()
 }
