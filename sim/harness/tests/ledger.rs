@@ -79,7 +79,7 @@ fn a_correct_service_is_valid_and_deterministic() {
         dir.path(),
         &["run", "faults.yaml", "--seed", "1", "--reports", "reports"],
     ));
-    for line in ["linearizable", "liveness", "no-panic"] {
+    for line in ["linearizable", "liveness", "crashes"] {
         assert!(one.contains(line), "{line}: {one}");
     }
 }

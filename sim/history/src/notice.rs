@@ -1,5 +1,8 @@
 //! The typed facts about programs that a history holds besides operations and observations.
 
+#[cfg(test)]
+mod tests;
+
 use crate::identity::Identity;
 use crate::{Entry, Incident, NodeId, Party, SimTime, Stall, assertions::AssertionSummary};
 use serde::{Deserialize, Serialize};

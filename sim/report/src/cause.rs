@@ -260,7 +260,11 @@ fn without_values(message: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_history::{Incident, SimTime};
+    use squall_history::{
+        Entry, EntryKind, Incident, NodeId, Observation, Party, SimTime,
+        internal::{ExitDetails, Notice, error_incident},
+    };
+    use squall_judge::internal::{findings, program_findings};
 
     fn fingerprint_with_cause(verdicts: &[(&'static str, Verdict)]) -> Option<String> {
         let findings = squall_judge::internal::findings(verdicts, &[]);
@@ -305,6 +309,72 @@ mod tests {
             fingerprint_with_cause(&[("liveness", Verdict::Valid)]),
             None
         );
+    }
+
+    #[test]
+    fn rewording_a_message_cannot_change_a_fingerprint() {
+        let crash = Identity::error("SIGSEGV".into(), Some("gap".into()), Some("f".into()));
+        let node = NodeId(1);
+        let failures = |wording: &str| {
+            let incident = |kind, identity: Identity| {
+                let mut incident = error_incident(kind, identity, vec![wording.to_string()]);
+                incident.message = wording.to_string();
+                let host = Party::Node(node);
+                Notice::Incident { host, incident }.into_entry()
+            };
+            let details = ExitDetails::new(crash.clone(), vec![wording.to_string()]);
+            let (message, name) = (wording.to_string(), || "sums".to_string());
+            let saw = Observation::Panicked { message };
+            let entries = [
+                incident(IncidentKind::Assertion, Subject::Assertion(name()).into()),
+                incident(IncidentKind::FailedCheck, Subject::Check(name()).into()),
+                incident(IncidentKind::FailedCommand, Subject::Command(name()).into()),
+                incident(IncidentKind::ChildCrash, crash.clone()),
+                Notice::Exit { node, details }.into_entry(),
+                EntryKind::Node { node, saw },
+            ];
+            let history = entries.map(|what| Entry {
+                t: SimTime(1),
+                what,
+            });
+            let verdicts = squall_judge::check_history(&history, &[], &[]).verdicts;
+            let of_run = of_run(
+                crate::fingerprint(&verdicts),
+                &verdicts,
+                &findings(&verdicts, &history),
+            );
+            let mut all = program_findings(&history);
+            assert_eq!(of_run, Some(fingerprint_of(&all[0])));
+            all.iter_mut()
+                .for_each(|it| it.witness.summary = wording.to_string());
+            Vec::from_iter(all.iter().map(fingerprint_of))
+        };
+        // These are the summaries from which earlier releases derived the fingerprints.
+        let released = [
+            (
+                "assertion",
+                "n1 violated an assertion: \"sums\" at a.c:1".to_string(),
+            ),
+            (
+                "failed-check",
+                "n1 failed a check: sums exited with code 1".to_string(),
+            ),
+            (
+                "failed-command",
+                "c1 ran a failing command: sums timed out".to_string(),
+            ),
+            ("child-crash", format!("n1 had a process crash: {crash}")),
+            ("panic", format!("n1 panicked: {crash}")),
+        ]
+        .map(|(kind, summary)| format!("no-panic/{kind}/{}", of_summary(&summary)));
+        assert_eq!(released[2], "no-panic/failed-command/sums");
+        for wording in [
+            "",
+            "other words",
+            "\"x\" failed; underlying error: y; failing function: z",
+        ] {
+            assert_eq!(failures(wording), released, "{wording}");
+        }
     }
 
     #[test]

@@ -36,7 +36,7 @@ fn headline(incident: &Incident) -> String {
     let message = &incident.message;
     match incident.kind {
         IncidentKind::FailedTest => message.clone(),
-        IncidentKind::HungTest => format!("deadlock or hang: {message} (see --timeout)"),
+        IncidentKind::HungTest => format!("deadlock or hang: {message} (see --simulated-timeout)"),
         IncidentKind::FailedCheck => format!("the {message}"),
         _ => format!("the program {incident}"),
     }

@@ -1,4 +1,8 @@
-//! Deprecated names from earlier releases.
+//! Deprecated names and shorthands from earlier releases.
+
+mod shorthands;
+
+pub use shorthands::{run_traced, run_traced_until, run_while, run_with_overrides};
 
 use crate::{Driver, NodeContext, Reporter, StreamSink, TargetTracker};
 use squall_env::Env;

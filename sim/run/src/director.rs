@@ -15,6 +15,7 @@ use crate::{
     driver::Driver,
     faults::Faults,
     heal::{Healer, with_background},
+    hosting::Hosting,
     interpreter::Interpreter,
     leadership::await_stable_leaders,
     load_factor::LoadFactor,
@@ -53,7 +54,12 @@ impl Director {
         survey: Option<Arc<CallSurvey>>,
         commands: Option<CommandClients>,
     ) -> Director {
-        let calls = CallTriggers::install(&context, &membership, survey, pack.runs_binaries());
+        let calls = CallTriggers::install(
+            &context,
+            &membership,
+            survey,
+            Hosting::of(&*pack).has_system_calls,
+        );
         let damage = Arc::new(Damage::new(context.clone(), membership.clone()));
         let clients = Clients::new(context.clone(), commands);
         let interpreter = Interpreter {
@@ -130,10 +136,9 @@ impl Director {
             None => play.await,
             Some(at) => with_background(play, self.clients_leave(at)).await,
         }
-        // The findings are about shared memory, which separate processes do not have.
         let tracker = self.context.recorder.io.iter();
         tracker
-            .filter(|_| !self.pack.runs_binaries())
+            .filter(|_| Hosting::of(&*self.pack).shares_memory)
             .flat_map(|io| io.findings())
             .for_each(|event| self.context.record(event));
         let now = self.context.machine.now_and_cut();

@@ -26,39 +26,7 @@ use std::sync::Arc;
 /// # Errors
 /// If the plan enables an unknown planted bug, or the harness itself fails.
 pub fn run(plan: &Plan, pack: Arc<dyn Pack>) -> Result<Run, RunError> {
-    run_while(plan, pack, None)
-}
-
-/// Runs a plan, periodically passing new history entries to `should_continue`, and stops early if
-/// that function returns false. Up to that point, the history is the same as with [`run`].
-///
-/// # Errors
-/// Fails in the same cases as [`run`].
-pub fn run_while(
-    plan: &Plan,
-    pack: Arc<dyn Pack>,
-    should_continue: Option<ContinueFn>,
-) -> Result<Run, RunError> {
-    run_with_overrides(plan, pack, Overrides::default(), should_continue)
-}
-
-/// Runs a plan with the changes in `overrides`, such as exempting a host from faults. As in
-/// [`run_while`], `should_continue` can stop the run early.
-///
-/// # Errors
-/// Fails in the same cases as [`run`].
-pub fn run_with_overrides(
-    plan: &Plan,
-    pack: Arc<dyn Pack>,
-    overrides: Overrides,
-    should_continue: Option<ContinueFn>,
-) -> Result<Run, RunError> {
-    let options = RunOptions {
-        overrides,
-        should_continue,
-        ..Default::default()
-    };
-    run_with(plan, pack, options).map(|(run, _)| run)
+    run_with(plan, pack, RunOptions::default()).map(|(run, _)| run)
 }
 
 /// Options for [`run_with`]. The default is an ordinary run.
@@ -67,11 +35,12 @@ pub fn run_with_overrides(
 pub struct RunOptions {
     /// Changes to the run, such as exempting a host from faults.
     pub overrides: Overrides,
-    /// A function that can stop the run early, as in [`run_while`].
+    /// A function that periodically receives the new history entries, and stops the run by returning
+    /// false.
     pub should_continue: Option<ContinueFn>,
     /// The time at which to stop the run.
     pub until: Option<SimTime>,
-    /// The times between which to trace, as in [`run_traced`].
+    /// The times between which to trace network messages, disk syncs, timers and log lines.
     pub trace: Option<(SimTime, SimTime)>,
     /// The recorder of the nodes' output and system calls. It can be read even after an abort.
     pub binaries: Option<Arc<BinaryRecorder>>,
@@ -126,7 +95,7 @@ pub fn run_with(
     Ok((run, events.unwrap_or_default()))
 }
 
-/// Runs a plan, and stops early if `should_continue` returns false. Unlike [`run_while`], this
+/// Runs a plan, and stops early if `should_continue` returns false. Unlike [`run_with`], this
 /// calls the function only between phases: when all faults end, and before the final reads.
 ///
 /// # Errors
@@ -142,45 +111,6 @@ pub fn run_by_phases(
         ..Branch::new(plan.clone())
     };
     simulate(branch, pack, Observer::default()).map(|(run, _)| run)
-}
-
-/// Runs a plan, and returns the run with a trace of the network messages, disk syncs, timers and
-/// log lines between the times `from` and `to`.
-///
-/// # Errors
-/// Fails in the same cases as [`run`].
-pub fn run_traced(
-    plan: &Plan,
-    pack: Arc<dyn Pack>,
-    from: SimTime,
-    to: SimTime,
-) -> Result<(Run, Vec<TraceEvent>), RunError> {
-    traced(plan, pack, (from, to), None)
-}
-
-/// Runs a plan until the time `to`, and returns the run with a trace of the events from the time
-/// `from` onwards. Fails in the same cases as [`run_traced`].
-pub fn run_traced_until(
-    plan: &Plan,
-    pack: Arc<dyn Pack>,
-    from: SimTime,
-    to: SimTime,
-) -> Result<(Run, Vec<TraceEvent>), RunError> {
-    traced(plan, pack, (from, to), Some(to))
-}
-
-fn traced(
-    plan: &Plan,
-    pack: Arc<dyn Pack>,
-    window: (SimTime, SimTime),
-    until: Option<SimTime>,
-) -> Result<(Run, Vec<TraceEvent>), RunError> {
-    let options = RunOptions {
-        trace: Some(window),
-        until,
-        ..Default::default()
-    };
-    run_with(plan, pack, options)
 }
 
 /// Runs a plan, and returns the run with a packet capture of all network traffic.

@@ -1,7 +1,7 @@
 //! Runs a plan on a simulated machine and records its history.
 //!
 //! [`run`] boots the nodes, applies the load and the faults, heals the cluster, waits for it to
-//! recover, and performs the final reads. The other `run_*` functions also trace the run or stop it
+//! recover, and performs the final reads. [`run_with`] can also trace the run or stop it
 //! early. A [`Pack`] supplies everything that is specific to the system under test, and a [`System`]
 //! composes one from [`Nodes`], a [`Suite`] and a [`Transport`]. [`Driver`] runs the clients,
 //! and also works in real time against a real cluster.
@@ -114,6 +114,7 @@ mod events;
 mod faults;
 mod heal;
 mod history_sink;
+mod hosting;
 mod inferred_leader;
 mod interpreter;
 mod io_tracker;
@@ -164,7 +165,7 @@ pub use disk_survey::{DiskSurvey, NodeFiles};
 pub use driver::Driver;
 pub use entry_points::{
     RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_template, run_to,
-    run_to_with_stacks, run_traced, run_traced_until, run_while, run_with, run_with_overrides,
+    run_to_with_stacks, run_with,
 };
 pub use history_sink::HistorySink;
 pub use io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};

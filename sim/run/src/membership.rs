@@ -3,6 +3,7 @@
 
 use crate::{
     context::RunContext,
+    hosting::Hosting,
     lifecycle::{Lifecycle, NodeState, SharedState},
     pack::{CommandHandler, NodeContext, NodeHooks, Pack, Reporter},
     restarts::RestartQueue,
@@ -173,8 +174,8 @@ impl Membership {
                 },
                 hooks,
             };
-            // A pack of binaries classifies their exits itself.
-            let lifecycle = (!self.pack.runs_binaries()).then(|| node.lifecycle.clone());
+            let lifecycle =
+                (!Hosting::of(&*self.pack).classifies_exits).then(|| node.lifecycle.clone());
             let main = self.pack.boot(node);
             async move {
                 main.await?;

@@ -6,6 +6,7 @@
 use crate::{
     context::RunContext,
     driver::Driver,
+    hosting::Hosting,
     membership::Membership,
     pack::{Client, ClientContext, Pack, StreamSink},
     servers::{Servers, interchangeable_nodes, repeated_operations},
@@ -71,8 +72,7 @@ pub(crate) async fn probe_nodes(
     deadline: SimTime,
 ) {
     // A query for the final state has already tested each node.
-    let is_custom = pack.runs_binaries() || pack.tracks_io();
-    if !is_custom || membership.has_queries() || !driver.has_recovered() {
+    if !Hosting::of(&**pack).needs_probes || membership.has_queries() || !driver.has_recovered() {
         return;
     }
     let nodes = ready_nodes(context, membership);
@@ -188,8 +188,8 @@ impl Probe<'_> {
         let machine = &self.context.machine;
         let process = machine.process(machine.node(node));
         let follows_peer = process.is_some_and(|it| it.has_read_from_peer(self.servers.healed));
-        // Only a system file can declare a witness, which rejects all clients.
-        let may_be_witness = !self.pack.runs_binaries() && !self.servers.ever.contains(&node);
+        let may_be_witness =
+            !Hosting::of(&**self.pack).declares_witnesses && !self.servers.ever.contains(&node);
         let (others, reaction) = match self.reactions[&node] {
             Reaction::Unknown => return true,
             Reaction::NotContacted

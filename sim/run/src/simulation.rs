@@ -9,6 +9,7 @@ use crate::{
     delivery_tap::DeliveryTap,
     director::Director,
     disk_survey::DiskSurvey,
+    hosting::Hosting,
     inferred_leader::InferredLeader,
     membership::{Membership, node_hosts},
     overrides::Overrides,
@@ -185,7 +186,7 @@ pub(crate) fn simulate(
     observer: Observer,
 ) -> Result<(Run, Option<ProbedState>), RunError> {
     let waits = Arc::new(BusyWaits::default());
-    if !pack.runs_binaries() {
+    if !Hosting::of(&*pack).may_busy_wait {
         return attempt(waits, branch, pack, observer);
     }
     let monitor = branch
@@ -320,7 +321,7 @@ fn configure_streams(machine: &Machine, framing: Framing, pack: &dyn Pack) {
         machine.verify_checksums();
     }
     // In process, a library reassembles HTTP/2 frames, so the service would never observe pieces.
-    if framing == Framing::Opaque || pack.runs_binaries() {
+    if framing == Framing::Opaque || Hosting::of(pack).reads_sockets {
         machine.split_streams();
     }
 }
