@@ -1,5 +1,7 @@
 //! Errors in the harness are reported as harness failures, never as verdicts on the system.
 
+mod executor;
+
 use crate::support::parse;
 use squall_history::{Codec, Op, Outcome};
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, RunError, run};

@@ -16,7 +16,7 @@ mod values;
 pub use file::{append, read};
 pub use values::parse_end_of_day;
 
-use crate::{Error, Systems, clock::unix_ms};
+use crate::{Error, Systems, clock::unix_ms, project};
 use serde::{Deserialize, Serialize};
 use squall_report::{KnownFailure, KnownFailures, KnownIssue, NightlyHistory};
 use squall_scenario::yaml::suggest;
@@ -65,8 +65,8 @@ impl KnownSources {
         if self.disabled {
             return Ok(KnownFailures::default());
         }
-        let default = Some(PathBuf::from(DEFAULT_FILE)).filter(|path| path.exists());
-        let misnamed = Path::new(DEFAULT_FILE).with_extension("yml");
+        let default = Some(project::path(DEFAULT_FILE)).filter(|path| path.exists());
+        let misnamed = project::path(DEFAULT_FILE).with_extension("yml");
         if default.is_none() && self.files.is_empty() && misnamed.exists() {
             return Err(Error::invalid_file(
                 &misnamed,

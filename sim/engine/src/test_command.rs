@@ -5,7 +5,7 @@
 
 mod files;
 mod options;
-mod outcome;
+pub(crate) mod outcome;
 mod toolchain;
 
 pub use files::TestFiles;

@@ -28,7 +28,7 @@ const OTHERS: &Groups = &[
 
 /// Parses this process's arguments. Like clap, this returns a request for help as an error.
 pub(crate) fn parse(program: Command) -> Result<ArgMatches, Error> {
-    let mut arguments: Vec<OsString> = std::env::args_os().collect();
+    let mut arguments: Vec<OsString> = crate::groups::arguments();
     let is_all = matches!(&arguments[..], [_, help, all]
         if all == "--all" && ["help", "--help", "-h"].iter().any(|it| help == it));
     if is_all {

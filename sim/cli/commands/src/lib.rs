@@ -8,6 +8,7 @@ mod command_line;
 mod commands;
 mod defaults;
 mod format;
+mod groups;
 mod harness;
 mod help;
 #[doc(hidden)]
@@ -94,7 +95,7 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
     let (defaults, project_system) = find_defaults(&given, builtin)?;
     let matches = defaults
         .apply(program.clone(), &given.name)
-        .try_get_matches()?;
+        .try_get_matches_from(groups::arguments())?;
     let mut command = Cli::from_arg_matches(&matches)?.command;
     let complete = Invocation::new(&program, &matches).matches;
     let mut options = match given.accepts("node_binary") {

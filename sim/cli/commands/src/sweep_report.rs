@@ -1,20 +1,19 @@
 //! Prints and writes the reports of `sweep` and `merge`.
 
+pub(crate) use crate::groups::KnownArgs;
+
 use crate::{
     format::FormatOf,
+    groups::Junit,
     terminal::{columns, print_error, print_nondeterminism_causes, show},
 };
 use squall_engine::{
     Error, Exit,
-    known::KnownSources,
     sweep::{ReportOptions, SweepOutcome},
 };
 use squall_input::atomic;
 use squall_report::{Format, ReportKind, Sweep};
-use std::{
-    fs,
-    path::{Path, PathBuf},
-};
+use std::path::Path;
 
 /// The JUnit report that is written when `--shard` selects no runs.
 const EMPTY_JUNIT: &str = "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n\
@@ -32,9 +31,8 @@ pub(crate) struct Output {
     /// Short for --format json, which prints one JSON object for the whole sweep
     #[arg(long, conflicts_with = "format")]
     json: bool,
-    /// Also write JUnit XML to this file
-    #[arg(long)]
-    junit: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) junit: Junit,
     /// Also print GitHub annotations and append to the job summary [default on GitHub Actions]
     #[arg(long)]
     github: bool,
@@ -50,33 +48,12 @@ pub(crate) struct Output {
     pub(crate) known: KnownArgs,
 }
 
-/// The options that choose the lists of known failures.
-#[derive(clap::Args, Clone)]
-pub(crate) struct KnownArgs {
-    /// Apply this list of known failures, or the marks in this .jsonl history, in addition to
-    /// ./known-failures.yaml; can be repeated
-    #[arg(long, value_name = "FILE")]
-    known_failures: Vec<PathBuf>,
-    /// Treat known failures like any other
-    #[arg(long, conflicts_with = "known_failures")]
-    no_known_failures: bool,
-}
-
-impl KnownArgs {
-    pub(crate) fn sources(&self) -> KnownSources {
-        let mut sources = KnownSources::default();
-        sources.files.clone_from(&self.known_failures);
-        sources.disabled = self.no_known_failures;
-        sources
-    }
-}
-
 impl Output {
     /// Returns the options that a resumed sweep inherits.
     pub(crate) fn reports(&self) -> ReportOptions {
         let mut reports = ReportOptions::default();
         reports.format = self.chosen_format().map(|format| format.name.to_string());
-        reports.junit.clone_from(&self.junit);
+        reports.junit.clone_from(&self.junit.junit);
         (reports.github, reports.coverage) = (self.github, self.coverage);
         reports
     }
@@ -86,47 +63,21 @@ impl Output {
         let mut formats = Format::all_for(ReportKind::Sweep);
         Output {
             format: formats.find(|format| Some(format.name) == reports.format.as_deref()),
-            junit: reports.junit,
+            junit: Junit {
+                junit: reports.junit,
+            },
             github: reports.github,
             coverage: reports.coverage,
             ..self.clone()
         }
     }
 
-    /// Writes a placeholder failure to the `--junit` file, and then calls `command`. If the command
-    /// does not complete, for example because the process is killed, the file still reports a
-    /// failure.
+    /// See [`Junit::guard`].
     pub(crate) fn with_junit_guard(
         &self,
         command: impl FnOnce() -> Result<Exit, Error>,
     ) -> Result<Exit, Error> {
-        // If the file cannot be written, writing the final report returns that error.
-        let write_failure = |message: &str| {
-            let mut sweep = Sweep::default();
-            sweep.context.incomplete = Some(message.to_string());
-            _ = self.write_junit(&sweep);
-        };
-        write_failure("the sweep did not finish");
-        let result = command();
-        match &result {
-            Ok(Exit::Nothing) => write_failure("nothing was run"),
-            // Aborted runs are in the report that has already been written.
-            Ok(_) | Err(Error::Aborted(_)) => {}
-            Err(error) => write_failure(error.to_string().trim()),
-        }
-        result
-    }
-
-    /// Writes the `--junit` file, if one was requested.
-    pub(crate) fn write_junit(&self, sweep: &Sweep) -> Result<(), Error> {
-        let Some(path) = &self.junit else {
-            return Ok(());
-        };
-        let xml = Format::JUNIT.sweep(sweep)?;
-        path.parent()
-            .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| atomic::write(path, xml))
-            .map_err(Error::io(path))
+        self.junit.guard("sweep", command)
     }
 
     /// Prints and writes all reports, and returns the exit code. If the sweep failed and a report
@@ -139,9 +90,7 @@ impl Output {
                 shard.count(),
                 outcome.dir.display()
             );
-            if let Some(path) = &self.junit {
-                atomic::write(path, EMPTY_JUNIT).map_err(Error::io(path))?;
-            }
+            self.junit.write(|| Ok(EMPTY_JUNIT.into()))?;
             return Ok(Exit::Ok);
         }
         (outcome.sweep.columns, outcome.sweep.show_coverage) = (columns(), self.coverage);
@@ -184,7 +133,7 @@ impl Output {
             print!("{text}")
         }
         outcome.write_html()?;
-        self.write_junit(&outcome.sweep)?;
+        self.junit.write_sweep(&outcome.sweep)?;
         if self.github || std::env::var("GITHUB_ACTIONS").is_ok_and(|value| value == "true") {
             self.report_to_github(&outcome.sweep)?;
         }

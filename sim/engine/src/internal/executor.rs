@@ -2,7 +2,8 @@
 
 pub use crate::{
     executor::limits::{Limits, Watchdog},
-    run::seeds::SeedSearch,
+    run::seeds::{SeedSearch, sweep_of_run},
+    test_command::outcome::TestRun,
 };
 
 use crate::Systems;

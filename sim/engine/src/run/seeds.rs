@@ -1,22 +1,24 @@
 //! Runs a range of seeds of one scenario: a sweep that stops at its first violation, and stores only
 //! the runs that fail.
 
+use super::CheckedRun;
 use crate::{
     Error, Exit, Systems,
     artifacts::link_latest,
     budget::{Budget, round_cpu_s},
     executor::Executor,
     known::KnownSources,
+    later::{THOROUGH, add_later_violations},
     scenario::{LoadedScenario, expectations},
     sweep::{
         launcher::{Launcher, Request},
-        seed::{Save, SeedRun, SeedTask, Source},
+        seed::{Save, SeedRun, SeedTask, Source, record_of},
     },
     violation::save_target,
 };
 use serde::{Deserialize, Serialize};
 use squall_report::{KnownFailures, Record, RunStatus, Sweep, TestResult};
-use squall_scenario::Expect;
+use squall_scenario::{Expect, Plan};
 use std::{
     fs,
     ops::{ControlFlow, Range},
@@ -149,6 +151,23 @@ pub fn run_seeds(
         recheck_percent: if options.recheck { 100 } else { 0 },
     };
     search.run(loaded, options, systems, cancel, on_event)
+}
+
+/// Returns the sweep that consists of one run of the scenario at `path`.
+pub fn sweep_of_run(
+    (loaded, path): (&LoadedScenario, &Path),
+    plan: &Plan,
+    checked: &CheckedRun,
+    known: &KnownSources,
+) -> Result<Sweep, Error> {
+    let mut sweep = Sweep::with_known_failures(known.load(vec![])?);
+    let mut record = record_of(&loaded.scenario, plan, checked);
+    if !sweep.known_failures().is_empty() {
+        add_later_violations(&mut record, checked, THOROUGH);
+    }
+    sweep.selected = vec![expectations(&loaded.scenario, path, 1)];
+    sweep.add(record);
+    Ok(sweep)
 }
 
 /// The further options of `run --seeds`.

@@ -34,11 +34,12 @@ impl ScenarioSet {
     ) -> Result<ScenarioSet, Error> {
         let param = BugParam::find(options.bug_param.as_deref(), systems)?;
         let (searched, scenarios) = if paths.is_empty() {
-            let nightly = Some("scenarios/nightly").filter(|dir| Path::new(dir).is_dir());
-            let dir = nightly.unwrap_or("scenarios");
+            let nightly =
+                Some(crate::project::path("scenarios/nightly")).filter(|dir| dir.is_dir());
+            let dir = nightly.unwrap_or_else(|| crate::project::path("scenarios"));
             (
-                dir.to_string(),
-                general(Path::new(dir), param.as_ref(), systems)?,
+                dir.display().to_string(),
+                general(&dir, param.as_ref(), systems)?,
             )
         } else {
             let quoted: Vec<_> = paths.iter().map(CommandLine::quote).collect();

@@ -139,7 +139,12 @@ impl Manifest {
     /// Reads the manifest of the sweep in `dir`. Fails if the build or a scenario file has changed
     /// since the sweep was started.
     pub(super) fn read_for_resume(dir: &Path) -> Result<Manifest, Error> {
-        let manifest = Manifest::read(dir)?;
+        let mut manifest = Manifest::read(dir)?;
+        // The sweep may have been started in another directory of the project.
+        let files = manifest.files.iter_mut().map(|(path, _)| path);
+        for path in files.chain(&mut manifest.known_failures.files) {
+            *path = crate::project::relocate(path);
+        }
         if manifest.source_sha256 != build_info::current().fingerprint {
             return Err(SweepError::DifferentBuild(dir.to_path_buf()).into());
         }

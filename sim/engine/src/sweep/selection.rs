@@ -107,7 +107,7 @@ impl Selection {
 
 /// Returns the directory in which `squall keep` saves regressions, if it exists.
 pub(crate) fn regressions_dir() -> Option<PathBuf> {
-    Some(PathBuf::from("scenarios/regressions")).filter(|dir| dir.is_dir())
+    Some(crate::project::path("scenarios/regressions")).filter(|dir| dir.is_dir())
 }
 
 /// Returns the regressions that were saved with the system file of `systems`, or with none if there

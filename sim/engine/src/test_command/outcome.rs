@@ -5,10 +5,11 @@ use crate::{
     Error, Exit, Systems,
     artifacts::SavedRun,
     input,
+    known::KnownSources,
     plural::plural,
     scenario::{find_files, recorded_system_file},
     sweep::{
-        PreparedSweep, Selection, SweepEvent, SweepOptions, SweepOutcome,
+        PreparedSweep, Selection, Shard, SweepEvent, SweepOptions, SweepOutcome,
         selection::regressions_dir,
     },
 };
@@ -35,6 +36,17 @@ pub struct TestOutcome {
     pub sweep: Sweep,
 }
 
+/// The further options of `squall test`.
+#[derive(Default)]
+pub struct TestRun {
+    /// The failures that do not fail the test.
+    pub known: KnownSources,
+    /// The part of the schedules and crashes to run. Every shard has the undisturbed runs.
+    pub shard: Option<Shard>,
+    /// If true, an [idle](TestOutcome::is_idle) program is reported as skipped.
+    pub skips_idle: bool,
+}
+
 impl TestFiles {
     /// Runs the program undisturbed and, if that passes, under its schedules and crashes. `systems`
     /// must have been loaded from the [system file](Self::system_file).
@@ -45,9 +57,26 @@ impl TestFiles {
         cancel: &AtomicBool,
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
     ) -> Result<TestOutcome, Error> {
+        Ok(TestRun::default()
+            .run(self, options, systems, cancel, on_event)?
+            .0)
+    }
+}
+
+impl TestRun {
+    /// Like [`TestFiles::run`]. Also returns the word that states the result, such as `PASS`.
+    pub fn run(
+        &self,
+        files: &TestFiles,
+        options: &SweepOptions,
+        systems: &Systems,
+        cancel: &AtomicBool,
+        on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
+    ) -> Result<(TestOutcome, &'static str), Error> {
         let sweep = |selection: Selection, options: &SweepOptions| {
             let prepared = PreparedSweep::new(&selection, options, systems, on_event)?;
             let mut outcome = prepared
+                .with_known_failures(&self.known)?
                 .with_all_crash_points()
                 .run(systems, cancel, on_event)?;
             if outcome.exit() == Exit::Interrupted {
@@ -58,7 +87,7 @@ impl TestFiles {
             Ok::<_, Error>(outcome)
         };
         let selection = Selection {
-            paths: vec![self.path(UNDISTURBED)],
+            paths: vec![files.path(UNDISTURBED)],
             seeds: 0..UNDISTURBED_RUNS,
             regressions: false,
             ..Selection::default()
@@ -72,36 +101,49 @@ impl TestFiles {
         )?;
         if first.exit() != Exit::Ok {
             let summary = describe_undisturbed(&first);
-            return self.conclude(first, summary, systems);
+            return files.conclude(first, summary, self, systems);
         }
-        let parts = self
+        let parts = files
             .command
             .check
             .iter()
             .map(|_| CRASHES)
             .chain([SCHEDULES]);
         let selection = Selection {
-            paths: parts.map(|it| self.path(it)).collect(),
-            seeds: self.command.seeds.clone(),
+            paths: parts.map(|it| files.path(it)).collect(),
+            seeds: files.command.seeds.clone(),
+            shard: self.shard,
             ..Selection::default()
         };
         let mut second = sweep(selection, options)?;
-        if second.sweep.failures().is_empty() && second.sweep.context.incomplete.is_none() {
-            second.sweep.context.incomplete = self.gap(&second.sweep);
+        if second.empty_shard.is_some() {
+            let summary = "all runs belong to other shards".to_string();
+            return files.conclude(second, summary, self, systems);
         }
-        let summary = self.describe_search(&second.sweep);
-        self.conclude(second, summary, systems)
+        if second.sweep.failures().is_empty() && second.sweep.context.incomplete.is_none() {
+            second.sweep.context.incomplete = files.gap(&second.sweep, self.shard);
+        }
+        let mut summary = files.describe_search(&second.sweep);
+        summary.extend(
+            self.shard
+                .map(|it| format!("; shard {} of {}", it.index(), it.count())),
+        );
+        files.conclude(second, summary, self, systems)
     }
+}
 
+impl TestFiles {
     /// Returns the reason why a sweep without failures is not a pass.
-    fn gap(&self, sweep: &Sweep) -> Option<String> {
+    fn gap(&self, sweep: &Sweep, shard: Option<Shard>) -> Option<String> {
         let reason = match sweep.covered_crash_points(&self.scenario_name(CRASHES)) {
             _ if sweep.empty_runs() > 0 => return None,
             Some((_, 0)) => {
                 "no crash was tested. The command must write below the project's directory or /tmp"
             }
+            // The other shards have the other crash points.
+            Some(_) if shard.is_some() && sweep.cut_short.is_none() => return None,
             Some((covered, total)) if covered < total => {
-                "the other crash points were not tested. Raise --time-budget, or give the command less work"
+                "the other crash points were not tested. Raise --budget, or give the command less work"
             }
             None if stalled_runs(sweep) == 0 => NO_STALLS,
             _ => return None,
@@ -161,8 +203,9 @@ impl TestFiles {
         &self,
         mut outcome: SweepOutcome,
         summary: String,
+        run: &TestRun,
         systems: &Systems,
-    ) -> Result<TestOutcome, Error> {
+    ) -> Result<(TestOutcome, &'static str), Error> {
         let sweep = &mut outcome.sweep;
         let empty = sweep
             .empty_example()
@@ -190,7 +233,13 @@ impl TestFiles {
         text.extend(rerun.map(|it| format!("A run has no result. To repeat it:\n  {it}\n")));
         text.extend(sweep.describe_assertions());
         text.extend(self.unused_regressions()?);
+        let is_idle = has_no_tests
+            || (exit == Exit::Inconclusive
+                && self.command.check.is_none()
+                && sweep.failures().is_empty()
+                && sweep.empty_runs() + stalled_runs(&sweep) == 0);
         let word = match exit {
+            _ if is_idle && run.skips_idle => "SKIP",
             Exit::Ok => "PASS",
             Exit::Violation => "FAIL",
             Exit::Interrupted if has_violation(&sweep) => "FAIL",
@@ -204,17 +253,15 @@ impl TestFiles {
                 .map(|it| format!("; {}", escape_line(it))),
         );
         text += &format!("{word}  {}: {summary}{reason}\n", self.label());
-        let is_idle = has_no_tests
-            || (exit == Exit::Inconclusive
-                && self.command.check.is_none()
-                && sweep.failures().is_empty()
-                && sweep.empty_runs() + stalled_runs(&sweep) == 0);
-        Ok(TestOutcome {
-            exit,
-            is_idle,
-            text,
-            sweep,
-        })
+        Ok((
+            TestOutcome {
+                exit,
+                is_idle,
+                text,
+                sweep,
+            },
+            word,
+        ))
     }
 }
 

@@ -248,7 +248,9 @@ fn print_trace(
 /// the saved run.
 fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let mut output = args.output.clone();
-    output.recheck |= replay.is_nondeterministic();
+    output.recheck = output
+        .recheck
+        .max(replay.is_nondeterministic().then_some(100));
     let mode = Mode::Replay {
         command: replay.command.clone(),
     };

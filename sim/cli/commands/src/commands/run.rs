@@ -2,13 +2,18 @@
 
 use crate::{
     format::FormatOf,
-    seed_range,
-    terminal::{Progress, columns, show, show_run_progress},
+    groups::{Junit, KnownArgs, Seeds, default, incomplete, parse_percent},
+    terminal::{Progress, columns, print_error, show, show_run_progress},
 };
 use squall_engine::{
-    Error, Exit, Systems, artifacts, history, interrupt, regression,
-    run::{self, CheckedRun, Recording, SeedsEvent, SeedsOptions, StopAt},
+    Error, Exit, Systems, artifacts, history,
+    internal::executor::{SeedSearch, Watchdog, limits, sweep_of_run},
+    interrupt,
+    known::KnownSources,
+    regression,
+    run::{CheckedRun, Recording, SeedsEvent, SeedsOptions, StopAt},
     scenario::{self, LoadedScenario},
+    sweep::DEFAULT_SEED_COUNT,
 };
 use squall_history::SimTime;
 use squall_judge::{EARLY_FAULTS, VerdictKind};
@@ -25,16 +30,16 @@ use std::{
 const MIN_RUNS_FOR_COVERAGE: u64 = 20;
 
 #[derive(clap::Args)]
+#[command(
+    mut_arg("seed", default("0")),
+    mut_arg("count", default("1, or 20 with --seeds-from"))
+)]
 pub(crate) struct Args {
     /// The scenario or plan file to run
     scenario: PathBuf,
-    /// The seed from which the run's random choices are derived [default: 0]
-    #[arg(long, conflicts_with = "seeds")]
-    seed: Option<u64>,
-    /// Run the seeds A..B, excluding B, and stop at the first violation
-    #[arg(long, value_parser = seed_range::parse)]
-    seeds: Option<Range<u64>>,
-    /// Number of seeds from --seeds to run in parallel
+    #[command(flatten)]
+    seeds: Seeds,
+    /// Number of seeds to run in parallel. Several seeds run only up to the first violation
     #[arg(long, default_value_t = 1)]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=256))]
     jobs: u64,
@@ -43,6 +48,10 @@ pub(crate) struct Args {
     bug: Vec<String>,
     #[command(flatten)]
     output: Output,
+    #[command(flatten)]
+    junit: Junit,
+    #[command(flatten)]
+    known: KnownArgs,
 }
 
 /// The options that `run` and `replay` share.
@@ -54,9 +63,10 @@ pub(crate) struct Output {
     /// Short for --format json: one line per run
     #[arg(long, conflicts_with = "format")]
     json: bool,
-    /// Run each plan twice, and exit with code 5 if the runs differ
-    #[arg(long)]
-    pub(crate) recheck: bool,
+    /// Run each plan twice, or this percentage of them, and exit with code 5 if the runs differ
+    #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
+    #[arg(num_args = 0..=1, default_missing_value = "100%")]
+    pub(crate) recheck: Option<u64>,
     /// Write the history as JSON lines to this file
     #[arg(long)]
     history: Option<PathBuf>,
@@ -101,7 +111,7 @@ impl Output {
         recording: &Recording,
         systems: &Systems,
     ) -> Result<CheckedRun, Error> {
-        let _progress = show_run_progress("running");
+        let (_progress, _limits) = (show_run_progress("running"), enforce_limits(systems));
         if !self.format().needs_messages {
             let stop_at = self.fail_fast.then(|| StopAt::first_violation(plan));
             return recording.run_until(plan, stop_at, systems);
@@ -116,50 +126,90 @@ impl Output {
     }
 }
 
+/// Ends this process with an error if a run in it exceeds the limits of `systems` before the result
+/// is dropped.
+pub(crate) fn enforce_limits(systems: &Systems) -> Watchdog {
+    Watchdog::start(limits(systems), |error| {
+        print_error(error);
+        std::process::exit(error.code().into())
+    })
+}
+
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
-    if args.jobs > 1 && args.seeds.is_none() {
-        let message = "--jobs runs several seeds in parallel: add --seeds A..B, or remove --jobs";
-        return Err(Error::Usage(message.to_string()));
-    }
-    let loaded = scenario::load(&args.scenario, &args.bug, systems)?;
-    crate::system_file::note_omitted_faults(&loaded.scenario);
-    if loaded.is_plan() && (args.seed.is_some() || args.seeds.is_some()) {
-        return Err(Error::Usage(format!(
-            "{} is a plan, so a seed has no effect: remove --seed or --seeds",
-            args.scenario.display()
-        )));
-    }
-    let Some(seeds) = &args.seeds else {
-        let plan = loaded.plan(args.seed.unwrap_or(0));
-        note_dropped_faults(&loaded, &plan);
-        let mode = Mode::Run {
-            source: &loaded.source,
-        };
-        if let Some(settings) = regression::settings(&loaded, &args.scenario) {
-            return run_regression(&plan, &settings, mode, &args.output, systems);
+    args.junit.guard("run", || {
+        let single = args.seeds.single();
+        if args.jobs > 1 && single.is_some() {
+            let message = "--jobs runs several seeds in parallel: add --seeds A..B or --count N, or remove --jobs";
+            return Err(Error::Usage(message.to_string()));
         }
-        return run_and_print(&plan, mode, &args.output, systems, |checked, _| {
-            note_unfired_triggers(&loaded, &plan, checked);
-            Ok(None)
-        });
-    };
-    if args.output.history.is_some() || args.output.keep {
-        let message = "--history and --save apply to a single run: use --seed instead of --seeds";
-        return Err(Error::Usage(message.to_string()));
+        let loaded = scenario::load(&args.scenario, &args.bug, systems)?;
+        crate::system_file::note_omitted_faults(&loaded.scenario);
+        if loaded.is_plan() && args.seeds.is_given() {
+            return Err(Error::Usage(format!(
+                "{} is a plan, so a seed has no effect: remove --seed, --seeds, --seeds-from or --count",
+                args.scenario.display()
+            )));
+        }
+        match single {
+            Some(seed) => run_one(&loaded, seed, args, systems),
+            None => run_seeds(&loaded, args.seeds.range(DEFAULT_SEED_COUNT)?, args, systems),
+        }
+    })
+}
+
+fn run_one(
+    loaded: &LoadedScenario,
+    seed: u64,
+    args: &Args,
+    systems: &Systems,
+) -> Result<Exit, Error> {
+    let (plan, mut known) = (loaded.plan(seed), args.known.sources());
+    // One seed is how a known failure is reproduced, so the project's list alone does not excuse it.
+    known.disabled |= known.files.is_empty();
+    note_dropped_faults(loaded, &plan);
+    if let Some(settings) = regression::settings(loaded, &args.scenario) {
+        return run_regression((loaded, &plan), &settings, &known, args, systems);
     }
-    note_dropped_faults(&loaded, &loaded.plan(seeds.start));
-    run_seeds(&loaded, seeds.clone(), args, systems)
+    let mut is_known = false;
+    let mode = Mode::Run {
+        source: &loaded.source,
+    };
+    let exit = run_and_print(&plan, mode, &args.output, systems, |checked, _| {
+        note_unfired_triggers(loaded, &plan, checked);
+        if args.junit.junit.is_some() || !known.disabled {
+            let sweep = sweep_of_run((loaded, &args.scenario), &plan, checked, &known)?;
+            is_known = sweep.known_runs() > 0;
+            args.junit.write_sweep(&sweep)?;
+        }
+        Ok(None)
+    })?;
+    if is_known {
+        args.output
+            .print_note("known       this run has only known failures");
+    }
+    Ok(if is_known { Exit::Ok } else { exit })
 }
 
 /// Runs a regression's attempts, and prints the report of the first that fails, or else of the
 /// plan's own timing.
 fn run_regression(
-    plan: &Plan,
+    (loaded, plan): (&LoadedScenario, &Plan),
     settings: &Regression,
-    mode: Mode<'_>,
-    output: &Output,
+    known: &KnownSources,
+    args: &Args,
     systems: &Systems,
 ) -> Result<Exit, Error> {
+    if !known.disabled {
+        let message =
+            "a known failure could hide a regression's bug: use `verify` with --known-failures";
+        return Err(Error::Usage(message.to_string()));
+    }
+    let (output, mode) = (
+        &args.output,
+        Mode::Run {
+            source: &loaded.source,
+        },
+    );
     // There is nothing to save, so a signal keeps its default action.
     let (progress, cancel) = (Progress::new(), AtomicBool::new(false));
     let outcome = regression::run_attempts(plan, settings, systems, &cancel, &|event| {
@@ -171,6 +221,10 @@ fn run_regression(
         // The bug may be in the service's startup.
         let verdicts = &mut checked.report.verdicts;
         verdicts.retain(|(name, _)| *name != EARLY_FAULTS);
+        args.junit.write(|| {
+            let sweep = sweep_of_run((loaded, &args.scenario), &shown, checked, known)?;
+            Ok(Format::JUNIT.sweep(&sweep)?)
+        })?;
         Ok(None)
     })?;
     let attempts = settings.attempts;
@@ -182,11 +236,11 @@ fn run_regression(
         return Ok(exit);
     };
     output.print_note(&format!("UNKNOWN  {reason}"));
-    Ok(if exit == Exit::Ok {
-        Exit::Inconclusive
-    } else {
-        exit
-    })
+    if exit != Exit::Ok {
+        return Ok(exit);
+    }
+    args.junit.write_sweep(&incomplete(&reason))?;
+    Ok(Exit::Inconclusive)
 }
 
 /// Prints a note if `plan` omits some of the scenario's faults because they would damage too many
@@ -302,7 +356,7 @@ pub(crate) fn run_and_print(
              checker. `replay` exits with 1 for any violation, even an expected one"
         );
     }
-    if output.recheck {
+    if output.recheck > Some(0) {
         let progress = show_run_progress("running again");
         recording.recheck(plan, &checked, output.fail_fast, systems)?;
         drop(progress);
@@ -320,15 +374,24 @@ fn run_seeds(
     args: &Args,
     systems: &Systems,
 ) -> Result<Exit, Error> {
+    if args.output.history.is_some() || args.output.keep {
+        let message = "--history and --save apply to a single run: use --seed instead of --seeds";
+        return Err(Error::Usage(message.to_string()));
+    }
+    note_dropped_faults(loaded, &loaded.plan(seeds.start));
     let writer = args.output.format().runs()?;
+    let search = SeedSearch {
+        known: args.known.sources(),
+        recheck_percent: args.output.recheck.unwrap_or(0),
+    };
     let options = SeedsOptions {
         seeds,
         jobs: args.jobs,
         reports: args.output.reports.clone(),
         fail_fast: args.output.fail_fast,
-        recheck: args.output.recheck,
         path: args.scenario.clone(),
         bugs: args.bug.clone(),
+        ..SeedsOptions::default()
     };
     let progress = Progress::new();
     let on_event = |event: SeedsEvent<'_>| match (event, writer) {
@@ -344,7 +407,7 @@ fn run_seeds(
         ) => progress.update(|| format!("{done} of {total} runs, {findings} failed")),
         _ => {}
     };
-    let mut outcome = run::run_seeds(loaded, &options, systems, interrupt::flag(), &on_event)?;
+    let mut outcome = search.run(loaded, &options, systems, interrupt::flag(), &on_event)?;
     drop(progress);
 
     if let Some(finding) = &outcome.finding {
@@ -353,6 +416,7 @@ fn run_seeds(
             finding.seed, finding.verdict, finding.total_cpu_s, finding.replay
         ));
     }
+    args.junit.write_sweep(&outcome.sweep)?;
     outcome.sweep.columns = columns();
     if let RunsWriter::Together(write) = writer {
         print!("{}", write(&outcome.sweep));

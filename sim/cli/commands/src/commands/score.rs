@@ -43,8 +43,8 @@ pub(crate) struct Args {
     #[arg(long, value_parser = value_parser!(u64).range(1..=256))]
     jobs: Option<u64>,
     /// Wall-clock limit for one run [default: 5m]
-    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
-    timeout: Option<Duration>,
+    #[arg(long, alias = "timeout", value_name = "TIME", value_parser = units::time_limit)]
+    run_timeout: Option<Duration>,
     /// Memory limit for one run [default: 2GiB]
     #[arg(long, value_name = "SIZE", value_parser = super::sweep::parse_memory_limit)]
     memory_limit: Option<u64>,
@@ -87,7 +87,7 @@ impl Args {
         options.first_seed = self.seeds_from.as_deref().map_or(0, seed_from_text);
         options.budget = self.budget;
         options.jobs = self.jobs;
-        options.timeout = self.timeout;
+        options.timeout = self.run_timeout;
         options.memory_limit = self.memory_limit;
         options.reports.clone_from(&self.reports);
         options.fresh = self.fresh;

@@ -1,7 +1,7 @@
 //! `squall sweep`: runs many seeds of many scenarios in supervised processes.
 
 use crate::{
-    seed_range,
+    groups::{Search, Seeds, default},
     sweep_report::{Output, warn_damaged_summary},
     terminal::{Progress, print_error},
 };
@@ -9,62 +9,41 @@ use clap::value_parser;
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use squall_engine::{
     Error, Exit, Systems, interrupt,
-    sweep::{
-        DEFAULT_SEED_COUNT, PreparedSweep, Selection, Shard, SweepEvent, SweepOptions,
-        seed_from_text,
-    },
+    sweep::{DEFAULT_SEED_COUNT, PreparedSweep, Selection, SweepEvent, SweepOptions},
 };
 use squall_input::units;
 use squall_report::CommandLine;
-use std::{io::IsTerminal, ops::Range, path::PathBuf, time::Duration};
+use std::{io::IsTerminal, path::PathBuf, time::Duration};
 
 #[derive(clap::Args)]
+#[command(mut_arg(
+    "count",
+    default("20 for each scenario, or as many as its `crash_points` need")
+))]
+#[command(mut_arg("max_fail", default("20")))]
 pub(crate) struct Args {
     /// The scenario or plan files to run, or directories that contain them
     #[arg(required_unless_present = "resume")]
     paths: Vec<PathBuf>,
-    /// Run the seeds A..B, excluding B
-    #[arg(long, value_name = "A..B", value_parser = seed_range::parse)]
-    #[arg(conflicts_with_all = ["count", "seeds_from"])]
-    seeds: Option<Range<u64>>,
-    /// Number of seeds for each scenario [default: 20, or as many as its `crash_points` need]
-    #[arg(long, value_parser = value_parser!(u64).range(1..=100_000_000))]
-    count: Option<u64>,
-    /// Derive the first seed from this text, such as a date or a commit hash [default: start at 0]
-    #[arg(long, value_name = "TEXT")]
-    seeds_from: Option<String>,
-    /// Number of parallel runs [default: the number of cores]
-    #[arg(long, value_parser = value_parser!(u64).range(1..=256))]
-    jobs: Option<u64>,
-    /// Stop after this many failures, not counting known ones [default: 20]
-    #[arg(long, value_name = "COUNT", value_parser = value_parser!(u64).range(1..))]
-    max_fail: Option<u64>,
-    /// Start no new runs after this much time, such as 30m. With --resume, this sets a new budget
-    /// that starts now
-    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
-    time_budget: Option<Duration>,
+    #[command(flatten)]
+    seeds: Seeds,
+    #[command(flatten)]
+    search: Search,
     /// Stop after this many consecutive runs that show no event, fault or failure that is new to
     /// the sweep
     #[arg(long, value_name = "RUNS", value_parser = value_parser!(u64).range(1..))]
     until_quiet: Option<u64>,
-    /// Split the seeds into N parts and run only part I, such as 1/4. `auto` reads I and N from
-    /// Slurm, Kubernetes, GitLab, or SQUALL_SHARD_INDEX and SQUALL_SHARDS
-    #[arg(long, value_name = "I/N")]
-    shard: Option<Shard>,
-    /// Run this percentage of the seeds twice to detect nondeterminism [default: 5%]
-    #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
-    recheck: Option<u64>,
     /// Wall-clock limit for one run [default: 5m]
-    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
-    timeout: Option<Duration>,
+    #[arg(long, alias = "timeout", value_name = "TIME", value_parser = units::time_limit)]
+    run_timeout: Option<Duration>,
     /// Memory limit for one run [default: 2GiB]
     #[arg(long, value_name = "SIZE", value_parser = parse_memory_limit)]
     memory_limit: Option<u64>,
     /// Directory in which to save the result of each run, and the files of failed runs
     #[arg(long, value_name = "DIR", default_value = "reports")]
     reports: PathBuf,
-    /// Resume a sweep, using its original options and its remaining time budget [default: the
-    /// latest sweep]
+    /// Resume a sweep, with its original options and limits, and the rest of its time budget. A new
+    /// --budget starts now [default: the latest sweep]
     #[arg(long, value_name = "DIR", num_args = 0..=1, default_missing_value = "")]
     resume: Option<String>,
     /// Skip the regression plans in scenarios/regressions, which otherwise run first
@@ -79,63 +58,45 @@ pub(crate) struct Args {
     sensitivity: bool,
     #[command(flatten)]
     output: Output,
-    /// For each kind of failure, shrink the failing run that used the least CPU time
-    #[arg(long)]
-    shrink: bool,
     /// Validate and list the selected scenarios without running them
     #[arg(long, conflicts_with_all = ["resume", "junit", "json", "format", "wide", "github"])]
     dry_run: bool,
 }
 
-fn parse_percent(text: &str) -> Result<u64, String> {
-    text.strip_suffix('%')
-        .and_then(|number| number.trim().parse().ok())
-        .filter(|percent| *percent <= 100)
-        .ok_or_else(|| format!("`{text}` is not a whole percentage from 0% to 100%, such as 5%"))
-}
-
-pub(super) fn parse_memory_limit(text: &str) -> Result<u64, String> {
+pub(crate) fn parse_memory_limit(text: &str) -> Result<u64, String> {
     Some(units::size(text)?)
         .filter(|bytes| *bytes >= 16 << 20)
         .ok_or_else(|| "the memory limit must be at least 16MiB".to_string())
 }
 
 impl Args {
-    fn selection(&self) -> Selection {
-        let first = self.seeds_from.as_deref().map_or(0, seed_from_text);
-        let count = self.count.unwrap_or(DEFAULT_SEED_COUNT);
-        Selection {
+    fn selection(&self) -> Result<Selection, Error> {
+        Ok(Selection {
             paths: self.paths.clone(),
-            seeds: self.seeds.clone().unwrap_or(first..first + count),
-            shard: self.shard,
+            seeds: self.seeds.range(DEFAULT_SEED_COUNT)?,
+            shard: self.search.shard,
             bugs: self.bug.clone(),
             regressions: !self.no_regressions,
             sensitivity: self.sensitivity,
-        }
+        })
     }
 
     fn options(&self) -> SweepOptions {
         SweepOptions {
             reports: self.reports.clone(),
-            jobs: self.jobs,
-            time_budget: self.time_budget,
             until_quiet: self.until_quiet,
-            max_fail: self.max_fail,
-            recheck_percent: self.recheck,
-            timeout: self.timeout,
+            timeout: self.run_timeout,
             memory_limit: self.memory_limit,
-            shrink: self.shrink,
             strict: self.output.strict,
+            ..self.search.options()
         }
     }
 
     /// Returns the directory of the sweep to resume, if `--resume` is given.
     fn resume_dir(&self) -> Result<Option<PathBuf>, Error> {
         let has_selection = !self.paths.is_empty()
-            || self.seeds.is_some()
-            || self.count.is_some()
-            || self.seeds_from.is_some()
-            || self.shard.is_some()
+            || self.seeds.is_given()
+            || self.search.shard.is_some()
             || self.no_regressions
             || !self.bug.is_empty();
         match self.resume.as_deref() {
@@ -163,10 +124,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             Some(dir) => PreparedSweep::resume(&dir, &args.options(), systems)?,
             None => {
                 let sweep =
-                    PreparedSweep::new(&args.selection(), &args.options(), systems, &on_event)?;
-                match args.count.is_none() && args.seeds.is_none() {
-                    true => sweep.with_all_crash_points(),
-                    false => sweep,
+                    PreparedSweep::new(&args.selection()?, &args.options(), systems, &on_event)?;
+                match args.seeds.has_count() {
+                    true => sweep,
+                    false => sweep.with_all_crash_points(),
                 }
             }
         };
@@ -223,7 +184,7 @@ impl<'a> EventPrinter<'a> {
             ),
             SweepEvent::OtherSystemSkipped(error) => eprintln!("note: skipped: {error}"),
             SweepEvent::BudgetAlreadySpent => eprintln!(
-                "note: the time budget is spent; to run more seeds, resume with a new --time-budget"
+                "note: the time budget is spent; to run more seeds, resume with a new --budget"
             ),
             SweepEvent::DamagedRecord(path) => eprintln!(
                 "warning: {}: skipped a damaged record; its seed will run again",
@@ -259,19 +220,26 @@ impl<'a> EventPrinter<'a> {
             }
             SweepEvent::RunsEnded => self.bar.finish_and_clear(),
             // If this fails, writing the final report returns the error.
-            SweepEvent::BeforeShrinking(sweep) => _ = self.output.write_junit(sweep),
-            SweepEvent::Shrinking(dir) => eprintln!("shrinking {}", dir.display()),
-            SweepEvent::ShrinkProgress(progress) => self.shrinking.update(|| progress.to_string()),
-            SweepEvent::Shrunk(report) => {
-                self.shrinking.clear();
-                eprintln!("{report}");
-                report.error.iter().for_each(print_error);
-            }
-            SweepEvent::ShrinkFailed(error) => {
-                self.shrinking.clear();
-                print_error(error);
-            }
-            _ => {}
+            SweepEvent::BeforeShrinking(sweep) => _ = self.output.junit.write_sweep(sweep),
+            event => print_shrinking(event, &self.shrinking),
         }
+    }
+}
+
+/// Shows `event` on standard error if it is about shrinking.
+pub(super) fn print_shrinking(event: SweepEvent<'_>, progress: &Progress) {
+    match event {
+        SweepEvent::Shrinking(dir) => eprintln!("shrinking {}", dir.display()),
+        SweepEvent::ShrinkProgress(state) => progress.update(|| state.to_string()),
+        SweepEvent::Shrunk(report) => {
+            progress.clear();
+            eprintln!("{report}");
+            report.error.iter().for_each(print_error);
+        }
+        SweepEvent::ShrinkFailed(error) => {
+            progress.clear();
+            print_error(error);
+        }
+        _ => {}
     }
 }

@@ -1,19 +1,22 @@
 //! `squall test`: runs one command under many thread schedules and power losses.
 
+use super::sweep::print_shrinking;
 use crate::{
-    seed_range,
+    groups::{Junit, KnownArgs, Search, Seeds, default, incomplete},
     system_file::SystemOptions,
     terminal::{Progress, show},
 };
 use clap::{builder::NonEmptyStringValueParser, value_parser};
 use squall_engine::{
-    Error, Exit, Systems, interrupt,
-    sweep::{MAX_SEEDS, SweepEvent, SweepOptions},
+    Error, Exit, Systems,
+    internal::executor::{TestRun, limits},
+    interrupt,
+    sweep::{SweepEvent, SweepOptions},
     test_command::{TestCommand, TestFiles, TestOutcome},
 };
 use squall_input::units;
-use squall_report::{Sweep, combined_junit};
-use std::{fs, ops::Range, path::PathBuf, time::Duration};
+use squall_report::{Format, Sweep, combined_junit};
+use std::{path::PathBuf, time::Duration};
 
 const CRASHES: &str = "Power losses";
 const DEFAULT_BUDGET: Duration = Duration::from_secs(60);
@@ -26,26 +29,20 @@ enum Disk {
 }
 
 #[derive(clap::Args)]
+#[command(mut_arg("count", default("200 thread schedules, or 20 with --check")))]
+#[command(mut_arg("max_fail", default("1")))]
+#[command(mut_arg(
+    "budget",
+    default("1m for each program, or none with --count, --seeds or --check")
+))]
 pub(crate) struct Args {
     /// The program and its arguments, or a `go test` or `cargo test` command
     #[arg(required = true, last = true)]
     command: Vec<String>,
-    /// Number of thread schedules [default: 200, or 20 with --check]
-    #[arg(long, value_parser = value_parser!(u64).range(1..=MAX_SEEDS))]
-    count: Option<u64>,
-    /// Run the seeds A..B, excluding B
-    #[arg(long, value_name = "A..B", value_parser = seed_range::parse, conflicts_with_all = ["count", "check"])]
-    seeds: Option<Range<u64>>,
-    /// Start no new runs of a program after this much time [default: 1m, or none with --count,
-    /// --seeds or --check]
-    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
-    time_budget: Option<Duration>,
-    /// Stop after this many failures
-    #[arg(long, value_name = "COUNT", default_value = "1", value_parser = value_parser!(u64).range(1..))]
-    max_fail: u64,
-    /// Number of parallel runs [default: the number of cores]
-    #[arg(long, value_parser = value_parser!(u64).range(1..=256))]
-    jobs: Option<u64>,
+    #[command(flatten)]
+    seeds: Seeds,
+    #[command(flatten)]
+    search: Search,
     /// Set a variable, or pass on its current value; can be repeated. No others are inherited
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = parse_variable)]
     env: Vec<(String, String)>,
@@ -53,8 +50,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "PATH")]
     mount: Vec<PathBuf>,
     /// Simulated time after which the command counts as hung [default: 2m]
-    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
-    timeout: Option<Duration>,
+    #[arg(long, alias = "timeout", value_name = "TIME", value_parser = units::time_limit)]
+    simulated_timeout: Option<Duration>,
     /// Longest stall of a thread [default: 8ms]
     #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
     max_stall: Option<Duration>,
@@ -64,12 +61,17 @@ pub(crate) struct Args {
     /// Directory in which to save the generated files and the failed runs
     #[arg(long, value_name = "DIR", default_value = "reports")]
     reports: PathBuf,
-    /// Also write JUnit XML to this file
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
+    /// Print one JSON object for each program
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    junit: Junit,
+    #[command(flatten)]
+    known: KnownArgs,
     /// Cut the power at every crash point, and run this shell command on what survived. The file
     /// $SQUALL_OUTPUT has the lines that the program had printed
     #[arg(long, value_name = "COMMAND", help_heading = CRASHES, value_parser = NonEmptyStringValueParser::new())]
+    #[arg(conflicts_with_all = ["seed", "seeds"])]
     check: Option<String>,
     /// Run this shell command first, and make its files durable
     #[arg(long, value_name = "COMMAND", help_heading = CRASHES)]
@@ -93,7 +95,7 @@ fn parse_variable(text: &str) -> Result<(String, String), String> {
 }
 
 impl Args {
-    fn test_command(&self) -> TestCommand {
+    fn test_command(&self) -> Result<TestCommand, Error> {
         let mut command = TestCommand::new(self.command.clone(), self.check.clone());
         command.prepare.clone_from(&self.prepare);
         command.env.extend(self.env.clone());
@@ -101,41 +103,47 @@ impl Args {
         command.is_like_ext4 = self.disk == Some(Disk::Ext4);
         command.cpu_model = self.cpu_model.clone().filter(|it| it != "portable");
         command.states = self.states.unwrap_or(command.states);
-        command.timeout = self.timeout.unwrap_or(command.timeout);
+        command.timeout = self.simulated_timeout.unwrap_or(command.timeout);
         command.max_stall = self.max_stall.unwrap_or(command.max_stall);
-        command.seeds = self
-            .seeds
-            .clone()
-            .unwrap_or(0..self.count.unwrap_or(command.seeds.end));
-        command
+        command.seeds = self.seeds.range(command.seeds.end)?;
+        Ok(command)
     }
 
-    fn options(&self) -> SweepOptions {
-        let is_open_ended = self.count.is_none() && self.seeds.is_none() && self.check.is_none();
+    fn max_fail(&self) -> u64 {
+        self.search.max_fail.unwrap_or(1)
+    }
+
+    fn options(&self, builtin: &Systems) -> SweepOptions {
+        let is_open_ended = !self.seeds.has_count() && self.check.is_none();
+        let (options, limits) = (self.search.options(), limits(builtin));
         SweepOptions {
             reports: self.reports.clone(),
-            jobs: self.jobs,
-            max_fail: Some(self.max_fail),
-            time_budget: self.time_budget.or(is_open_ended.then_some(DEFAULT_BUDGET)),
-            ..SweepOptions::default()
+            max_fail: Some(self.max_fail()),
+            time_budget: options
+                .time_budget
+                .or(is_open_ended.then_some(DEFAULT_BUDGET)),
+            timeout: limits.wall_time,
+            memory_limit: limits.memory,
+            ..options
         }
     }
 
     fn write_junit(&self, sweeps: &[Sweep]) -> Result<(), Error> {
-        let Some(path) = &self.junit else {
-            return Ok(());
-        };
-        path.parent()
-            .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| squall_input::atomic::write(path, combined_junit(sweeps)))
-            .map_err(Error::io(path))
+        self.junit.write(|| Ok(combined_junit(sweeps)))
     }
-}
 
-fn incomplete(reason: &str) -> Sweep {
-    let mut sweep = Sweep::default();
-    sweep.context.incomplete = Some(reason.to_string());
-    sweep
+    fn print(&self, files: &TestFiles, outcome: &TestOutcome, word: &str) -> Result<(), Error> {
+        if !self.json {
+            show(&outcome.text);
+            return Ok(());
+        }
+        let mut object: serde_json::Value =
+            serde_json::from_str(&Format::JSON.sweep(&outcome.sweep)?)
+                .expect("the JSON format writes JSON");
+        (object["program"], object["result"]) = (files.label().into(), word.to_lowercase().into());
+        println!("{object}");
+        Ok(())
+    }
 }
 
 pub(crate) fn run(args: &Args, builtin: &Systems) -> Result<Exit, Error> {
@@ -153,39 +161,53 @@ pub(crate) fn run(args: &Args, builtin: &Systems) -> Result<Exit, Error> {
 }
 
 fn run_all(args: &Args, builtin: &Systems, sweeps: &mut Vec<Sweep>) -> Result<Exit, Error> {
-    if args.timeout.max(args.max_stall) > Some(SIMULATED_TIME_MAX) {
-        let message = "--timeout and --max-stall must be at most 30m";
+    if args.simulated_timeout.max(args.max_stall) > Some(SIMULATED_TIME_MAX) {
+        let message = "--simulated-timeout and --max-stall must be at most 30m";
         return Err(Error::Usage(message.to_string()));
     }
     squall_supervisor::check_platform().map_err(|why| Error::Usage(why.to_string()))?;
-    let programs = args.test_command().write_files(&args.reports)?;
+    let programs = args.test_command()?.write_files(&args.reports)?;
     let (mut exit, mut failures, mut idle) = (None, 0, Vec::new());
-    for files in &programs {
-        let outcome = run_one(args, files, builtin)?;
+    let search = TestRun {
+        known: args.known.sources(),
+        shard: args.search.shard,
         // In a whole project, some binaries have no tests or no threads.
-        if outcome.is_idle && programs.len() > 1 {
-            show(&outcome.text.replacen("UNKNOWN", "SKIP", 1));
+        skips_idle: programs.len() > 1,
+    };
+    for files in &programs {
+        let (outcome, word) = run_one(args, &search, files, builtin)?;
+        args.print(files, &outcome, word)?;
+        if outcome.is_idle && search.skips_idle {
             idle.push(outcome.sweep);
             continue;
         }
-        show(&outcome.text);
         failures += outcome.sweep.failures().len() as u64;
         sweeps.push(outcome.sweep);
         if exit.is_none() || (outcome.exit != Exit::Ok && exit != Some(Exit::Violation)) {
             exit = Some(outcome.exit);
         }
-        if failures >= args.max_fail || outcome.exit == Exit::Interrupted {
+        if failures >= args.max_fail() || outcome.exit == Exit::Interrupted {
             break;
         }
     }
     if exit.is_none() {
-        show("UNKNOWN  no program had anything to explore\n");
+        let line = "UNKNOWN  no program had anything to explore\n";
+        if args.json {
+            eprint!("{line}")
+        } else {
+            show(line)
+        }
         *sweeps = idle;
     }
     Ok(exit.unwrap_or(Exit::Inconclusive))
 }
 
-fn run_one(args: &Args, files: &TestFiles, builtin: &Systems) -> Result<TestOutcome, Error> {
+fn run_one(
+    args: &Args,
+    search: &TestRun,
+    files: &TestFiles,
+    builtin: &Systems,
+) -> Result<(TestOutcome, &'static str), Error> {
     squall_report::clear_system_options();
     let options = SystemOptions::of_file(files.system_file());
     let systems = options.apply(builtin, true)?;
@@ -198,8 +220,9 @@ fn run_one(args: &Args, files: &TestFiles, builtin: &Systems) -> Result<TestOutc
         notes.for_each(|note| eprintln!("{note}"));
     });
     let progress = Progress::new();
-    files.run(
-        &args.options(),
+    search.run(
+        files,
+        &args.options(builtin),
         &systems,
         interrupt::flag(),
         &|event| match event {
@@ -207,7 +230,7 @@ fn run_one(args: &Args, files: &TestFiles, builtin: &Systems) -> Result<TestOutc
                 progress.update(|| format!("{}: {done} of {total} runs", files.label()))
             }
             SweepEvent::RunsEnded => progress.clear(),
-            _ => {}
+            event => print_shrinking(event, &progress),
         },
     )
 }
