@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use squall_history::ReadError;
 use squall_history::stacks::StackDump;
 use squall_machine::{AbortKind, take_abort};
-use squall_report::{Record, RunStatus, UnsupportedReport};
+use squall_report::{Record, RunStatus, UnsupportedReport, internal::RunResult};
 use squall_run::RunError;
 use squall_scenario::Diagnostics;
 use std::{
@@ -269,15 +269,16 @@ impl Error {
     }
 
     /// Returns the record of the run, if the error is that one run was aborted or did not finish.
-    pub(crate) fn to_record(&self, scenario: &str, seed: &str) -> Option<Record> {
+    pub(crate) fn to_result(&self, scenario: &str, seed: &str) -> Option<RunResult> {
         match self {
-            Error::Aborted(aborted) => Some(aborted.to_record(scenario, seed)),
+            Error::Aborted(aborted) => Some(aborted.to_result(scenario, seed)),
             Error::Unfinished {
                 status,
                 reason,
                 cpu_s,
             } => {
-                let mut record = Record::without_verdict(scenario, seed, *status, reason.clone());
+                let mut record =
+                    RunResult::without_verdict(scenario, seed, *status, reason.clone());
                 record.cpu_s = *cpu_s;
                 Some(record)
             }
@@ -370,19 +371,16 @@ impl Aborted {
     const NO_PROGRESS: &str = "harness/no-progress";
 
     /// Returns the entry that represents this aborted run in a sweep's results.
-    pub(crate) fn to_record(&self, scenario: &str, seed: &str) -> Record {
+    pub(crate) fn to_result(&self, scenario: &str, seed: &str) -> RunResult {
         let (ending, fingerprint) = if self.is_stuck {
             (RunStatus::TimedOut, Self::NO_PROGRESS)
         } else {
             (RunStatus::Crashed, Self::UNSUPPORTED)
         };
-        Record {
-            fingerprint: Some(fingerprint.to_string()),
-            ..Record::without_verdict(scenario, seed, ending, self.message.clone())
-        }
+        RunResult::aborted(scenario, seed, ending, fingerprint, self.message.clone())
     }
 
-    /// Recovers the abort from a record written by [`Aborted::to_record`]. Returns `None` if the
+    /// Recovers the abort from a record written by [`Aborted::to_result`]. Returns `None` if the
     /// run was not aborted.
     pub(crate) fn from_record(record: &Record) -> Option<Aborted> {
         let fingerprint = record
@@ -393,7 +391,7 @@ impl Aborted {
             is_startup: false,
             lacks_file: false,
             is_stuck: fingerprint == Self::NO_PROGRESS,
-            message: record.reasons.get("harness")?.clone(),
+            message: record.main_reason().to_string(),
             stacks: vec![],
             replay: None,
         })

@@ -56,16 +56,6 @@ pub(crate) trait Job: Serialize + DeserializeOwned + Send + 'static {
             false => executor.call(Planned::new(self, plan), Isolation::Fresh { may_share }),
         }
     }
-
-    /// Like [`Job::run`], but fails with [`Error::Interrupted`] as soon as `cancel` is set.
-    fn run_cancellable(
-        self,
-        plan: &Plan,
-        systems: &Systems,
-        cancel: &AtomicBool,
-    ) -> Result<Self::Output, Error> {
-        Executor::new(systems, 1, cancel).run(self, plan)
-    }
 }
 
 /// A job with the YAML of its plan.

@@ -295,7 +295,7 @@ impl<'a> Lab<'a> {
     /// Converts the error of a single run into its result.
     fn without_verdict(&mut self, error: Error, plan: &Plan) -> Result<RunResult, Error> {
         let seed = plan.seed.as_deref().unwrap_or_default();
-        let Some(record) = error.to_record(&plan.name, seed) else {
+        let Some(record) = error.to_result(&plan.name, seed) else {
             return Err(error);
         };
         if let Error::Aborted(aborted) = error
@@ -303,7 +303,7 @@ impl<'a> Lab<'a> {
         {
             self.missing_file.get_or_insert(aborted);
         }
-        Ok(record.into())
+        Ok(record)
     }
 }
 

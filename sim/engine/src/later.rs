@@ -36,7 +36,7 @@ pub(crate) fn add_later_violations(record: &mut RunResult, checked: &CheckedRun,
         let mut seen = BTreeSet::from([first.summary.clone()]);
         let mut add = |finding: &Finding| {
             if seen.insert(finding.witness.summary.clone()) {
-                record.add_later_violation(checker.name, &finding.witness);
+                record.add_later_finding(finding);
             }
             true
         };

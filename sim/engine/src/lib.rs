@@ -95,5 +95,3 @@ pub use executor::entry::{serve_if_worker, worker_options};
 pub use exit_code::Exit;
 pub use systems::Systems;
 pub use violation::Violation;
-
-use executor as isolate;

@@ -14,8 +14,8 @@ use crate::{
     EnvironmentMismatch, Error, Systems,
     artifacts::{BuildMismatch, SavedDigest, SavedRun, environment_mismatch, plan_path},
     bundle::RunInput,
+    executor::Job,
     history,
-    isolate::Job,
     regression::{self, header},
     run::{
         CheckedRun, Recording, isolated_history,

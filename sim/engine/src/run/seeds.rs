@@ -8,16 +8,19 @@ use crate::{
     budget::{Budget, round_cpu_s},
     executor::Executor,
     known::KnownSources,
-    later::{THOROUGH, add_later_violations},
+    later::{BRIEF, THOROUGH, add_later_violations},
     scenario::{LoadedScenario, expectations},
     sweep::{
         launcher::{Launcher, Request},
-        seed::{Save, SeedRun, SeedTask, Source, record_of},
+        seed::{Save, SeedRun, SeedTask, Source, record_of, set_system},
     },
     violation::save_target,
 };
 use serde::{Deserialize, Serialize};
-use squall_report::{KnownFailures, Record, RunStatus, Sweep, TestResult};
+use squall_report::{
+    KnownFailures, Record, RunStatus, Sweep, TestResult,
+    internal::{RunResult, SweepResults},
+};
 use squall_scenario::{Expect, Plan};
 use std::{
     fs,
@@ -150,7 +153,28 @@ pub fn run_seeds(
         },
         recheck_percent: if options.recheck { 100 } else { 0 },
     };
-    search.run(loaded, options, systems, cancel, on_event)
+    search.run(loaded, options, systems, cancel, on_event, &|result| {
+        on_event(SeedsEvent::Finished(&result.to_record()))
+    })
+}
+
+/// Returns the result that a sweep would record for this run of `loaded`.
+pub fn result_of_run(loaded: &LoadedScenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
+    result_with_later(loaded, plan, checked, BRIEF)
+}
+
+fn result_with_later(
+    loaded: &LoadedScenario,
+    plan: &Plan,
+    checked: &CheckedRun,
+    limit: usize,
+) -> RunResult {
+    let mut result = record_of(&loaded.scenario, plan, checked);
+    set_system(&mut result, &*checked.pack);
+    if result.test_result() == TestResult::Failed {
+        add_later_violations(&mut result, checked, limit);
+    }
+    result
 }
 
 /// Returns the sweep that consists of one run of the scenario at `path`.
@@ -161,12 +185,14 @@ pub fn sweep_of_run(
     known: &KnownSources,
 ) -> Result<Sweep, Error> {
     let mut sweep = Sweep::with_known_failures(known.load(vec![])?);
-    let mut record = record_of(&loaded.scenario, plan, checked);
-    if !sweep.known_failures().is_empty() {
-        add_later_violations(&mut record, checked, THOROUGH);
-    }
+    let limit = if sweep.known_failures().is_empty() {
+        BRIEF
+    } else {
+        THOROUGH
+    };
+    let record = result_with_later(loaded, plan, checked, limit);
     sweep.selected = vec![expectations(&loaded.scenario, path, 1)];
-    sweep.add(record);
+    sweep.add_result(record);
     Ok(sweep)
 }
 
@@ -188,7 +214,7 @@ struct Results<'a> {
     cpu_s: f64,
     /// The directories of the runs that were saved, and are reported.
     saved: Vec<PathBuf>,
-    on_event: &'a (dyn Fn(SeedsEvent<'_>) + Sync),
+    on_result: &'a dyn Fn(&RunResult),
 }
 
 impl Results<'_> {
@@ -206,8 +232,8 @@ impl Results<'_> {
             aborted,
             ..
         } = run;
-        let is_known = record.test_result() == TestResult::Failed && known.covers(&record);
-        if !(is_known && self.sweep.repeats_known_failures(&record)) {
+        let is_known = record.test_result() == TestResult::Failed && record.is_known(known);
+        if !(is_known && self.sweep.repeats_known(&record)) {
             self.saved.extend(record.kept.iter().map(PathBuf::from));
         } else {
             record.kept = None;
@@ -234,20 +260,16 @@ impl Results<'_> {
         // This adds the time that no record includes yet, such as that of saving in this process.
         record.cpu_s = record.cpu_s.max(round_cpu_s(used_s - self.cpu_s));
         self.cpu_s += record.cpu_s;
-        self.sweep.omit_known_assertions(&mut record);
-        (self.on_event)(SeedsEvent::Finished(&record));
+        self.sweep.omit_repeated_assertions(&mut record);
+        (self.on_result)(&record);
         let is_violation =
             status != RunStatus::Unknown || record.test_result() == TestResult::Caught;
         let (scenario, seed_text) = (record.scenario.clone(), record.seed.clone());
         let original = record.fingerprint.clone();
         self.sweep.rechecked += u64::from(record.made.as_ref().is_some_and(|made| made.twice));
-        self.sweep.add(record);
-        if let Some(failure) = self.sweep.failure(&scenario, &seed_text) {
-            save_target(
-                &failure.clone().into(),
-                failure.fingerprint != original,
-                known,
-            )?;
+        self.sweep.add_result(record);
+        if let Some(failure) = self.sweep.failed_result(&scenario, &seed_text) {
+            save_target(failure, failure.fingerprint != original, known)?;
         }
         let Some(notice) = notice.filter(|_| !is_known) else {
             return Ok(false);
@@ -290,7 +312,8 @@ fn remove_unreported(all: &[PathBuf], reported: &[PathBuf], reports: &Path) {
 }
 
 impl SeedSearch {
-    /// Like [`run_seeds`], with these options and the limits of `systems`.
+    /// Like [`run_seeds`], with these options and the limits of `systems`. `on_result` takes the
+    /// place of [`SeedsEvent::Finished`].
     pub fn run(
         &self,
         loaded: &LoadedScenario,
@@ -298,6 +321,7 @@ impl SeedSearch {
         systems: &Systems,
         cancel: &AtomicBool,
         on_event: &(dyn Fn(SeedsEvent<'_>) + Sync),
+        on_result: &dyn Fn(&RunResult),
     ) -> Result<SeedsOutcome, Error> {
         let Range { start, mut end } = options.seeds;
         // A canary must fail within its number of seeds, so later seeds prove nothing.
@@ -339,7 +363,7 @@ impl SeedSearch {
                 scenario: plan.name.clone(),
                 seed: plan.seed.clone().unwrap_or_default(),
                 canary: plan.expect.checker().map(String::from),
-                may_share: pack.may_share_process(),
+                system: plan.system.clone(),
             };
             let run = launcher.run(
                 &request,
@@ -359,7 +383,7 @@ impl SeedSearch {
             findings: 0,
             cpu_s: 0.0,
             saved: Vec::new(),
-            on_event,
+            on_result,
         };
         let (mut error, mut done) = (None, 0);
         launcher

@@ -3,7 +3,7 @@
 use super::selection::ScenarioSet;
 use crate::{Error, sweep::schedule::ScenarioEntry};
 use serde::{Deserialize, Serialize};
-use squall_report::{CommandLine, Record, RunStatus};
+use squall_report::{CommandLine, RunStatus, internal::RunResult};
 use std::time::Duration;
 
 /// The distance between the first seeds of two bases. A trial uses at most this many seeds.
@@ -43,7 +43,7 @@ pub struct FailedRun {
     pub seed: u64,
     /// The run's status.
     pub verdict: RunStatus,
-    /// The failure's [fingerprint](Record::fingerprint). For a violation it starts with
+    /// The failure's [fingerprint](squall_report::Record::fingerprint). For a violation it starts with
     /// `CHECKER/KIND`, where a renamed kind has its former name.
     pub fingerprint: String,
     /// The fingerprint with the kind's current name.
@@ -55,7 +55,7 @@ pub struct FailedRun {
 }
 
 impl FailedRun {
-    fn new(record: &Record, seed: u64) -> FailedRun {
+    fn new(record: &RunResult, seed: u64) -> FailedRun {
         let fingerprint = record.fingerprint.clone().unwrap_or_default();
         FailedRun {
             scenario: record.scenario.clone(),
@@ -139,7 +139,7 @@ impl Trial {
     pub(super) fn advance(
         &mut self,
         scenarios: &[ScenarioEntry],
-        mut run: impl FnMut(&ScenarioEntry, u64, &[String]) -> Result<Option<Record>, Error>,
+        mut run: impl FnMut(&ScenarioEntry, u64, &[String]) -> Result<Option<RunResult>, Error>,
     ) -> Result<(), Error> {
         let count = scenarios.len() as u64;
         let entry = &scenarios[(self.runs % count) as usize];
@@ -211,6 +211,7 @@ mod tests {
                 seeds: 0,
             },
             may_share_process: false,
+            system: String::new(),
         };
         ScenarioSet {
             system: String::new(),
@@ -229,9 +230,10 @@ mod tests {
             let run = |entry: &ScenarioEntry, seed: u64, bugs: &[String]| {
                 let (name, status) = (&entry.expected.scenario, statuses[requested.len()]);
                 requested.push(format!("{name}{seed}{}", "+".repeat(bugs.len())));
-                Ok(status.map(|status| Record {
-                    cpu_s: 1.0,
-                    ..Record::without_verdict(name, "", status, String::new())
+                Ok(status.map(|status| {
+                    let mut result = RunResult::without_verdict(name, "", status, String::new());
+                    result.cpu_s = 1.0;
+                    result
                 }))
             };
             trial.advance(&set().entries, run).unwrap();

@@ -5,19 +5,9 @@ use squall_history::{
     assertions::quote,
     calls::{CallFilter, FileCall, NodeCall, Side, matches_pattern, parse_trigger},
 };
-use squall_report::{
-    Record,
-    internal::{GoalKind, RunResult},
-};
+use squall_report::internal::{GoalKind, RunResult};
 use squall_scenario::{Plan, Scenario, Site, SiteCause};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// Like [`note_coverage`], for a record.
-pub(super) fn note_goals(record: &mut Record, scenario: &Scenario, plan: &Plan, history: &[Entry]) {
-    let mut result = RunResult::from(&*record);
-    note_coverage(&mut result, scenario, plan, history);
-    *record = Record::from_line(result.to_line().as_bytes()).expect("a result is a record");
-}
 
 /// Adds the coverage of a run to its result: its writes, assertions and commands and, if the
 /// scenario is a search, its triggers, file sites and situations.

@@ -2,7 +2,7 @@
 
 use super::{
     schedule::ScenarioEntry,
-    seed::{ParamChoice, Save, SeedRun, SeedTask, Source, calls_path},
+    seed::{ParamChoice, Save, SeedRun, SeedTask, Source, calls_path, set_system},
     selection::seed_from_text,
 };
 use crate::{
@@ -21,7 +21,9 @@ use crate::{
 };
 use squall_history::{Codec, read_jsonl};
 use squall_machine::platform::process_exists;
-use squall_report::{CanaryResult, KnownFailures, Provenance, Record, RunStatus, TestResult};
+use squall_report::{
+    CanaryResult, KnownFailures, Provenance, RunStatus, TestResult, internal::RunResult,
+};
 use squall_run::CallDifference;
 use std::{
     collections::BTreeSet,
@@ -42,8 +44,8 @@ pub(crate) struct Request {
     pub(crate) seed: String,
     /// The checker that the scenario expects to fail, if any.
     pub(crate) canary: Option<String>,
-    /// See [`squall_run::Pack::may_share_process`].
-    pub(crate) may_share: bool,
+    /// The name of the scenario's system.
+    pub(crate) system: String,
 }
 
 impl Request {
@@ -69,7 +71,7 @@ impl Request {
             scenario: entry.expected.scenario.clone(),
             seed: entry.plan.clone().unwrap_or_else(|| seed.to_string()),
             canary: entry.expected.canary.clone(),
-            may_share: entry.may_share_process,
+            system: entry.system.clone(),
         }
     }
 
@@ -126,6 +128,10 @@ impl<'a> Launcher<'a> {
             _ = fs::remove_file(calls_path(file));
         }
         let mut run = result?;
+        set_system(
+            &mut run.record,
+            &*self.executor.systems().get(&request.system)?,
+        );
         let uncaught = |checker| CanaryResult {
             checker,
             caught: false,
@@ -149,7 +155,12 @@ impl<'a> Launcher<'a> {
         history: Option<&Path>,
         is_repeated: bool,
     ) -> Result<SeedRun, Error> {
-        let (mut task, may_share) = (request.task.clone(), request.may_share);
+        let may_share = self
+            .executor
+            .systems()
+            .get(&request.system)?
+            .may_share_process();
+        let mut task = request.task.clone();
         (task.history, task.may_clone) = (history.map(Into::into), !is_repeated);
         task.has_known_failures = !self.known.is_empty();
         let isolation = match is_repeated {
@@ -157,19 +168,19 @@ impl<'a> Launcher<'a> {
             false => Isolation::Pooled { may_share },
         };
         self.executor.call(task, isolation).or_else(|error| {
-            let record = error.to_record(&request.scenario, &request.seed);
+            let record = error.to_result(&request.scenario, &request.seed);
             record.map(SeedRun::from).ok_or(error)
         })
     }
 
     /// Returns true for a failure that is not known, and for the first instance of a known one.
-    fn is_new_failure(&self, record: &Record) -> bool {
+    fn is_new_failure(&self, record: &RunResult) -> bool {
         let mut confirmed = self
             .confirmed
             .lock()
             .unwrap_or_else(PoisonError::into_inner);
         record.test_result() != TestResult::Met
-            && (confirmed.insert(record.fingerprint.clone()) || !self.known.covers(record))
+            && (confirmed.insert(record.fingerprint.clone()) || !record.is_known(&self.known))
     }
 
     /// Repeats the run of a clone from scratch, which also saves a failure. If the two differ, a
@@ -177,7 +188,7 @@ impl<'a> Launcher<'a> {
     fn confirm(
         &self,
         request: &Request,
-        cloned: &Record,
+        cloned: &RunResult,
         histories: &[PathBuf; 2],
     ) -> Result<SeedRun, Error> {
         let mut run = self.execute(request, Some(&histories[0]), true)?;
@@ -230,11 +241,11 @@ impl<'a> Launcher<'a> {
     fn nondeterministic(
         &self,
         request: &Request,
-        first: Record,
+        first: RunResult,
         second_digest: &str,
         histories: &[PathBuf; 2],
         calls: Option<CallDifference>,
-    ) -> Record {
+    ) -> RunResult {
         let Request { scenario, seed, .. } = request;
         let dir = self.dir.join(scenario).join(format!("{seed}-twice"));
         let saved = [dir.join("a.jsonl"), dir.join("b.jsonl")];
@@ -255,8 +266,8 @@ impl<'a> Launcher<'a> {
         let reason =
             describe_divergence([&first.digest, second_digest], calls.as_ref(), &difference);
         let mut record =
-            Record::without_verdict(scenario, seed, RunStatus::NonDeterministic, reason);
-        record.reasons.extend(first.reasons);
+            RunResult::without_verdict(scenario, seed, RunStatus::NonDeterministic, reason);
+        record.findings.extend(first.findings);
         record.canary = first.canary;
         record.kept = Some(dir.display().to_string());
         record

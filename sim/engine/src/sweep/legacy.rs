@@ -112,6 +112,7 @@ fn match_files(
             plan,
             swarm: None,
             may_share_process: false,
+            system: String::new(),
         };
     let mut unmatched_files = files
         .iter()

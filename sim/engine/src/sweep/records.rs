@@ -11,9 +11,9 @@ use super::{
     schedule::{ScheduledRun, expectations},
     usage::Usage,
 };
-use crate::{Error, known::KnownSources};
+use crate::{Error, known::KnownSources, project::relocate};
 use squall_report::{
-    AddResult, KnownFailures, KnownIssue, RECORD_FORMAT, Record, Sweep,
+    AddResult, KnownFailures, KnownIssue, RECORD_FORMAT, Sweep,
     internal::{RunResult, SweepResults},
 };
 use std::{
@@ -146,7 +146,11 @@ impl RecordLog {
             *offset += appended.len() as u64;
             for line in lines(&appended) {
                 match parse_record(line, &path)? {
-                    Some(record) => self.count(record),
+                    Some(mut record) => {
+                        let relocate = |dir: String| relocate(dir.as_ref()).display().to_string();
+                        record.kept = record.kept.map(relocate);
+                        self.count(record)
+                    }
                     None => on_event(SweepEvent::DamagedRecord(&path)),
                 }
             }
@@ -155,8 +159,7 @@ impl RecordLog {
     }
 
     /// Appends a record to this process's file.
-    pub(super) fn append(&mut self, record: Record) -> Result<(), Error> {
-        let mut record = RunResult::from(record);
+    pub(super) fn append(&mut self, mut record: RunResult) -> Result<(), Error> {
         self.sweep.omit_repeated_assertions(&mut record);
         let line = record.to_line() + "\n";
         if let Err(error) = self.file.write_all(line.as_bytes()) {
@@ -170,7 +173,7 @@ impl RecordLog {
 
     fn count(&mut self, record: RunResult) {
         if !self.sweep.has(&record.scenario, &record.seed) {
-            self.usage.add(&record.to_record());
+            self.usage.add(&record);
         }
         let is_rechecked = record.made.as_ref().is_some_and(|made| made.twice);
         let is_new = self.sweep.add_result(record) == AddResult::New;

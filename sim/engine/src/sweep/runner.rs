@@ -11,7 +11,7 @@ use super::{
     usage::Usage,
 };
 use crate::{Error, clock::unix_ms, regression, scenario, violation::save_target};
-use squall_report::Record;
+use squall_report::internal::{RunResult, SweepResults};
 use squall_scenario::{Plan, Regression};
 use std::{fs, path::Path};
 
@@ -124,7 +124,7 @@ impl Runner<'_> {
 
     /// Executes the run at `index`, twice if it is chosen for a determinism check. Returns `None` if
     /// the time budget ended between the attempts of a regression.
-    fn run(&self, index: usize) -> Result<Option<Record>, Error> {
+    fn run(&self, index: usize) -> Result<Option<RunResult>, Error> {
         let run = &self.runs[index];
         let mut request = Request::of(run.entry, run.seed.unwrap_or(0), self.bugs, None);
         request.task.save = Save::In(without_leading_dash(self.dir).into());
@@ -132,16 +132,14 @@ impl Runner<'_> {
         let Some((plan, settings)) = self.regression(run) else {
             return Ok(Some(self.launcher.run(&request, recheck)?.record));
         };
-        let result =
-            regression::sweep_attempts((&plan, &settings), &self.launcher.known, |number| {
-                if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
-                    return Ok(None);
-                }
-                request.task.attempt = Some(number);
-                let run = self.launcher.run(&request, recheck && number == 0)?;
-                Ok(Some(run.record.into()))
-            })?;
-        Ok(result.map(|it| it.to_record()))
+        regression::sweep_attempts((&plan, &settings), &self.launcher.known, |number| {
+            if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {
+                return Ok(None);
+            }
+            request.task.attempt = Some(number);
+            let run = self.launcher.run(&request, recheck && number == 0)?;
+            Ok(Some(run.record))
+        })
     }
 
     /// Returns the plan and the settings of `run` if it is a regression. An error in the file is
@@ -190,18 +188,18 @@ impl Runner<'_> {
             .then_some(StopReason::Quiet)
     }
 
-    fn record(&self, log: &mut RecordLog, mut record: Record) -> Result<(), Error> {
+    fn record(&self, log: &mut RecordLog, mut record: RunResult) -> Result<(), Error> {
         // A frequent known failure would otherwise fill the disk.
-        if record.kept.is_some() && log.sweep.repeats_known_failures(&record) {
+        if record.kept.is_some() && log.sweep.repeats_known(&record) {
             record.kept.take_if(|dir| fs::remove_dir_all(dir).is_ok());
         }
         let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
         let original = record.fingerprint.clone();
         log.append(record)?;
-        if let Some(failure) = log.sweep.failure(&scenario, &seed) {
-            (self.on_event)(SweepEvent::RunFailed(failure));
+        if let Some(failure) = log.sweep.failed_result(&scenario, &seed) {
+            (self.on_event)(SweepEvent::RunFailed(&failure.to_record()));
             save_target(
-                &failure.clone().into(),
+                failure,
                 failure.fingerprint != original,
                 &self.launcher.known,
             )?;

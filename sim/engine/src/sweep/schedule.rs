@@ -30,6 +30,9 @@ pub(crate) struct ScenarioEntry {
     /// [`squall_run::Pack::may_share_process`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) may_share_process: bool,
+    /// The name of the scenario's system. It is known only if the scenario's file has been loaded.
+    #[serde(skip)]
+    pub(crate) system: String,
     /// The results of the scenario's probes, from which workers plan.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) measurements: Option<Measurements>,

@@ -1,6 +1,6 @@
 //! Runs one seed, makes its record, and saves the run if it fails.
 
-use super::goals::note_goals;
+use super::goals::note_coverage;
 use crate::{
     Aborted, Error, Exit, Systems,
     artifacts::{create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to},
@@ -14,7 +14,11 @@ use crate::{
     scenario::{self, LoadedScenario},
 };
 use serde::{Deserialize, Serialize};
-use squall_report::{Record, RunStatus, TestResult};
+use squall_report::{
+    RunStatus, TestResult,
+    internal::{RunFinding, RunResult},
+};
+use squall_run::Pack;
 use squall_scenario::{Plan, Scenario, probe::Measurements};
 use std::{
     ffi::OsString,
@@ -76,7 +80,7 @@ pub(crate) struct SeedTask {
 /// The result of a [`SeedTask`].
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SeedRun {
-    pub(crate) record: Record,
+    pub(crate) record: RunResult,
     /// True if the run used a clone. It has then written no file.
     pub(super) is_cloned: bool,
     /// The details of a run that has a verdict, but did not simply pass.
@@ -94,8 +98,8 @@ pub(crate) struct Notice {
     pub(crate) replay: String,
 }
 
-impl From<Record> for SeedRun {
-    fn from(record: Record) -> SeedRun {
+impl From<RunResult> for SeedRun {
+    fn from(record: RunResult) -> SeedRun {
         SeedRun {
             record,
             is_cloned: false,
@@ -169,7 +173,7 @@ impl SeedTask {
     }
 
     fn aborted(&self, mut aborted: Aborted, plan: &Plan, recording: &Recording) -> SeedRun {
-        let mut record = aborted.to_record(&plan.name, plan.seed.as_deref().unwrap_or_default());
+        let mut record = aborted.to_result(&plan.name, plan.seed.as_deref().unwrap_or_default());
         if let Some(dir) = self.dir(plan) {
             let saved = dir.and_then(|dir| save_aborted(plan, recording, &dir));
             aborted.replay = Some(replay_hint(&saved));
@@ -182,10 +186,10 @@ impl SeedTask {
         }
     }
 
-    fn record(&self, scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> Record {
+    fn record(&self, scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
         let mut record = match self.attempt {
             Some(_) => attempt_result(plan, checked),
-            None => record_of(scenario, plan, checked).into(),
+            None => record_of(scenario, plan, checked),
         };
         if record.test_result() == TestResult::Failed {
             match (self.has_known_failures, &self.save) {
@@ -194,18 +198,24 @@ impl SeedTask {
                 (false, _) => add_later_violations(&mut record, checked, later::BRIEF),
             }
         }
-        record.to_record()
+        record
     }
 }
 
 /// Returns the record of a seed of `scenario`, with what the run has covered.
-pub(crate) fn record_of(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> Record {
+pub(crate) fn record_of(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
     let history = &checked.run.history;
-    let mut record = Record::of(&checked.report, plan.expect.checker());
-    record.note_failing_writes(history);
-    record.note_assertions(history);
-    note_goals(&mut record, scenario, plan, history);
+    let mut record = RunResult::of(&checked.report, history);
+    note_coverage(&mut record, scenario, plan, history);
     record
+}
+
+/// Names the system that a run has tested.
+pub(crate) fn set_system(record: &mut RunResult, pack: &dyn Pack) {
+    record.set_system(
+        pack.name(),
+        pack.binary_system().as_ref().map(|it| &*it.name),
+    );
 }
 
 impl Task for SeedTask {
@@ -234,17 +244,19 @@ impl Task for SeedTask {
             && record.test_result() != TestResult::Met
             && let Some(dir) = self.dir(&plan)
         {
-            let (source, report) = (Some(loaded.source.as_str()), &checked.report);
+            let source = Some(loaded.source.as_str());
             let saved =
                 dir.and_then(|it| save_recorded_to(&plan, source, &checked, &recording, &it));
             // The verdict is reported even if the run cannot be saved.
             match &saved {
                 Ok(saved) => record.kept = Some(saved.dir().display().to_string()),
-                Err(_) => _ = record.reasons.insert("harness".into(), replay_hint(&saved)),
+                Err(error) => record.note_unsaved(error),
             }
+            let first = record.violations().filter(|it| !it.is_later);
+            let rows = Vec::from_iter(first.map(RunFinding::row)).join(", ");
             notice = Some(Notice {
                 exit: checked.exit(),
-                verdict: format!("{} ({})", report.verdict(), report.violated().join(", ")),
+                verdict: format!("{} ({rows})", checked.report.verdict()),
                 replay: replay_hint(&saved),
             });
         }

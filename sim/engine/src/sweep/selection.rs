@@ -187,6 +187,7 @@ pub(crate) fn load_entries<'a>(
         },
         expected: scenario::expectations(scenario, path, 0),
         swarm: scenario.swarm.as_ref().map(|_| swarm_only_kinds(scenario)),
+        system: scenario.system.clone(),
         may_share_process: systems
             .get(&scenario.system)
             .is_ok_and(|pack| pack.may_share_process()),

@@ -1,6 +1,6 @@
 //! Tracks how close a sweep is to its `time_budget` and `until_quiet` limits.
 
-use squall_report::Record;
+use squall_report::internal::RunResult;
 use std::collections::BTreeSet;
 
 /// A sweep's progress towards its `time_budget` and `until_quiet` limits. It is derived from the
@@ -18,7 +18,7 @@ pub(super) struct Usage {
 }
 
 impl Usage {
-    pub(super) fn add(&mut self, record: &Record) {
+    pub(super) fn add(&mut self, record: &RunResult) {
         if let Some(made) = &record.made {
             let end = made.at.saturating_add((made.took_s * 1e3).ceil() as u64);
             self.intervals.push((made.at, end));

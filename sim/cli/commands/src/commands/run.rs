@@ -7,7 +7,7 @@ use crate::{
 };
 use squall_engine::{
     Error, Exit, Systems, artifacts, history,
-    internal::executor::{SeedSearch, Watchdog, limits, sweep_of_run},
+    internal::executor::{SeedSearch, Watchdog, limits, result_of_run, sweep_of_run},
     interrupt,
     known::KnownSources,
     regression,
@@ -171,9 +171,7 @@ fn run_one(
         return run_regression((loaded, &plan), &settings, &known, args, systems);
     }
     let mut is_known = false;
-    let mode = Mode::Run {
-        source: &loaded.source,
-    };
+    let mode = Mode::Run { loaded };
     let exit = run_and_print(&plan, mode, &args.output, systems, |checked, _| {
         note_unfired_triggers(loaded, &plan, checked);
         if args.junit.junit.is_some() || !known.disabled {
@@ -204,12 +202,7 @@ fn run_regression(
             "a known failure could hide a regression's bug: use `verify` with --known-failures";
         return Err(Error::Usage(message.to_string()));
     }
-    let (output, mode) = (
-        &args.output,
-        Mode::Run {
-            source: &loaded.source,
-        },
-    );
+    let (output, mode) = (&args.output, Mode::Run { loaded });
     // There is nothing to save, so a signal keeps its default action.
     let (progress, cancel) = (Progress::new(), AtomicBool::new(false));
     let outcome = regression::run_attempts(plan, settings, systems, &cancel, &|event| {
@@ -281,8 +274,8 @@ fn note_unfired_triggers(loaded: &LoadedScenario, plan: &Plan, checked: &Checked
 /// the run passes and how it is saved.
 pub(crate) enum Mode<'a> {
     /// `squall run`: the run passes if its result matches the plan's `expect` field. If the verdict
-    /// is not `valid`, the run is saved together with `source`, the scenario's text.
-    Run { source: &'a str },
+    /// is not `valid`, the run is saved together with the scenario's text.
+    Run { loaded: &'a LoadedScenario },
     /// `squall replay`: the run passes only if its verdict is `valid`, regardless of the plan's
     /// `expect` field. The plan is already saved, and `command` is the command line that replays
     /// it.
@@ -298,11 +291,11 @@ pub(crate) fn run_and_print(
     systems: &Systems,
     preface: impl FnOnce(&mut CheckedRun, &Recording) -> Result<Option<String>, Error>,
 ) -> Result<Exit, Error> {
-    let (source, replay) = match mode {
-        Mode::Run { source } => (Some(source), None),
+    let (loaded, replay) = match mode {
+        Mode::Run { loaded } => (Some(loaded), None),
         Mode::Replay { command } => (None, Some(command)),
     };
-    let is_replay = replay.is_some();
+    let (source, is_replay) = (loaded.map(|it| it.source.as_str()), replay.is_some());
     let recording = Recording::new(plan, systems)?;
     let mut checked = match output.run(plan, &recording, systems) {
         Err(error) if !is_replay => {
@@ -325,7 +318,10 @@ pub(crate) fn run_and_print(
     if is_replay {
         checked.report.canary = None;
     }
-    let text = artifacts::render_recorded(output.format(), plan, &checked, &recording)?;
+    let mut text = artifacts::render_recorded(output.format(), plan, &checked, &recording)?;
+    if let Some(loaded) = loaded.filter(|_| output.format().name == Format::JSON.name) {
+        text = with_keys_of(&text, &result_of_run(loaded, plan, &checked).to_line());
+    }
     if output.format().for_people {
         show(&text)
     } else {
@@ -368,6 +364,15 @@ pub(crate) fn run_and_print(
     Ok(checked.exit())
 }
 
+/// Adds the keys of a sweep's `record` to the JSON `report` of the same run, which has its stacks but
+/// not all of its coverage.
+fn with_keys_of(report: &str, record: &str) -> String {
+    let [mut report, record]: [serde_json::Map<String, serde_json::Value>; 2] =
+        [report, record].map(|json| serde_json::from_str(json).expect("both are JSON objects"));
+    report.extend(record);
+    format!("{}\n", serde_json::Value::Object(report))
+}
+
 fn run_seeds(
     loaded: &LoadedScenario,
     seeds: Range<u64>,
@@ -394,20 +399,22 @@ fn run_seeds(
         ..SeedsOptions::default()
     };
     let progress = Progress::new();
-    let on_event = |event: SeedsEvent<'_>| match (event, writer) {
-        (SeedsEvent::Finished(record), RunsWriter::Each(write)) => print!("{}", write(record)),
-        (SeedsEvent::Failed { seed }, _) => eprintln!("seed {seed}:"),
-        (
-            SeedsEvent::Progress {
-                done,
-                total,
-                findings,
-            },
-            _,
-        ) => progress.update(|| format!("{done} of {total} runs, {findings} failed")),
+    let on_event = |event: SeedsEvent<'_>| match event {
+        SeedsEvent::Failed { seed } => eprintln!("seed {seed}:"),
+        SeedsEvent::Progress {
+            done,
+            total,
+            findings,
+        } => progress.update(|| format!("{done} of {total} runs, {findings} failed")),
         _ => {}
     };
-    let mut outcome = search.run(loaded, &options, systems, interrupt::flag(), &on_event)?;
+    let cancel = interrupt::flag();
+    let mut outcome = search.run(loaded, &options, systems, cancel, &on_event, &|result| {
+        // Only JSON is written run by run.
+        if let RunsWriter::Each(_) = writer {
+            println!("{}", result.to_line());
+        }
+    })?;
     drop(progress);
 
     if let Some(finding) = &outcome.finding {
