@@ -17,6 +17,12 @@ const TEMPLATE_SOURCES: [&str; 2] = [
     "sim/init/template/service/src/lib.rs",
 ];
 
+/// The tests that run the examples in docs/extending.md.
+const EXTENSION_SOURCES: [&str; 2] = [
+    "sim/judge/src/no_panic/rule_tests.rs",
+    "sim/scenario/src/strategy/tests.rs",
+];
+
 /// Removes white space and trailing commas from `code`, because they vary with the line width used
 /// to format it.
 fn compact(code: &str) -> String {
@@ -44,7 +50,7 @@ fn foreign_excerpts(page: &Page, sources: &[String]) -> Vec<Problem> {
             Problem::new(
                 &page.path,
                 block.line,
-                format!("not an excerpt of {}", TEMPLATE_SOURCES.join(" or ")),
+                "not an excerpt of the sources that the test names",
             )
         })
         .collect()
@@ -75,10 +81,10 @@ fn entry_pages_are_short() {
     assert_none(SIZE_LIMITS_KB.iter().filter_map(too_long).collect());
 }
 
-#[test]
-fn rust_in_the_service_guide_comes_from_the_template() {
+#[track_caller]
+fn assert_rust_comes_from(page: &str, sources: [&str; 2]) {
     let repository = Repository::checkout();
-    let page = repository.page("docs/library/in-process.md");
+    let page = repository.page(page);
     assert!(
         page.blocks.iter().any(|block| block.language == "rust"),
         "{} has no Rust blocks",
@@ -86,13 +92,23 @@ fn rust_in_the_service_guide_comes_from_the_template() {
     );
     assert_none(foreign_excerpts(
         &page,
-        &TEMPLATE_SOURCES.map(|path| repository.read(path)),
+        &sources.map(|path| repository.read(path)),
     ));
 }
 
 #[test]
+fn rust_in_the_service_guide_comes_from_the_template() {
+    assert_rust_comes_from("docs/library/in-process.md", TEMPLATE_SOURCES);
+}
+
+#[test]
+fn rust_in_the_guide_to_extending_comes_from_tests() {
+    assert_rust_comes_from("docs/extending.md", EXTENSION_SOURCES);
+}
+
+#[test]
 fn every_subcommand_is_in_the_command_reference() {
-    let help = expect_exit(&squall(&scenarios(), &["--help"]), 0);
+    let help = expect_exit(&squall(&scenarios(), &["help", "--all"]), 0);
     let names = commands_in(&help);
     assert!(
         names.contains(&"run") && names.contains(&"completions"),
