@@ -12,13 +12,8 @@
 //! The crate is pure and synchronous. It reads no clock, and all its randomness comes from
 //! labelled streams.
 
-mod aimed;
-mod chains;
 mod compat;
-mod conditions;
-mod crash;
 mod effect;
-mod fault_free;
 pub mod faults;
 #[doc(hidden)]
 pub mod internal;
@@ -29,14 +24,11 @@ mod plan;
 pub mod probe;
 mod reachability;
 pub mod shrink;
-mod snippet;
-mod swarm_fit;
+mod strategy;
 mod target;
-mod test_schedule;
 #[doc(hidden)]
 pub mod testing;
 pub mod values;
-mod vary;
 mod vocabulary;
 pub mod workloads;
 pub mod yaml;

@@ -6,28 +6,21 @@
 //! so deleting one fault does not change the others. Each argument has its own stream. A scenario
 //! that is already a plan is left unchanged.
 
+mod draft;
+
+pub(crate) use draft::{Draft, Occurrence};
+
 use crate::{
-    aimed, chains, conditions,
-    effect::RunSize,
-    fault_free,
-    faults::{self, FaultKind, PlannedAction},
-    language::PlanRng,
-    model::{
-        Chain, FAULTS_MAX, Growth, Nodes, PlannedFault, PlannedStart, PlannedTrigger, Scenario,
-        ScheduledFault, Swarm, SwarmShape, Vary, When, prune_zones,
-    },
-    swarm_fit,
+    faults,
+    model::{PlannedFault, PlannedStart, Scenario, ScheduledFault, SwarmShape, prune_zones},
+    strategy::{REGISTRY, Strategy},
     target::{PlannedTarget, Target},
-    test_schedule,
-    values::Span,
-    vary,
     workloads::PlannedWorkload,
 };
 use squall_effect::{
     Party,
     budget::{Budget, Voters},
 };
-use squall_history::{SeededStream, stream};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -212,14 +205,19 @@ impl TryFrom<Scenario> for Plan {
     }
 }
 
-/// The number of consecutive seeds that share a setup phase, so that their runs can be clones.
-const SEEDS_PER_SETUP: u64 = 64;
-
 /// Resolves a scenario's random choices with `seed`. A scenario that is already a plan yields that
 /// plan for every seed.
 pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
-    if scenario.crash_points.is_some() {
-        return plan_crash(scenario, seed);
+    plan_with(REGISTRY, scenario, seed)
+}
+
+pub(crate) fn plan_with(registry: &[&dyn Strategy], scenario: &Scenario, seed: u64) -> Plan {
+    let strategies = || registry.iter().filter(|it| it.applies(scenario));
+    let share = |shared: &Scenario| plan_with(registry, shared, 0).into_scenario();
+    if let Some(run) = strategies().find_map(|it| it.branch(scenario, seed, &share)) {
+        let mut plan = plan_with(registry, &run, 0);
+        plan.written.seed = Some(seed.to_string());
+        return plan;
     }
     if let Ok(plan) = Plan::try_from(Scenario {
         bites: None,
@@ -228,152 +226,37 @@ pub fn plan(scenario: &Scenario, seed: u64) -> Plan {
     }) {
         return plan;
     }
-    let mut plan = scenario.clone();
-    (plan.bites, plan.bitten) = (None, None);
-    plan.seed = Some(seed.to_string());
-    if plan.has_setup_phase() {
-        plan.setup_seed.get_or_insert(seed / SEEDS_PER_SETUP);
-    }
-    let (turn, seed) = (seed, aimed::mix_seed(scenario, seed));
-    let world_seed = plan
-        .world_seed
-        .unwrap_or_else(|| stream(seed, "world").bits() >> 1);
-    plan.world_seed = Some(world_seed);
-    let mut nodes = match scenario.cluster.nodes.0[..] {
-        [one] => one,
-        _ => *stream(seed, "cluster nodes").pick(&scenario.cluster.nodes.0),
-    };
-    if scenario.swarm.is_some() {
-        vary::draw_settings(&mut plan, &mut nodes, seed);
-        conditions::draw_wan(&mut plan, seed);
-        conditions::draw_slow_disks(&mut plan, seed);
-        test_schedule::draw_cpus(&mut plan, seed);
-        plan.adapt_deadline(&scenario.cluster);
-        plan.repeats_early_faults = !plan.allow_early_faults;
-    }
-    plan.cluster.nodes = Nodes(vec![nodes]);
-    let chain = chains::main_chain(&plan, nodes, turn);
-    let chained = chain.map_or(vec![], |chain| chains::draw(&mut plan, chain, nodes, seed));
-    // Chains may have drawn the size of values.
-    conditions::draw_slow_links(&mut plan, seed);
-    let size = RunSize {
-        nodes,
-        clients: plan.clients(),
-        sharded: crate::reachability::is_sharded(&plan),
-    };
-    let loads = plan.workloads.iter().enumerate();
-    let workloads: Vec<Box<dyn PlannedWorkload>> = loads
-        .map(|(i, load)| {
-            load.plan(&PlanRng::new(
-                seed,
-                format!("workload {} {}", load.kind(), i + 1),
-                size,
-            ))
-        })
-        .collect();
-    plan.workloads = workloads.iter().map(|load| load.written()).collect();
-    let mut seen: BTreeMap<String, u32> = BTreeMap::new();
-    let mut drawn = Vec::new();
-    let growth = Growth::of(scenario);
-    for fault in &scenario.faults {
-        let text = fault.id.clone().unwrap_or_else(|| {
-            format!(
-                "{} {} {}",
-                fault.fault.kind(),
-                fault.when.to_text(),
-                fault.fault.label()
-            )
-        });
-        let twin = seen.entry(text.clone()).or_default();
-        *twin += 1;
-        let label = if *twin == 1 {
-            text
-        } else {
-            format!("{text} twin {twin}")
-        };
-        // Random targets are drawn from the initial nodes, unless the fault needs more than there
-        // may be.
-        let needs_more = fault.fault.least_nodes() > scenario.cluster.smallest();
-        let size = RunSize {
-            nodes: nodes
-                + if needs_more {
-                    growth.added(fault.when.latest())
-                } else {
-                    0
-                },
-            ..size
-        };
-        schedule(&mut drawn, fault, &label, seed, size, plan.duration);
-    }
-    if let Some(swarm) = &plan.swarm {
-        let chained = if chain.is_none_or(|chain| chain == Chain::Random) {
-            draw_swarm(&mut drawn, swarm, &plan, seed, size);
-            aimed::draw(&plan, seed, nodes, FAULTS_MAX.saturating_sub(drawn.len()))
-        } else {
-            chained
-        };
-        let chains_end = schedule_chains(&mut drawn, &chained, &plan, seed, size);
-        draw_tail(&mut drawn, &mut plan, seed, size, chains_end);
-    }
-    let may_lack_causes = plan.swarm.take().is_some_and(|swarm| {
-        let shape = &plan.swarm_shape;
-        let varies = |setting| swarm.vary.0.contains(&setting);
-        shape.aimed.is_some()
-            || shape.chains.is_some()
-            || shape.short_runs.is_some()
-            || shape.fault_free.numerator > 0
-            || varies(Vary::Workloads)
-            || varies(Vary::Mix)
-    });
-    plan.swarm_shape = SwarmShape::default();
-    plan.calibration = None;
+    let mixed = strategies().fold(seed, |seed, it| it.mix_seed(scenario, seed));
+    let mut draft = Draft::new(scenario, seed, mixed);
+    strategies().for_each(|it| it.draw_settings(&mut draft));
+    let workloads = draft.resolve_written();
+    strategies().for_each(|it| it.draw_faults(&mut draft));
+    finish(draft, workloads)
+}
+
+/// Orders and names the faults, and removes those that must not or cannot fire.
+fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
+    let (mut plan, mut drawn, nodes) = (draft.plan, draft.faults, draft.nodes);
+    (plan.swarm, plan.swarm_shape, plan.calibration) = (None, SwarmShape::default(), None);
     // Sort by start time, with event-triggered faults first.
-    drawn.sort_by_key(|fault| {
-        if let PlannedStart::At(at) = fault.start {
-            at
-        } else {
-            Duration::ZERO
-        }
+    drawn.sort_by_key(|fault| match fault.start {
+        PlannedStart::At(at) => at,
+        PlannedStart::On(_) => Duration::ZERO,
     });
     let mut faults = assign_ids(drawn);
     enforce_damage_budget(&mut plan, nodes, &mut faults);
     plan.faults = faults.iter().map(ScheduledFault::from).collect();
-    if may_lack_causes {
+    if draft.may_lack_causes {
         remove_orphans(&mut plan, &mut faults);
     }
     prune_zones(&mut plan);
     Plan {
+        world_seed: plan.world_seed.expect("a draft has a timing seed"),
         written: plan,
         nodes,
-        world_seed,
         workloads,
         faults,
     }
-}
-
-/// Returns the run that all seeds of `crash_points` share up to their crash.
-pub(crate) fn shared_run(scenario: &Scenario) -> Scenario {
-    let mut shared = scenario.clone();
-    (shared.crash_points, shared.crash_list) = (None, None);
-    plan(&shared, 0).into_scenario()
-}
-
-fn plan_crash(scenario: &Scenario, seed: u64) -> Plan {
-    let mut run = shared_run(scenario);
-    if let Some(list) = &scenario.crash_list {
-        crate::crash::add_faults(&mut run, list, seed);
-    }
-    let mut planned = plan(&run, 0);
-    planned.written.seed = Some(seed.to_string());
-    planned
-}
-
-/// One planned occurrence of a fault, which may not have an id yet.
-struct Occurrence {
-    id: Option<String>,
-    bind: Option<String>,
-    start: PlannedStart,
-    fault: Box<dyn PlannedAction>,
 }
 
 /// Removes the faults that would destroy durable data on more nodes than may fail. Targets
@@ -393,12 +276,9 @@ fn enforce_damage_budget(plan: &mut Scenario, nodes: u32, faults: &mut Vec<Plann
             .fault
             .named()
             .into_iter()
-            .filter_map(|party| {
-                if let Party::Node(id) = party {
-                    Some(id)
-                } else {
-                    None
-                }
+            .filter_map(|party| match party {
+                Party::Node(id) => Some(id),
+                Party::Client(_) => None,
             })
             .all(|node| {
                 let (role, tolerance) = plan.tolerance_of(node, nodes);
@@ -439,8 +319,7 @@ fn remove_orphans(plan: &mut Scenario, faults: &mut Vec<PlannedFault>) {
             _ => true,
         };
         let is_orphan = |fault: &ScheduledFault| {
-            matches!(fault.when, When::On(trigger) if !events.contains(&trigger.event))
-                && fault.when.call_filter().is_none()
+            fault.when.waits_in_vain(&events)
                 || !faults::targets(&*fault.fault).iter().all(is_bound)
         };
         let Some(orphan) = plan.faults.iter().position(is_orphan) else {
@@ -451,313 +330,31 @@ fn remove_orphans(plan: &mut Scenario, faults: &mut Vec<PlannedFault>) {
     }
 }
 
-impl When {
-    fn to_text(self) -> String {
-        match self {
-            When::At(at) => format!("at {}", Span::fixed(at).to_text()),
-            When::Between(span) => format!("between {}", span.to_text()),
-            When::Every {
-                gap,
-                repeat,
-                within,
-            } => {
-                let within = within.map_or(String::new(), |w| format!(" within {}", w.to_text()));
-                format!("every {} repeat {repeat:?}{within}", gap.to_text())
-            }
-            When::On(t) => format!(
-                "when {} {} {} {}",
-                t.event.name(),
-                t.count,
-                t.after.to_text(),
-                t.repeat
-            ),
-        }
-    }
-}
-
-/// Clamps a start time drawn from `span` so that it is earlier than `end`. The span may include
-/// `end`, but no fault may start at `end`.
-fn before_end(span: Span, drawn: Duration, end: Duration) -> Duration {
-    if drawn < end {
-        drawn
-    } else {
-        span.min.max(end.saturating_sub(Duration::from_micros(1)))
-    }
-}
-
-/// Appends the planned occurrences of one scheduled fault. Each occurrence has its own random
-/// stream.
-fn schedule(
-    into: &mut Vec<Occurrence>,
-    fault: &ScheduledFault,
-    label: &str,
-    seed: u64,
-    size: RunSize,
-    duration: Duration,
-) {
-    let arguments = PlanRng::new(seed, format!("fault {label}"), size);
-    let mut rng = arguments.at("at").stream();
-    let mut once = |start| {
-        into.push(Occurrence {
-            id: fault.id.clone(),
-            bind: fault.bind.clone(),
-            start,
-            fault: fault.fault.plan(&arguments),
-        });
-    };
-    match fault.when {
-        When::At(at) => once(PlannedStart::At(at)),
-        When::Between(span) => {
-            let at = before_end(span, span.draw(&mut rng), duration);
-            once(PlannedStart::At(at));
-        }
-        When::On(trigger) => {
-            let after = trigger.after.draw(&mut rng);
-            let after = before_end(trigger.after, after, duration);
-            once(PlannedStart::On(PlannedTrigger {
-                event: trigger.event,
-                count: trigger.count,
-                after,
-                repeat: trigger.repeat,
-                within: trigger.within,
-            }));
-        }
-        When::Every {
-            gap,
-            repeat,
-            within,
-        } => {
-            let (from, until) =
-                within.map_or((Duration::ZERO, duration), |w| (w.min, w.max.min(duration)));
-            let times = stream(seed, &format!("times of {label}"));
-            let make = |ordinal: u32| {
-                fault.fault.plan(&PlanRng::new(
-                    seed,
-                    format!("fault {label} #{ordinal}"),
-                    size,
-                ))
-            };
-            schedule_repeatedly(
-                into,
-                (fault.id.as_deref(), fault.bind.as_deref()),
-                times,
-                gap,
-                repeat.unwrap_or(u32::MAX),
-                (from, until),
-                make,
-            );
-        }
-    }
-}
-
-/// Appends up to `repeat` occurrences of a fault between `from` and `until`. `make` plans one
-/// occurrence, given its sequence number.
-fn schedule_repeatedly(
-    into: &mut Vec<Occurrence>,
-    (id, bind): (Option<&str>, Option<&str>),
-    mut times: SeededStream,
-    gap: Span,
-    repeat: u32,
-    (from, until): (Duration, Duration),
-    make: impl Fn(u32) -> Box<dyn PlannedAction>,
-) {
-    let mut at = from + gap.draw(&mut times);
-    for ordinal in 1..=repeat {
-        if at >= until || into.len() >= FAULTS_MAX {
-            break;
-        }
-        let fault = make(ordinal);
-        // Delay the next occurrence if it would overlap this one.
-        let next = at
-            + gap
-                .draw(&mut times)
-                .max(fault.max_duration() + Duration::from_millis(1));
-        into.push(Occurrence {
-            id: id.map(|id| format!("{id}-{ordinal}")),
-            bind: bind.map(str::to_string),
-            start: PlannedStart::At(at),
-            fault,
-        });
-        at = next;
-    }
-}
-
-/// Appends the random faults of a swarm, as in swarm testing (Groce et al. 2012). Each seed uses
-/// only a few fault kinds, so that other faults cannot hide the bugs that these kinds trigger. Each
-/// chosen kind gets its own rate.
-fn draw_swarm(
-    into: &mut Vec<Occurrence>,
-    swarm: &Swarm,
-    scenario: &Scenario,
-    seed: u64,
-    size: RunSize,
-) {
-    let duration = scenario.duration;
-    let pick = |label: &str, mut kinds: Vec<&'static FaultKind>, (least, most): (u32, u32)| {
-        let mut rng = stream(seed, label);
-        kinds.retain(|kind| scenario.why_not_drawn(kind).is_none());
-        if size.nodes == 1 || size.clients == 0 {
-            let probe = PlanRng::new(0, String::new(), size);
-            kinds.retain(|kind| swarm_fit::draw(kind, scenario, &probe).is_some());
-        }
-        rng.shuffle(&mut kinds);
-        kinds.truncate(rng.in_range(u64::from(least)..=u64::from(most)) as usize);
-        kinds
-    };
-    let mut kinds = pick("swarm", swarm.candidates(), (swarm.pick.0, swarm.pick.1));
-    kinds.extend(pick("swarm also", swarm.additions(), (0, 2)));
-    if let Some(index) = kinds
-        .iter()
-        .position(|kind| kind.requires(faults::Requirement::MachineCode))
-        && let Some(fault) = test_schedule::draw_preemption(scenario, seed)
-    {
-        kinds.remove(index);
-        into.push(Occurrence {
-            id: None,
-            bind: None,
-            start: PlannedStart::At(Duration::ZERO),
-            fault: fault.plan(&PlanRng::new(seed, "test preempt".to_string(), size)),
-        });
-    }
-    let first = into.len();
-    for kind in kinds {
-        let mut times = stream(seed, &format!("swarm times of {}", kind.name));
-        // Mean gaps of 0.3 s to 9.6 s: each doubling is as likely as the next.
-        let mean = Duration::from_millis(300 << times.below(6));
-        let mean = scenario.stretch(mean, duration / 4);
-        let gap = Span {
-            min: mean / 3,
-            max: mean * 5 / 3,
-        };
-        let repeat = if kind.aim.is_costly && scenario.swarm_shape.aimed.is_some() {
-            2
-        } else {
-            u32::MAX
-        };
-        let make = |ordinal: u32| {
-            let arguments = PlanRng::new(seed, format!("swarm {} #{ordinal}", kind.name), size);
-            swarm_fit::draw(kind, scenario, &arguments)
-                .unwrap_or_else(|| {
-                    panic!(
-                        "no random `{}` fault fits a cluster of {} nodes",
-                        kind.name, size.nodes
-                    )
-                })
-                .plan(&arguments)
-        };
-        schedule_repeatedly(
-            into,
-            (None, None),
-            times,
-            gap,
-            repeat,
-            (Duration::ZERO, duration),
-            make,
-        );
-    }
-    let drawn = into.split_off(first);
-    let periods: Vec<Option<Span>> = drawn
-        .iter()
-        .map(|it| fault_free::disrupted_period(it.start, &*it.fault, duration))
-        .collect();
-    let keep = fault_free::select(&periods, scenario.swarm_shape.fault_free, duration, seed);
-    into.extend(
-        drawn
-            .into_iter()
-            .zip(keep)
-            .filter_map(|(it, keep)| keep.then_some(it)),
-    );
-}
-
-/// Appends the faults of chains, and returns the latest time at which one of them can end.
-fn schedule_chains(
-    into: &mut Vec<Occurrence>,
-    faults: &[ScheduledFault],
-    plan: &Scenario,
-    seed: u64,
-    size: RunSize,
-) -> Duration {
-    let mut end = Duration::ZERO;
-    let limit = FAULTS_MAX.saturating_sub(into.len());
-    for (i, fault) in faults.iter().take(limit).enumerate() {
-        let label = format!("swarm aimed #{i}");
-        schedule(into, fault, &label, seed, size, plan.duration);
-        let length = into
-            .last()
-            .map_or(Duration::ZERO, |it| it.fault.max_duration());
-        let start = fault.when.latest().unwrap_or(plan.duration);
-        end = end.max(start.min(plan.duration) + length);
-    }
-    end
-}
-
-/// Appends the faults for the end of the run, if `swarm.conditions` gives this seed a final idle
-/// period or a final long-lasting fault.
-fn draw_tail(
-    into: &mut Vec<Occurrence>,
-    plan: &mut Scenario,
-    seed: u64,
-    size: RunSize,
-    chains_end: Duration,
-) {
-    let ends = into.iter().filter_map(|it| {
-        if let PlannedStart::At(at) = it.start {
-            Some(at + it.fault.max_duration())
-        } else {
-            None
-        }
-    });
-    let tail = conditions::draw_tail(plan, seed, size.nodes, ends.fold(chains_end, Duration::max));
-    for (at, fault) in tail.into_iter().take(FAULTS_MAX.saturating_sub(into.len())) {
-        let fault = fault.plan(&PlanRng::new(
-            seed,
-            format!("swarm tail {}", fault.kind()),
-            size,
-        ));
-        into.push(Occurrence {
-            id: None,
-            bind: None,
-            start: PlannedStart::At(at),
-            fault,
-        });
-    }
-}
-
 /// Makes the faults' ids unique. A fault without an id gets one made of its kind and a sequence
 /// number.
 fn assign_ids(drawn: Vec<Occurrence>) -> Vec<PlannedFault> {
     let taken: BTreeSet<String> = drawn.iter().filter_map(|f| f.id.clone()).collect();
-    let mut counts: BTreeMap<&'static str, u32> = BTreeMap::new();
-    // Ids can collide: the first occurrence of `a` is `a-1`, which another fault may have as its
-    // explicit id.
-    let mut used = BTreeSet::new();
-    let own: Vec<Option<String>> = drawn
-        .iter()
-        .map(|fault| {
-            let mut id = fault.id.clone()?;
-            while !used.insert(id.clone()) {
-                id.push_str("-again");
+    let (mut counts, mut used) = (BTreeMap::<&str, u32>::new(), BTreeSet::new());
+    let name = |it: Occurrence| {
+        let (bind, start, fault) = (it.bind, it.start, it.fault);
+        let id = match it.id {
+            // Ids can collide: the first occurrence of `a` is `a-1`, which another fault may have
+            // as its explicit id.
+            Some(mut id) => {
+                while !used.insert(id.clone()) {
+                    id.push_str("-again");
+                }
+                id
             }
-            Some(id)
-        })
-        .collect();
-    let mut fresh = |kind: &'static str| {
-        let count = counts.entry(kind).or_default();
-        loop {
-            *count += 1;
-            let id = format!("{kind}-{count}");
-            if !taken.contains(&id) {
-                return id;
-            }
-        }
-    };
-    let name = |(
-        Occurrence {
-            bind, start, fault, ..
-        },
-        id,
-    ): (Occurrence, Option<String>)| {
-        let id = id.unwrap_or_else(|| fresh(fault.kind()));
+            None => loop {
+                let count = counts.entry(fault.kind()).or_default();
+                *count += 1;
+                let id = format!("{}-{count}", fault.kind());
+                if !taken.contains(&id) {
+                    break id;
+                }
+            },
+        };
         PlannedFault {
             id,
             bind,
@@ -765,7 +362,7 @@ fn assign_ids(drawn: Vec<Occurrence>) -> Vec<PlannedFault> {
             fault,
         }
     };
-    drawn.into_iter().zip(own).map(name).collect()
+    drawn.into_iter().map(name).collect()
 }
 
 #[cfg(test)]

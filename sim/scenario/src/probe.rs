@@ -16,9 +16,8 @@ pub use observed::{Observed, Runner, Stop};
 
 use crate::{
     Calibration, Diagnostics, Scenario,
-    crash::PointList,
     language::Value,
-    model::{CalibrationSetting, Chain, Chains},
+    model::{CalibrationSetting, Chain, Chains, PointList},
     parse_value, plan,
     yaml::flow,
 };

@@ -1,6 +1,6 @@
 //! The `action` fault, which runs a command of the system file.
 
-use super::{Aim, ChainContext, Family, Kind, PlannedEffects, Requirement, Strike};
+use super::{Aim, AimContext, Family, Kind, PlannedEffects, Requirement, Strike};
 use crate::{
     CommandSpec, Decoder, Placement, Profile, Service,
     effect::{ClusterView, Effect, Party},
@@ -67,8 +67,8 @@ impl Kind for Action {
         Action { name, target: None }.completed(profile)
     }
 
-    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, _target: &Target) -> Option<Strike> {
-        let fault = Self::draw_for(rng, chain.service, chain.profile);
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, _target: &Target) -> Option<Strike> {
+        let fault = Self::draw_for(rng, context.service, context.profile);
         // The system file decides where an action may run.
         Some(Strike::new(Box::new(fault), None))
     }

@@ -1,8 +1,6 @@
 //! Administrative requests as faults: `transfer-leader`, `compact`, `snapshot` and `defragment`.
 
-use super::{
-    Aim, ChainContext, Family, Kind, PlannedEffects, Requirement, Strike, effects_for_each,
-};
+use super::{Aim, AimContext, Family, Kind, PlannedEffects, Requirement, Strike, effects_for_each};
 use crate::{
     Service,
     effect::{Admin, ClusterView, Effect},
@@ -61,9 +59,9 @@ impl Kind for TransferLeader {
         }
     }
 
-    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
-        let fault = Self::draw(rng, chain.service);
-        let aimed = chain.retarget(fault.clone(), rng, target);
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
+        let fault = Self::draw(rng, context.service);
+        let aimed = context.retarget(fault.clone(), rng, target);
         // The leader cannot be its own successor, so only aim at an earlier fault's target.
         match target {
             Target::Chosen(PlannedTarget::Bound(_)) => aimed,

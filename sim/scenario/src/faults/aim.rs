@@ -1,4 +1,4 @@
-//! The types with which a kind of fault takes part in the chains of an aimed swarm.
+//! The types with which a kind of fault takes part in the sequences of an aimed swarm.
 
 use super::fault::Fault;
 use crate::{Failpoint, Profile, Service, language::Part, target::Target, values::Span};
@@ -11,7 +11,7 @@ use std::time::Duration;
 /// A fault kind's use in aimed swarms. Likelier or more interesting events are listed repeatedly.
 #[derive(Clone, Copy)]
 pub(crate) struct Aim {
-    /// The kind's relative frequency at the start, in the middle and at the end of a chain. A chain
+    /// The kind's relative frequency at the start, in the middle and at the end of a sequence. A sequence
     /// tends to start with an outage, and to end with a crash, which reveals what was not saved.
     pub(crate) weights: [u64; 3],
     /// The events that are likely to follow the fault.
@@ -85,7 +85,7 @@ impl Aim {
     }
 }
 
-/// A fault of a chain.
+/// A fault of a sequence.
 pub(crate) struct Strike {
     pub(crate) fault: Box<dyn Fault>,
     /// The fault's target, unless its kind has none.
@@ -99,8 +99,8 @@ impl Strike {
     }
 }
 
-/// The system and the swarm that one seed's chains are drawn for.
-pub(crate) struct ChainContext<'p> {
+/// The system and the swarm that one seed's sequences are drawn for.
+pub(crate) struct AimContext<'p> {
     pub(crate) service: &'p Service,
     pub(crate) profile: &'p Profile,
     pub(crate) has_leaders: bool,
@@ -114,9 +114,9 @@ pub(crate) struct ChainContext<'p> {
     pub(crate) failpoints: Vec<Failpoint>,
 }
 
-impl ChainContext<'_> {
+impl AimContext<'_> {
     /// Replaces the target and the durations of a random fault. Returns `None` if it is unsuitable
-    /// for a chain.
+    /// for a sequence.
     pub(super) fn retarget(
         &self,
         mut fault: impl Fault,

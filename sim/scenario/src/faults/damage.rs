@@ -23,8 +23,8 @@ arguments! {
     pub(crate) struct LoseUnsynced => PlannedLoseUnsynced, "a disk fault" {
         /// the nodes that lose power
         target: NodeTarget,
-/// whether creations, renames and removals survive, so that only the data of files is lost
-keep_names: bool = false,
+        /// whether creations, renames and removals survive, so that only the data of files is lost
+        keep_names: bool = false,
         /// the delay before the nodes restart. If omitted, they stay down until the heal
         restart_after: Option<Span>,
     }

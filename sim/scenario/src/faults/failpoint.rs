@@ -1,7 +1,7 @@
 //! The `failpoint` fault: injects a failure when a node reaches a named location in its code.
 
 use super::{
-    Aim, ChainContext, Family, Kind, PlannedEffects, Strike, common_target, effects_for_each, kill,
+    Aim, AimContext, Family, Kind, PlannedEffects, Strike, common_target, effects_for_each, kill,
     pause, temporary,
 };
 use crate::{
@@ -208,31 +208,31 @@ impl Kind for FailpointFault {
         }
     }
 
-    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
-        let (min, max) = (chain.failover * 2, chain.failover * 4);
-        draw_armed(rng, chain, target, Span { min, max })
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
+        let (min, max) = (context.failover * 2, context.failover * 4);
+        draw_armed(rng, context, target, Span { min, max })
     }
 }
 
 /// Draws a fault that arms a failpoint for `duration`, if the swarm has failpoints.
 pub(crate) fn draw_armed(
     rng: &mut SeededStream,
-    chain: &ChainContext<'_>,
+    context: &AimContext<'_>,
     target: &Target,
     duration: Span,
 ) -> Option<Strike> {
     use Action::{Delay, Error, Kill, Pause, PowerLoss};
-    if chain.failpoints.is_empty() || !chain.kinds.contains(&FailpointFault::NAME) {
+    if context.failpoints.is_empty() || !context.kinds.contains(&FailpointFault::NAME) {
         return None;
     }
-    let point = *rng.pick(&chain.failpoints);
+    let point = *rng.pick(&context.failpoints);
     // Some failpoints are only reached on a node that no trigger can name in advance.
     let target = if rng.ratio(1, 2) {
         &Target::All
     } else {
         target
     };
-    let (hold, downtime) = (chain.outage(rng, true), chain.outage(rng, false));
+    let (hold, downtime) = (context.outage(rng, true), context.outage(rng, false));
     let actions: &[Action] = match point {
         Failpoint {
             only_late: true, ..

@@ -33,7 +33,7 @@ arguments! {
 }
 
 /// The minimum for `down` and `up`. A link that flaps faster behaves like a slow link.
-const INTERVAL_MIN: Duration = Duration::from_millis(1);
+pub(super) const INTERVAL_MIN: Duration = Duration::from_millis(1);
 
 fn check(args: &Flap, check: &mut Check<'_>) {
     links::check(&args.target, check);

@@ -1,7 +1,7 @@
 //! The traits that define a kind of fault: its arguments, its random generation and its effects.
 
 use super::{
-    aim::{Aim, ChainContext, Strike},
+    aim::{Aim, AimContext, Strike},
     family::{Family, Requirement},
     fault::{Fault, PlannedAction, targets},
 };
@@ -63,10 +63,10 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
         true
     }
 
-    /// Draws a fault on `target` for a chain of an aimed swarm. Returns `None` if the drawn
+    /// Draws a fault on `target` for a sequence of an aimed swarm. Returns `None` if the drawn
     /// arguments do not fit.
-    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
-        chain.retarget(Self::draw(rng, chain.service), rng, target)
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
+        context.retarget(Self::draw(rng, context.service), rng, target)
     }
 
     /// Returns the smallest cluster size that the fault needs, regardless of its target.

@@ -1,7 +1,7 @@
 //! Membership changes in a running cluster: `grow`, `shrink` and `replace`.
 
 use super::{
-    Aim, ChainContext, Family, Fault, Kind, PlannedEffects, Requirement, Strike, effects_for_each,
+    Aim, AimContext, Family, Fault, Kind, PlannedEffects, Requirement, Strike, effects_for_each,
     kill::{Kill, kill_effect},
 };
 use crate::{
@@ -73,13 +73,13 @@ impl Kind for Grow {
         self.learner
     }
 
-    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
-        let mut fault = Self::draw(rng, chain.service);
-        if chain.has_learners && rng.ratio(1, 3) {
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
+        let mut fault = Self::draw(rng, context.service);
+        if context.has_learners && rng.ratio(1, 3) {
             fault.learner = true;
             return Some(Strike::new(Box::new(fault), None));
         }
-        chain.retarget(fault, rng, target)
+        context.retarget(fault, rng, target)
     }
 }
 
@@ -108,12 +108,12 @@ impl Kind for Shrink {
         2
     }
 
-    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
-        if chain.kinds.contains(&Replace::NAME) && rng.ratio(1, 3) {
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
+        if context.kinds.contains(&Replace::NAME) && rng.ratio(1, 3) {
             let fault = draw_returning_member(rng, target.clone());
             return Some(Strike::new(fault, Some(target)));
         }
-        chain.retarget(Self::draw(rng, chain.service), rng, target)
+        context.retarget(Self::draw(rng, context.service), rng, target)
     }
 }
 

@@ -3,6 +3,7 @@
 mod action;
 mod admin;
 mod aim;
+pub(crate) mod build;
 mod clock;
 mod crash_loop;
 mod damage;
@@ -31,7 +32,7 @@ mod shards;
 mod stop;
 
 use aim::Aim;
-pub(crate) use aim::{ChainContext, Strike, pick_weighted};
+pub(crate) use aim::{AimContext, Strike, pick_weighted};
 pub(crate) use failpoint::{Point, draw_armed};
 pub use family::{Family, Requirement};
 pub use fault::{Fault, PlannedAction, named, targets};

@@ -6,7 +6,7 @@ mod shape;
 pub(crate) use shape::{SHAPE_KEYS, Shape, Word};
 
 use super::{
-    Aim, ChainContext, Family, Fault, Kind, PlannedEffects, Strike,
+    Aim, AimContext, Family, Fault, Kind, PlannedEffects, Strike,
     links::{Direction, Links},
 };
 use crate::{
@@ -164,12 +164,12 @@ impl Kind for Partition {
         roles.into_iter().zip(directions).map(isolate).collect()
     }
 
-    fn aim(rng: &mut SeededStream, chain: &ChainContext<'_>, target: &Target) -> Option<Strike> {
-        if chain.nodes > 3 && *target != Target::Minority && rng.ratio(1, 3) {
-            let fault = with_other_node(target.clone(), chain.outage(rng, true));
+    fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
+        if context.nodes > 3 && *target != Target::Minority && rng.ratio(1, 3) {
+            let fault = with_other_node(target.clone(), context.outage(rng, true));
             return Some(Strike::new(fault, Some(target)));
         }
-        let strike = chain.retarget(Self::draw(rng, chain.service), rng, target);
+        let strike = context.retarget(Self::draw(rng, context.service), rng, target);
         strike.filter(|strike| strike.target.is_some())
     }
 }

@@ -1,7 +1,7 @@
 //! Registry entries, which describe, decode and randomly generate each kind of fault.
 
 use super::{
-    aim::{Aim, ChainContext, Strike},
+    aim::{Aim, AimContext, Strike},
     family::{Family, Requirement},
     fault::Fault,
     kind::Kind,
@@ -36,7 +36,7 @@ pub struct FaultKind {
     pub(crate) schema: fn(&Vocabulary) -> Json,
     pub(crate) read: fn(&mut Decoder, &Node) -> Option<Box<dyn Fault>>,
     pub(crate) draw: fn(&mut SeededStream, &Service, &Profile) -> Box<dyn Fault>,
-    pub(crate) draw_aimed: fn(&mut SeededStream, &ChainContext<'_>, &Target) -> Option<Strike>,
+    pub(crate) draw_aimed: fn(&mut SeededStream, &AimContext<'_>, &Target) -> Option<Strike>,
 }
 
 impl FaultKind {

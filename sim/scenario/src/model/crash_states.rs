@@ -1,41 +1,36 @@
 //! The ways in which `crash_points` crashes nodes, and the checks that a scenario allows them.
 
-use super::scenario::Scenario;
+use super::{
+    crash_points::{PointList, States},
+    scenario::Scenario,
+};
 use crate::{
-    Decoder, faults,
+    Decoder,
+    faults::{
+        self,
+        build::CrashState::{self, *},
+    },
     yaml::{Diagnostic, Node},
 };
 
 /// A crash that leaves one kind of disk state.
 #[derive(Clone, Copy)]
-pub(crate) struct CrashState {
-    pub(crate) kind: &'static str,
-    /// Further arguments of the fault, each followed by a comma.
-    pub(crate) arguments: &'static str,
+pub(crate) struct Crash {
+    pub(crate) state: CrashState,
     /// Whether all nodes crash, so that no healthy replica can repair a loss.
     pub(crate) hits_all: bool,
 }
 
-const STATES: [(&str, &str, bool); 4] = [
-    ("kill", "", false),
-    ("disk-lose-unsynced", "", true),
-    ("disk-torn-write", "", false),
-    ("kill", "power_loss: true,", true),
-];
+/// The states of which a number selects the first ones, and whether each hits all nodes.
+const STATES: [(CrashState, bool); 4] =
+    [(Killed, false), (Lost, true), (Torn, false), (Random, true)];
 
-/// The states of a test program. Each crash of such a program makes its own random choices.
-const TEST_STATES: [(&str, &str, bool); 8] = {
+/// The same for a test program. Each crash of such a program makes its own random choices.
+const TEST_STATES: [(CrashState, bool); 8] = {
     let [killed, lost, torn, random] = STATES;
-    let without_data = ("disk-lose-unsynced", "keep_names: true,", true);
+    let data_lost = (DataLost, true);
     [
-        lost,
-        without_data,
-        killed,
-        torn,
-        random,
-        random,
-        random,
-        random,
+        lost, data_lost, killed, torn, random, random, random, random,
     ]
 };
 
@@ -47,32 +42,49 @@ impl Scenario {
         })
     }
 
-    /// Returns all states that the system supports. A cluster has each with one node and with all.
-    pub(crate) fn crash_states(&self) -> Vec<CrashState> {
-        let mirrored = STATES.map(|(kind, arguments, hits_all)| (kind, arguments, !hits_all));
-        let mirrored = mirrored.into_iter().filter(|_| self.cluster.smallest() > 1);
-        let own: &[_] = if self.runs_test() {
-            &TEST_STATES
-        } else {
-            &STATES
-        };
-        let all = own.iter().copied().chain(mirrored);
-        all.filter(|(kind, ..)| self.can_inject(kind))
-            .map(|(kind, arguments, hits_all)| CrashState {
-                kind,
-                arguments,
-                hits_all,
-            })
-            .collect()
+    /// Returns the states that `crash_points` lists by name, if it does.
+    pub(crate) fn named_crash_states(&self) -> Option<&[CrashState]> {
+        match self.crash_points.as_ref()?.states.as_ref()? {
+            States::First(_) => None,
+            States::Named(states) => Some(&states.0),
+        }
     }
 
-    /// Returns the number of states to try at each crash point.
-    pub(crate) fn crash_state_count(&self) -> u64 {
-        let stated = self.crash_points.as_ref().and_then(|it| it.states);
-        stated.map_or(
-            self.crash_states().len().clamp(1, STATES.len()) as u64,
-            |it| it.0,
+    /// Returns the supported crashes with the `named` states, or else with all that have a number.
+    /// A cluster has each state with one node and with all.
+    pub(crate) fn crashes(&self, named: Option<&[CrashState]>) -> Vec<Crash> {
+        let mut all = match named {
+            Some(states) => Vec::from_iter(states.iter().map(|state| (*state, false))),
+            None if self.runs_test() => TEST_STATES.to_vec(),
+            None => STATES.to_vec(),
+        };
+        if self.cluster.smallest() > 1 {
+            all.extend(all.clone().into_iter().map(|(state, all)| (state, !all)));
+        }
+        all.retain(|(state, _)| self.can_inject(state.kind()));
+        Vec::from_iter(
+            all.into_iter()
+                .map(|(state, hits_all)| Crash { state, hits_all }),
         )
+    }
+
+    /// Returns a list that has the states to try at each crash point, and no points yet.
+    pub(crate) fn empty_point_list(&self) -> PointList {
+        let (named, mut list) = (self.named_crash_states(), PointList::default());
+        let crashes = self.crashes(named);
+        list.states = match self.crash_points.as_ref().and_then(|it| it.states.as_ref()) {
+            Some(States::First(count)) => count.0,
+            Some(States::Named(_)) => crashes.len() as u64,
+            None => crashes.len().clamp(1, STATES.len()) as u64,
+        };
+        let name = |crash: &Crash| match (self.cluster.smallest(), crash.hits_all) {
+            (1, _) => crash.state.name().to_string(),
+            (_, false) => format!("{}-one", crash.state.name()),
+            (_, true) => format!("{}-all", crash.state.name()),
+        };
+        list.names
+            .extend(crashes.iter().filter(|_| named.is_some()).map(name));
+        list
     }
 }
 
@@ -80,6 +92,15 @@ impl Scenario {
 pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
     let is_plan = scenario.world_seed.is_some() && scenario.swarm.is_none();
     let in_plan = is_plan.then_some(("a plan's faults and deadlines are fixed", "remove it"));
+    let named = scenario.named_crash_states();
+    let unsupported = named
+        .into_iter()
+        .flatten()
+        .find(|it| !scenario.can_inject(it.kind()));
+    let unsupported = unsupported.map(|state| {
+        let (name, kind) = (state.name(), state.kind());
+        format!("the state `{name}` needs the fault `{kind}`, which the system does not support")
+    });
     let unfit = if scenario.profile.binary.is_none() {
         Some((
             "only the system calls of binaries are crash points",
@@ -90,7 +111,12 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
             "all seeds must share one run up to their crash",
             "use one cluster size and no `swarm`",
         ))
-    } else if scenario.crash_state_count() > scenario.crash_states().len() as u64 {
+    } else if let Some(reason) = &unsupported {
+        Some((
+            &**reason,
+            "remove it from `states`, or shorten `unsupported_faults`",
+        ))
+    } else if scenario.empty_point_list().states > scenario.crashes(named).len() as u64 {
         Some((
             "the cluster and its supported faults give too few disk states",
             "lower `states`, or shorten `unsupported_faults`",

@@ -318,7 +318,9 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     if d.scope.service.is_some() {
         check_reachability(d, &scenario, swarm_place, &sometimes_places, &fault_places);
         check_never(d, &scenario, &never_places);
-        crate::chains::check(d, &scenario, swarm_place);
+        if let Some(place) = swarm_place {
+            crate::strategy::check(d, &scenario, place);
+        }
     }
     scenario
 }

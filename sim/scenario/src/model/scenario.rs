@@ -141,6 +141,12 @@ impl Scenario {
         self.repeats_early_faults
     }
 
+    /// Returns whether the scenario's own faults, `never` or scripts need its whole `duration`.
+    pub(crate) fn needs_whole_run(&self) -> bool {
+        let has_script = self.workloads.iter().any(|it| it.last_at().is_some());
+        has_script || !self.faults.is_empty() || !self.never.is_empty()
+    }
+
     /// Returns the total number of clients of all workloads.
     pub fn clients(&self) -> u32 {
         self.workloads.iter().map(|w| w.clients()).sum()

@@ -107,6 +107,15 @@ impl From<&PlannedFault> for ScheduledFault {
 }
 
 impl ScheduledFault {
+    pub(crate) fn new(id: Option<&str>, when: When, fault: Box<dyn Fault>) -> ScheduledFault {
+        ScheduledFault {
+            id: id.map(str::to_string),
+            bind: None,
+            when,
+            fault,
+        }
+    }
+
     /// Returns the time or event at which the fault starts, or `None` if the start depends on the
     /// seed.
     pub(crate) fn start(&self) -> Option<PlannedStart> {

@@ -52,10 +52,10 @@ arguments! {
 arguments! {
     /// The keys of `swarm` that determine the length of a run and the timing of its faults.
     pub(crate) struct SwarmShape, "`swarm`" {
-        /// the sequences of faults among which seeds take turns. Each seed also draws the load and
+        /// the chains of faults among which seeds take turns. Each seed also draws the load and
         /// the other settings that the scenario omits, and `duration` is only an upper limit
         chains: Option<Chains>,
-        /// chains of faults that are triggered by events and aimed at their subjects
+        /// sequences of faults that are triggered by events and aimed at their subjects
         aimed: Option<Aimed>,
         /// the share and length of short runs, which use the smallest cluster
         short_runs: Option<ShortRuns>,
@@ -108,31 +108,31 @@ impl Default for SwarmShape {
 }
 
 arguments! {
-    /// Chains of faults. A chain starts at a random time or on an event. A further fault usually
+    /// Sequences of faults. A sequence starts at a random time or on an event. A further fault usually
     /// follows an event that the previous one causes, and targets its subject or the same nodes.
     pub(crate) struct Aimed, "`aimed`" {
-        /// the time from the start of one chain to the start of the next
+        /// the time from the start of one sequence to the start of the next
         every: SampledSpan = SampledSpan(Span::millis(500, 2_000)),
-        /// the number of faults in a chain, from 1 to 5
+        /// the number of faults in a sequence, from 1 to 5
         length: KindCount = KindCount(2, 3),
         /// the events that may trigger a fault. If omitted, all that can occur in the scenario
         events: UniqueList<Event>,
-        /// the failpoints that chains and traps may arm. If omitted, all of the system's
+        /// the failpoints that sequences and traps may arm. If omitted, all of the system's
         failpoints: UniqueList<Point>,
     }
     check |args, check| {
-        if args.every.0.min < CHAIN_GAP_MIN {
+        if args.every.0.min < SEQUENCE_GAP_MIN {
             check.error("every", "`every` must be at least 10ms");
         }
         if args.length.1 > 5 {
-            check.error("length", "a chain can have at most 5 faults").help =
+            check.error("length", "a sequence can have at most 5 faults").help =
                 Some("for more faults, lower `every`".to_string());
         }
     }
 }
 
-/// The shortest allowed time between the starts of two chains.
-const CHAIN_GAP_MIN: Duration = Duration::from_millis(10);
+/// The shortest allowed time between the starts of two sequences.
+const SEQUENCE_GAP_MIN: Duration = Duration::from_millis(10);
 
 arguments! {
     /// Short runs, which find most bugs at a fraction of the cost. Each uses the smallest cluster

@@ -42,6 +42,17 @@ pub enum When {
 }
 
 impl When {
+    /// Returns a trigger that fires once, `delay` after the `count`-th occurrence of `event`.
+    pub(crate) fn once(event: Event, count: u32, delay: Duration, within: Option<Span>) -> When {
+        When::On(Trigger {
+            event,
+            count,
+            after: Span::fixed(delay),
+            repeat: 1,
+            within,
+        })
+    }
+
     /// Returns the calls that the fault waits for, if it has a call trigger.
     pub fn call_filter(self) -> Option<&'static CallFilter> {
         match self {
@@ -50,8 +61,14 @@ impl When {
         }
     }
 
+    /// Returns whether the fault waits for an event that is neither `possible` nor a call.
+    pub(crate) fn waits_in_vain(self, possible: &[Event]) -> bool {
+        matches!(self, When::On(trigger) if !possible.contains(&trigger.event))
+            && self.call_filter().is_none()
+    }
+
     /// Returns the earliest time at which the fault can start.
-    pub(super) fn earliest(self) -> Duration {
+    pub(crate) fn earliest(self) -> Duration {
         match self {
             When::At(at) => at,
             When::Between(span) => span.min,

@@ -5,11 +5,18 @@ mod capacity;
 
 use super::{
     assertions,
-    draft::{CLIENTS, Draft, after_writes},
+    draft::{self, CLIENTS, Draft, Schedule, after_writes},
     observed::{LAST, Observed, Runner, Stop},
     sites,
 };
-use crate::{Calibration, Profile, Scenario, SiteCause, snippet::time_text};
+use crate::{
+    Calibration, PlannedTarget, Profile, Scenario, SiteCause, Span, Target,
+    faults::{
+        Fault,
+        build::{self, CrashState, Direction, INSTANT},
+    },
+    workloads::SharedArgument::Think,
+};
 use squall_history::Op;
 use std::time::Duration;
 
@@ -123,11 +130,11 @@ impl Probes<'_, '_> {
         &mut self,
         name: &str,
         mut draft: Draft,
-        (schedule, kind, arguments): (&str, &'static str, &str),
+        (schedule, fault): (Schedule, Box<dyn Fault>),
         stop: &Stop,
     ) -> Option<(Observed, bool)> {
         let mut with_fault = draft.clone();
-        if with_fault.add(schedule, kind, arguments)
+        if with_fault.add(schedule, fault).is_some()
             && let Some(run) = self.run(name, &with_fault, stop)
         {
             return Some((run, true));
@@ -138,8 +145,8 @@ impl Probes<'_, '_> {
 
     /// Returns a run whose clients work without pause once the service has started.
     fn busy(&self) -> Draft {
-        let mut draft = self.base.with("think", "0s..2ms");
-        draft.idle("at: 0s", self.values.startup);
+        let mut draft = self.base.with(Think(Span::millis(0, 2)));
+        draft.idle(draft::at(AT_ONCE), self.values.startup);
         draft
     }
 
@@ -156,16 +163,15 @@ impl Probes<'_, '_> {
             .iter()
             .flat_map(|it| it.asks())
             .find(Op::may_write)?;
-        let (mut draft, pause) = (self.base.with("think", "10ms..50ms"), SECOND * 3 / 2);
+        let (mut draft, pause) = (self.base.with(Think(Span::millis(10, 50))), SECOND * 3 / 2);
         draft.idle(
-            &after_writes("idle", self.first_writes(), AT_ONCE),
+            after_writes("idle", self.first_writes(), AT_ONCE),
             pause + Duration::from_millis(2),
         );
         let schedule = after_writes(LAST, self.first_writes(), pause);
         let fault = (
-            &*schedule,
-            "kill",
-            "target: all, power_loss: true, restart_after: 1ms",
+            schedule,
+            build::crash(CrashState::Random, &Target::All, Some(INSTANT)),
         );
         let stop = Stop {
             silence: Some(self.wait * 2),
@@ -203,11 +209,7 @@ impl Probes<'_, '_> {
     fn find_assertions(&mut self) {
         let (mut draft, half) = (self.base.clone(), self.values.startup + SECOND * 5);
         draft.0.duration = half * 2;
-        draft.add(
-            &format!("at: {}", time_text(half)),
-            "kill",
-            "target: all, restart_after: 1ms",
-        );
+        draft.add(draft::at(half), build::kill(&Target::All, INSTANT));
         self.run("assertion", &draft, &self.stop(half));
     }
 
@@ -242,15 +244,14 @@ impl Probes<'_, '_> {
         for factor in [1, 4] {
             let (mut draft, writes) = (self.busy(), self.affordable_writes() * factor);
             draft.idle(
-                &after_writes("idle", writes, AT_ONCE),
+                after_writes("idle", writes, AT_ONCE),
                 grace + self.values.restart,
             );
             let schedule = after_writes(LAST, writes, AT_ONCE);
-            let arguments = format!(
-                "target: all, grace: {}, restart_after: 1ms",
-                time_text(grace)
+            let (fault, stop) = (
+                (schedule, build::stop(&Target::All, grace)),
+                self.stop(grace),
             );
-            let (fault, stop) = ((&*schedule, "stop", &*arguments), self.stop(grace));
             let (run, has_fault) = self.run_ending_with("load", draft, fault, &stop)?;
             let reached = run.acknowledged(writes as usize);
             let end = reached.or(run.acknowledged(run.writes.len()))?;
@@ -276,25 +277,22 @@ impl Probes<'_, '_> {
     }
 
     /// Runs light load, during which `target` goes silent.
-    fn lose(&mut self, target: &str) -> Option<Observed> {
-        let mut draft = self.base.with("think", "20ms..100ms");
-        draft.idle("at: 0s", self.values.startup);
+    fn lose(&mut self, target: &Target) -> Option<Observed> {
+        let mut draft = self.base.with(Think(Span::millis(20, 100)));
+        draft.idle(draft::at(AT_ONCE), self.values.startup);
         // A long timeout would keep clients waiting for the lost node after the failover.
         let timeout = &mut draft.0.client_options.timeout;
         let short = (self.values.latency * 10).max(SECOND / 5);
         *timeout = short.min(*timeout);
         let schedule = after_writes(LAST, self.first_writes(), AT_ONCE);
-        let is_added = draft.add(
-            &schedule,
-            "kill",
-            &format!("target: {target}, power_loss: true"),
-        ) || draft.add(&schedule, "pause", &format!("target: {target}, for: 30m"))
-            || draft.add(
-                &schedule,
-                "partition",
-                &format!("isolate: {target}, for: 30m"),
-            );
-        if !is_added {
+        let long = SECOND * 30 * 60;
+        let mut faults = [
+            build::crash(CrashState::Random, target, None),
+            build::pause(target, long),
+            build::isolate(target, Direction::Both, long),
+        ]
+        .into_iter();
+        if !faults.any(|fault| draft.add(schedule, fault).is_some()) {
             self.note("`failover` is unknown, because no supported fault silences a node");
             return None;
         }
@@ -304,14 +302,14 @@ impl Probes<'_, '_> {
     /// Measures the loss of the leader or, if there is none, of each of the first three nodes.
     fn failover(&mut self) -> Option<()> {
         if self.base.0.can_target_leader() {
-            let run = self.lose("leader")?;
+            let run = self.lose(&Target::LEADER)?;
             self.values.leader = run.leader(&self.base.0);
             if self.values.leader.is_some() {
                 return self.add_failover(&run);
             }
         }
         (1..=self.base.0.cluster.smallest().min(3)).try_for_each(|number| {
-            let run = self.lose(&format!("n{number}"))?;
+            let run = self.lose(&Target::node(number))?;
             self.add_failover(&run)
         })
     }
@@ -338,21 +336,21 @@ impl Probes<'_, '_> {
     /// Finds the sites of a follower that returns after the others have rotated their files.
     fn catch_up(&mut self) -> Option<()> {
         let target = match self.values.leader {
-            Some(_) => "{ follower: 1 }".to_string(),
-            None => format!("n{}", self.base.0.cluster.smallest()),
+            Some(_) => Target::Chosen(PlannedTarget::Follower(1)),
+            None => Target::node(self.base.0.cluster.smallest()),
         };
         let writes =
             self.first_writes() * 2 + sites::cycle(&self.values.sites).unwrap_or(0) * 5 / 4;
         let (mut draft, pause) = (self.busy(), self.values.restart + SECOND);
-        let leaves = after_writes("lag", self.first_writes(), AT_ONCE) + ", as: lagging";
-        draft
-            .add(&leaves, "kill", &format!("target: {target}"))
-            .then_some(())?;
-        let returns = after_writes(LAST, writes, AT_ONCE);
-        draft
-            .add(&returns, "restart", "target: { as: lagging }")
-            .then_some(())?;
-        draft.idle(&after_writes("idle", writes, AT_ONCE), pause);
+        let (leaves, name) = (after_writes("lag", self.first_writes(), AT_ONCE), "lagging");
+        let kill = draft.add(leaves, build::crash(CrashState::Killed, &target, None))?;
+        kill.bind = Some(name.to_string());
+        let lagging = Target::bound(name);
+        draft.add(
+            after_writes(LAST, writes, AT_ONCE),
+            build::restart(&lagging),
+        )?;
+        draft.idle(after_writes("idle", writes, AT_ONCE), pause);
         let silence = Some(self.values.startup + (self.values.longest_outage() + pause) * 2);
         let run = self.run(
             "catch-up",

@@ -3,15 +3,21 @@
 //! A node's disk changes only at its file calls, so a point is the gap between two of them. The crash
 //! comes at the end of the gap, when the node has acknowledged the most.
 
-use super::observed::{Change, LAST, Observed, Runner, Stop};
-use crate::{
-    Scenario,
-    crash::{Occurrence, Point, PointList, add_first_crash},
-    model::DURATION_MAX,
-    plan::{plan, shared_run},
-    snippet::{add_fault, time_text},
+use super::{
+    draft::shared_run,
+    observed::{Change, LAST, Observed, Runner, Stop},
 };
-use squall_history::NodeId;
+use crate::{
+    Scenario, ScheduledFault, Target, When,
+    faults::build::{self, CrashState},
+    model::{Cue, DURATION_MAX, Occurrence, Point, PointList},
+    plan::plan,
+    strategy::crash_points::add_first_crash,
+};
+use squall_history::{
+    NodeId,
+    calls::{CallFilter, CallPoint, Callers, Period, Side},
+};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The most occurrences that are kept of one point.
@@ -32,10 +38,7 @@ const COUNT_MAX: u32 = 1_000_000;
 /// Returns the scenario's crash points, and notes about the probes that failed.
 pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> (PointList, Vec<String>) {
     let shared = shared_run(scenario);
-    let mut list = PointList {
-        states: scenario.crash_state_count(),
-        ..PointList::default()
-    };
+    let mut list = scenario.empty_point_list();
     let steady = match run(&plan(&with_leader_query(&shared), 0), &Stop::default()) {
         Ok(steady) => steady,
         Err(reason) => return (list, vec![format!("the probe was aborted: {reason}")]),
@@ -85,13 +88,11 @@ pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> (PointList, Vec
 fn with_leader_query(shared: &Scenario) -> Scenario {
     let mut probe = shared.clone();
     if shared.cluster.smallest() > 1 && shared.can_target_leader() && shared.faults.is_empty() {
-        let at = time_text(shared.duration.saturating_sub(Duration::from_micros(1)));
-        add_fault(
-            &mut probe,
-            &format!("id: {LAST}, at: {at}"),
-            "kill",
-            "target: leader",
-        );
+        let at = build::whole_micros(shared.duration.saturating_sub(Duration::from_micros(1)));
+        let kill = build::crash(CrashState::Killed, &Target::LEADER, None);
+        probe
+            .faults
+            .push(ScheduledFault::new(Some(LAST), When::At(at), kill));
     }
     probe
 }
@@ -108,6 +109,17 @@ fn site_name(change: &Change) -> String {
     format!("{} `{}`", change.site.0.name(), change.site.1)
 }
 
+/// Returns the cue for one side of a change, which is its node's `count`-th such call.
+fn cue(change: &Change, side: Side, count: u32) -> Cue {
+    let mut filter = CallFilter::new(CallPoint::File(side, change.site.0));
+    filter.on = Some(Callers::Node(change.node));
+    filter.during = Some(match change.in_recovery {
+        true => Period::Recovery,
+        false => Period::Service,
+    });
+    Cue::Call(filter, count)
+}
+
 struct Finder<'s> {
     shared: &'s Scenario,
     leader: Option<NodeId>,
@@ -120,7 +132,7 @@ impl Finder<'_> {
         &mut self,
         mut name: String,
         change: &Change,
-        trigger: Option<String>,
+        trigger: Option<Cue>,
         first: Option<&Occurrence>,
     ) {
         let Change { at, node, .. } = *change;
@@ -147,33 +159,29 @@ impl Finder<'_> {
     /// Adds the gaps around the file calls of a run. After a `first` crash, only its recovery counts.
     fn add_gaps(&mut self, run: &Observed, first: Option<&Occurrence>) {
         let mut counts = BTreeMap::new();
-        let mut previous: BTreeMap<NodeId, (&Change, String)> = BTreeMap::new();
+        let mut previous: BTreeMap<NodeId, (&Change, u32)> = BTreeMap::new();
         for change in &run.changes {
-            let (node, call) = (change.node, change.site.0.name());
-            let during = if change.in_recovery {
-                "recovery"
-            } else {
-                "service"
-            };
-            let count = counts.entry((node, call, during)).or_insert(0);
+            let node = change.node;
+            let count = counts
+                .entry((node, change.site.0, change.in_recovery))
+                .or_insert(0);
             *count += 1;
             if *count > COUNT_MAX
                 || first.is_some_and(|it| !change.in_recovery || change.at <= it.at)
             {
                 continue;
             }
-            let keys = format!("{call}, on: {node}, during: {during}, count: {count}");
-            let trigger = format!("event: before-{keys}");
-            let earlier = match previous.insert(node, (change, keys)) {
+            let trigger = cue(change, Side::Before, *count);
+            let earlier = match previous.insert(node, (change, *count)) {
                 Some((it, _)) if it.in_recovery || !change.in_recovery => site_name(it),
                 _ => "the start".to_string(),
             };
             let name = format!("between {earlier} and {}", site_name(change));
             self.insert(name, change, Some(trigger), first);
         }
-        for (change, keys) in previous.into_values().filter(|(it, _)| it.in_recovery) {
+        for (change, count) in previous.into_values().filter(|(it, _)| it.in_recovery) {
             let name = format!("after the last {}", site_name(change));
-            self.insert(name, change, Some(format!("event: after-{keys}")), first);
+            self.insert(name, change, Some(cue(change, Side::After, count)), first);
         }
     }
 

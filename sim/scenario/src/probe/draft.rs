@@ -1,11 +1,13 @@
 //! Builds the plans of calibration probes from a scenario's workloads, parameters and cluster.
 
 use crate::{
-    Expect, Nodes, Plan, Scenario, plan,
-    snippet::{add_fault, time_text, with_key},
-    vary::load::{may_write, weights, with_weights},
+    Expect, Nodes, Plan, Scenario, ScheduledFault, When,
+    faults::{self, Fault, build},
+    plan,
+    strategy::crash_points::without_crash,
+    workloads::{SharedArgument, may_write, weights, with_weights},
 };
-use serde_yaml::Value as Yaml;
+use squall_history::Event;
 use std::time::Duration;
 
 /// The number of clients that the workloads share.
@@ -18,10 +20,23 @@ const DURATION: Duration = Duration::from_secs(3_600);
 #[derive(Clone)]
 pub(super) struct Draft(pub(super) Scenario);
 
+/// The id and the start of a fault.
+#[derive(Clone, Copy)]
+pub(super) struct Schedule(Option<&'static str>, When);
+
+pub(super) fn at(time: Duration) -> Schedule {
+    Schedule(None, When::At(build::whole_micros(time)))
+}
+
 /// Returns the schedule of a fault that fires `delay` after the acknowledgement of `writes` writes.
-pub(super) fn after_writes(id: &str, writes: u64, delay: Duration) -> String {
-    let delay = time_text(delay);
-    format!("id: {id}, when: {{ event: write-acknowledged, count: {writes}, after: {delay} }}")
+pub(super) fn after_writes(id: &'static str, writes: u64, delay: Duration) -> Schedule {
+    let when = When::once(Event::WriteAcknowledged, writes as u32, delay, None);
+    Schedule(Some(id), when)
+}
+
+/// Returns the run that all seeds of `crash_points` share up to their crash.
+pub(super) fn shared_run(scenario: &Scenario) -> Scenario {
+    plan(&without_crash(scenario), 0).into_scenario()
 }
 
 impl Draft {
@@ -52,35 +67,34 @@ impl Draft {
             true => CLIENTS.div_ceil(draft.workloads.len().max(1) as u32),
             false => 1,
         };
-        Draft(draft).with("clients", clients)
+        Draft(draft).with(SharedArgument::Clients(clients))
     }
 
-    /// Sets a key in each workload that accepts it.
-    pub(super) fn with(&self, key: &str, value: impl Into<Yaml>) -> Draft {
-        let (mut draft, value) = (self.clone(), value.into());
+    /// Sets an argument of each workload that accepts it.
+    pub(super) fn with(&self, argument: SharedArgument) -> Draft {
+        let mut draft = self.clone();
         for workload in &mut draft.0.workloads {
-            if let Some(changed) = with_key(&self.0, &**workload, key, value.clone()) {
+            if let Some(changed) = argument.apply(&**workload, &self.0.service, &self.0.profile) {
                 *workload = changed;
             }
         }
         draft
     }
 
-    /// Adds a fault. Returns false if the system does not support its kind.
-    pub(super) fn add(&mut self, schedule: &str, kind: &'static str, arguments: &str) -> bool {
-        let is_supported = self.0.can_inject(kind);
-        if is_supported {
-            add_fault(&mut self.0, schedule, kind, arguments);
-        }
-        is_supported
+    /// Adds a fault, or returns `None` if the system does not support its kind.
+    pub(super) fn add(
+        &mut self,
+        Schedule(id, when): Schedule,
+        fault: Box<dyn Fault>,
+    ) -> Option<&mut ScheduledFault> {
+        self.0.can_inject(fault.kind()).then_some(())?;
+        let fault = build::with_times(fault, build::whole_micros);
+        self.0.faults.push(ScheduledFault::new(id, when, fault));
+        self.0.faults.last_mut()
     }
 
-    pub(super) fn idle(&mut self, schedule: &str, length: Duration) {
-        self.add(
-            schedule,
-            "load-idle",
-            &format!("for: {}", time_text(length)),
-        );
+    pub(super) fn idle(&mut self, schedule: Schedule, length: Duration) {
+        self.add(schedule, faults::idle(length));
     }
 
     pub(super) fn plan(&self) -> Plan {

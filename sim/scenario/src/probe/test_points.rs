@@ -1,23 +1,26 @@
 //! Lists the crash points of a test program: one before every file call, one after every later line of
 //! output, and one after the exit.
 
-use super::observed::{Observed, Runner, Stop};
+use super::{
+    draft::shared_run,
+    observed::{Observed, Runner, Stop},
+};
 use crate::{
     Scenario,
-    crash::{Occurrence, Point, PointList},
-    plan::{plan, shared_run},
+    model::{Cue, Occurrence, Point, PointList},
+    plan::plan,
 };
-use squall_history::NodeId;
+use squall_history::{
+    NodeId,
+    calls::{CallFilter, CallPoint, Side},
+};
 use std::time::Duration;
 
 const POINTS_MAX: usize = 100_000;
 
 /// Returns the scenario's crash points, and notes about what they cannot test.
 pub(super) fn list(scenario: &Scenario, run: &mut Runner<'_>) -> (PointList, Vec<String>) {
-    let mut list = PointList {
-        states: scenario.crash_state_count(),
-        ..PointList::default()
-    };
+    let mut list = scenario.empty_point_list();
     let observed = match run(&plan(&shared_run(scenario), 0), &Stop::default()) {
         Ok(observed) => observed,
         Err(reason) => return (list, vec![format!("the probe was aborted: {reason}")]),
@@ -50,7 +53,7 @@ fn output_note(run: &Observed) -> Option<&'static str> {
     }
 }
 
-fn point(name: String, at: Duration, trigger: String) -> Point {
+fn point(name: String, at: Duration, trigger: Cue) -> Point {
     let only = Occurrence {
         at,
         node: NodeId(1),
@@ -77,22 +80,21 @@ fn points(run: &Observed) -> Vec<Point> {
         all.push(point(
             name,
             change.at,
-            format!("event: before-change, count: {number}"),
+            Cue::Call(
+                CallFilter::new(CallPoint::Change(Side::Before)),
+                number as u32,
+            ),
         ));
         while let Some((count, _)) = prints.next_if(|it| *it.1 == number) {
             all.push(point(
                 format!("after output {count}"),
                 change.at,
-                format!("event: after-print, count: {count}"),
+                Cue::Call(CallFilter::new(CallPoint::Print), count),
             ));
         }
     }
     if !all.is_empty() {
-        all.push(point(
-            "after the exit".to_string(),
-            run.end,
-            "event: test-passed".to_string(),
-        ));
+        all.push(point("after the exit".to_string(), run.end, Cue::Exit));
     }
     all
 }

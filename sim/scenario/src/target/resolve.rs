@@ -70,6 +70,16 @@ impl Target {
 }
 
 impl Target {
+    /// Returns the target for the node with this number.
+    pub(crate) fn node(number: u32) -> Target {
+        Target::from_parties(vec![Party::Node(NodeId(number))])
+    }
+
+    /// Returns the target for the hosts of the fault that has `as: NAME`.
+    pub(crate) fn bound(name: &str) -> Target {
+        Target::Chosen(PlannedTarget::Bound(name.to_string()))
+    }
+
     /// Returns whether the target consists only of clients.
     pub(crate) fn is_only_clients(&self) -> bool {
         match self {

@@ -54,8 +54,8 @@ impl Value for Bytes {
 /// plan, and each use draws its own size.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ByteRange<const LIMIT: u64> {
-    min: u64,
-    max: u64,
+    pub(crate) min: u64,
+    pub(crate) max: u64,
 }
 
 impl<const LIMIT: u64> ByteRange<LIMIT> {

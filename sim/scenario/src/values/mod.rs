@@ -22,4 +22,5 @@ pub use ratio::PerSecond;
 pub use squall_effect::{Probability, Span, format_duration, parse_duration};
 pub use text::{AnyKey, Prefix};
 pub(crate) use text::{PathPrefix, is_valid_name};
+pub(crate) use time::span;
 pub use time::{SampledSpan, Seconds};

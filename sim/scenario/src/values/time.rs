@@ -38,6 +38,11 @@ impl Value for Duration {
     }
 }
 
+/// Returns the range from `min` to `max`.
+pub(crate) fn span(min: Duration, max: Duration) -> Span {
+    Span { min, max }
+}
+
 impl Value for Span {
     type Planned = Duration;
 

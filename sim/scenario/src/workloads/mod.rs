@@ -1,6 +1,7 @@
 //! The workload traits, the arguments that workloads share, and the `script` workload. Other kinds
 //! of workload are defined by packs, the crates that adapt a system under test to Squall.
 
+mod adjust;
 mod commands;
 mod common;
 mod custom;
@@ -11,6 +12,7 @@ mod workload;
 
 pub use crate::compat::workloads::*;
 pub use crate::vocabulary::{Probe, Rename, ScriptSyntax, WorkloadKind};
+pub(crate) use adjust::{SharedArgument, may_write, value_size, weights, with_weights};
 pub use commands::COMMANDS;
 pub(crate) use commands::Commands;
 pub use common::{Clients, DEFAULT_PACING, Keys, Mix, MixOperations, Pacing};

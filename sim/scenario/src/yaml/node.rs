@@ -1,6 +1,7 @@
 //! The tree of values with their source positions.
 
 use super::SourceLocation;
+use serde_yaml::Value as Yaml;
 
 /// The spellings of null in YAML.
 pub(super) const NULLS: [&str; 5] = ["", "~", "null", "Null", "NULL"];
@@ -26,6 +27,29 @@ pub struct Node {
 }
 
 impl Node {
+    /// Converts a value that has no source.
+    pub(crate) fn of(value: &Yaml) -> Node {
+        let mut place = SourceLocation::START;
+        let kind = match value {
+            Yaml::Null => Kind::Scalar("~".to_string()),
+            Yaml::Bool(flag) => Kind::Scalar(flag.to_string()),
+            Yaml::Number(number) => Kind::Scalar(number.to_string()),
+            Yaml::String(text) => {
+                // The length of a quoted text, which is never null.
+                place.length = text.len() + 2;
+                Kind::Scalar(text.clone())
+            }
+            Yaml::Sequence(items) => Kind::List(items.iter().map(Node::of).collect()),
+            Yaml::Mapping(map) => Kind::Map(
+                map.iter()
+                    .map(|(k, v)| (Node::of(k), Node::of(v)))
+                    .collect(),
+            ),
+            Yaml::Tagged(tagged) => return Node::of(&tagged.value),
+        };
+        Node { place, kind }
+    }
+
     /// Returns the text of a scalar.
     pub(crate) fn as_text(&self) -> Option<&str> {
         if let Kind::Scalar(text) = &self.kind {

@@ -1,6 +1,7 @@
 //! The probes that find how large values, and how many keys, a service is made for.
 
 use super::{AT_ONCE, Draft, Observed, Probes, SECOND, Stop, after_writes, sites};
+use crate::workloads::SharedArgument::{Clients, Keys, ValueSize};
 use std::time::Duration;
 
 /// The sizes of values to try, in bytes.
@@ -8,7 +9,7 @@ const VALUE_SIZES: [u64; 3] = [16 << 10, 2 << 10, SMALLEST_SIZE];
 const SMALLEST_SIZE: u64 = 256;
 
 /// A number of keys that only a service with a fixed set of keys cannot hold.
-const MANY_KEYS: u64 = 24;
+const MANY_KEYS: u32 = 24;
 
 /// The default numbers of keys of the workloads.
 const FEW_KEYS: [u32; 2] = [5, 1];
@@ -33,7 +34,7 @@ impl Probes<'_, '_> {
         }
         let keys = self.many_keys();
         if let Some((keys, _)) = keys {
-            self.base = self.base.with("keys", keys);
+            self.base = self.base.with(Keys(keys));
         }
         let damaged = self.large_values();
         let has_tiny_values = damaged == Some((SMALLEST_SIZE, Unfit::Mishandled));
@@ -77,7 +78,7 @@ impl Probes<'_, '_> {
 
     /// Returns a run in which one client of each workload writes, up to this total.
     fn sequential(&self, writes: u64) -> Draft {
-        let mut draft = self.busy().with("clients", 1);
+        let mut draft = self.busy().with(Clients(1));
         draft.0.workloads.retain(|it| it.last_at().is_none());
         draft.0.set_calibration(self.values.clone());
         let load = (self.values.latency + Duration::from_millis(1)) * writes as u32 * 2;
@@ -85,7 +86,7 @@ impl Probes<'_, '_> {
             .0
             .duration
             .min(self.values.startup * 2 + load + SECOND / 4);
-        draft.idle(&after_writes("idle", writes, AT_ONCE), draft.0.duration);
+        draft.idle(after_writes("idle", writes, AT_ONCE), draft.0.duration);
         draft
     }
 
@@ -132,13 +133,13 @@ impl Probes<'_, '_> {
             self.affordable_writes().min(150)
         });
         if self.is_stated("value_size")
-            || base.with("value_size", 1).0.workloads == base.with("value_size", 2).0.workloads
+            || base.with(ValueSize(1, 1)).0.workloads == base.with(ValueSize(2, 2)).0.workloads
         {
             return None;
         }
         let (mut note, mut damaged) = (None, None);
         for size in VALUE_SIZES {
-            match self.run_checked(&base.with("value_size", size)) {
+            match self.run_checked(&base.with(ValueSize(size, size))) {
                 Ok(run) => {
                     self.values.max_value_size = size;
                     sites::add_load(&mut self.values.sites, &run, base.0.duration, size);
@@ -157,12 +158,12 @@ impl Probes<'_, '_> {
 
     /// If only a few keys work, returns their number and the way in which more fail.
     fn many_keys(&mut self) -> Option<(u32, Unfit)> {
-        let base = self.sequential(MANY_KEYS * 2);
+        let base = self.sequential(u64::from(MANY_KEYS) * 2);
         if !self.has_chains || self.is_stated("keys") {
             return None;
         }
-        let unfit = self.run_checked(&base.with("keys", MANY_KEYS)).err()?;
-        let works = |keys: &u32| self.run_checked(&base.with("keys", *keys)).is_ok();
+        let unfit = self.run_checked(&base.with(Keys(MANY_KEYS))).err()?;
+        let works = |keys: &u32| self.run_checked(&base.with(Keys(*keys))).is_ok();
         Some((FEW_KEYS.into_iter().find(works)?, unfit))
     }
 }

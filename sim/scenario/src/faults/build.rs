@@ -1,0 +1,268 @@
+//! Constructors for the faults that strategies and probes generate.
+
+pub(crate) use super::{
+    clock::Jump,
+    damage::{LoseUnsynced, TornWrite},
+    degrade::Delay,
+    disk::{IoError, Slow},
+    flap::Flap,
+    kill::Kill,
+    kind::Kind,
+    links::{Direction, Links},
+    load::{Idle, Spike},
+    partition::{Partition, Shape, Word},
+    pause::Pause,
+    reset::ResetConnections,
+    restart::Restart,
+};
+
+use super::{
+    clock::{Drift, Skew},
+    degrade::{Loss, Reorder},
+    disk::Full,
+    fault::Fault,
+    flap::INTERVAL_MIN,
+    links::LinkSelector,
+    preempt::Preempt,
+    stop::Stop,
+};
+use crate::{
+    effect::{DiskAccess, Errno, Signal},
+    language::{Part, words},
+    target::{NodeTarget, ProcessSignal, Target},
+    values::{Bytes, Probability, Range, RateError, SampledSpan, Set, Shift, Span},
+};
+use squall_effect::StallPoint;
+use std::time::Duration;
+
+type Built = Box<dyn Fault>;
+
+/// The downtime of a node that restarts at once.
+pub(crate) const INSTANT: Duration = Duration::from_millis(1);
+
+const PEERS: LinkSelector = LinkSelector {
+    direction: Direction::Both,
+    links: Links::Peers,
+};
+
+/// Applies `round` to the fault's durations.
+pub(crate) fn with_times(mut fault: Built, round: fn(Duration) -> Duration) -> Built {
+    (*fault).parts(&mut |_, part| match part {
+        Part::Time(time) => *time = round(*time),
+        Part::Span(span) => (span.min, span.max) = (round(span.min), round(span.max)),
+        _ => {}
+    });
+    fault
+}
+
+/// Rounds a time down to whole microseconds.
+pub(crate) fn whole_micros(time: Duration) -> Duration {
+    Duration::from_micros(time.as_micros() as u64)
+}
+
+words! {
+    /// The state in which a crash leaves the unsynced part of a disk.
+    pub(crate) enum CrashState, "a crash state" {
+        /// Everything survives, because only the process ends.
+        Killed = "killed",
+        /// Data and names are lost.
+        Lost = "lost",
+        /// Data is lost, but names survive.
+        DataLost = "data-lost",
+        /// Writes are torn.
+        Torn = "torn",
+        /// A random part survives.
+        Random = "random",
+    }
+}
+
+impl CrashState {
+    /// Returns the kind of fault that leaves this state.
+    pub(crate) fn kind(self) -> &'static str {
+        match self {
+            CrashState::Killed | CrashState::Random => Kill::NAME,
+            CrashState::Lost | CrashState::DataLost => LoseUnsynced::NAME,
+            CrashState::Torn => TornWrite::NAME,
+        }
+    }
+}
+
+/// Crashes the targets. Without `down`, they stay down.
+pub(crate) fn crash(state: CrashState, target: &Target, down: Option<Duration>) -> Built {
+    let (target, restart_after) = (NodeTarget(target.clone()), down.map(Span::fixed));
+    match state {
+        CrashState::Killed | CrashState::Random => Box::new(Kill {
+            target: target.0,
+            process: None,
+            signal: ProcessSignal::Kill,
+            power_loss: state == CrashState::Random,
+            restart_after,
+        }),
+        CrashState::Lost | CrashState::DataLost => Box::new(LoseUnsynced {
+            target,
+            keep_names: state == CrashState::DataLost,
+            restart_after,
+        }),
+        CrashState::Torn => Box::new(TornWrite {
+            target,
+            restart_after,
+        }),
+    }
+}
+
+pub(crate) fn kill(target: &Target, down: Duration) -> Built {
+    crash(CrashState::Killed, target, Some(down))
+}
+
+pub(crate) fn restart(target: &Target) -> Built {
+    let target = NodeTarget(target.clone());
+    Box::new(Restart { target })
+}
+
+/// Stops the targets gracefully, and restarts them after `grace`.
+pub(crate) fn stop(target: &Target, grace: Duration) -> Built {
+    Box::new(Stop {
+        target: NodeTarget(target.clone()),
+        process: None,
+        signal: Signal::Terminate,
+        grace: Span::fixed(grace),
+        restart_after: Some(Span::fixed(INSTANT)),
+    })
+}
+
+pub(crate) fn pause(target: &Target, length: Duration) -> Built {
+    Box::new(Pause {
+        target: target.clone(),
+        process: None,
+        duration: Span::fixed(length),
+    })
+}
+
+/// Stalls the threads of all nodes.
+pub(crate) fn preempt(places: &[StallPoint], stall: Span, length: Duration) -> Built {
+    Box::new(Preempt {
+        target: NodeTarget(Target::All),
+        at: Set(places.to_vec()),
+        stall: SampledSpan(stall),
+        functions: None,
+        duration: Span::fixed(length),
+    })
+}
+
+pub(crate) fn partition(shape: Shape, direction: Direction, length: Duration) -> Built {
+    Box::new(Partition {
+        shape,
+        direction,
+        links: Links::Peers,
+        duration: Span::fixed(length),
+    })
+}
+
+pub(crate) fn isolate(target: &Target, direction: Direction, length: Duration) -> Built {
+    partition(Shape::Isolate(target.clone()), direction, length)
+}
+
+pub(crate) fn cut(first: &Target, second: &Target, length: Duration) -> Built {
+    let shape = Shape::Cut(vec![[first.clone(), second.clone()]]);
+    partition(shape, Direction::Both, length)
+}
+
+pub(crate) fn flap(target: &Target, down: Duration, up: Duration, length: Duration) -> Built {
+    Box::new(Flap {
+        target: target.clone(),
+        down: down.max(INTERVAL_MIN),
+        up: up.max(INTERVAL_MIN),
+        reach: PEERS,
+        duration: Span::fixed(length),
+    })
+}
+
+pub(crate) fn delay(target: &Target, way: (Direction, Links), by: Span, length: Duration) -> Built {
+    let (direction, links) = way;
+    Box::new(Delay {
+        target: target.clone(),
+        by: SampledSpan(by),
+        reach: LinkSelector { direction, links },
+        duration: Span::fixed(length),
+    })
+}
+
+/// Drops packets on all links of the targets.
+pub(crate) fn loss(target: &Target, rate: Probability, length: Duration) -> Built {
+    let links = Links::All;
+    Box::new(Loss {
+        target: target.clone(),
+        rate,
+        reach: LinkSelector { links, ..PEERS },
+        duration: Span::fixed(length),
+    })
+}
+
+/// Reorders the messages between all nodes.
+pub(crate) fn reorder(by: Span, length: Duration) -> Built {
+    Box::new(Reorder {
+        target: Target::All,
+        by: SampledSpan(by),
+        reach: PEERS,
+        duration: Span::fixed(length),
+    })
+}
+
+/// Resets these connections of all nodes.
+pub(crate) fn reset_connections(links: Links) -> Built {
+    let target = Target::All;
+    Box::new(ResetConnections { target, links })
+}
+
+pub(crate) fn slow_disk(target: &Target, latency: Span, length: Duration) -> Built {
+    Box::new(Slow {
+        target: NodeTarget(target.clone()),
+        latency: SampledSpan(latency),
+        duration: Span::fixed(length),
+    })
+}
+
+pub(crate) fn full_disk(target: &Target, length: Duration) -> Built {
+    Box::new(Full {
+        target: NodeTarget(target.clone()),
+        leaves: Bytes(0),
+        duration: Span::fixed(length),
+    })
+}
+
+/// Fails every such access with EIO, and then restarts the nodes that have exited.
+pub(crate) fn io_error(target: &Target, access: DiskAccess, length: Duration) -> IoError {
+    IoError {
+        target: NodeTarget(target.clone()),
+        fails: Set(vec![access]),
+        errno: Errno::Eio,
+        rate: Probability::ALWAYS,
+        once: false,
+        partial: false,
+        duration: Span::fixed(length),
+        restart_after: Some(Span::fixed(INSTANT)),
+    }
+}
+
+pub(crate) fn clock_jump(target: &Target, nanos: i64) -> Built {
+    let (target, by) = (target.clone(), Shift(Range::fixed(nanos)));
+    Box::new(Jump { target, by })
+}
+
+pub(crate) fn clock_drift(target: &Target, ppm: i64, length: Duration) -> Built {
+    Box::new(Drift {
+        target: target.clone(),
+        rate: RateError(Range::fixed(ppm)),
+        duration: Span::fixed(length),
+    })
+}
+
+/// Offsets the targets' clocks by up to `limit`, in either direction.
+pub(crate) fn clock_skew(target: &Target, limit: Duration, length: Duration) -> Built {
+    let max = limit.as_nanos() as i64;
+    Box::new(Skew {
+        target: target.clone(),
+        by: Shift(Range { min: -max, max }),
+        duration: Span::fixed(length),
+    })
+}

@@ -1,0 +1,114 @@
+//! The kinds of chain, and the systems that each applies to.
+
+use super::{allowed::allows, assertions, timeline::Timeline};
+use crate::{
+    Decoder,
+    faults::build::{Delay, IoError, Jump, Kill, Kind, Partition, ResetConnections},
+    language::default_arguments,
+    model::{Chain, Chains, Scenario, Swarm, SwarmShape},
+    yaml::{Diagnostic, SourceLocation},
+};
+
+/// The way in which a chain takes part in a search.
+struct Entry<'p> {
+    /// The number of seeds that it gets in each round.
+    turns: u32,
+    /// The kind of fault without which it would test nothing.
+    needs: Option<&'static str>,
+    draw: fn(&mut Timeline<'p>),
+}
+
+impl Chain {
+    fn entry<'p>(self) -> Entry<'p> {
+        let (kill, partition) = (Some(Kill::NAME), Some(Partition::NAME));
+        let entry = |turns, needs, draw: fn(&mut Timeline<'p>)| Entry { turns, needs, draw };
+        match self {
+            Chain::CrashAtCall => entry(5, kill, Timeline::crash_at_call),
+            Chain::CrashInRecovery => entry(1, kill, Timeline::crash_in_recovery),
+            Chain::CrashAfterReply => entry(2, kill, Timeline::crash_after_reply),
+            Chain::TornWrite => entry(2, kill, Timeline::torn_write),
+            Chain::DiskError => entry(3, Some(IoError::NAME), Timeline::disk_error),
+            Chain::Soak => entry(1, kill, Timeline::soak),
+            Chain::Failover => entry(3, partition, Timeline::failover),
+            Chain::StaleLeader => entry(4, partition, Timeline::stale_leader),
+            Chain::NextLeader => entry(3, partition, Timeline::next_leader),
+            Chain::Election => entry(2, partition, Timeline::election),
+            Chain::LaggingNode => entry(2, partition, Timeline::lagging_node),
+            Chain::LateMessages => entry(2, Some(Delay::NAME), Timeline::late_messages),
+            Chain::LostReply => entry(3, Some(ResetConnections::NAME), Timeline::lost_reply),
+            Chain::Clock => entry(2, Some(Jump::NAME), Timeline::clock),
+            Chain::Race => entry(5, None, Timeline::race),
+            Chain::AtAssertion => entry(5, None, Timeline::at_assertion),
+            // The swarm's picked kinds fill this time.
+            Chain::Random => entry(1, None, |it| it.wait(it.pace.failover * 8)),
+        }
+    }
+
+    pub(super) fn draw(self, timeline: &mut Timeline<'_>) {
+        timeline.chain = self.name();
+        (self.entry().draw)(timeline);
+    }
+
+    /// Returns whether the chain needs many writes more than it needs reads.
+    pub(crate) fn tests_storage(self) -> bool {
+        use Chain::*;
+        matches!(
+            self,
+            CrashAtCall | CrashInRecovery | TornWrite | DiskError | Soak | LaggingNode
+        )
+    }
+
+    /// Returns the reason why the chain does not apply to a cluster of `nodes` nodes, if any.
+    fn why_unfit(self, scenario: &Scenario, nodes: u32) -> Option<String> {
+        if self == Chain::AtAssertion {
+            return assertions::why_unfit(scenario, nodes).map(str::to_string);
+        }
+        if scenario.workloads.is_empty() && self != Chain::Random {
+            return Some("it needs a workload".to_string());
+        }
+        let kind = self.entry().needs?;
+        if nodes == 1 && kind == Partition::NAME {
+            return Some("it needs several nodes".to_string());
+        }
+        (!allows(scenario, kind)).then(|| format!("it needs the fault `{kind}`"))
+    }
+}
+
+/// Returns each applicable chain once for each of its turns, with the turn's number.
+pub(super) fn turns(scenario: &Scenario, nodes: u32) -> Vec<(Chain, u32)> {
+    let chains = scenario.swarm_shape.chains.iter().flat_map(Chains::list);
+    chains
+        .filter(|chain| chain.why_unfit(scenario, nodes).is_none())
+        .flat_map(|chain| (0..chain.entry().turns).map(move |turn| (chain, turn)))
+        .collect()
+}
+
+/// Reports the named chains, and the other keys of the swarm at `place`, that would have no effect.
+pub(super) fn check(d: &mut Decoder, scenario: &Scenario, place: SourceLocation) {
+    let shape = &scenario.swarm_shape;
+    let (Some(Chains::Named(named)), Some(swarm)) = (&shape.chains, &scenario.swarm) else {
+        return;
+    };
+    for chain in &named.0 {
+        if *chain == Chain::AtAssertion
+            && assertions::may_fit_later(scenario, scenario.cluster.smallest())
+        {
+            continue;
+        }
+        if let Some(reason) = chain.why_unfit(scenario, scenario.cluster.smallest()) {
+            let text = format!("the chain `{}` has no effect here: {reason}", chain.name());
+            let help = "remove it, or write `chains: all` for those that apply";
+            d.mistakes.push(Diagnostic::new(place, text).help(help));
+        }
+    }
+    let shapes_random_faults = swarm.pick != default_arguments::<Swarm>().pick
+        || !swarm.also.0.is_empty()
+        || shape.aimed.is_some()
+        || shape.fault_free != SwarmShape::default().fault_free
+        || !shape.processes.0.is_empty();
+    if shapes_random_faults && !named.0.contains(&Chain::Random) {
+        let text = "`pick`, `extra_families`, `aimed`, `fault_free` and `processes` apply only to the chain `random`";
+        d.mistakes
+            .push(Diagnostic::new(place, text).help("add `random` to `chains`"));
+    }
+}

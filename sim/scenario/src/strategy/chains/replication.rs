@@ -1,0 +1,267 @@
+//! The chains that test elections and replication.
+
+use super::timeline::{Timeline, call, call_of};
+use crate::{
+    Party, SiteCause, Span, Target,
+    faults::build::{
+        self, CrashState, Delay, Direction::*, Flap, Kill, Kind, Links, Restart, Shape, Word,
+    },
+    values::span,
+};
+use squall_history::{
+    ClientId, Event, NodeId,
+    calls::{CallFilter, CallPoint, Side},
+};
+use std::time::Duration;
+
+impl Timeline<'_> {
+    /// Removes the leader while requests are in flight, and lets it return.
+    pub(super) fn failover(&mut self) {
+        if self.one_in(4) {
+            self.restart_behind_followers();
+        }
+        let (leader, follower) = (self.leader(), self.followers().remove(0));
+        let (operation, failover) = (self.pace.operation, self.pace.failover);
+        // First make the nodes disagree on what has been replicated, or on when they last spoke.
+        let lead = self.pick(&[operation * 4, failover / 3, failover * 3 / 2]);
+        let until = lead + operation * 3;
+        match self.rng.below(8) {
+            0 => self.isolate(self.here(), &follower, until),
+            1 | 2 => self.add_now(build::cut(&leader, &follower, until)),
+            3 => {
+                let by = Span::fixed(self.failovers(10, 60));
+                self.add_now(build::delay(&leader, (To, Links::Peers), by, until));
+            }
+            _ => {}
+        }
+        self.wait(lead);
+        self.fill();
+        let length = self.failovers(130, 300);
+        let start = match self.one_in(2) {
+            true => self.on(call(CallPoint::Reply(Side::After)), operation * 3),
+            false => self.here(),
+        };
+        match self.rng.below(8) {
+            // Only one other node, which may be a coordinator, loses contact.
+            0 => self.add(start, build::cut(&leader, &follower, length)),
+            2 if self.allows(Flap::NAME) && self.one_in(2) => {
+                let (down, up) = (self.failovers(30, 100), self.failovers(10, 50));
+                self.add(start, build::flap(&leader, down, up, length));
+            }
+            // The leader is back before anyone has noticed.
+            1 => self.crash(start, &leader, operation),
+            _ => self.outage(start, &leader, length),
+        }
+        if self.plan.can_target_leader() && self.one_in(2) {
+            // Requests reach the new leader while it is still taking over.
+            self.burst(self.on(Event::LeaderChanged, length), operation * 6);
+        }
+        self.wait(length + failover / 2);
+        if self.one_in(2) {
+            // The decision must outlive the node that made it.
+            let (node, down) = (self.coordinator(), self.moment());
+            self.cut_power(self.here(), &node, down);
+            self.recover();
+        }
+    }
+
+    /// Restarts the leader quickly, while the others have writes that it has not completed.
+    fn restart_behind_followers(&mut self) {
+        let (leader, deaf) = (self.leader(), self.operations(2, 4));
+        self.fill();
+        self.add_now(build::isolate(&leader, To, deaf));
+        self.wait(deaf);
+        self.restart(&leader);
+    }
+
+    /// Cuts the leader off at a quiet moment, together with a client that only reads. No failed
+    /// write then reveals to it that it has been replaced, so it depends on its sense of time.
+    pub(super) fn stale_leader(&mut self) {
+        let (leader, failover, twist) = (self.leader(), self.pace.failover, self.rng.below(4));
+        let others = self.if_leader_known(Target::FOLLOWERS, Target::node(2));
+        let quiet = (self.pace.operation * 4).max(failover / 4);
+        let length = self.failovers(170, 240);
+        if twist == 0 {
+            // Its last confirmations are older than they seem.
+            let by = Span::fixed(self.failovers(40, 90));
+            self.add_now(build::delay(&leader, (To, Links::Peers), by, quiet));
+        }
+        if self.plan.workloads.len() > 1 {
+            let writers = (1..=self.plan.workloads[0].clients()).map(ClientId);
+            let writers = Target::from_parties(writers.map(Party::Client).collect());
+            self.add_now(build::cut(&leader, &writers, quiet + length));
+        }
+        self.rest(quiet);
+        let (start, step) = (self.here(), self.failovers(300, 6000));
+        let direction = if twist == 0 { From } else { Both };
+        self.add(start, build::isolate(&leader, direction, length));
+        // Less time seems to pass for the leader than for the others.
+        for (target, sign) in [(&leader, -1), (&others, 1)] {
+            self.add(start, build::clock_drift(target, sign * 100_000, length));
+            if !self.one_in(3) {
+                self.jump(start.after(self.pace.operation), target, sign, step);
+            }
+        }
+        match twist {
+            1 => self.add(start, build::pause(&leader, length * 7 / 8)),
+            // It may forget what it has promised the leader.
+            2 => {
+                let node = self.coordinator();
+                self.add(start, build::restart(&node));
+            }
+            _ => {}
+        }
+        let written = self.on(Event::WriteAcknowledged, length);
+        self.burst(written, self.pace.operation * 2);
+        self.wait(length);
+        self.rest(failover);
+    }
+
+    /// Lets a leader collect writes that it cannot commit, and return just as its successor, which
+    /// has committed fewer, disappears.
+    fn longer_stale_log(&mut self) {
+        let (failover, direction) = (self.pace.failover, self.pick(&[Both, From, From]));
+        let [idle, length] = [failover * 2, failover * 7 / 2];
+        self.add_now(build::isolate(&self.leader(), direction, failover / 3));
+        self.rush(failover / 3);
+        self.isolate(self.here(), &self.leader(), length);
+        self.rest(idle);
+        let written = self.on(Event::WriteAcknowledged, length - idle);
+        self.isolate(written, &self.leader(), failover * 4);
+        self.wait(failover * 5);
+    }
+
+    /// Removes several leaders in a row, each soon after it takes over. Earlier leaders return with
+    /// writes that no other node has.
+    pub(super) fn next_leader(&mut self) {
+        if self.one_in(3) {
+            return self.longer_stale_log();
+        }
+        self.fill();
+        let length = self.failovers(120, 300);
+        self.isolate(self.here(), &self.leader(), length);
+        let first = self.name_targets();
+        if !self.one_in(3) {
+            self.burst(self.here(), self.pace.failover / 2);
+        }
+        if self.one_in(3) {
+            let (delay, down) = (self.failovers(20, 60), self.failovers(100, 400));
+            self.crash(self.here().after(delay), &first, down);
+        }
+        let rounds = self.pick(&[1, 1, 2, 3]);
+        let (failover, window) = (self.pace.failover, length + self.pace.failover * 2 * rounds);
+        let elected = self.on(Event::LeaderChanged, window);
+        for round in 1..=rounds {
+            let tenures = [
+                Duration::ZERO,
+                self.operations(0, 2),
+                self.failovers(10, 50),
+                self.failovers(10, 100),
+            ];
+            let outages = [self.moment(), self.failovers(120, 200), length + failover];
+            let (tenure, outage) = (self.pick(&tenures), self.pick(&outages));
+            let (start, target) = match self.plan.can_target_leader() {
+                true => (elected.nth(round), Target::SUBJECT),
+                false => (self.here().after(failover * round), Target::One),
+            };
+            self.outage(start.after(tenure), &target, outage);
+        }
+        self.wait(window);
+    }
+
+    /// Disturbs the choice of a new leader.
+    pub(super) fn election(&mut self) {
+        match self.rng.below(5) {
+            0..=2 if self.nodes > 2 && self.allows(Kill::NAME) && self.allows(Restart::NAME) => {
+                self.forgetful_voter()
+            }
+            0..=3 if self.allows(Delay::NAME) => self.slow_votes(),
+            _ => {
+                let shape = self.pick(&[Word::Bridge, Word::MajoritiesRing, Word::RandomHalves]);
+                let length = self.failovers(200, 400);
+                self.add_now(build::partition(Shape::Predefined(shape), Both, length));
+                self.restart(&self.leader());
+                self.wait(length);
+            }
+        }
+    }
+
+    /// Restarts a node just after it has voted for one peer, and lets another request its vote.
+    fn forgetful_voter(&mut self) {
+        let mut nodes: Vec<u32> = (1..=self.nodes).collect();
+        self.rng.shuffle(&mut nodes);
+        let (voter, first, second) = (nodes[0], nodes[1], Target::node(nodes[2]));
+        let (failover, quiet) = (self.pace.failover, self.pace.operation * 4);
+        // Equal logs make every node eligible.
+        self.rest(quiet);
+        let pair = [voter, first].map(|node| Party::Node(NodeId(node)));
+        self.add_now(build::restart(&Target::from_parties(pair.to_vec())));
+        self.add_now(build::crash(CrashState::Killed, &second, None));
+        let site = self.site(|site| site.cause == SiteCause::Failover);
+        let mut sends = CallFilter::new(CallPoint::Send(Side::After));
+        sends.path = site.and_then(|site| site.path);
+        let window = self.pace.restart + failover / 2;
+        let promised = self.on(call_of(voter, sends), window);
+        let mute = build::isolate(&Target::node(first), From, self.pace.restart * 5 / 4);
+        self.add(promised, mute);
+        self.cut_power(promised, &Target::node(voter), self.pace.operation);
+        self.add(promised, build::restart(&second));
+        self.wait(window + self.pace.restart + failover);
+        self.add_now(build::restart(&second));
+        self.recover();
+    }
+
+    /// Makes round trips take about as long as an election, so that responses arrive in later ones.
+    fn slow_votes(&mut self) {
+        let (slowest, length) = (self.failovers(40, 90), self.failovers(800, 1600));
+        let (by, outage) = (span(slowest / 3, slowest), self.pace.failover * 3 / 2);
+        self.add_now(build::delay(&Target::All, (From, Links::Peers), by, length));
+        for part in 0..3 {
+            self.outage(self.here().after(length * part / 3), &self.leader(), outage);
+        }
+        self.wait(length + self.pace.failover);
+    }
+
+    /// Removes a node until the others have done this many writes, and returns its target.
+    pub(super) fn fall_behind(&mut self, writes: u64) -> Target {
+        let (node, busy) = (self.any_node(), self.time_for(writes));
+        // Even the loss of a follower can stop the service until the cluster notices it.
+        let pause = self.pace.failover * 3 / 2;
+        self.fill();
+        if self.allows(Kill::NAME) && !self.one_in(3) {
+            // Unlike after a power loss, clients are refused at once and move on.
+            self.add_now(build::kill(&node, pause + busy));
+        } else {
+            self.isolate(self.here(), &node, pause + busy);
+        }
+        let target = self.name_targets();
+        self.wait(pause);
+        self.rush(busy);
+        target
+    }
+
+    /// Lets a node catch up under load, and then depends on its copy.
+    pub(super) fn lagging_node(&mut self) {
+        let cycle = self.pace.cycle();
+        let writes = self.pick(&[20, cycle / 3, cycle * 3 / 2, cycle * 3 / 2]);
+        let node = self.fall_behind(writes);
+        let window = self.pace.restart + self.pace.failover;
+        let site = self.site(|site| site.cause == SiteCause::CatchUp);
+        let transfer = site.map(|site| self.on(site.calls(Side::Before).into_event(), window));
+        let returned = self.here();
+        self.burst(transfer.unwrap_or(returned), self.time_for(40));
+        let delays = [self.operations(0, 4), self.failovers(5, 60), window];
+        let start = transfer.filter(|_| self.one_in(2)).unwrap_or(returned);
+        let start = start.after(self.pick(&delays));
+        let (down, length) = (self.moment(), self.failovers(150, 250));
+        match self.rng.below(3) {
+            0 => self.crash(start, &node, down),
+            1 => self.outage(start, &self.leader(), length),
+            _ => {
+                self.outage(start, &self.leader(), length + self.pace.restart);
+                self.crash(start, &node, down);
+            }
+        }
+        self.wait(window + length);
+    }
+}

@@ -1,0 +1,181 @@
+//! The steps that several chains share.
+
+use super::timeline::{Start, Timeline};
+use crate::{
+    faults::build::{self, CrashState, Direction, Kill, Kind, LoseUnsynced, Partition, Pause},
+    target::{PlannedTarget, RoleTarget, Target},
+    values::{Probability, Span},
+};
+use std::time::Duration;
+
+impl Timeline<'_> {
+    pub(super) fn knows_leader(&self) -> bool {
+        self.nodes > 1 && self.plan.can_target_leader()
+    }
+
+    /// Returns the target for the leader. In a system without one, the first node takes its place.
+    pub(super) fn leader(&self) -> Target {
+        self.if_leader_known(Target::LEADER, Target::node(1))
+    }
+
+    pub(super) fn if_leader_known(&self, target: Target, otherwise: Target) -> Target {
+        match self.knows_leader() {
+            true => target,
+            false => otherwise,
+        }
+    }
+
+    /// Returns a target for each of the other nodes, in random order.
+    pub(super) fn followers(&mut self) -> Vec<Target> {
+        let follower = |number| Target::Chosen(PlannedTarget::Follower(number));
+        let target = |number| self.if_leader_known(follower(number), Target::node(number + 1));
+        let mut all: Vec<Target> = (1..self.nodes).map(target).collect();
+        self.rng.shuffle(&mut all);
+        all
+    }
+
+    /// Returns the target for the leader or, equally often, for another node.
+    pub(super) fn any_node(&mut self) -> Target {
+        let follower = self.followers().pop().filter(|_| self.one_in(2));
+        follower.unwrap_or_else(|| self.leader())
+    }
+
+    /// Returns the target for a role that serves no clients, or else for one follower.
+    pub(super) fn coordinator(&mut self) -> Target {
+        let binary = self.plan.profile.binary.as_ref();
+        let roles = binary.map_or(&[][..], |it| &it.roles);
+        let indexes = Vec::from_iter((0..roles.len()).filter(|i| !roles[*i].serves_clients));
+        match indexes.is_empty() {
+            true => self.followers().remove(0),
+            false => Target::Role(RoleTarget::all(roles, self.pick(&indexes))),
+        }
+    }
+
+    /// Draws one of the `choices` whose `kind` of fault is allowed.
+    fn pick_allowed<T: Copy>(&mut self, choices: &[T], kind: fn(T) -> &'static str) -> T {
+        let allowed = Vec::from_iter(choices.iter().copied().filter(|it| self.allows(kind(*it))));
+        match allowed.is_empty() {
+            true => self.pick(choices),
+            false => self.pick(&allowed),
+        }
+    }
+
+    /// Draws a downtime that is too short for a failover.
+    pub(super) fn moment(&mut self) -> Duration {
+        self.failovers(1, 10)
+    }
+
+    /// Ends the targets' processes abruptly, usually by a power loss, and restarts them after `down`.
+    pub(super) fn crash(&mut self, start: Start, target: &Target, down: Duration) {
+        use CrashState::{Killed, Lost, Random, Torn};
+        let states = [Killed, Killed, Killed, Lost, Lost, Torn];
+        match self.pick_allowed(&states, CrashState::kind) {
+            Killed if self.one_in(2) => self.crash_in(Random, start, target, down),
+            state => self.crash_in(state, start, target, down),
+        }
+    }
+
+    /// Like [`crash`](Self::crash), but loses as much as a power loss can.
+    pub(super) fn cut_power(&mut self, start: Start, target: &Target, down: Duration) {
+        match self.allows(LoseUnsynced::NAME) {
+            true => self.crash_in(CrashState::Lost, start, target, down),
+            false => self.crash_in(CrashState::Random, start, target, down),
+        }
+    }
+
+    /// Like [`crash`](Self::crash), but leaves the disks in this state.
+    pub(super) fn crash_in(&mut self, how: CrashState, at: Start, target: &Target, down: Duration) {
+        self.add(at, build::crash(how, target, Some(down)));
+        let is_all = *target == Target::All;
+        self.cost += self.pace.restart_cost * u64::from(if is_all { self.nodes } else { 1 });
+    }
+
+    /// Crashes the targets now, and waits until the service is back.
+    pub(super) fn restart(&mut self, target: &Target) {
+        let down = self.moment();
+        self.crash(self.here(), target, down);
+        self.wait(down);
+        self.recover();
+    }
+
+    pub(super) fn isolate(&mut self, start: Start, target: &Target, length: Duration) {
+        self.add(start, build::isolate(target, Direction::Both, length));
+    }
+
+    /// Takes the targets away from the cluster in some way.
+    pub(super) fn outage(&mut self, start: Start, target: &Target, length: Duration) {
+        use Direction::{Both, From};
+        let kinds = [&[Partition::NAME; 4][..], &[Pause::NAME], &[Kill::NAME; 2]].concat();
+        match self.pick_allowed(&kinds, |kind| kind) {
+            Partition::NAME => {
+                let direction = self.pick(&[Both, Both, Both, Both, From]);
+                self.add(start, build::isolate(target, direction, length));
+            }
+            Pause::NAME => self.add(start, build::pause(target, length)),
+            _ => self.crash(start, target, length),
+        }
+    }
+
+    /// Waits until restarted nodes serve clients again.
+    pub(super) fn recover(&mut self) {
+        // A client learns of a power loss only from its timeout.
+        let stuck = self.plan.client_options.timeout.min(self.pace.failover);
+        self.wait((self.pace.restart * 5 / 4).max(stuck));
+    }
+
+    /// Lets the clients complete some operations without faults.
+    pub(super) fn work(&mut self) {
+        let rounds = self.pick(&[2, 3, 6]);
+        self.wait((self.pace.think + self.pace.operation) * rounds);
+    }
+
+    /// Starts a burst, and waits until every client has a request in flight.
+    pub(super) fn fill(&mut self) {
+        let lead = self.operations(1, 3) + self.pace.think / 50;
+        self.burst(self.here(), lead + self.pace.operation * 2);
+        self.wait(lead);
+    }
+
+    /// Gives some runs a mild fault that lasts from `start` until now.
+    pub(super) fn add_background(&mut self, start: Duration) {
+        let (node, length, min) = (self.any_node(), self.now - start, Duration::ZERO);
+        let up_to = |max| Span { min, max };
+        let fault = match self.rng.below(16) {
+            0 | 1 => self.preemption(length),
+            2 => build::loss(&node, Probability::percent(2), length),
+            3 => build::slow_disk(&node, up_to(self.pace.failover / 8), length),
+            4 => build::clock_skew(&node, Duration::from_secs(60), length),
+            5 if self.nodes > 1 => build::reorder(up_to(self.pace.operation), length),
+            _ => return,
+        };
+        self.add(Start::at(start), fault);
+    }
+
+    /// Cuts the power of all nodes. The followers return first, and have only their own disks.
+    pub(super) fn restart_without_leader(&mut self) {
+        let (down, long) = (self.moment(), self.pace.restart + self.pace.failover);
+        self.cut_power(self.here(), &Target::FOLLOWERS, down);
+        self.cut_power(self.here(), &Target::LEADER, long);
+        self.wait(long);
+    }
+
+    pub(super) fn cut_all_power(&mut self) {
+        if self.knows_leader() && self.one_in(3) {
+            return self.restart_without_leader();
+        }
+        let down = self.moment();
+        self.cut_power(self.here(), &Target::All, down);
+        self.wait(down);
+    }
+
+    /// Ends the run so that the final reads come from the disks, or from another replica.
+    pub(super) fn expose_storage(&mut self) {
+        if !self.one_in(3) {
+            self.cut_all_power();
+        } else if self.nodes > 1 {
+            let length = self.failovers(150, 200);
+            self.isolate(self.here(), &self.leader(), length);
+            self.wait(length);
+        }
+    }
+}

@@ -1,0 +1,163 @@
+//! Tests of the plans that chains produce.
+
+use super::{Chain, main_chain};
+use crate::{Plan, Scenario, plan, testing::parse};
+use std::{collections::BTreeSet, time::Duration};
+
+const CALIBRATION: &str = "calibration: { startup: 1s, latency: 20ms, restart: 1s, failover: 1s, sites: [\
+     { call: write, path: 'log-*', cause: load, writes: 1 }, \
+     { call: rename, path: 'a \"b\": c', cause: load, writes: 300 }, \
+     { call: sync, path: vote, cause: failover }, { call: create, path: copy, cause: catch-up }, \
+     { call: truncate, path: 'log-*', cause: recovery }, { call: remove, path: pid, cause: shutdown }] }";
+
+fn scenario(keys: &[&str]) -> Scenario {
+    let defaults = [
+        "duration: 30m",
+        "system_file: x",
+        "cluster: { nodes: [2, 3, 5] }",
+        "workloads: [notes: {}]",
+        "swarm: { chains: all }",
+    ];
+    let is_given = |line: &&str| keys.iter().any(|key| key[..5] == line[..5]);
+    let lines: Vec<&str> = defaults
+        .into_iter()
+        .filter(|line| !is_given(line))
+        .chain(keys.iter().copied())
+        .collect();
+    parse("x", &format!("format: 1\nname: x\n{}\n", lines.join("\n")))
+        .unwrap_or_else(|e| panic!("{e}"))
+}
+
+fn plans(keys: &[&str], seeds: u64) -> Vec<Plan> {
+    let scenario = scenario(keys);
+    (0..seeds).map(|seed| plan(&scenario, seed)).collect()
+}
+
+fn read_back(seeds: u64) {
+    for keys in [
+        &[CALIBRATION][..],
+        &["duration: 3s"],
+        &[
+            "swarm: { chains: all, kinds: [partition, clock-jump] }",
+            CALIBRATION,
+        ],
+        &[
+            "swarm: { chains: all, kinds: [kill, delay], conditions: [wan, idle], vary: [size, timeouts] }",
+        ],
+    ] {
+        for plan in plans(keys, seeds) {
+            let text = plan.to_yaml_text();
+            let back = parse("plan", &text).unwrap_or_else(|e| panic!("{e}\n{text}"));
+            assert_eq!(Plan::try_from(back).unwrap().to_yaml_text(), text);
+        }
+    }
+}
+
+#[test]
+fn plans_can_be_read_back() {
+    read_back(32);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn full_plans_can_be_read_back() {
+    read_back(500);
+}
+
+#[test]
+fn links_flap_no_faster_than_a_plan_allows() {
+    let fast = "calibration: { startup: 1ms, latency: 100us, restart: 1ms, failover: 1ms }";
+    let swarm = "swarm: { chains: [failover], kinds: [partition, flap] }";
+    let faults = Vec::from_iter(
+        plans(&[fast, swarm], 30)
+            .iter()
+            .flat_map(|it| it.faults.clone()),
+    );
+    assert!(faults.iter().any(|it| it.fault.kind() == "flap"));
+    assert!(faults.iter().all(|it| it.fault.is_sound()));
+}
+
+#[test]
+fn the_first_seeds_try_every_chain() {
+    // The service has no assertions.
+    let (scenario, count) = (scenario(&[]), Chain::WORDS.len() - 1);
+    let tried: BTreeSet<_> = (0..count as u64)
+        .map(|seed| main_chain(&scenario, 3, seed))
+        .collect();
+    assert_eq!(tried.len(), count);
+}
+
+#[test]
+fn a_rare_site_is_aimed_at_about_as_often_as_a_common_one() {
+    let plans = plans(&[CALIBRATION, "swarm: { chains: [crash-at-call] }"], 80);
+    let text: String = plans.iter().map(|plan| plan.to_yaml_text()).collect();
+    let [rare, common] = ["-rename, path", "-write, path"].map(|event| text.matches(event).count());
+    assert!(
+        rare * 2 > common && common * 2 > rare,
+        "{rare} and {common}"
+    );
+}
+
+#[test]
+fn chains_use_only_the_swarms_kinds() {
+    let plans = plans(&["swarm: { chains: all, kinds: [partition, pause] }"], 30);
+    let kinds: BTreeSet<_> = plans
+        .iter()
+        .flat_map(|plan| &plan.faults)
+        .map(|it| it.fault.kind())
+        .collect();
+    assert_eq!(kinds, ["partition", "pause"].into());
+}
+
+#[test]
+fn stated_settings_stay_and_the_others_vary() {
+    let settings = |keys| {
+        let plans = plans(keys, 20);
+        let distinct =
+            |of: fn(&Plan) -> String| plans.iter().map(of).collect::<BTreeSet<_>>().len();
+        [
+            distinct(|plan| plan.clients().to_string()),
+            distinct(|plan| format!("{:?}", plan.client_options.timeout)),
+            distinct(|plan| format!("{:?}", plan.cluster.disk)),
+        ]
+    };
+    assert!(settings(&[]).iter().all(|count| *count > 1));
+    // These are the defaults.
+    let stated = [
+        "workloads: [notes: { clients: 5 }]",
+        "clients: { timeout: 1s }",
+        "cluster: { disk: { sync: 2ms } }",
+    ];
+    assert_eq!(settings(&stated), [1, 1, 1]);
+}
+
+#[test]
+fn outages_outlast_the_measured_failover() {
+    let slow = CALIBRATION.replace("failover: 1s", "failover: 20s");
+    for plan in plans(
+        &[
+            &slow,
+            "cluster: { nodes: 3 }",
+            "swarm: { chains: [next-leader], kinds: [partition] }",
+        ],
+        5,
+    ) {
+        let longest = plan
+            .planned_faults()
+            .iter()
+            .map(|it| it.fault.max_duration())
+            .max();
+        assert!(longest > Some(Duration::from_secs(20)), "{longest:?}");
+    }
+}
+
+#[test]
+fn the_scenarios_own_faults_keep_the_whole_duration() {
+    let keys = [
+        "duration: 200s",
+        "faults: [{ id: own, at: 199s, pause: { target: c5, for: 1s } }]",
+    ];
+    for plan in plans(&keys, 3) {
+        assert_eq!((plan.duration.as_secs(), plan.clients()), (200, 5));
+    }
+}

@@ -1,0 +1,247 @@
+//! Collects the faults of a run, and keeps track of its time and its estimated cost.
+
+use super::allowed::allows;
+use crate::{
+    faults::{
+        self, Fault,
+        build::{self, Idle, Kind, Spike},
+    },
+    model::{DURATION_MAX, RunBounds, Scenario, ScheduledFault, When},
+    strategy::pace::Pace,
+    target::Target,
+    values::Span,
+};
+use squall_history::{
+    Event, NodeId, SeededStream,
+    calls::{CallFilter, CallPoint, Callers},
+};
+use std::time::Duration;
+
+/// The factor by which a burst shortens the clients' pauses.
+const BURST: u32 = 100;
+
+/// The start of a fault: a time, or a delay after an event.
+#[derive(Clone, Copy)]
+pub(super) struct Start {
+    /// The event, and the period in which it counts.
+    event: Option<(Event, Duration, Duration)>,
+    count: u32,
+    time: Duration,
+}
+
+impl Start {
+    pub(super) fn at(time: Duration) -> Start {
+        let (event, count) = (None, 1);
+        Start { event, count, time }
+    }
+
+    /// Waits for the `count`-th occurrence of the event.
+    pub(super) fn nth(self, count: u32) -> Start {
+        Start { count, ..self }
+    }
+
+    /// Returns a trigger for the first `event`, in a period that is `longer` than this one's.
+    pub(super) fn with_event(self, event: Event, longer: Duration) -> Start {
+        let event = self.event.map(|(_, from, to)| (event, from, to + longer));
+        Start { event, ..self }.nth(1)
+    }
+
+    /// Extends the trigger's period back to the start of the run.
+    pub(super) fn since_time_zero(self) -> Start {
+        let event = self.event.map(|(event, _, to)| (event, Duration::ZERO, to));
+        Start { event, ..self }
+    }
+
+    pub(super) fn after(self, delay: Duration) -> Start {
+        let time = self.time + delay;
+        Start { time, ..self }
+    }
+
+    fn when(self) -> When {
+        let Some((event, from, to)) = self.event else {
+            return When::At(readable(self.time));
+        };
+        let [delay, min, max] = [self.time, from, to].map(readable);
+        When::once(event, self.count, delay, Some(Span { min, max }))
+    }
+}
+
+/// Returns the event for any call at `point`.
+pub(super) fn call(point: CallPoint) -> Event {
+    CallFilter::new(point).into_event()
+}
+
+/// Returns the event for one node's `calls`.
+pub(super) fn call_of(node: u32, mut calls: CallFilter) -> Event {
+    calls.on = Some(Callers::Node(NodeId(node)));
+    calls.into_event()
+}
+
+/// Returns a time as a plan has it: rounded up to a tenth of a millisecond, and within any run.
+pub(super) fn readable(time: Duration) -> Duration {
+    rounded(time.min(DURATION_MAX))
+}
+
+fn rounded(time: Duration) -> Duration {
+    Duration::from_micros(time.as_nanos().div_ceil(100_000) as u64 * 100)
+}
+
+pub(super) struct Timeline<'p> {
+    pub(super) plan: &'p Scenario,
+    pub(super) pace: Pace,
+    pub(super) nodes: u32,
+    pub(super) rng: SeededStream,
+    /// The time up to which the run is planned.
+    pub(super) now: Duration,
+    /// The estimated number of system calls until then.
+    pub(super) cost: u64,
+    /// The name of the current chain, which becomes part of the names of its targets.
+    pub(super) chain: &'static str,
+    faults: Vec<ScheduledFault>,
+}
+
+impl<'p> Timeline<'p> {
+    pub(super) fn new(plan: &'p Scenario, pace: Pace, nodes: u32, rng: SeededStream) -> Self {
+        let now = pace.startup * 5 / 4 + pace.failover / 2;
+        Timeline {
+            plan,
+            pace,
+            nodes,
+            rng,
+            now,
+            cost: 0,
+            chain: "start",
+            faults: Vec::new(),
+        }
+    }
+
+    pub(super) fn allows(&self, kind: &str) -> bool {
+        allows(self.plan, kind)
+    }
+
+    /// Adds a fault, unless the swarm or the system excludes its kind.
+    pub(super) fn add(&mut self, start: Start, fault: Box<dyn Fault>) {
+        if self.allows(fault.kind()) {
+            let fault = build::with_times(fault, readable);
+            self.faults
+                .push(ScheduledFault::new(None, start.when(), fault));
+        }
+    }
+
+    pub(super) fn add_now(&mut self, fault: Box<dyn Fault>) {
+        self.add(self.here(), fault);
+    }
+
+    /// Names the targets of the latest fault, and returns the target that refers to them.
+    pub(super) fn name_targets(&mut self) -> Target {
+        let name = format!("{}-{}", self.chain, self.faults.len());
+        if let Some(last) = self.faults.last_mut() {
+            last.bind = Some(name.clone());
+        }
+        Target::bound(&name)
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.faults.is_empty()
+    }
+
+    pub(super) fn here(&self) -> Start {
+        Start::at(self.now)
+    }
+
+    /// Returns a trigger for the first `event` in the period of this `length` from now on.
+    pub(super) fn on(&self, event: Event, length: Duration) -> Start {
+        let end = self.now + length.max(Duration::from_millis(1));
+        Start {
+            event: Some((event, self.now, end)),
+            ..Start::at(Duration::ZERO)
+        }
+    }
+
+    pub(super) fn pick<T: Clone>(&mut self, choices: &[T]) -> T {
+        self.rng.pick(choices).clone()
+    }
+
+    pub(super) fn one_in(&mut self, count: u64) -> bool {
+        self.rng.ratio(1, count)
+    }
+
+    /// Draws a time between `low` and `high` percent of the time of a failover.
+    pub(super) fn failovers(&mut self, low: u32, high: u32) -> Duration {
+        let unit = self.pace.failover / 100;
+        self.rng.duration(unit * low, unit * high)
+    }
+
+    /// Draws a time between that of `low` and that of `high` consecutive operations.
+    pub(super) fn operations(&mut self, low: u32, high: u32) -> Duration {
+        self.rng
+            .duration(self.pace.operation * low, self.pace.operation * high)
+    }
+
+    /// Lets time pass under the normal load.
+    pub(super) fn wait(&mut self, time: Duration) {
+        self.charge(time, self.pace.think);
+        self.cost += (time.as_secs_f64() * self.pace.second_cost as f64) as u64;
+        self.now = rounded(self.now + time);
+    }
+
+    /// Lets time pass without load.
+    pub(super) fn rest(&mut self, time: Duration) {
+        let cost = self.cost;
+        self.add_now(faults::idle(time));
+        self.wait(time);
+        if self.allows(Idle::NAME) {
+            self.cost = cost + (time.as_secs_f64() * self.pace.second_cost as f64) as u64;
+        }
+    }
+
+    fn charge(&mut self, time: Duration, think: Duration) {
+        let operations =
+            time.div_duration_f64(self.pace.operation + think) * f64::from(self.plan.clients());
+        self.cost += (operations * self.pace.operation_cost as f64) as u64;
+    }
+
+    fn burst_think(&self) -> Duration {
+        self.pace.think / if self.allows(Spike::NAME) { BURST } else { 1 }
+    }
+
+    /// Makes the clients send as fast as they can.
+    pub(super) fn burst(&mut self, start: Start, length: Duration) {
+        self.add(start, faults::load(BURST, length));
+        self.charge(length, self.burst_think());
+    }
+
+    /// Returns the length of a burst with this many writes.
+    pub(super) fn time_for(&self, mut writes: u64) -> Duration {
+        if !self.plan.command_clients().is_empty() {
+            writes = writes.min(self.pace.budget(self.nodes) / self.pace.operation_cost);
+        }
+        let round = self.pace.operation + self.burst_think();
+        let rounds = (writes as f64 / self.pace.writers).max(2.0);
+        let seconds = round.as_secs_f64() * rounds;
+        Duration::from_secs_f64(seconds.min(self.plan.duration.as_secs_f64()))
+    }
+
+    /// Lets time pass in a burst.
+    pub(super) fn rush(&mut self, length: Duration) {
+        self.burst(self.here(), length);
+        self.wait(length);
+    }
+
+    /// Returns the faults that fit into a run that ends at `end`.
+    pub(super) fn finish(mut self, end: Duration) -> Vec<ScheduledFault> {
+        let bounds = RunBounds {
+            clients: Some(self.plan.clients()),
+            end: Some(end),
+        };
+        self.faults.retain_mut(|entry| {
+            if let When::On(trigger) = &mut entry.when
+                && let Some(within) = &mut trigger.within
+            {
+                within.max = within.max.min(end);
+            }
+            entry.bounds_error(bounds).is_none() && entry.fault.least_nodes() <= self.nodes
+        });
+        self.faults
+    }
+}

@@ -1,0 +1,161 @@
+//! Estimates how fast a service works in one run, and what simulating it costs.
+
+use crate::{Cluster, SiteCause, model::Scenario, values::Span};
+use squall_history::calls::{CallFilter, CallPoint, FileCall, Period, Side};
+use std::time::Duration;
+
+/// The cost of a typical run of a small service, in system calls.
+const RUN_COST: u64 = 16_000;
+
+/// The number of writes between rare file operations, if none was measured.
+const DEFAULT_CYCLE: u64 = 200;
+
+/// A kind of file operation that faults can aim at.
+#[derive(Clone)]
+pub(super) struct Site {
+    pub(super) call: FileCall,
+    /// The pattern for the file's path, or `None` for any file.
+    pub(super) path: Option<String>,
+    pub(super) cause: SiteCause,
+    /// The number of client writes that make a node reach it.
+    pub(super) writes: u64,
+    pub(super) value_size: u64,
+}
+
+impl Site {
+    /// Returns the filter that selects this side of the call.
+    pub(super) fn calls(&self, side: Side) -> CallFilter {
+        let mut filter = CallFilter::new(CallPoint::File(side, self.call));
+        filter.path.clone_from(&self.path);
+        filter.during = Some(match self.cause {
+            SiteCause::Recovery => Period::Recovery,
+            _ => Period::Service,
+        });
+        filter
+    }
+}
+
+/// The times and costs that chains are sized from. Costs count system calls.
+pub(super) struct Pace {
+    pub(super) startup: Duration,
+    /// The duration of one write.
+    pub(super) operation: Duration,
+    /// The time from restarting all nodes until they serve clients.
+    pub(super) restart: Duration,
+    /// The time to replace a leader, or a comparable outage if there is no failover.
+    pub(super) failover: Duration,
+    /// The mean pause between a client's operations, outside bursts.
+    pub(super) think: Duration,
+    /// The number of clients that write at any time.
+    pub(super) writers: f64,
+    pub(super) sites: Vec<Site>,
+    pub(super) operation_cost: u64,
+    pub(super) second_cost: u64,
+    pub(super) restart_cost: u64,
+}
+
+impl Pace {
+    /// Returns the measured pace or, without a calibration, one that follows from the settings.
+    pub(super) fn of(plan: &Scenario, nodes: u32) -> Pace {
+        let assumed = Pace {
+            startup: plan.failover(),
+            operation: io_time(&plan.cluster, nodes),
+            restart: plan.failover(),
+            failover: plan.failover(),
+            think: Duration::ZERO,
+            writers: 1.0,
+            sites: unknown_sites(plan),
+            operation_cost: 15 * u64::from(nodes),
+            second_cost: 200 * u64::from(nodes),
+            restart_cost: 200,
+        };
+        let Some(measured) = plan.calibration() else {
+            return assumed;
+        };
+        let sites = measured
+            .sites
+            .iter()
+            .filter(|site| reports(plan, site.call))
+            .map(|site| Site {
+                call: site.call,
+                path: Some(site.path.clone()),
+                cause: site.cause,
+                writes: site.writes,
+                value_size: site.value_size,
+            });
+        let operation = measured.latency.max(Duration::from_micros(100));
+        let stated = plan.profile.failover.filter(|_| nodes > 1);
+        let failover = measured.failover.or(stated).unwrap_or(measured.restart);
+        let mut pace = Pace {
+            startup: measured.startup,
+            operation,
+            restart: measured.restart,
+            failover: failover.max(operation * 10),
+            sites: sites.collect(),
+            ..assumed
+        };
+        // An in-process service makes no system calls.
+        if measured.calls_per_operation > 0 {
+            pace.operation_cost = measured.calls_per_operation;
+            pace.second_cost = measured.idle_calls_per_second;
+            pace.restart_cost = measured.calls_per_restart;
+        }
+        pace
+    }
+
+    /// Adjusts the times for a network and disks other than the measured ones.
+    pub(super) fn adapt(&mut self, measured: &Cluster, drawn: &Cluster, nodes: u32) {
+        let (old, new) = (io_time(measured, nodes), io_time(drawn, nodes));
+        self.operation = self.operation.saturating_sub(old) + new;
+        self.startup += new.saturating_sub(old) * 3;
+        self.restart += new.saturating_sub(old) * 3;
+    }
+
+    /// Returns the cost at which a run stops adding chains.
+    pub(super) fn budget(&self, nodes: u32) -> u64 {
+        RUN_COST.max(self.restart_cost * 4 * u64::from(nodes))
+    }
+
+    /// Returns the number of writes after which a node has rotated or compacted its files.
+    pub(super) fn cycle(&self) -> u64 {
+        let longest = self.sites.iter().map(|site| site.writes).max();
+        longest
+            .filter(|writes| *writes > 10)
+            .unwrap_or(DEFAULT_CYCLE)
+    }
+}
+
+pub(super) fn mean(span: Span) -> Duration {
+    (span.min + span.max) / 2
+}
+
+/// Returns the time that a typical write spends on the network and on disks.
+fn io_time(cluster: &Cluster, nodes: u32) -> Duration {
+    let (trips, syncs) = if nodes == 1 { (2, 2) } else { (6, 3) };
+    let time = mean(cluster.network.latency.0) * trips + mean(cluster.disk.sync.0) * syncs;
+    time.max(Duration::from_micros(100))
+}
+
+/// Returns a site for each call, whatever its file.
+pub(super) fn unknown_sites(plan: &Scenario) -> Vec<Site> {
+    let site = |call: &FileCall| Site {
+        call: *call,
+        path: None,
+        cause: SiteCause::Load,
+        writes: match call {
+            FileCall::Write | FileCall::Sync => 1,
+            _ => DEFAULT_CYCLE,
+        },
+        value_size: 0,
+    };
+    FileCall::ALL
+        .iter()
+        .filter(|call| reports(plan, **call))
+        .map(site)
+        .collect()
+}
+
+/// Returns whether faults can wait for this call. An in-process system reports only its syncs.
+pub(super) fn reports(plan: &Scenario, call: FileCall) -> bool {
+    call == FileCall::Sync || plan.system_file().is_some()
+}

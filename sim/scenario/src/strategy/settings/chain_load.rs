@@ -1,0 +1,222 @@
+//! Draws the load of a run that concentrates on a chain: its workloads, and their clients, keys,
+//! operations, values and pace.
+
+use super::{Focus, is_open_in};
+use crate::{
+    language::Part,
+    model::{Chain, Scenario},
+    strategy::pace::mean,
+    values::Span,
+    workloads::{Commands, SharedArgument, Workload, may_write, value_size, weights, with_weights},
+};
+use squall_history::Op;
+
+/// The number of bytes whose storage and checking cost about as much as one system call.
+const BYTES_PER_CALL: u64 = 150;
+
+/// The load of one run.
+struct Load {
+    clients: u32,
+    /// Whether each node also gets a client that only reads, and so never waits for a lost write.
+    has_readers: bool,
+    keys: u32,
+    is_write_once: bool,
+    /// The number of operations after which a key is retired, or 0 for no limit.
+    rotate_after: u32,
+    /// The weights of writes and of reads.
+    mix: (u64, u64),
+    value_size: u64,
+    think: Span,
+}
+
+/// With `workloads: all`, gives one workload all operations, so that they meet on the same keys.
+pub(super) fn subset(focus: &mut Focus<'_>) {
+    let plan = &mut *focus.plan;
+    if !plan.faults.is_empty() {
+        return;
+    }
+    let all = &mut plan.workloads;
+    focus.rng.shuffle(all);
+    if focus.chain == Chain::TornWrite {
+        let padding = SharedArgument::ValueSize(700, 700);
+        all.sort_by_key(|it| padding.apply(&**it, &plan.service, &plan.profile).is_none());
+    }
+    let mut asks = all.iter().map(|it| it.asks());
+    let first = asks.position(|ops| ops.iter().any(Op::may_write));
+    let rest = all.split_off(all.len().min(first.unwrap_or(0) + 1));
+    // A final command may need the files of the others.
+    all.extend(rest.into_iter().filter(|it| Commands::of(&**it).is_some()));
+}
+
+/// Draws the workloads' open arguments, and adapts the pace to them.
+pub(super) fn arguments(focus: &mut Focus<'_>) {
+    let mut load = Load::draw(focus);
+    let (plan, pace, chain, nodes) = (&mut *focus.plan, &mut focus.pace, focus.chain, focus.nodes);
+    if let Some(most) = plan.calibration().and_then(|it| it.max_keys) {
+        (load.keys, load.is_write_once, load.rotate_after) = (load.keys.min(most), false, 0);
+        if chain.tests_storage() {
+            // A loss must be read before the next write hides it.
+            (load.keys, load.mix) = (most, (1, 2));
+        }
+    }
+    let mut all = Vec::from_iter(plan.workloads.iter().map(|it| load.apply(plan, it.clone())));
+    if load.has_readers {
+        all.extend(Vec::from_iter(
+            all.iter().filter_map(|it| readers(plan, &**it)),
+        ));
+    }
+    pace.think = mean(load.think);
+    for workload in &mut all {
+        (**workload).parts(&mut |key, part| {
+            if let ("think", Part::Span(think)) = (key, part) {
+                pace.think = mean(*think);
+            }
+        });
+    }
+    let largest = all.iter().map(|it| value_size(&**it)).max().unwrap_or(0);
+    pace.operation_cost += largest * u64::from(nodes) / BYTES_PER_CALL;
+    pace.sites.retain(|site| site.value_size <= largest);
+    pace.writers = all.iter().map(|it| writers(&**it)).sum::<f64>().max(0.5);
+    plan.workloads = all;
+}
+
+/// Returns a copy of the workload that only reads, if it has reads and its clients may vary.
+fn readers(plan: &Scenario, workload: &dyn Workload) -> Option<Box<dyn Workload>> {
+    let is_open = |key| is_open_in(plan, workload.kind(), key);
+    let old = weights(workload);
+    let weight = |op: usize| old[op] * u64::from(!may_write(workload, op));
+    let has_reads = (0..old.len()).any(|op| weight(op) > 0);
+    (has_reads && is_open("clients") && is_open("mix"))
+        .then(|| with_weights(workload, weight))
+        .filter(|readers| readers.is_sound())
+}
+
+/// Returns the number of the workload's clients that write at any time.
+fn writers(workload: &dyn Workload) -> f64 {
+    let weights = weights(workload);
+    let writes = (0..weights.len()).filter(|op| may_write(workload, *op));
+    let share = match weights.iter().sum::<u64>() {
+        0 => 0.5,
+        total => writes.map(|op| weights[op]).sum::<u64>() as f64 / total as f64,
+    };
+    share * f64::from(workload.clients())
+}
+
+impl Load {
+    fn draw(focus: &mut Focus<'_>) -> Load {
+        use Chain::*;
+        let (plan, pace, rng) = (&*focus.plan, &focus.pace, &mut *focus.rng);
+        let (chain, nodes) = (focus.chain, focus.nodes);
+        let tests_storage = chain.tests_storage();
+        let has_readers = matches!(chain, Failover | StaleLeader | LateMessages)
+            && plan.client_options.sticky.is_some();
+        let clients = match chain {
+            Race => *rng.pick(&[3, 4, 6, 8]),
+            _ if has_readers => nodes,
+            _ if plan.client_options.sticky.is_some() => nodes * *rng.pick(&[1, 2, 2, 3]),
+            _ => *rng.pick(&[2, 3, 4, 6]),
+        };
+        let largest = plan.calibration().map_or(0, |it| it.max_value_size);
+        let needed = pace.sites.iter().map(|site| site.value_size).max();
+        let value_size = match chain {
+            TornWrite => *rng.pick(&[700, 1500, 6000, largest]),
+            CrashInRecovery | CrashAfterReply => *rng.pick(&[0, 0, 1500, largest]),
+            DiskError => *rng.pick(&[0, 0, 700, 1500]),
+            _ if tests_storage => *rng.pick(&[0, needed.unwrap_or(0)]),
+            Random => *rng.pick(&[0, 0, largest]),
+            _ if has_readers || !rng.ratio(1, 10) => 0,
+            _ => *rng.pick(&[1500, largest]),
+        };
+        // Between bursts, the clients together make this many operations in the time of a failover.
+        let operations = match has_readers {
+            true => 40,
+            false => *rng.pick(&[12, 12, 24, 48]),
+        };
+        // One command makes many requests, and is expensive to start.
+        let (clients, operations) = match plan.workloads[..] {
+            [ref only] if Commands::of(&**only).is_some() => {
+                (clients.div_ceil(2).min(3), operations / 4)
+            }
+            _ => (clients, operations),
+        };
+        let think = pace.failover * clients / operations;
+        let millis = (think.as_millis() as u64).max(1);
+        Load {
+            clients: clients.div_ceil(plan.workloads.len().max(1) as u32),
+            has_readers,
+            keys: match chain {
+                _ if has_readers => 1,
+                Race => *rng.pick(&[1, 1, 2, 4]),
+                _ if tests_storage => *rng.pick(&[1, 3, 8, 16]),
+                _ => *rng.pick(&[1, 1, 2, 5]),
+            },
+            is_write_once: !has_readers
+                && value_size < 2000
+                && match chain {
+                    // These look for an operation that is repeated, or gets another's result.
+                    Race | LostReply | LateMessages => rng.ratio(1, 5),
+                    _ => rng.ratio(2, 3),
+                },
+            mix: match chain {
+                Race => *rng.pick(&[(2, 1), (1, 2), (1, 3)]),
+                _ if tests_storage => *rng.pick(&[(8, 1), (8, 1), (3, 1)]),
+                Failover | CrashAfterReply if !has_readers => *rng.pick(&[(3, 1), (1, 1), (1, 3)]),
+                _ => *rng.pick(&[(3, 1), (3, 1), (1, 1)]),
+            },
+            // A read returns a whole set, and a dequeue with an unknown outcome can hide a later loss.
+            rotate_after: match value_size {
+                _ if has_readers => 0,
+                0 => *rng.pick(&[0, 0, 30, 200]),
+                _ => *rng.pick(&[10, 30]),
+            },
+            value_size: value_size.min(largest),
+            think: Span::millis(0, millis * 2),
+        }
+    }
+
+    /// Returns the workload with each open setting that its kind has.
+    fn apply(&self, plan: &Scenario, mut workload: Box<dyn Workload>) -> Box<dyn Workload> {
+        use SharedArgument::*;
+        let kind = workload.kind();
+        let is_open = |key| is_open_in(plan, kind, key);
+        if is_open("mix") {
+            workload = self.reweighted(&*workload);
+        }
+        let (size, rotation, keys) = (self.value_size, self.rotate_after, is_open("keys"));
+        for (argument, applies) in [
+            // The scenario's own faults may name clients.
+            (Clients(self.clients), plan.faults.is_empty()),
+            (Think(self.think), is_open("rate")),
+            (ValueSize(size * 3 / 4, size), size > 0),
+            (WriteOnce, self.is_write_once && keys && is_open("mix")),
+            (RotateAfter(rotation), rotation > 0 && keys),
+            (Keys(self.keys), true),
+        ] {
+            if applies && is_open(argument.entry().0) {
+                let changed = argument.apply(&*workload, &plan.service, &plan.profile);
+                workload = changed.unwrap_or(workload);
+            }
+        }
+        workload
+    }
+
+    fn reweighted(&self, workload: &dyn Workload) -> Box<dyn Workload> {
+        let (old, (writes, reads)) = (weights(workload), self.mix);
+        let has_reads = (0..old.len()).any(|op| old[op] > 0 && !may_write(workload, op));
+        // An operation that is rare by default, such as a compaction, stays rare.
+        let is_rare = |op: usize| old[op] > 0 && old.iter().any(|other| *other > old[op] * 10);
+        let scale = if (0..old.len()).any(is_rare) { 5 } else { 1 };
+        let weight = |op: usize| match has_reads {
+            _ if old[op] == 0 => 0,
+            // A third operation, such as `cas`, has a result that reveals more than a plain write's.
+            true if may_write(workload, op) && self.keys <= 2 && op == 2 => writes * (1 + reads),
+            true if may_write(workload, op) => writes,
+            true => reads,
+            // In a queue, the other operation consumes what the first one produces.
+            false if op == 0 => writes.min(2) + 1,
+            false => reads + 1 + reads / 3 * 2,
+        };
+        let scaled = |op| if is_rare(op) { 1 } else { weight(op) * scale };
+        with_weights(workload, scaled)
+    }
+}

@@ -1,0 +1,86 @@
+//! The strategy that gives each seed its own size and settings: `swarm.short_runs`, `swarm.params`,
+//! `swarm.vary`, and the conditions of slow hardware.
+
+use super::{Strategy, settings};
+use crate::{
+    effect::Party,
+    faults,
+    language::default_arguments,
+    model::{Condition, KindCount, Nodes, Scenario, ShortRuns, Vary},
+    plan::Draft,
+};
+
+pub(super) struct VariedSettings;
+
+impl Strategy for VariedSettings {
+    fn applies(&self, scenario: &Scenario) -> bool {
+        scenario.swarm.is_some()
+    }
+
+    fn draw_settings(&self, draft: &mut Draft<'_>) {
+        shorten(draft);
+        draw_params(draft);
+        let mut words = Vec::from_iter(draft.plan.swarm.iter().flat_map(|it| it.vary.0.clone()));
+        // The client timeout depends on the latency and the sync time.
+        words.sort_by_key(|word| (*word >= Vary::ClientTimeout).then_some(*word));
+        for word in words {
+            let mut rng = draft.stream(&format!("swarm varies {}", word.name()));
+            let workloads = draft.plan.workloads.clone();
+            settings::varied(word).for_each(|draw| draw(draft, &mut rng));
+            if matches!(word, Vary::Clients | Vary::Workloads) && !supports_faults(&draft.plan) {
+                draft.plan.workloads = workloads;
+            }
+            draft.may_lack_causes |= matches!(word, Vary::Workloads | Vary::Mix);
+        }
+        settings::draw_condition(draft, Condition::Wan);
+        settings::draw_condition(draft, Condition::SlowDisks);
+        draft.plan.adapt_deadline(&draft.scenario.cluster);
+        draft.plan.repeats_early_faults = !draft.plan.allow_early_faults;
+        draft.plan.cluster.nodes = Nodes(vec![draft.nodes]);
+    }
+}
+
+/// Makes the run short and small if `swarm.short_runs` selects this seed.
+fn shorten(draft: &mut Draft<'_>) {
+    let (mut rng, plan) = (draft.stream("swarm short run"), &mut draft.plan);
+    let default = default_arguments::<ShortRuns>().duration;
+    let stretched = plan.stretch_span(default.0);
+    let (Some(short), Some(swarm)) = (&plan.swarm_shape.short_runs, &mut plan.swarm) else {
+        return;
+    };
+    draft.may_lack_causes = true;
+    if !rng.ratio(short.share.numerator.into(), short.share.denominator.into()) {
+        return;
+    }
+    plan.duration = match short.duration == default {
+        true => stretched.draw(&mut rng),
+        false => short.duration.0.draw(&mut rng),
+    };
+    (draft.is_short, draft.nodes) = (true, plan.cluster.smallest());
+    let fewest = u32::from(plan.swarm_shape.aimed.is_none());
+    swarm.pick = KindCount(fewest, swarm.pick.1.min(2));
+    plan.swarm_shape.conditions.0.clear();
+}
+
+/// Draws the parameters in `swarm.params`, except those that `--set` fixes.
+fn draw_params(draft: &mut Draft<'_>) {
+    let (profile, names) = (&draft.scenario.profile, &draft.scenario.swarm_shape.params);
+    for name in names.0.iter().map(|name| &name.0) {
+        let mut binary = profile.binary.iter();
+        if !binary.any(|it| it.param_overrides.contains_key(name))
+            && let values @ [_, ..] = profile.allowed_params().values(name)
+        {
+            let value = draft.stream(&format!("swarm param {name}")).pick(values);
+            draft.plan.params.insert(name.clone(), value.clone());
+        }
+    }
+}
+
+/// Returns whether the workloads provide the clients and events that the scenario's faults name.
+fn supports_faults(plan: &Scenario) -> bool {
+    let events = plan.possible_events();
+    let is_missing = |party: &Party| matches!(party, Party::Client(id) if id.0 > plan.clients());
+    plan.faults.iter().all(|it| {
+        !it.when.waits_in_vain(&events) && !faults::named(&*it.fault).iter().any(is_missing)
+    })
+}
