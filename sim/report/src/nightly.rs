@@ -18,7 +18,6 @@ use crate::{
     tally::list_systems,
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::Lookup;
 use squall_judge::current_fingerprint;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -174,38 +173,10 @@ impl NightlyRun {
                 },
             )
         };
-        let mut found: BTreeMap<(String, String), NightlyFailure> = BTreeMap::new();
-        let mut cheapest: Lookup<(String, String), f64> = Lookup::default();
-        for record in sweep.failures() {
-            let fingerprint = record
-                .fingerprint
-                .clone()
-                .unwrap_or_else(|| record.verdict.as_str().to_string());
-            let key = (record.scenario.clone(), fingerprint.clone());
-            let count = found.get(&key).map_or(0, |known| known.count) + 1;
-            let best = cheapest.entry(key.clone()).or_insert(f64::MAX);
-            if record.cpu_s < *best {
-                *best = record.cpu_s;
-                let (scenario, seed, why) = (
-                    record.scenario.clone(),
-                    record.seed.clone(),
-                    record.main_reason().to_string(),
-                );
-                let file = file(&scenario);
-                found.insert(
-                    key.clone(),
-                    NightlyFailure {
-                        scenario,
-                        file,
-                        fingerprint,
-                        count,
-                        seed,
-                        why,
-                        kept: record.kept.clone(),
-                    },
-                );
-            }
-            found.entry(key).and_modify(|known| known.count = count);
+        let (mut found, mut failures) = (BTreeMap::new(), sweep.failures());
+        failures.sort_by(|a, b| a.cpu_s.total_cmp(&b.cpu_s));
+        for it in failures {
+            add_failure(&mut found, &file, it, it.group(), it.main_reason()).count += 1;
         }
         add_known_failures(&mut found, sweep, &file);
         let missed = sweep.missed_canaries().into_iter().map(|s| NightlyFailure {
@@ -230,6 +201,26 @@ impl NightlyRun {
     }
 }
 
+/// Returns the entry of a failure in `found`. A new one has `example` and a count of 0.
+fn add_failure<'f>(
+    found: &'f mut BTreeMap<(String, String), NightlyFailure>,
+    file: &dyn Fn(&str) -> String,
+    example: &Record,
+    fingerprint: &str,
+    why: &str,
+) -> &'f mut NightlyFailure {
+    let key = (example.scenario.clone(), fingerprint.to_string());
+    found.entry(key).or_insert_with(|| NightlyFailure {
+        scenario: example.scenario.clone(),
+        file: file(&example.scenario),
+        fingerprint: fingerprint.to_string(),
+        count: 0,
+        seed: example.seed.clone(),
+        why: why.to_string(),
+        kept: example.kept.clone(),
+    })
+}
+
 /// Adds the known failures of `sweep` to `found`, which is keyed by scenario and fingerprint.
 fn add_known_failures(
     found: &mut BTreeMap<(String, String), NightlyFailure>,
@@ -239,18 +230,8 @@ fn add_known_failures(
     // The count of a new failure leaves out known ones with the same fingerprint.
     let new: BTreeSet<(String, String)> = found.keys().cloned().collect();
     let mut add = |example: &Record, fingerprint: &str, why: &str, count: u64| {
-        let key = (example.scenario.clone(), fingerprint.to_string());
-        let first = || NightlyFailure {
-            scenario: example.scenario.clone(),
-            file: file(&example.scenario),
-            fingerprint: fingerprint.to_string(),
-            count: 0,
-            seed: example.seed.clone(),
-            why: why.to_string(),
-            kept: example.kept.clone(),
-        };
-        if !new.contains(&key) {
-            found.entry(key).or_insert_with(first).count += count;
+        if !new.contains(&(example.scenario.clone(), fingerprint.to_string())) {
+            add_failure(found, file, example, fingerprint, why).count += count;
         }
     };
     for ((_, fingerprint), runs) in sweep.tallies().flat_map(|tally| &tally.known) {

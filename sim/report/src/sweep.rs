@@ -7,7 +7,7 @@ use crate::{
     coverage::{Coverage, GoalKind},
     known::Match,
     result::{FindingClass, RunFinding, RunResult},
-    tally::{FullRun, Tally, list_systems},
+    tally::{Frequency, FullRun, Tally, list_systems, slot},
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -125,11 +125,7 @@ impl SweepResults for Sweep {
         self.omit_repeated_assertions(&mut result);
         result.coverage.retain(|it| it.goal != GoalKind::Assertion);
         let matches = self.classify(&mut result);
-        let tally = match self.tallies.get_mut(&result.scenario) {
-            Some(tally) => tally,
-            None => self.tallies.entry(result.scenario.clone()).or_default(),
-        };
-        tally.add(result, matches)
+        slot(&mut self.tallies, &result.scenario).add(result, matches)
     }
 
     fn omit_repeated_assertions(&mut self, result: &mut RunResult) {
@@ -198,11 +194,7 @@ impl Sweep {
     /// other kind of goal.
     pub(crate) fn merge_assertion(&mut self, goal: &Coverage) -> bool {
         goal.property().is_none_or(|property| {
-            let known = self
-                .assertions
-                .properties
-                .entry(goal.name.clone())
-                .or_default();
+            let known = slot(&mut self.assertions.properties, &goal.name);
             let before = known.clone();
             known.merge(&property);
             *known != before
@@ -277,21 +269,12 @@ impl Sweep {
 
     /// Creates a sweep that consists of a single run.
     pub(crate) fn of_one(report: &RunReport, history: &[Entry], details: &BinaryDetails) -> Sweep {
-        let sometimes = report
-            .sometimes
-            .iter()
-            .map(|event| event.name().to_string())
-            .collect();
-        let (scenario, canary, file) = (
-            report.scenario.clone(),
-            report.canary.clone(),
-            Default::default(),
-        );
+        let events = report.sometimes.iter();
         let selected = SelectedScenario {
-            scenario,
-            file,
-            canary,
-            sometimes,
+            scenario: report.scenario.clone(),
+            file: Default::default(),
+            canary: report.canary.clone(),
+            sometimes: events.map(|event| event.name().to_string()).collect(),
             checkers: vec![],
             faults: vec![],
             seeds: 1,
@@ -368,14 +351,9 @@ impl Sweep {
 
     pub(crate) fn failed_runs(&self) -> impl Iterator<Item = &FullRun> {
         // Use the order of selection, and put scenarios that were not selected last.
-        let rank = |name: &str| {
-            self.selected
-                .iter()
-                .position(|s| s.scenario == name)
-                .unwrap_or(usize::MAX)
-        };
-        let mut all: Vec<(&String, &Tally)> = self.tallies.iter().collect();
-        all.sort_by_key(|(name, _)| rank(name));
+        let position = |name: &str| self.selected.iter().position(|it| it.scenario == name);
+        let mut all = Vec::from_iter(&self.tallies);
+        all.sort_by_key(|(name, _)| position(name).unwrap_or(usize::MAX));
         all.into_iter()
             .flat_map(|(_, tally)| tally.full_runs())
             .filter(|run| run.result.test_result() == TestResult::Failed)
@@ -405,12 +383,7 @@ impl Sweep {
     /// Returns, for each canary whose planted bug was found, the expected checker and the first run
     /// that found the bug.
     pub(crate) fn caught_canaries(&self) -> Vec<(&str, &Record)> {
-        let first = |scenario: &str| {
-            self.tally(scenario)
-                .full_runs()
-                .find(|run| run.result.test_result() == TestResult::Caught)
-                .map(|run| &run.record)
-        };
+        let first = |scenario: &str| Some(&self.tally(scenario).caught()?.record);
         self.selected
             .iter()
             .filter_map(|selected| Some((selected.canary.as_deref()?, first(&selected.scenario)?)))
@@ -419,23 +392,16 @@ impl Sweep {
 
     /// Returns whether the expected checker found a violation in any run of the canary `scenario`.
     pub fn is_caught(&self, scenario: &str) -> bool {
-        self.tally(scenario)
-            .full_results()
-            .any(|r| r.test_result() == TestResult::Caught)
+        self.tally(scenario).caught().is_some()
     }
 
     /// Returns the faults that fired but never had an effect, as (scenario, fault).
     pub fn ineffective_faults(&self) -> BTreeSet<(&str, &str)> {
-        let of = |(scenario, tally)| {
-            let tally: &Tally = tally;
-            let scenario: &String = scenario;
-            tally
-                .missed
-                .iter()
-                .filter(|id| tally.effects(id) == 0)
-                .map(|id| (scenario.as_str(), id.as_str()))
-        };
-        self.tallies.iter().flat_map(of).collect()
+        let idle = self.tallies.iter().flat_map(|(scenario, tally)| {
+            let idle = tally.missed.iter().filter(|id| tally.effects(id) == 0);
+            idle.map(|id| (scenario.as_str(), id.as_str()))
+        });
+        idle.collect()
     }
 
     /// Returns each checker's verdict counts over all runs, excluding canaries.
@@ -447,11 +413,9 @@ impl Sweep {
                 .for_each(|name| _ = all.entry(name).or_default());
             for (name, more) in &self.tally(&s.scenario).verdict_counts {
                 let sum = all.entry(name).or_default();
-                (sum.held, sum.broken, sum.undecided) = (
-                    sum.held + more.held,
-                    sum.broken + more.broken,
-                    sum.undecided + more.undecided,
-                );
+                sum.held += more.held;
+                sum.broken += more.broken;
+                sum.undecided += more.undecided;
             }
         }
         all
@@ -460,50 +424,35 @@ impl Sweep {
     /// Returns two labelled maps of run counts. `faults` counts the runs in which each fault kind
     /// took effect, and `events` counts the runs in which each event occurred.
     pub fn coverage(&self) -> [(&'static str, BTreeMap<&str, usize>); 2] {
-        let (mut faults, mut events): (BTreeMap<&str, usize>, BTreeMap<&str, usize>) =
-            Default::default();
-        for tally in self.tallies() {
-            tally
-                .faults
-                .iter()
-                .for_each(|(fault, seen)| *faults.entry(fault).or_default() += seen.runs as usize);
-            tally
-                .events
-                .iter()
-                .for_each(|(event, seen)| *events.entry(event).or_default() += seen.runs as usize);
-        }
+        let runs = |of: fn(&Tally) -> &BTreeMap<String, Frequency>| {
+            let mut all = BTreeMap::new();
+            for (name, seen) in self.tallies().flat_map(of) {
+                *all.entry(name.as_str()).or_default() += seen.runs as usize;
+            }
+            all
+        };
+        let (faults, events) = (runs(|it| &it.faults), runs(|it| &it.events));
         [("faults", faults), ("events", events)]
     }
 
     /// Returns the failures grouped by fingerprint, the most frequent first.
     pub fn groups(&self) -> Vec<FailureGroup<'_>> {
-        let mut groups: BTreeMap<String, Vec<&Record>> = BTreeMap::new();
-        for record in self.failures() {
-            groups
-                .entry(record.group().to_string())
-                .or_default()
-                .push(record);
+        let (mut groups, cost) = (BTreeMap::new(), |it: &Record| (it.kept.is_none(), it.cpu_s));
+        for FullRun { result, record } in self.failed_runs() {
+            let group = groups.entry(result.group()).or_insert(FailureGroup {
+                fingerprint: result.group().to_string(),
+                scenarios: BTreeSet::new(),
+                count: 0,
+                cheapest: record,
+            });
+            group.scenarios.insert(&record.scenario);
+            group.count += 1;
+            if cost(record) < cost(group.cheapest) {
+                group.cheapest = record;
+            }
         }
-        let mut groups: Vec<FailureGroup<'_>> = groups
-            .into_iter()
-            .map(|(fingerprint, records)| FailureGroup {
-                fingerprint,
-                scenarios: records.iter().map(|r| r.scenario.as_str()).collect(),
-                count: records.len() as u64,
-                cheapest: records
-                    .into_iter()
-                    .min_by(|a, b| {
-                        let unsaved = a.kept.is_none().cmp(&b.kept.is_none());
-                        unsaved.then(a.cpu_s.total_cmp(&b.cpu_s))
-                    })
-                    .expect("a failure group must have at least one run"),
-            })
-            .collect();
-        groups.sort_by(|a, b| {
-            b.count
-                .cmp(&a.count)
-                .then_with(|| a.fingerprint.cmp(&b.fingerprint))
-        });
+        let mut groups = Vec::from_iter(groups.into_values());
+        groups.sort_by_key(|group| std::cmp::Reverse(group.count));
         groups
     }
 

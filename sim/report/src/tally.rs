@@ -189,33 +189,30 @@ fn thousandths(x: f64) -> u64 {
 
 /// Returns whether a run with this status was checked, and so has a digest.
 fn has_verdict(verdict: RunStatus) -> bool {
-    matches!(
-        verdict,
-        RunStatus::Valid | RunStatus::Invalid | RunStatus::Unknown
-    )
+    verdict <= RunStatus::Invalid
+}
+
+/// Like `entry(name).or_default()`, but clones the name only if it is new.
+pub(crate) fn slot<'m, V: Default>(map: &'m mut BTreeMap<String, V>, name: &str) -> &'m mut V {
+    if !map.contains_key(name) {
+        map.insert(name.to_string(), V::default());
+    }
+    map.get_mut(name).expect("the name was just inserted")
 }
 
 fn count(into: &mut BTreeMap<String, Frequency>, from: &BTreeMap<String, u64>, is_decided: bool) {
     for (name, n) in from.iter().filter(|(_, n)| **n > 0) {
-        // Avoid cloning the name in the common case that it is already present.
-        let seen = match into.get_mut(name) {
-            Some(seen) => seen,
-            None => into.entry(name.clone()).or_default(),
-        };
-        (seen.runs, seen.decided, seen.total) = (
-            seen.runs + 1,
-            seen.decided + n * u64::from(is_decided),
-            seen.total + n,
-        );
+        let seen = slot(into, name);
+        seen.runs += 1;
+        seen.decided += n * u64::from(is_decided);
+        seen.total += n;
     }
 }
 
 /// Makes `record` the example, unless that has a lower seed.
 fn offer_example(example: &mut Option<FullRun>, record: &RunResult) {
-    if example
-        .as_ref()
-        .is_none_or(|it| Seed::of(&record.seed) < Seed::of(&it.result.seed))
-    {
+    let seed = example.as_ref().map(|it| Seed::of(&it.result.seed));
+    if seed.is_none_or(|seed| Seed::of(&record.seed) < seed) {
         *example = Some(FullRun::of(record.clone()));
     }
 }
@@ -343,31 +340,21 @@ impl Tally {
         count(&mut self.events, &record.events, is_decided);
         count(&mut self.faults, &record.faults, is_decided);
         for (verb, ops) in &record.kinds {
-            let sum = match self.kinds.get_mut(verb) {
-                Some(sum) => sum,
-                None => self.kinds.entry(verb.clone()).or_default(),
-            };
+            let sum = slot(&mut self.kinds, verb);
             (sum.ok, sum.fail, sum.info) =
                 (sum.ok + ops.ok, sum.fail + ops.fail, sum.info + ops.info);
         }
         for (checker, verdict) in &record.checkers {
-            let counts = match self.verdict_counts.get_mut(checker) {
-                Some(counts) => counts,
-                None => self.verdict_counts.entry(checker.clone()).or_default(),
-            };
-            let count = match verdict {
-                RunStatus::Valid => &mut counts.held,
-                RunStatus::Invalid => &mut counts.broken,
-                _ => &mut counts.undecided,
-            };
-            *count += 1;
+            let counts = slot(&mut self.verdict_counts, checker);
+            match verdict {
+                RunStatus::Valid => counts.held += 1,
+                RunStatus::Invalid => counts.broken += 1,
+                _ => counts.undecided += 1,
+            }
         }
         self.times.add(&record.recovery);
-        if let Some(made) = record.made.as_ref().filter(|made| {
-            self.start_and_commit
-                .as_ref()
-                .is_none_or(|(at, _)| made.at < *at)
-        }) {
+        let start = self.start_and_commit.as_ref().map_or(u64::MAX, |it| it.0);
+        if let Some(made) = record.made.as_ref().filter(|made| made.at < start) {
             self.start_and_commit = Some((made.at, made.commit.clone()));
         }
         let summary = RunSummary {
@@ -427,18 +414,18 @@ impl Tally {
     }
 
     pub(crate) fn count(&self, ending: RunStatus) -> usize {
-        self.runs
-            .values()
-            .filter(|run| run.verdict == ending)
-            .count()
+        self.runs.values().filter(|it| it.verdict == ending).count()
     }
 
     pub(crate) fn cpu_s(&self) -> f64 {
-        self.runs
-            .values()
-            .map(|run| u64::from(run.cpu_ms))
-            .sum::<u64>() as f64
-            / 1e3
+        let cpu_ms = self.runs.values().map(|run| u64::from(run.cpu_ms));
+        cpu_ms.sum::<u64>() as f64 / 1e3
+    }
+
+    /// Returns the first run that found a canary's planted bug.
+    pub(crate) fn caught(&self) -> Option<&FullRun> {
+        let mut all = self.full_runs();
+        all.find(|run| run.result.test_result() == TestResult::Caught)
     }
 
     /// Returns how often `event` occurred in runs whose verdict is `valid` or `invalid`.
