@@ -10,7 +10,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use squall_history::{Entry, Latency, OpCounts, Recovery, internal::Subject};
 use squall_judge::{
-    EARLY_FAULTS, EMPTY_RUN, Verdict, Witness,
+    EARLY_FAULTS, EMPTY_RUN, Verdict,
     internal::{Finding, finding_of, row_of},
 };
 use std::collections::{BTreeMap, BTreeSet};
@@ -362,11 +362,6 @@ impl RunResult {
     pub fn note_unsaved(&mut self, reason: impl std::fmt::Display) {
         self.notes
             .insert(HARNESS.to_string(), format!("not saved: {reason}"));
-    }
-
-    /// Like [`RunResult::add_later_finding`], without the history.
-    pub fn add_later_violation(&mut self, checker: &'static str, witness: &Witness) {
-        self.add_later_finding(&finding_of(checker, witness, &[]));
     }
 
     /// Adds a violation that follows the first one of its checker. Those with one subject and cause
