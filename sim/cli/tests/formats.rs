@@ -1,6 +1,8 @@
 //! Tests of `--format NAME`. The commands `run`, `replay`, `check` and `sweep` all look the name up
 //! in the same registry of formats.
 
+mod sweeps;
+
 use crate::support::{binary, broken_store, expect_exit, quick, squall, text, write_short_first};
 use squall_report::{REGISTRY, ReportKind};
 use std::{
