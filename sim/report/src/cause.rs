@@ -329,7 +329,7 @@ mod tests {
                 incident(IncidentKind::Assertion, Subject::Assertion(name()).into()),
                 incident(IncidentKind::FailedCheck, Subject::Check(name()).into()),
                 incident(IncidentKind::FailedCommand, Subject::Command(name()).into()),
-                incident(IncidentKind::ChildCrash, crash.clone()),
+                incident(IncidentKind::ClientCrash, crash.clone()),
                 Notice::Exit { node, details }.into_entry(),
                 EntryKind::Node { node, saw },
             ];
@@ -363,7 +363,7 @@ mod tests {
                 "failed-command",
                 "c1 ran a failing command: sums timed out".to_string(),
             ),
-            ("child-crash", format!("n1 had a process crash: {crash}")),
+            ("client-crash", format!("c1 crashed: {crash}")),
             ("panic", format!("n1 panicked: {crash}")),
         ]
         .map(|(kind, summary)| format!("no-panic/{kind}/{}", of_summary(&summary)));
