@@ -1,4 +1,4 @@
-//! The fields that tell one failure of a program from another.
+//! The fields that distinguish the failures of programs.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -19,8 +19,8 @@ pub enum Subject {
     Command(String),
     /// The assertion with this message.
     Assertion(String),
-    /// A program with this error message. Fingerprints hash its words, so a sentence that stands in
-    /// for the message of a silent program is a stored format, and cannot be reworded.
+    /// A program with this error message. Fingerprints hash its words, so any text that Squall
+    /// supplies for a silent program is a stored format, and cannot be reworded.
     Error(String),
 }
 

@@ -118,7 +118,7 @@ pub fn error_incident(kind: IncidentKind, identity: Identity, output: Vec<String
     incident
 }
 
-/// Creates an unexpected incident that `subject` identifies, whatever its `message` says.
+/// Creates an unexpected incident that `subject` identifies, regardless of its `message`.
 pub fn named_incident(
     kind: IncidentKind,
     subject: Subject,

@@ -28,7 +28,7 @@ pub enum Notice {
     Exit {
         /// The node.
         node: NodeId,
-        /// What is known about the exit.
+        /// The parts of the exit.
         #[serde(flatten)]
         details: ExitDetails,
     },

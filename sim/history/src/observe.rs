@@ -243,7 +243,7 @@ pub enum Observation {
         place: String,
     },
     /// The node reported its state for display. The harness requests this report at the end of a
-    /// run, or when a run is inspected. [`Incident::of`](crate::Incident::of) tells whether
+    /// run, or when a run is inspected. [`Incident::of`](crate::Incident::of) checks whether
     /// it holds an incident instead.
     State {
         /// The state, in a form that the service chooses.

@@ -23,7 +23,7 @@ pub struct Finding {
     pub cause: Option<String>,
     /// The function that crashed.
     pub function: Option<String>,
-    /// The evidence, for people.
+    /// The evidence that reports show.
     pub witness: Witness,
 }
 

@@ -24,7 +24,8 @@ pub(crate) const CHECKER: Checker = Checker {
     name: NO_PANIC,
     client_side: false,
     prefix: true,
-    about: "no node panics, and no node with a healthy disk exits with an error",
+    about: "tests pass, assertions hold, no program crashes, and no node with a healthy disk \
+            exits with an error",
     applies: &|view| view.observations().next().is_some(),
     check: &|view| check(RULES, view),
 };
@@ -73,7 +74,7 @@ pub fn findings(verdicts: &[(&'static str, Verdict)], history: &[Entry]) -> Vec<
     verdicts.iter().filter_map(finding).collect()
 }
 
-/// Returns the sentence that a violation of the `no-panic` checker of this `kind` breaks.
+/// Returns the property that a `no-panic` finding of this `kind` violates.
 pub fn rule_of(kind: &str) -> Option<&'static str> {
     RULES.iter().find_map(|rule| rule.statement(kind))
 }

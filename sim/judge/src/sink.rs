@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex, MutexGuard};
 /// The destination of a checker's findings.
 ///
 /// A checker continues while the sink accepts them, and returns the first one that it rejects as its
-/// verdict. The default sink, which every ordinary check uses, has no room.
+/// verdict. The default sink, which every ordinary check uses, accepts none.
 #[derive(Clone, Debug, Default)]
 pub struct Sink {
     checker: &'static str,
@@ -43,7 +43,7 @@ impl Sink {
         self.findings.lock().expect("this mutex is never poisoned")
     }
 
-    /// Adds a finding, and returns false if there is no room for it.
+    /// Adds a finding, and returns false if the sink is full.
     pub fn push(&self, finding: &Finding) -> bool {
         let mut all = self.findings();
         if all

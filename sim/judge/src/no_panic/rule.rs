@@ -16,7 +16,7 @@ pub(super) type Found = (usize, Finding);
 pub(super) struct Rule {
     /// The name of the rule's row in reports.
     pub(super) row: &'static str,
-    /// Each kind of finding, with the sentence that it breaks.
+    /// Each kind of finding, with the property that it violates.
     pub(super) kinds: &'static [(&'static str, &'static str)],
     /// The kind of incident after which the rule is undecided.
     pub(super) undecided_after: Option<IncidentKind>,

@@ -121,6 +121,10 @@ fn by_model(out: &mut String, by: &ModelCheck<'_>) {
 
 fn by_checkers(out: &mut String, verdicts: &[(&'static str, Verdict)], stopped: Option<&str>) {
     for (name, verdict) in verdicts {
+        let name = match verdict {
+            Verdict::Invalid(witness) => squall_judge::internal::row_of(name, witness.kind),
+            Verdict::Valid | Verdict::Unknown(_) => name,
+        };
         say!(out, " {name:<16} {}", verdict.as_str());
         match verdict {
             Verdict::Valid => {}
