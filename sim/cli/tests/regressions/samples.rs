@@ -22,6 +22,7 @@ fn rate(failed: u64, timings: u64) -> Value {
 }
 
 #[test]
+#[ignore = "runs ten commands; CI runs it"]
 fn each_command_continues_from_the_samples_of_the_last() {
     let project = project(&broken_store("store", ""));
     let dir = project.path();
@@ -41,7 +42,11 @@ fn each_command_continues_from_the_samples_of_the_last() {
     assert_eq!(kept["rate"], rate(20, 20));
     assert_has(&command(dir, "keep run --name b", 0), "(1 run, 20 reused, ");
 
-    // Only the regression of the last `keep` has this name.
+    // An archive has the samples too.
+    command(dir, "export run --out run.zip", 0);
+    assert_eq!(object(dir, "keep run.zip --name c", 0)["reused"], 20);
+
+    // Only the regression that `keep` last made of the directory has this name.
     let mut verified = object(dir, "verify run --count 2 --junit out/junit.xml", 1);
     assert!(
         dir.join(verified["saved"].take().as_str().unwrap())
@@ -76,6 +81,11 @@ fn each_command_continues_from_the_samples_of_the_last() {
         fs::write(dir.join("run/plan.samples.json"), text).unwrap();
         assert_has(&command(dir, "explain run", 2), error);
     }
+
+    // Samples that cannot be written are no error.
+    fs::remove_file(dir.join("run/plan.samples.json")).unwrap();
+    fs::create_dir(dir.join("run/plan.samples.json")).unwrap();
+    assert_eq!(object(dir, "keep run --name d", 0)["rate"], rate(20, 20));
 }
 
 #[test]

@@ -25,7 +25,7 @@ pub enum ExplainEvent<'a> {
     Finding(&'a Finding),
     /// The run was saved with other binaries, or on another kind of computer.
     EnvironmentMismatch(&'a crate::EnvironmentMismatch),
-    /// The system that runs the plan, such as `the built-in etcd`. This precedes all findings.
+    /// The system that runs the plan, as a headline names it. This precedes all findings.
     System(&'a str),
 }
 

@@ -246,10 +246,3 @@ pub fn verify_junit(verification: &Verification) -> Result<String, Error> {
     sweep.context.incomplete = verification.cancelled.then(|| "interrupted".to_string());
     Ok(Format::JUNIT.sweep(&sweep)?)
 }
-
-/// Returns the file of `verify --junit` for a command that has no conclusion, for this `reason`.
-pub fn unfinished_junit(reason: &str) -> Result<String, Error> {
-    let mut sweep = Sweep::default();
-    sweep.context.incomplete = Some(reason.to_string());
-    Ok(Format::JUNIT.sweep(&sweep)?)
-}

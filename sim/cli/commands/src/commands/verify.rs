@@ -1,15 +1,17 @@
 //! `squall verify`: reports whether the bug of a failing plan is fixed.
 
-use crate::{sweep_report::KnownArgs, terminal::Progress};
+use crate::{
+    groups::{Junit, KnownArgs},
+    terminal::Progress,
+};
 use squall_engine::{
     Error, Exit, Systems,
-    internal::experiment::{unfinished_junit, verify_json, verify_junit},
+    internal::experiment::{verify_json, verify_junit},
     interrupt,
     verify::{VerifyOptions, verify},
 };
-use squall_input::atomic;
 use squall_scenario::ATTEMPTS_MAX;
-use std::{fs, path::PathBuf, time::Duration};
+use std::{path::PathBuf, time::Duration};
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
@@ -34,9 +36,8 @@ pub(crate) struct Args {
     /// Print the result as one JSON object
     #[arg(long)]
     json: bool,
-    /// Also write JUnit XML to this file
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
+    #[command(flatten)]
+    junit: Junit,
     #[command(flatten)]
     known: KnownArgs,
 }
@@ -48,33 +49,17 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     options.jobs = args.jobs as usize;
     options.reports.clone_from(&args.reports);
     options.known = args.known.sources();
-    // The file must not report an earlier result if this process is killed.
-    args.write_junit(|| unfinished_junit("the verification did not finish"))?;
-    let progress = Progress::new();
-    let result = verify(&args.plan, &options, systems, interrupt::flag(), &|event| {
-        progress.update(|| event.to_string())
-    });
-    drop(progress);
-    let verification = result
-        .inspect_err(|error| _ = args.write_junit(|| unfinished_junit(error.to_string().trim())))?;
-    match args.json {
-        true => println!("{}", verify_json(&verification)),
-        false => println!("{verification}"),
-    }
-    args.write_junit(|| verify_junit(&verification))?;
-    Ok(verification.exit())
-}
-
-impl Args {
-    /// Writes the `--junit` file, if one was requested.
-    fn write_junit(&self, xml: impl FnOnce() -> Result<String, Error>) -> Result<(), Error> {
-        let Some(path) = &self.junit else {
-            return Ok(());
-        };
-        let xml = xml()?;
-        path.parent()
-            .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| atomic::write(path, xml))
-            .map_err(Error::io(path))
-    }
+    args.junit.guard("verification", || {
+        let progress = Progress::new();
+        let verification = verify(&args.plan, &options, systems, interrupt::flag(), &|event| {
+            progress.update(|| event.to_string())
+        })?;
+        drop(progress);
+        match args.json {
+            true => println!("{}", verify_json(&verification)),
+            false => println!("{verification}"),
+        }
+        args.junit.write(|| verify_junit(&verification))?;
+        Ok(verification.exit())
+    })
 }
