@@ -24,7 +24,7 @@ const OTHER_INDEXES: &[&str] = &[
 
 /// The budget of the user's manual, including its index. To add to it, shorten something else.
 const MAX_PAGES: usize = 37;
-const MAX_WORDS: usize = 40_000;
+const MAX_WORDS: usize = 35_000;
 
 fn is_page(path: &str) -> bool {
     path.starts_with("docs/") && path.ends_with(".md")
