@@ -489,6 +489,10 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
     ),
     ("sim/cli/commands/src/lib.rs", "uses the feature `etcd`"),
     (
+        "sim/cli/commands/src/command_line.rs",
+        "uses the feature `etcd`",
+    ),
+    (
         "sim/cli/commands/src/commands/mod.rs",
         "uses the feature `etcd`",
     ),
@@ -604,7 +608,6 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/engine/src/keep.rs",
     "sim/engine/src/reference.rs",
     "sim/engine/src/regression/header.rs",
-    "sim/engine/src/sweep/prepared.rs",
     "sim/init/src/existing.rs",
     // This fills in a placeholder of its own messages, and decides nothing.
     "sim/scenario/src/yaml/decode.rs",

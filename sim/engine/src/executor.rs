@@ -154,17 +154,6 @@ impl<'a> Executor<'a> {
         self.pool.stream(budget, items, work, each)
     }
 
-    /// See [`Pool::drive`].
-    pub(crate) fn drive<S, T: Send, R: Send>(
-        &self,
-        state: &mut S,
-        next: impl FnMut(&mut S) -> Option<T>,
-        work: impl Fn(T) -> R + Sync,
-        done: impl FnMut(&mut S, R),
-    ) {
-        self.pool.drive(state, next, work, done)
-    }
-
     /// Executes `job` with `plan`. A run that exceeds a limit, or whose process dies, fails with
     /// [`Error::Unfinished`].
     pub(crate) fn run<J: Job>(&self, job: J, plan: &Plan) -> Result<J::Output, Error> {

@@ -94,7 +94,7 @@ pub fn merge_with_known_failures(
     // Early stops are stored per shard. If this result is merged again, they excuse the missing
     // runs of those shards only.
     let mut manifest = inputs[0].manifest.clone();
-    (manifest.shard, manifest.ended) = (None, None);
+    (manifest.shard, manifest.ended, manifest.budget_spent) = (None, None, false);
     manifest.reports = Default::default();
     manifest.ended_after = Some(sweep.runs());
     // JSON cannot hold other paths.

@@ -2,7 +2,8 @@
 
 pub use crate::{
     executor::limits::{Limits, Watchdog},
-    run::seeds::{SeedSearch, result_of_run, sweep_of_run},
+    run::seeds::SeedSearch,
+    sweep::seed::{result_of_run, sweep_of_run},
     test_command::outcome::TestRun,
 };
 

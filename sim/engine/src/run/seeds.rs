@@ -1,32 +1,30 @@
 //! Runs a range of seeds of one scenario: a sweep that stops at its first violation, and stores only
 //! the runs that fail.
 
-use super::CheckedRun;
 use crate::{
     Error, Exit, Systems,
     artifacts::link_latest,
     budget::{Budget, round_cpu_s},
     executor::Executor,
     known::KnownSources,
-    later::{BRIEF, THOROUGH, add_later_violations},
     scenario::{LoadedScenario, expectations},
     sweep::{
         launcher::{Launcher, Request},
-        seed::{Save, SeedRun, SeedTask, Source, record_of, set_system},
+        records::add_new_result,
+        seed::{Save, SeedRun},
     },
-    violation::save_target,
 };
 use serde::{Deserialize, Serialize};
 use squall_report::{
-    KnownFailures, Record, RunStatus, Sweep, TestResult,
+    Record, RunStatus, Sweep, TestResult,
     internal::{RunResult, SweepResults},
 };
-use squall_scenario::{Expect, Plan};
+use squall_scenario::Expect;
 use std::{
     fs,
     ops::{ControlFlow, Range},
     path::{Path, PathBuf},
-    sync::{Mutex, atomic::AtomicBool},
+    sync::{atomic::AtomicBool, mpsc},
     time::Duration,
 };
 
@@ -158,44 +156,6 @@ pub fn run_seeds(
     })
 }
 
-/// Returns the result that a sweep would record for this run of `loaded`.
-pub fn result_of_run(loaded: &LoadedScenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
-    result_with_later(loaded, plan, checked, BRIEF)
-}
-
-fn result_with_later(
-    loaded: &LoadedScenario,
-    plan: &Plan,
-    checked: &CheckedRun,
-    limit: usize,
-) -> RunResult {
-    let mut result = record_of(&loaded.scenario, plan, checked);
-    set_system(&mut result, &*checked.pack);
-    if result.test_result() == TestResult::Failed {
-        add_later_violations(&mut result, checked, limit);
-    }
-    result
-}
-
-/// Returns the sweep that consists of one run of the scenario at `path`.
-pub fn sweep_of_run(
-    (loaded, path): (&LoadedScenario, &Path),
-    plan: &Plan,
-    checked: &CheckedRun,
-    known: &KnownSources,
-) -> Result<Sweep, Error> {
-    let mut sweep = Sweep::with_known_failures(known.load(vec![])?);
-    let limit = if sweep.known_failures().is_empty() {
-        BRIEF
-    } else {
-        THOROUGH
-    };
-    let record = result_with_later(loaded, plan, checked, limit);
-    sweep.selected = vec![expectations(&loaded.scenario, path, 1)];
-    sweep.add_result(record);
-    Ok(sweep)
-}
-
 /// The further options of `run --seeds`.
 #[derive(Default)]
 pub struct SeedSearch {
@@ -203,112 +163,6 @@ pub struct SeedSearch {
     pub known: KnownSources,
     /// The percentage of the seeds that run twice. It replaces [`SeedsOptions::recheck`].
     pub recheck_percent: u64,
-}
-
-/// The results so far, in the order of their seeds.
-struct Results<'a> {
-    sweep: Sweep,
-    finding: Option<SeedFinding>,
-    findings: usize,
-    /// The CPU-seconds of all records.
-    cpu_s: f64,
-    /// The directories of the runs that were saved, and are reported.
-    saved: Vec<PathBuf>,
-    on_result: &'a dyn Fn(&RunResult),
-}
-
-impl Results<'_> {
-    /// Adds a run, and returns whether it ends the search. `used_s` is the CPU time of the search.
-    fn add(
-        &mut self,
-        seed: u64,
-        run: SeedRun,
-        used_s: f64,
-        known: &KnownFailures,
-    ) -> Result<bool, Error> {
-        let SeedRun {
-            mut record,
-            notice,
-            aborted,
-            ..
-        } = run;
-        let is_known = record.test_result() == TestResult::Failed && record.is_known(known);
-        if !(is_known && self.sweep.repeats_known(&record)) {
-            self.saved.extend(record.kept.iter().map(PathBuf::from));
-        } else {
-            record.kept = None;
-        }
-        let (status, reason) = (record.verdict, record.main_reason().to_string());
-        match status {
-            RunStatus::Valid | RunStatus::Unknown | RunStatus::Invalid => {}
-            _ if is_known => {}
-            RunStatus::NonDeterministic => {
-                return Err(Error::NonDeterminism(format!("seed {seed}: {reason}")));
-            }
-            RunStatus::Crashed | RunStatus::TimedOut | RunStatus::OutOfMemory => {
-                let cpu_s = record.cpu_s;
-                return Err(aborted.map_or(
-                    Error::Unfinished {
-                        status,
-                        reason,
-                        cpu_s,
-                    },
-                    Error::Aborted,
-                ));
-            }
-        }
-        // This adds the time that no record includes yet, such as that of saving in this process.
-        record.cpu_s = record.cpu_s.max(round_cpu_s(used_s - self.cpu_s));
-        self.cpu_s += record.cpu_s;
-        self.sweep.omit_repeated_assertions(&mut record);
-        (self.on_result)(&record);
-        let is_violation =
-            status != RunStatus::Unknown || record.test_result() == TestResult::Caught;
-        let (scenario, seed_text) = (record.scenario.clone(), record.seed.clone());
-        let original = record.fingerprint.clone();
-        self.sweep.rechecked += u64::from(record.made.as_ref().is_some_and(|made| made.twice));
-        self.sweep.add_result(record);
-        if let Some(failure) = self.sweep.failed_result(&scenario, &seed_text) {
-            save_target(failure, failure.fingerprint != original, known)?;
-        }
-        let Some(notice) = notice.filter(|_| !is_known) else {
-            return Ok(false);
-        };
-        self.findings += 1;
-        if is_violation || self.finding.is_none() {
-            self.finding = Some(SeedFinding {
-                seed,
-                exit: notice.exit,
-                verdict: notice.verdict,
-                replay: notice.replay,
-                total_cpu_s: self.cpu_s,
-                is_violation,
-            });
-        }
-        Ok(is_violation)
-    }
-}
-
-/// Removes the report directories of the runs in `all` that are not `reported`, such as those of seeds
-/// that were already running when an earlier one failed.
-fn remove_unreported(all: &[PathBuf], reported: &[PathBuf], reports: &Path) {
-    // A run is saved in `runs/TIME/SCENARIO/SEED`.
-    let report_dir = |run: &PathBuf| {
-        Some(PathBuf::from_iter(
-            run.strip_prefix(reports).ok()?.iter().take(2),
-        ))
-    };
-    let Some(latest) = reported.last().and_then(report_dir) else {
-        return;
-    };
-    link_latest(
-        reports,
-        &latest.file_name().unwrap_or_default().to_string_lossy(),
-    );
-    let unreported = all.iter().filter(|run| !reported.contains(run));
-    for dir in unreported.filter_map(report_dir) {
-        _ = fs::remove_dir_all(reports.join(dir));
-    }
 }
 
 impl SeedSearch {
@@ -323,127 +177,152 @@ impl SeedSearch {
         on_event: &(dyn Fn(SeedsEvent<'_>) + Sync),
         on_result: &dyn Fn(&RunResult),
     ) -> Result<SeedsOutcome, Error> {
-        let Range { start, mut end } = options.seeds;
+        let (Range { start, mut end }, scenario) = (options.seeds.clone(), &loaded.scenario);
         // A canary must fail within its number of seeds, so later seeds prove nothing.
-        if let Expect::Violation { within_seeds, .. } = loaded.scenario.expect {
+        if let Expect::Violation { within_seeds, .. } = scenario.expect {
             end = end.min(start.saturating_add(within_seeds));
         }
-        let (total, budget) = (
-            end.saturating_sub(start),
-            Budget::start(Duration::MAX, cancel),
-        );
-        let (pack, measurements) = (
-            systems.get(&loaded.scenario.system)?,
-            loaded.scenario.measurements(),
-        );
+        let (total, pack) = (end.saturating_sub(start), systems.get(&scenario.system)?);
+        let budget = Budget::start(Duration::MAX, cancel);
         let temporary = std::env::temp_dir();
         // Only a recheck and the confirmation of a clone write histories.
         let scratch = (self.recheck_percent > 0 || pack.runs_binaries()).then(tempfile::tempdir);
         let scratch = scratch.transpose().map_err(Error::io(&temporary))?;
-        let dir = scratch
-            .as_ref()
-            .map_or(temporary.as_path(), |dir| dir.path());
+        let dir = scratch.as_ref().map_or(&*temporary, |dir| dir.path());
         let executor = Executor::new(systems, options.jobs as usize, cancel);
         let launcher = Launcher::new(executor, self.known.load(vec![])?, dir);
-        let all_saved = Mutex::new(Vec::new());
+
+        let (measurements, (saved, all_saved)) = (scenario.measurements(), mpsc::channel());
         let work = |seed: u64| {
-            let plan = loaded.plan(seed);
-            let source = Source::Planned {
-                plan: plan.to_yaml_text(),
-                scenario: loaded.source.clone(),
-            };
-            let mut task =
-                SeedTask::new(source, measurements.as_ref().map(|all| all.for_seed(seed)));
-            (task.save, task.fail_fast) = (
-                Save::Below(options.reports.clone().into()),
-                options.fail_fast,
-            );
-            let request = Request {
-                task,
-                scenario: plan.name.clone(),
-                seed: plan.seed.clone().unwrap_or_default(),
-                canary: plan.expect.checker().map(String::from),
-                system: plan.system.clone(),
-            };
-            let run = launcher.run(
-                &request,
-                request.is_rechecked(seed == start, self.recheck_percent),
-            );
-            let kept = run
-                .iter()
-                .flat_map(|run| &run.record.kept)
-                .map(PathBuf::from);
-            let mut all_saved = all_saved.lock().expect("this mutex is never poisoned");
-            all_saved.extend(kept.filter(|run| scratch.is_none() || !run.starts_with(dir)));
+            let mut request = Request::of_loaded(loaded, measurements.as_ref(), seed);
+            request.task.save = Save::Below(options.reports.clone().into());
+            request.task.fail_fast = options.fail_fast;
+            let recheck = request.is_rechecked(seed == start, self.recheck_percent);
+            let run = launcher.run(&request, recheck);
+            let run = run.inspect(|run| _ = saved.send(report_dir(&run.record, &options.reports)));
             (seed, run)
         };
         let mut results = Results {
             sweep: Sweep::with_known_failures(launcher.known.clone()),
-            finding: None,
-            findings: 0,
-            cpu_s: 0.0,
-            saved: Vec::new(),
-            on_result,
+            ..Results::default()
         };
-        let (mut error, mut done) = (None, 0);
-        launcher
-            .executor
-            .stream(budget, start..end, work, |(seed, run)| {
-                let added =
-                    run.and_then(|run| results.add(seed, run, budget.used_s(), &launcher.known));
-                done += u64::from(added.is_ok());
-                let is_last = added.unwrap_or_else(|failure| {
-                    on_event(SeedsEvent::Failed { seed });
-                    error = Some(failure);
-                    true
-                });
-                let (done, findings) = (done as usize, results.findings);
-                on_event(SeedsEvent::Progress {
-                    done,
-                    total,
-                    findings,
-                });
-                if is_last {
-                    ControlFlow::Break(())
-                } else {
-                    ControlFlow::Continue(())
-                }
+        let (mut error, executor) = (None, &launcher.executor);
+        executor.stream(budget, start..end, work, |(seed, run)| {
+            let added = run.and_then(|mut run| {
+                results.charge(&mut run.record, budget.used_s());
+                results.add(seed, run, &options.reports, on_result)
             });
-        let all_saved = all_saved
-            .into_inner()
-            .expect("this mutex is never poisoned");
-        results.saved.retain(|run| all_saved.contains(run));
-        remove_unreported(&all_saved, &results.saved, &options.reports);
+            let flow = added.unwrap_or_else(|failure| {
+                on_event(SeedsEvent::Failed { seed });
+                error = Some(failure);
+                ControlFlow::Break(())
+            });
+            let (done, findings) = (results.sweep.runs(), results.findings);
+            on_event(SeedsEvent::Progress { done, total, findings });
+            flow
+        });
+        // Later seeds were already running, and a known failure needs only one example.
+        if let Some(latest) = results.reported.last().and_then(|dir| dir.file_name()) {
+            link_latest(&options.reports, &latest.to_string_lossy());
+            let all = all_saved.try_iter().flatten();
+            let unreported = all.filter(|dir| !results.reported.contains(dir));
+            unreported.for_each(|dir| _ = fs::remove_dir_all(dir));
+        }
         error.map_or(Ok(()), Err)?;
 
-        let Results {
-            mut sweep, finding, ..
-        } = results;
+        let (mut sweep, finding) = (results.sweep, results.finding);
+        let done = sweep.runs() as u64;
         let is_cancelled = budget.is_cancelled() && done < total;
-        sweep.selected = vec![expectations(&loaded.scenario, &options.path, total)];
+        sweep.selected = vec![expectations(scenario, &options.path, total)];
         sweep.cut_short = is_cancelled.then(|| "interrupted".to_string());
-        sweep.context.bugs.clone_from(&options.bugs);
-        sweep.context.environment = pack.environment();
-        sweep.context.first_seed = start;
-        let points = measurements.and_then(|it| it.crash_points());
-        sweep
-            .context
-            .crash_points
-            .extend(points.map(|it| (loaded.scenario.name.clone(), it)));
-        sweep.context.incomplete.clone_from(&sweep.cut_short);
-        let exit = match (&finding, &loaded.scenario.expect) {
+        let (context, points) = (&mut sweep.context, measurements.and_then(|it| it.crash_points()));
+        (context.bugs, context.first_seed) = (options.bugs.clone(), start);
+        (context.environment, context.incomplete) = (pack.environment(), sweep.cut_short.clone());
+        context.crash_points = points.map(|it| (scenario.name.clone(), it)).into_iter().collect();
+        let exit = match (&finding, &scenario.expect) {
             (Some(finding), _) => finding.exit,
             (None, _) if is_cancelled => Exit::Interrupted,
             (None, Expect::Valid) if !sweep.untested_scenarios().is_empty() => Exit::Inconclusive,
             (None, Expect::Valid) => Exit::Ok,
             (None, Expect::Violation { .. }) => Exit::Violation,
         };
-        Ok(SeedsOutcome {
-            sweep,
-            finding,
-            done,
-            total,
-            exit,
-        })
+        Ok(SeedsOutcome { sweep, finding, done, total, exit })
+    }
+}
+
+/// Returns the report directory below `reports` that was created to save this run.
+fn report_dir(result: &RunResult, reports: &Path) -> Option<PathBuf> {
+    // The histories of a nondeterministic run are temporary. Others are in `runs/TIME/SCENARIO/SEED`.
+    let kept = (result.kept.as_ref()).filter(|_| result.verdict != RunStatus::NonDeterministic)?;
+    let below = Path::new(kept).strip_prefix(reports).ok()?;
+    Some(reports.join(PathBuf::from_iter(below.iter().take(2))))
+}
+
+/// The results so far, in the order of their seeds.
+#[derive(Default)]
+struct Results {
+    sweep: Sweep,
+    finding: Option<SeedFinding>,
+    findings: usize,
+    /// The CPU-seconds of all results.
+    cpu_s: f64,
+    /// The report directories that the results refer to.
+    reported: Vec<PathBuf>,
+}
+
+impl Results {
+    /// Adds the part of `used_s` that no result includes yet, such as saving, to the cost of `result`.
+    fn charge(&mut self, result: &mut RunResult, used_s: f64) {
+        result.cpu_s = result.cpu_s.max(round_cpu_s(used_s - self.cpu_s));
+        self.cpu_s += result.cpu_s;
+    }
+
+    /// Adds a run. Breaks at a violation, and fails if the run has no verdict.
+    fn add(
+        &mut self,
+        seed: u64,
+        run: SeedRun,
+        reports: &Path,
+        on_result: &dyn Fn(&RunResult),
+    ) -> Result<ControlFlow<()>, Error> {
+        let (mut result, known) = (run.record, self.sweep.known_failures());
+        let is_known = result.test_result() == TestResult::Failed && result.is_known(known);
+        let is_repeated = is_known && self.sweep.repeats_known(&result);
+        result.kept.take_if(|_| is_repeated);
+        self.reported.extend(report_dir(&result, reports));
+        let (status, reason) = (result.verdict, result.main_reason().to_string());
+        match status {
+            RunStatus::Valid | RunStatus::Unknown | RunStatus::Invalid => {}
+            _ if is_known => {}
+            RunStatus::NonDeterministic => {
+                return Err(Error::NonDeterminism(format!("seed {seed}: {reason}")));
+            }
+            RunStatus::Crashed | RunStatus::TimedOut | RunStatus::OutOfMemory => {
+                let unfinished = Error::Unfinished { status, reason, cpu_s: result.cpu_s };
+                return Err(run.aborted.map_or(unfinished, Error::Aborted));
+            }
+        }
+        self.sweep.omit_repeated_assertions(&mut result);
+        on_result(&result);
+        let is_violation = status != RunStatus::Unknown || result.test_result() == TestResult::Caught;
+        add_new_result(&mut self.sweep, result)?;
+        let Some(notice) = run.notice.filter(|_| !is_known) else {
+            return Ok(ControlFlow::Continue(()));
+        };
+        let finding = SeedFinding {
+            seed,
+            exit: notice.exit,
+            verdict: notice.verdict,
+            replay: notice.replay,
+            total_cpu_s: self.cpu_s,
+            is_violation,
+        };
+        self.findings += 1;
+        if is_violation {
+            self.finding = Some(finding);
+            return Ok(ControlFlow::Break(()));
+        }
+        self.finding.get_or_insert(finding);
+        Ok(ControlFlow::Continue(()))
     }
 }

@@ -14,6 +14,7 @@ use crate::{
     executor::{Executor, Isolation},
     history::first_difference,
     process::hostname,
+    scenario::LoadedScenario,
     run::{
         differs_from_clone,
         recording::{compare_calls, describe_divergence, open_calls},
@@ -25,6 +26,7 @@ use squall_report::{
     CanaryResult, KnownFailures, Provenance, RunStatus, TestResult, internal::RunResult,
 };
 use squall_run::CallDifference;
+use squall_scenario::probe::Measurements;
 use std::{
     collections::BTreeSet,
     fs::{self, File},
@@ -40,12 +42,12 @@ use std::{
 #[derive(Clone)]
 pub(crate) struct Request {
     pub(crate) task: SeedTask,
-    pub(crate) scenario: String,
-    pub(crate) seed: String,
+    scenario: String,
+    seed: String,
     /// The checker that the scenario expects to fail, if any.
-    pub(crate) canary: Option<String>,
+    canary: Option<String>,
     /// The name of the scenario's system.
-    pub(crate) system: String,
+    system: String,
 }
 
 impl Request {
@@ -72,6 +74,19 @@ impl Request {
             seed: entry.plan.clone().unwrap_or_else(|| seed.to_string()),
             canary: entry.expected.canary.clone(),
             system: entry.system.clone(),
+        }
+    }
+
+    /// Returns the request for a seed of a scenario that need not have a file.
+    pub(crate) fn of_loaded(loaded: &LoadedScenario, measurements: Option<&Measurements>, seed: u64) -> Request {
+        let plan = loaded.plan(seed);
+        let source = Source::Planned { plan: plan.to_yaml_text(), scenario: loaded.source.clone() };
+        Request {
+            task: SeedTask::new(source, measurements.map(|all| all.for_seed(seed))),
+            scenario: plan.name.clone(),
+            seed: plan.seed.clone().unwrap_or_default(),
+            canary: plan.expect.checker().map(String::from),
+            system: plan.system.clone(),
         }
     }
 

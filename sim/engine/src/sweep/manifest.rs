@@ -59,6 +59,9 @@ pub(crate) struct Manifest {
     /// it do not count as missing.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) ended: Option<String>,
+    /// True if that limit was the time budget.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) budget_spent: bool,
     /// The number of records that existed when the sweep stopped early. A merge that finds fewer
     /// knows that records were lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -114,6 +117,7 @@ impl Manifest {
             bugs: selection.bugs.clone(),
             scenarios: vec![],
             ended: None,
+            budget_spent: false,
             ended_after: None,
             options: None,
             reports: ReportOptions::default(),

@@ -8,7 +8,7 @@ use super::{
     outcome::{SweepOutcome, load_shrunk_plans, load_summaries, write_html},
     records::RecordLog,
     report_options::ReportOptions,
-    runner::{BUDGET_SPENT, Execution, Runner, StopReason},
+    runner::{Execution, Runner, StopReason},
     schedule::{ScheduledRun, expectations},
     selection::{MAX_SEEDS, Selection, load_entries},
     settings::{Settings, SweepOptions},
@@ -88,7 +88,7 @@ impl PreparedSweep {
             });
         }
         let has_new_budget = options.time_budget.is_some();
-        let is_budget_spent = !has_new_budget && manifest.ended.as_deref() == Some(BUDGET_SPENT);
+        let is_budget_spent = std::mem::take(&mut manifest.budget_spent) && !has_new_budget;
         let mut settings = manifest.options.take().unwrap_or_default().with(options);
         if has_new_budget && resumed_dir.is_some() {
             settings.budget_since = unix_ms();
@@ -211,6 +211,7 @@ impl PreparedSweep {
         match stop {
             Some(StopReason::MaxFailures | StopReason::TimeBudget | StopReason::Quiet) => {
                 self.manifest.ended.clone_from(&sweep.cut_short);
+                self.manifest.budget_spent = stop == Some(StopReason::TimeBudget);
                 self.manifest.ended_after = Some(sweep.runs());
                 self.manifest.save(&dir)?;
             }

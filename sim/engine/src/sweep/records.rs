@@ -11,7 +11,7 @@ use super::{
     schedule::{ScheduledRun, expectations},
     usage::Usage,
 };
-use crate::{Error, known::KnownSources, project::relocate};
+use crate::{Error, known::KnownSources, project::relocate, violation::save_target};
 use squall_report::{
     AddResult, KnownFailures, KnownIssue, RECORD_FORMAT, Sweep,
     internal::{RunResult, SweepResults},
@@ -149,7 +149,8 @@ impl RecordLog {
                     Some(mut record) => {
                         let relocate = |dir: String| relocate(dir.as_ref()).display().to_string();
                         record.kept = record.kept.map(relocate);
-                        self.count(record)
+                        self.note_usage(&record);
+                        count(&mut self.sweep, record)
                     }
                     None => on_event(SweepEvent::DamagedRecord(&path)),
                 }
@@ -158,8 +159,8 @@ impl RecordLog {
         Ok(())
     }
 
-    /// Appends a record to this process's file.
-    pub(super) fn append(&mut self, mut record: RunResult) -> Result<(), Error> {
+    /// Appends a record to this process's file. Returns it if it fails the sweep.
+    pub(super) fn append(&mut self, mut record: RunResult) -> Result<Option<&RunResult>, Error> {
         self.sweep.omit_repeated_assertions(&mut record);
         let line = record.to_line() + "\n";
         if let Err(error) = self.file.write_all(line.as_bytes()) {
@@ -167,18 +168,34 @@ impl RecordLog {
             _ = self.file.write_all(b"\n");
             return Err(Error::io(&self.path)(error));
         }
-        self.count(record);
-        Ok(())
+        self.note_usage(&record);
+        add_new_result(&mut self.sweep, record)
     }
 
-    fn count(&mut self, record: RunResult) {
+    fn note_usage(&mut self, record: &RunResult) {
         if !self.sweep.has(&record.scenario, &record.seed) {
-            self.usage.add(&record);
+            self.usage.add(record);
         }
-        let is_rechecked = record.made.as_ref().is_some_and(|made| made.twice);
-        let is_new = self.sweep.add_result(record) == AddResult::New;
-        self.sweep.rechecked += u64::from(is_new && is_rechecked);
     }
+}
+
+fn count(sweep: &mut Sweep, record: RunResult) {
+    let is_rechecked = record.made.as_ref().is_some_and(|made| made.twice);
+    let is_new = sweep.add_result(record) == AddResult::New;
+    sweep.rechecked += u64::from(is_new && is_rechecked);
+}
+
+/// Adds a run of this process to `sweep`. If it fails the sweep, this notes its new violation in its
+/// saved run, and returns it.
+pub(crate) fn add_new_result(sweep: &mut Sweep, record: RunResult) -> Result<Option<&RunResult>, Error> {
+    let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
+    let original = record.fingerprint.clone();
+    count(sweep, record);
+    let failure = sweep.failed_result(&scenario, &seed);
+    if let Some(failure) = failure {
+        save_target(failure, failure.fingerprint != original, sweep.known_failures())?;
+    }
+    Ok(failure)
 }
 
 /// Returns true if the run can be skipped: either `sweep` already has its record, or its scenario

@@ -10,14 +10,10 @@ use super::{
     shrinking::reserved_ms,
     usage::Usage,
 };
-use crate::{Error, clock::unix_ms, regression, scenario, violation::save_target};
+use crate::{Error, clock::unix_ms, regression, scenario};
 use squall_report::internal::{RunResult, SweepResults};
 use squall_scenario::{Plan, Regression};
 use std::{fs, path::Path};
-
-/// The text that describes [`StopReason::TimeBudget`]. A resumed sweep looks for this text in
-/// `sweep.json` to learn whether the budget ran out.
-pub(super) const BUDGET_SPENT: &str = "the time budget is spent";
 
 /// The reason why a sweep stopped starting runs before the end of its schedule.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -36,7 +32,7 @@ impl StopReason {
     pub(super) fn describe(self, usage: &Usage) -> String {
         match self {
             StopReason::MaxFailures => "reached --max-fail".to_string(),
-            StopReason::TimeBudget => BUDGET_SPENT.to_string(),
+            StopReason::TimeBudget => "the time budget is spent".to_string(),
             StopReason::Quiet => format!(
                 "nothing new in {} runs; the last new result was {}",
                 usage.quiet_runs, usage.last_new
@@ -117,7 +113,7 @@ impl Runner<'_> {
             stop: None,
             error: None,
         };
-        executor.drive(&mut state, next, |index| self.run(index), done);
+        executor.pool().drive(&mut state, next, |index| self.run(index), done);
         (self.on_event)(SweepEvent::RunsEnded);
         state
     }
@@ -193,16 +189,8 @@ impl Runner<'_> {
         if record.kept.is_some() && log.sweep.repeats_known(&record) {
             record.kept.take_if(|dir| fs::remove_dir_all(dir).is_ok());
         }
-        let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
-        let original = record.fingerprint.clone();
-        log.append(record)?;
-        if let Some(failure) = log.sweep.failed_result(&scenario, &seed) {
+        if let Some(failure) = log.append(record)? {
             (self.on_event)(SweepEvent::RunFailed(&failure.to_record()));
-            save_target(
-                failure,
-                failure.fingerprint != original,
-                &self.launcher.known,
-            )?;
         }
         (self.on_event)(SweepEvent::Progress {
             done: log.sweep.runs(),

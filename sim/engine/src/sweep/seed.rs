@@ -8,15 +8,16 @@ use crate::{
     executor::{Task, job_cpu_s},
     experiment::attempt_result,
     history,
-    later::{self, add_later_violations},
+    known::KnownSources,
+    later::{BRIEF, THOROUGH, add_later_violations},
     regression::attempt_plan,
     run::{CheckedRun, Recording, StopAt, run_in_clone},
     scenario::{self, LoadedScenario},
 };
 use serde::{Deserialize, Serialize};
 use squall_report::{
-    RunStatus, TestResult,
-    internal::{RunFinding, RunResult},
+    RunStatus, Sweep, TestResult,
+    internal::{RunFinding, RunResult, SweepResults},
 };
 use squall_run::Pack;
 use squall_scenario::{Plan, Scenario, probe::Measurements};
@@ -186,32 +187,57 @@ impl SeedTask {
         }
     }
 
+    /// Returns the result of a run of `plan`, which was made from `scenario`.
     fn record(&self, scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
-        let mut record = match self.attempt {
+        let record = match self.attempt {
             Some(_) => attempt_result(plan, checked),
-            None => record_of(scenario, plan, checked),
+            None => with_coverage(scenario, plan, checked),
         };
-        if record.test_result() == TestResult::Failed {
-            match (self.has_known_failures, &self.save) {
-                (true, _) => add_later_violations(&mut record, checked, later::THOROUGH),
-                (false, Save::Nowhere) => {}
-                (false, _) => add_later_violations(&mut record, checked, later::BRIEF),
-            }
+        match (self.has_known_failures, &self.save) {
+            (false, Save::Nowhere) => record,
+            (has_known, _) => with_later_violations(record, checked, has_known),
         }
-        record
     }
 }
 
-/// Returns the record of a seed of `scenario`, with what the run has covered.
-pub(crate) fn record_of(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
-    let history = &checked.run.history;
-    let mut record = RunResult::of(&checked.report, history);
-    note_coverage(&mut record, scenario, plan, history);
+fn with_coverage(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
+    let mut record = RunResult::of(&checked.report, &checked.run.history);
+    note_coverage(&mut record, scenario, plan, &checked.run.history);
     record
 }
 
+fn with_later_violations(mut record: RunResult, checked: &CheckedRun, has_known: bool) -> RunResult {
+    if record.test_result() == TestResult::Failed {
+        let limit = if has_known { THOROUGH } else { BRIEF };
+        add_later_violations(&mut record, checked, limit);
+    }
+    record
+}
+
+/// Returns the result that a sweep would record for this run. `has_known` is true if any failure is
+/// known.
+pub fn result_of_run(scenario: &Scenario, plan: &Plan, checked: &CheckedRun, has_known: bool) -> RunResult {
+    let mut record = with_coverage(scenario, plan, checked);
+    set_system(&mut record, &*checked.pack);
+    with_later_violations(record, checked, has_known)
+}
+
+/// Returns the sweep that consists of one run of the scenario at `path`.
+pub fn sweep_of_run(
+    (scenario, path): (&Scenario, &Path),
+    plan: &Plan,
+    checked: &CheckedRun,
+    known: &KnownSources,
+) -> Result<Sweep, Error> {
+    let mut sweep = Sweep::with_known_failures(known.load(vec![])?);
+    let has_known = !sweep.known_failures().is_empty();
+    sweep.selected = vec![scenario::expectations(scenario, path, 1)];
+    sweep.add_result(result_of_run(scenario, plan, checked, has_known));
+    Ok(sweep)
+}
+
 /// Names the system that a run has tested.
-pub(crate) fn set_system(record: &mut RunResult, pack: &dyn Pack) {
+pub(super) fn set_system(record: &mut RunResult, pack: &dyn Pack) {
     record.set_system(
         pack.name(),
         pack.binary_system().as_ref().map(|it| &*it.name),

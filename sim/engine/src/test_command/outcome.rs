@@ -296,11 +296,16 @@ fn describe_failure(sweep: &Sweep, group: &FailureGroup<'_>, systems: &Systems) 
         let saved = SavedRun::new(dir);
         let plan = saved.load_plan(systems).ok()?;
         let history = saved.load_history(&*systems.get(&plan.system).ok()?).ok()?;
-        let point = plan
-            .about
-            .strip_prefix("Crash ")
-            .and_then(|it| it.split(':').next());
-        Some((history, point.map(String::from)))
+        // A later round of a crash extends its id.
+        let is_planned = |id: &String| {
+            let mut planned = plan.faults.iter().filter_map(|fault| fault.id.as_ref());
+            planned.any(|it| it == id || it.starts_with(&format!("{id}-")))
+        };
+        let point = sweep.context.crash_points.get(&plan.name).and_then(|all| {
+            let index = all.iter().position(|(_, ids)| ids.iter().any(is_planned))?;
+            Some(format!("point {} of {}", index + 1, all.len()))
+        });
+        Some((history, point))
     };
     let (history, point) = group
         .cheapest

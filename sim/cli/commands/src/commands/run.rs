@@ -175,7 +175,7 @@ fn run_one(
     let exit = run_and_print(&plan, mode, &args.output, systems, |checked, _| {
         note_unfired_triggers(loaded, &plan, checked);
         if args.junit.junit.is_some() || !known.disabled {
-            let sweep = sweep_of_run((loaded, &args.scenario), &plan, checked, &known)?;
+            let sweep = sweep_of_run((&loaded.scenario, &args.scenario), &plan, checked, &known)?;
             is_known = sweep.known_runs() > 0;
             args.junit.write_sweep(&sweep)?;
         }
@@ -215,7 +215,7 @@ fn run_regression(
         let verdicts = &mut checked.report.verdicts;
         verdicts.retain(|(name, _)| *name != EARLY_FAULTS);
         args.junit.write(|| {
-            let sweep = sweep_of_run((loaded, &args.scenario), &shown, checked, known)?;
+            let sweep = sweep_of_run((&loaded.scenario, &args.scenario), &shown, checked, known)?;
             Ok(Format::JUNIT.sweep(&sweep)?)
         })?;
         Ok(None)
@@ -320,7 +320,7 @@ pub(crate) fn run_and_print(
     }
     let mut text = artifacts::render_recorded(output.format(), plan, &checked, &recording)?;
     if let Some(loaded) = loaded.filter(|_| output.format().name == Format::JSON.name) {
-        text = with_keys_of(&text, &result_of_run(loaded, plan, &checked).to_line());
+        text = with_keys_of(&text, &result_of_run(&loaded.scenario, plan, &checked, false).to_line());
     }
     if output.format().for_people {
         show(&text)
