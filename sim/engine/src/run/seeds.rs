@@ -218,7 +218,11 @@ impl SeedSearch {
                 ControlFlow::Break(())
             });
             let (done, findings) = (results.sweep.runs(), results.findings);
-            on_event(SeedsEvent::Progress { done, total, findings });
+            on_event(SeedsEvent::Progress {
+                done,
+                total,
+                findings,
+            });
             flow
         });
         // Later seeds were already running, and a known failure needs only one example.
@@ -235,10 +239,16 @@ impl SeedSearch {
         let is_cancelled = budget.is_cancelled() && done < total;
         sweep.selected = vec![expectations(scenario, &options.path, total)];
         sweep.cut_short = is_cancelled.then(|| "interrupted".to_string());
-        let (context, points) = (&mut sweep.context, measurements.and_then(|it| it.crash_points()));
+        let (context, points) = (
+            &mut sweep.context,
+            measurements.and_then(|it| it.crash_points()),
+        );
         (context.bugs, context.first_seed) = (options.bugs.clone(), start);
         (context.environment, context.incomplete) = (pack.environment(), sweep.cut_short.clone());
-        context.crash_points = points.map(|it| (scenario.name.clone(), it)).into_iter().collect();
+        context.crash_points = points
+            .map(|it| (scenario.name.clone(), it))
+            .into_iter()
+            .collect();
         let exit = match (&finding, &scenario.expect) {
             (Some(finding), _) => finding.exit,
             (None, _) if is_cancelled => Exit::Interrupted,
@@ -246,7 +256,13 @@ impl SeedSearch {
             (None, Expect::Valid) => Exit::Ok,
             (None, Expect::Violation { .. }) => Exit::Violation,
         };
-        Ok(SeedsOutcome { sweep, finding, done, total, exit })
+        Ok(SeedsOutcome {
+            sweep,
+            finding,
+            done,
+            total,
+            exit,
+        })
     }
 }
 
@@ -298,13 +314,18 @@ impl Results {
                 return Err(Error::NonDeterminism(format!("seed {seed}: {reason}")));
             }
             RunStatus::Crashed | RunStatus::TimedOut | RunStatus::OutOfMemory => {
-                let unfinished = Error::Unfinished { status, reason, cpu_s: result.cpu_s };
+                let unfinished = Error::Unfinished {
+                    status,
+                    reason,
+                    cpu_s: result.cpu_s,
+                };
                 return Err(run.aborted.map_or(unfinished, Error::Aborted));
             }
         }
         self.sweep.omit_repeated_assertions(&mut result);
         on_result(&result);
-        let is_violation = status != RunStatus::Unknown || result.test_result() == TestResult::Caught;
+        let is_violation =
+            status != RunStatus::Unknown || result.test_result() == TestResult::Caught;
         add_new_result(&mut self.sweep, result)?;
         let Some(notice) = run.notice.filter(|_| !is_known) else {
             return Ok(ControlFlow::Continue(()));

@@ -14,11 +14,11 @@ use crate::{
     executor::{Executor, Isolation},
     history::first_difference,
     process::hostname,
-    scenario::LoadedScenario,
     run::{
         differs_from_clone,
         recording::{compare_calls, describe_divergence, open_calls},
     },
+    scenario::LoadedScenario,
 };
 use squall_history::{Codec, read_jsonl};
 use squall_machine::platform::process_exists;
@@ -78,9 +78,16 @@ impl Request {
     }
 
     /// Returns the request for a seed of a scenario that need not have a file.
-    pub(crate) fn of_loaded(loaded: &LoadedScenario, measurements: Option<&Measurements>, seed: u64) -> Request {
+    pub(crate) fn of_loaded(
+        loaded: &LoadedScenario,
+        measurements: Option<&Measurements>,
+        seed: u64,
+    ) -> Request {
         let plan = loaded.plan(seed);
-        let source = Source::Planned { plan: plan.to_yaml_text(), scenario: loaded.source.clone() };
+        let source = Source::Planned {
+            plan: plan.to_yaml_text(),
+            scenario: loaded.source.clone(),
+        };
         Request {
             task: SeedTask::new(source, measurements.map(|all| all.for_seed(seed))),
             scenario: plan.name.clone(),

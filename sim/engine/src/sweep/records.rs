@@ -187,13 +187,20 @@ fn count(sweep: &mut Sweep, record: RunResult) {
 
 /// Adds a run of this process to `sweep`. If it fails the sweep, this notes its new violation in its
 /// saved run, and returns it.
-pub(crate) fn add_new_result(sweep: &mut Sweep, record: RunResult) -> Result<Option<&RunResult>, Error> {
+pub(crate) fn add_new_result(
+    sweep: &mut Sweep,
+    record: RunResult,
+) -> Result<Option<&RunResult>, Error> {
     let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
     let original = record.fingerprint.clone();
     count(sweep, record);
     let failure = sweep.failed_result(&scenario, &seed);
     if let Some(failure) = failure {
-        save_target(failure, failure.fingerprint != original, sweep.known_failures())?;
+        save_target(
+            failure,
+            failure.fingerprint != original,
+            sweep.known_failures(),
+        )?;
     }
     Ok(failure)
 }

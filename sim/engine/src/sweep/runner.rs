@@ -113,7 +113,9 @@ impl Runner<'_> {
             stop: None,
             error: None,
         };
-        executor.pool().drive(&mut state, next, |index| self.run(index), done);
+        executor
+            .pool()
+            .drive(&mut state, next, |index| self.run(index), done);
         (self.on_event)(SweepEvent::RunsEnded);
         state
     }

@@ -206,7 +206,11 @@ fn with_coverage(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunR
     record
 }
 
-fn with_later_violations(mut record: RunResult, checked: &CheckedRun, has_known: bool) -> RunResult {
+fn with_later_violations(
+    mut record: RunResult,
+    checked: &CheckedRun,
+    has_known: bool,
+) -> RunResult {
     if record.test_result() == TestResult::Failed {
         let limit = if has_known { THOROUGH } else { BRIEF };
         add_later_violations(&mut record, checked, limit);
@@ -216,7 +220,12 @@ fn with_later_violations(mut record: RunResult, checked: &CheckedRun, has_known:
 
 /// Returns the result that a sweep would record for this run. `has_known` is true if any failure is
 /// known.
-pub fn result_of_run(scenario: &Scenario, plan: &Plan, checked: &CheckedRun, has_known: bool) -> RunResult {
+pub fn result_of_run(
+    scenario: &Scenario,
+    plan: &Plan,
+    checked: &CheckedRun,
+    has_known: bool,
+) -> RunResult {
     let mut record = with_coverage(scenario, plan, checked);
     set_system(&mut record, &*checked.pack);
     with_later_violations(record, checked, has_known)
