@@ -45,7 +45,7 @@ fn missing_syncs_are_found_and_replayed() {
         [
             "test",
             "--count=1",
-            "--states=2",
+            "--states=lost,data-lost",
             "--check=./store /tmp/db check",
             "--",
             "./store",

@@ -4,7 +4,7 @@
 //! and scenarios, and [`TestFiles::run`] sweeps those.
 
 mod files;
-mod options;
+pub(crate) mod options;
 pub(crate) mod outcome;
 mod toolchain;
 

@@ -7,6 +7,8 @@ pub use crate::{
     test_command::outcome::TestRun,
 };
 
+pub use crate::test_command::options::set_crash_states;
+
 use crate::Systems;
 
 /// Returns `systems` with limits on each of their runs.

@@ -208,12 +208,10 @@ impl TestFiles {
             atomic::copy_program(copy, &path).map_err(Error::io(&path))?;
         }
         self.write_yaml("system", &to_yaml(&self.system(program, reports)?))?;
-        let crashes = self.command.check.iter().map(|_| {
-            (
-                CRASHES,
-                format!("crash_points: {{ states: {} }}\n", self.command.states),
-            )
-        });
+        let chosen = self.command.chosen_states.as_ref();
+        let states = chosen.map_or(self.command.states.to_string(), ToString::to_string);
+        let keys = format!("crash_points: {{ states: {states} }}\n");
+        let crashes = self.command.check.as_ref().map(|_| (CRASHES, keys));
         let always = [
             (UNDISTURBED, String::new()),
             (

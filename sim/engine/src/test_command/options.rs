@@ -1,5 +1,6 @@
 //! The description of a command to test.
 
+use squall_scenario::internal::CrashStates;
 use std::{collections::BTreeMap, ops::Range, path::PathBuf, time::Duration};
 
 /// A command to test in the current directory.
@@ -22,6 +23,8 @@ pub struct TestCommand {
     pub cpu_model: Option<String>,
     /// The number of disk states at each crash point, from 1 to 8.
     pub states: u64,
+    /// The states that the command line chose, which replace that number.
+    pub(crate) chosen_states: Option<CrashStates>,
     /// The seeds of the thread schedules.
     pub seeds: Range<u64>,
     /// The simulated time within which each command must exit.
@@ -43,8 +46,14 @@ impl TestCommand {
             is_like_ext4: false,
             cpu_model: None,
             states: 6,
+            chosen_states: None,
             timeout: Duration::from_secs(120),
             max_stall: Duration::from_millis(8),
         }
     }
+}
+
+/// Chooses the disk states at each crash point, by their names or their number.
+pub fn set_crash_states(command: &mut TestCommand, states: CrashStates) {
+    (command.states, command.chosen_states) = (states.count(), Some(states));
 }

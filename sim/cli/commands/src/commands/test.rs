@@ -6,7 +6,7 @@ use crate::{
     system_file::SystemOptions,
     terminal::{Progress, show},
 };
-use clap::{builder::NonEmptyStringValueParser, value_parser};
+use clap::builder::NonEmptyStringValueParser;
 use squall_engine::{
     Error, Exit, Systems,
     internal::executor::{TestRun, limits},
@@ -16,6 +16,7 @@ use squall_engine::{
 };
 use squall_input::units;
 use squall_report::{Format, Sweep, combined_junit};
+use squall_scenario::internal::CrashStates;
 use std::{path::PathBuf, time::Duration};
 
 const CRASHES: &str = "Power losses";
@@ -79,9 +80,10 @@ pub(crate) struct Args {
     /// The guarantees of the disk [default: posix]
     #[arg(long, requires = "check", help_heading = CRASHES)]
     disk: Option<Disk>,
-    /// Number of disk states at each crash point, up to 8 [default: 6]
-    #[arg(long, value_name = "COUNT", requires = "check", help_heading = CRASHES, value_parser = value_parser!(u64).range(1..=8))]
-    states: Option<u64>,
+    /// The disk states at each crash point: `lost`, `data-lost`, `killed`, `torn` and `random`, with
+    /// commas between them. A number up to 8 selects the first ones, and repeats `random` [default: 6]
+    #[arg(long, value_name = "STATES", requires = "check", help_heading = CRASHES)]
+    states: Option<CrashStates>,
 }
 
 fn parse_variable(text: &str) -> Result<(String, String), String> {
@@ -102,7 +104,9 @@ impl Args {
         command.mounts.clone_from(&self.mount);
         command.is_like_ext4 = self.disk == Some(Disk::Ext4);
         command.cpu_model = self.cpu_model.clone().filter(|it| it != "portable");
-        command.states = self.states.unwrap_or(command.states);
+        if let Some(states) = self.states.clone() {
+            squall_engine::internal::executor::set_crash_states(&mut command, states);
+        }
         command.timeout = self.simulated_timeout.unwrap_or(command.timeout);
         command.max_stall = self.max_stall.unwrap_or(command.max_stall);
         command.seeds = self.seeds.range(command.seeds.end)?;
