@@ -48,8 +48,7 @@ pub(super) fn worker_command(mode: &str) -> Result<Command, Error> {
         option.push(value);
         option
     }));
-    // The worker ignores this program's arguments. They appear in `ps` and in a saved `run.json`.
-    command.args([mode, "--"]).args(std::env::args_os().skip(1));
+    command.arg(mode);
     if FIX_ADDRESSES.load(Ordering::Relaxed) {
         // `with_fixed_addresses` would make the command use `fork` and `exec`, which do not pass on
         // an environment that squall-host has hidden. The worker inherits this thread's flag.

@@ -78,6 +78,9 @@ impl Worker {
             command.stdin(OwnedFd::from(its_socket));
             if is_contained {
                 command.stdout(Stdio::null());
+            } else {
+                // The worker ignores these. They appear in `ps` and in a saved `run.json`.
+                command.arg("--").args(std::env::args_os().skip(1));
             }
             if forks {
                 // Returning freed memory to the kernel between runs would cost about 5% of a run.
