@@ -18,12 +18,13 @@ use squall_history::{
 use std::{sync::Arc, time::Duration};
 
 fn parse(nodes: u32, states: &str, change: fn(&mut BinarySystem)) -> Result<Scenario, Diagnostics> {
-    let text = format!(
-        "format: 1\nname: x\ncluster: {{ nodes: {nodes} }}\nworkloads: [notes: {{}}]\n\
-         duration: 1s\ncrash_points: {{ states: {states} }}\n"
-    );
     let (mut binary, services) = (BinarySystem::new("x", "notes"), vec![Arc::new(service())]);
     change(&mut binary);
+    binary.allows_no_workload = true;
+    let text = format!(
+        "format: 1\nname: x\ncluster: {{ nodes: {nodes} }}\nduration: 1s\n\
+         crash_points: {{ states: {states} }}\n"
+    );
     parse_for_binaries("x", &text, &Vocabulary { services }, &Arc::new(binary))
 }
 
