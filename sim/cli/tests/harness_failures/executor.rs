@@ -224,5 +224,9 @@ fn test_has_the_options_of_a_sweep() {
     };
     let (all, first, second) = (runs(""), runs("--shard 1/2 "), runs("--shard 2/2 "));
     assert!(first.is_disjoint(&second) && &first | &second == all);
-    assert!(runs("--seeds-from x ").is_disjoint(&all));
+
+    // A command with one thread has no schedules to explore.
+    test("--count=1 --seeds-from x -- true", 4);
+    let first = squall_engine::sweep::seed_from_text("x").to_string();
+    assert_eq!(seeds(&dir.swept()), [first]);
 }

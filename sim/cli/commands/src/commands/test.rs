@@ -72,7 +72,7 @@ pub(crate) struct Args {
     /// Cut the power at every crash point, and run this shell command on what survived. The file
     /// $SQUALL_OUTPUT has the lines that the program had printed
     #[arg(long, value_name = "COMMAND", help_heading = CRASHES, value_parser = NonEmptyStringValueParser::new())]
-    #[arg(conflicts_with_all = ["seed", "seeds"])]
+    #[arg(conflicts_with_all = ["seed", "seeds", "seeds_from"])]
     check: Option<String>,
     /// Run this shell command first, and make its files durable
     #[arg(long, value_name = "COMMAND", help_heading = CRASHES)]
