@@ -1,7 +1,7 @@
 //! The strategies that turn a scenario and a seed into settings and faults.
 //!
 //! [`plan`](crate::plan()) calls each step of [`Strategy`] for every entry of [`REGISTRY`] that
-//! applies, before it goes on to the next step. A strategy draws from streams with labels of its
+//! applies, before it starts the next step. A strategy draws from streams with labels of its
 //! own, so it does not change what the others draw.
 
 mod aimed;

@@ -25,7 +25,7 @@ pub(crate) struct Crash {
 const STATES: [(CrashState, bool); 4] =
     [(Killed, false), (Lost, true), (Torn, false), (Random, true)];
 
-/// The same for a test program. Each crash of such a program makes its own random choices.
+/// The numbered states of a test program. Each of its crashes makes its own random choices.
 const TEST_STATES: [(CrashState, bool); 8] = {
     let [killed, lost, torn, random] = STATES;
     let data_lost = (DataLost, true);

@@ -206,7 +206,7 @@ impl<'s> Draft<'s> {
         all
     }
 
-    /// Adds faults that may wait for events or for each other, as far as there is room.
+    /// Adds faults that may wait for events or for each other, up to the limit of a plan.
     pub(crate) fn add_sequences(&mut self, faults: &[ScheduledFault]) {
         self.may_lack_causes = true;
         let duration = self.plan.duration;
