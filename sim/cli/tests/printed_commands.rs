@@ -389,6 +389,9 @@ fn drafts_and_tables_escape_untrusted_text() {
     let mut record: Value = serde_json::from_str(&fs::read_to_string(&records).unwrap()).unwrap();
     (record["fingerprint"], record["reasons"]) =
         (hostile.into(), serde_json::json!({ "revisions": hostile }));
+    for key in ["fingerprint", "summary"] {
+        record["findings"][0][key] = hostile.into();
+    }
     fs::write(&records, format!("{record}\n")).unwrap();
     fs::write(dir.join("reports/latest/planted/3/timeline.txt"), hostile).unwrap();
     let table = expect_exit(

@@ -61,8 +61,10 @@ pub struct RunFinding {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub function: Option<String>,
     /// The key that groups findings with the same probable cause.
+    #[serde(deserialize_with = "renamed::deserialize")]
     pub fingerprint: String,
     /// The name under which reports list the finding, which is unique in its run.
+    #[serde(deserialize_with = "renamed::deserialize")]
     pub label: String,
     /// A description for people.
     pub summary: String,

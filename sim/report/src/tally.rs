@@ -217,7 +217,7 @@ fn offer_example(example: &mut Option<FullRun>, record: &RunResult) {
     }
 }
 
-/// Lists the labels of `systems`, as in `store and the built-in etcd`.
+/// Lists the labels of `systems`, as in `store and the built-in kv`.
 pub(crate) fn list_systems<'t>(
     systems: impl IntoIterator<Item = &'t (String, String)>,
 ) -> Option<String> {

@@ -157,7 +157,7 @@ fn a_range_of_seeds_prints_the_records_of_a_sweep() {
     let dir = tempfile::tempdir().unwrap();
     let search = quick(
         "s",
-        "swarm: { kinds: [pause] }\nsometimes: [leader-changed]\n",
+        "swarm: { kinds: [pause] }\nsometimes: [write-acknowledged]\n",
     );
     fs::write(dir.path().join("s.yaml"), search).unwrap();
     let printed = stdout(dir.path(), "run s.yaml --seeds 0..2 --jobs 1 --json", 0);
@@ -174,7 +174,7 @@ fn a_range_of_seeds_prints_the_records_of_a_sweep() {
         (2, &json!("primary-backup"))
     );
     let events = records[0]["sometimes"].as_object().unwrap().keys();
-    assert_eq!(Vec::from_iter(events), ["leader-changed"]);
+    assert_eq!(Vec::from_iter(events), ["write-acknowledged"]);
     let goals = records[0]["coverage"].as_array().unwrap();
     assert!(
         goals.iter().any(|it| it["goal"] == "situation"),

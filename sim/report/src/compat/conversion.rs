@@ -12,7 +12,7 @@ use crate::{
 };
 use serde::Serialize;
 use squall_history::assertions::{Facts, Property, quote, unquote};
-use squall_judge::VerdictKind;
+use squall_judge::{VerdictKind, current_kind};
 use std::collections::BTreeMap;
 
 /// The start of an assertion's key in `sometimes`. The quoted message and its location follow.
@@ -62,7 +62,13 @@ impl RunResult {
 
     /// Parses one line of a sweep's records, which any release may have written.
     pub fn from_line(line: &[u8]) -> Result<RunResult, serde_json::Error> {
-        serde_json::from_slice(line).or_else(|_| Ok((&Record::from_released_keys(line)?).into()))
+        let Ok(mut result) = serde_json::from_slice::<RunResult>(line) else {
+            return Record::from_released_keys(line).map(RunResult::from);
+        };
+        for it in &mut result.findings {
+            it.kind = current_kind(&it.checker, &it.kind).to_string();
+        }
+        Ok(result)
     }
 
     /// Serializes the result as one line of JSON, without a trailing newline. The line also has
