@@ -26,6 +26,8 @@ mod executable;
 mod exit;
 mod file;
 mod incidents;
+#[doc(hidden)]
+pub mod internal;
 mod interpreter;
 mod line_shape;
 mod needs;

@@ -12,7 +12,8 @@ use std::time::Duration;
 arguments! {
     /// A command that tests the service from a client's host.
     pub(crate) struct ClientCommand, "a command" {
-        /// the part of a run in which the command runs
+        /// the part of a run in which the command runs. A final check has `after`; `eventually`
+        /// and `finally` are its forms in test templates
         phase: Schedule = Schedule::During,
         /// the command
         @flat command: Command,

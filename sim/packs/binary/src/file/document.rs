@@ -59,7 +59,8 @@ test: Option<TestProgram>,
         setup: Option<List<SetupItem>>,
         /// the commands that the `action` fault can run, by name
         actions: Map<CommandName, PlacedCommand>,
-        /// the commands that must succeed after recovery, by name
+        /// the final checks that need a node's files or processes, by name. Any other final check is
+        /// one of the `commands`, with `phase: after`
         checks: Map<CommandName, PlacedCommand>,
         /// the roles, in the order of their nodes. The top-level keys are their defaults
         nodes: Map<RoleName, Role>,

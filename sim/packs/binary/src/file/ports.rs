@@ -40,6 +40,11 @@ impl Ports {
         self.0.get("peer").copied().unwrap_or(DEFAULTS[1].1)
     }
 
+    /// Returns these ports, with another number for `client`.
+    pub(super) fn with_client(&self, port: u16) -> Ports {
+        self.merged(&Ports([("client".to_string(), port)].into()))
+    }
+
     /// Returns the two ports that a protocol uses.
     pub(crate) fn of_protocol(&self) -> protocol::Ports {
         let mut ports = protocol::Ports::default();

@@ -6,7 +6,7 @@ use squall_history::NodeId;
 use squall_machine::Process;
 use squall_run::protocol::Member;
 use squall_scenario::Cluster;
-use std::net::{IpAddr, Ipv4Addr};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 /// The path at which programs can read the directory of the system file.
 pub(crate) const SYSTEM_DIR: &str = "/opt/system";
@@ -120,6 +120,18 @@ impl Topology {
         let hosts = process.hosts().into_iter();
         let nodes = hosts.filter(|(name, _)| name.starts_with('n'));
         Topology::new(&document.kinds(), nodes.map(|(_, ip)| ip))
+    }
+
+    /// Returns real nodes with these client addresses. They have the first role that serves clients.
+    pub(crate) fn of_endpoints(document: &Document, endpoints: &[SocketAddr]) -> Topology {
+        let serving = document.kinds().into_iter().find(|it| it.serves_clients);
+        let mut kind = serving.expect("a valid system file has a role that serves clients");
+        kind.count = None;
+        let mut topology = Topology::new(&[kind], endpoints.iter().map(SocketAddr::ip));
+        for (node, endpoint) in topology.nodes.iter_mut().zip(endpoints) {
+            node.ports = node.ports.with_client(endpoint.port());
+        }
+        topology
     }
 
     /// Returns the smallest cluster that has every role, against which templates are checked.

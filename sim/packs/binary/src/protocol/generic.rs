@@ -2,8 +2,8 @@
 //! attempt at an operation reaches the service.
 
 use super::{
-    http::HttpClient,
-    json_lines::ProgramClient,
+    http::{HttpClient, Network},
+    json_lines::{ProgramClient, real::{self, RealProgramClient}},
     sender::{RequestClient, RequestSender},
 };
 use crate::{
@@ -11,16 +11,17 @@ use crate::{
     programs::{Launch, client_program},
 };
 use serde_yaml::Mapping;
+use squall_env::{Env, real::TokioEnv};
 use squall_generic::{Request, WorkloadSpec, is_placeholder};
 use squall_history::{Dependency, Failure, Op, Outcome};
-use squall_run::{BoxFuture, Client, ClientContext, SimEnv, Transport, router::Router};
+use squall_run::{BoxFuture, Client, ClientContext, RealContext, SimEnv, Transport, router::{Router, RouterConfig}};
 use squall_scenario::{BinarySystem, Params, language::single_entry, yaml::flow};
-use std::sync::Arc;
+use std::{net::SocketAddr, sync::Arc};
 
 const NO_PROTOCOL: &str = "the system file has no `protocol`";
 
 pub(crate) struct GenericTransport {
-    document: Document,
+    file: SystemFile,
     http: Option<Arc<Http>>,
     /// The client program, or the reason why it cannot run. Only `json-lines` has one.
     program: Option<Result<Launch, String>>,
@@ -30,13 +31,13 @@ pub(crate) struct GenericTransport {
 
 impl GenericTransport {
     pub(crate) fn new(file: &SystemFile) -> GenericTransport {
-        let document = file.document.clone();
+        let document = &file.document;
         let client = document.client.as_ref();
         GenericTransport {
             http: document.http.clone().map(Arc::new),
             program: client.map(|client| client_program(file, &client.binary, &client.mounts)),
-            unsupported: unsupported_features(&document).into(),
-            document,
+            unsupported: unsupported_features(document).into(),
+            file: file.clone(),
         }
     }
 
@@ -51,8 +52,8 @@ impl GenericTransport {
     /// Returns `workload` in YAML, with every operation that the client implements and that its
     /// options allow. Returns `None` if the client does not implement it.
     fn full_workload(&self, workload: &WorkloadSpec) -> Option<String> {
-        let operations = self.document.operations(workload)?;
-        let given = self
+        let operations = self.file.document.operations(workload)?;
+        let given = self.file
             .document
             .workload_options
             .of(workload)
@@ -83,8 +84,20 @@ impl GenericTransport {
         self.program.clone()?.err()
     }
 
-    fn router(&self, context: &ClientContext, client: impl RequestClient) -> Box<dyn Client> {
-        let (topology, unsupported) = (Topology::current(&self.document), self.unsupported.clone());
+    /// Returns the parameters of the clients of a real cluster.
+    fn real_params(&self) -> Params {
+        let mut params = self.file.document.allowed_params().defaults();
+        params.extend(self.file.param_overrides.clone());
+        params
+    }
+
+    fn router<E: Env>(
+        &self,
+        config: RouterConfig,
+        topology: Topology,
+        client: impl RequestClient,
+    ) -> Box<dyn Client> {
+        let unsupported = self.unsupported.clone();
         let why_unsupported = Box::new(move |request: &Request| {
             let reason = |name| unsupported.iter().find(|(known, _)| *known == name);
             request
@@ -97,7 +110,7 @@ impl GenericTransport {
             topology,
             why_unsupported,
         };
-        Box::new(Router::<SimEnv, _>::new(context, sender))
+        Box::new(Router::<E, _>::new(config, sender))
     }
 }
 
@@ -133,7 +146,7 @@ fn unsupported_features(document: &Document) -> Vec<(&'static str, &'static str)
 
 impl Transport for GenericTransport {
     fn dependencies(&self) -> Vec<Dependency> {
-        match (&self.program, &self.document.client) {
+        match (&self.program, &self.file.document.client) {
             (Some(Ok(launch)), Some(client)) => launch.dependencies("client ", &client.args.0),
             _ => Vec::new(),
         }
@@ -145,29 +158,49 @@ impl Transport for GenericTransport {
     }
 
     fn client(&self, context: ClientContext) -> Box<dyn Client> {
-        self.client_with_params(context, &self.document.allowed_params().defaults())
+        self.client_with_params(context, &self.file.document.allowed_params().defaults())
     }
 
     fn client_with_params(&self, context: ClientContext, params: &Params) -> Box<dyn Client> {
         if let Some(http) = &self.http {
-            let roles = Topology::current(&self.document).role_addresses();
-            return self.router(
-                &context,
-                HttpClient::new(http.clone(), roles, &context, params),
-            );
+            let topology = Topology::current(&self.file.document);
+            let net = Network::Simulated(context.net.clone(), topology.role_addresses());
+            let client = HttpClient::new(http.clone(), net, context.ordinal, params);
+            return self.router::<SimEnv>((&context).into(), topology, client);
         }
-        let (Some(launch), Some(client)) = (&self.program, &self.document.client) else {
+        let (Some(launch), Some(client)) = (&self.program, &self.file.document.client) else {
             return Box::new(NoClient);
         };
         let program = launch.as_ref().map_err(String::clone);
         let program = program
-            .map(|launch| launch.for_client(&self.document, &client.args.0, &client.env.0, params));
-        let topology = Topology::current(&self.document);
-        let expected = &self.document.expected_failures.0;
-        self.router(
-            &context,
-            ProgramClient::new(program, &topology, expected, &context),
-        )
+            .map(|launch| launch.for_client(&self.file.document, &client.args.0, &client.env.0, params));
+        let topology = Topology::current(&self.file.document);
+        let expected = &self.file.document.expected_failures.0;
+        let client = ProgramClient::new(program, &topology, expected, &context);
+        self.router::<SimEnv>((&context).into(), topology, client)
+    }
+
+    fn connect(&self, context: RealContext) -> Option<Box<dyn Client>> {
+        let topology = Topology::of_endpoints(&self.file.document, &context.endpoints);
+        let (config, params) = ((&context).into(), self.real_params());
+        if let Some(http) = &self.http {
+            let net = Network::Real(context.endpoints);
+            let client = HttpClient::new(http.clone(), net, context.ordinal, &params);
+            return Some(self.router::<TokioEnv>(config, topology, client));
+        }
+        let command = real::command(&self.file, &topology, &params, context.ordinal).ok()?;
+        let client = RealProgramClient::new(command, &topology);
+        Some(self.router::<TokioEnv>(config, topology, client))
+    }
+
+    fn is_new<'a>(&'a self, endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {
+        // No operation shows that a service is empty, so this checks only the client.
+        let topology = Topology::of_endpoints(&self.file.document, endpoints);
+        let result = match self.http {
+            Some(_) => Ok(()),
+            None => real::command(&self.file, &topology, &self.real_params(), 1).map(drop),
+        };
+        Box::pin(async { result })
     }
 }
 

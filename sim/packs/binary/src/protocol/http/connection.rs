@@ -3,7 +3,7 @@
 //! A general-purpose client would hide what decides an outcome: whether a request was sent.
 
 use httparse::Status::{Complete, Partial};
-use squall_machine::SimStream;
+use squall_env::ByteStream;
 use std::{
     fmt,
     future::poll_fn,
@@ -64,7 +64,7 @@ impl fmt::Display for HttpResponse {
 }
 
 pub(super) struct Connection {
-    stream: SimStream,
+    stream: Box<dyn ByteStream>,
     /// The bytes of the current response that have arrived.
     buffer: Vec<u8>,
     /// The number of bytes in `buffer` that have been parsed.
@@ -79,7 +79,7 @@ fn malformed(problem: impl fmt::Display) -> io::Error {
 }
 
 impl Connection {
-    pub(super) fn new(stream: SimStream) -> Connection {
+    pub(super) fn new(stream: Box<dyn ByteStream>) -> Connection {
         Connection {
             stream,
             buffer: Vec::new(),

@@ -2,26 +2,26 @@
 
 mod connection;
 mod extract;
+mod network;
 mod render;
 #[cfg(test)]
 mod tests;
+
+pub(super) use network::Network;
 
 use super::sender::{Attempted, RequestClient};
 use crate::file::{Fields, Http, Meaning, NodeInfo, RequestTemplate};
 use connection::{Connection, HttpResponse};
 use render::HttpRequest;
 use serde_json::Value as Json;
-use squall_env::{Env, LocalInstant, Net, timeout_at};
+use squall_env::LocalInstant;
 use squall_generic::{Action, OpSpec, Request, Response, Returns};
 use squall_history::ClientId;
-use squall_run::{
-    ClientContext, SimEnv, SimNet,
-    retry::AttemptError::{self, Retryable, Unknown},
-};
+use squall_run::retry::AttemptError::{self, Retryable, Unknown};
 use squall_scenario::Params;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    net::{IpAddr, SocketAddr},
+    net::SocketAddr,
     sync::Arc,
     time::Duration,
 };
@@ -32,9 +32,7 @@ const REDIRECTS_MAX: usize = 5;
 pub(super) struct HttpClient {
     http: Arc<Http>,
     params: Params,
-    net: SimNet,
-    /// The role and the address of each node, for redirects.
-    roles: Vec<(String, IpAddr)>,
+    net: Network,
     client: String,
     request_id: String,
     /// The connections that can be reused.
@@ -59,16 +57,15 @@ impl Reply {
 impl HttpClient {
     pub(super) fn new(
         http: Arc<Http>,
-        roles: Vec<(String, IpAddr)>,
-        context: &ClientContext,
+        net: Network,
+        ordinal: u32,
         params: &Params,
     ) -> HttpClient {
         HttpClient {
             http,
             params: params.clone(),
-            net: context.net.clone(),
-            roles,
-            client: ClientId(context.ordinal).to_string(),
+            net,
+            client: ClientId(ordinal).to_string(),
             request_id: String::new(),
             idle: BTreeMap::new(),
             prepared: BTreeSet::new(),
@@ -82,6 +79,7 @@ impl HttpClient {
         address: SocketAddr,
         deadline: LocalInstant,
     ) -> Result<HttpResponse, AttemptError<String>> {
+        let net = self.net.clone();
         let mut reusable = self.idle.remove(&address);
         if let Some(connection) = &mut reusable
             && !connection.is_open().await
@@ -90,13 +88,13 @@ impl HttpClient {
         }
         let mut connection = match reusable {
             Some(connection) => connection,
-            None => match timeout_at::<SimEnv, _>(deadline, Net::connect(&self.net, address)).await
+            None => match net.until(deadline, net.connect(address)).await
             {
-                Ok(Ok(stream)) => Connection::new(stream),
-                Ok(Err(error)) => {
+                Some(Ok(stream)) => Connection::new(stream),
+                Some(Err(error)) => {
                     return Err(Retryable(format!("cannot connect to {address}: {error}")));
                 }
-                Err(_) => return Err(Retryable(format!("cannot connect to {address}: timed out"))),
+                None => return Err(Retryable(format!("cannot connect to {address}: timed out"))),
             },
         };
         let (bytes, server) = (
@@ -104,15 +102,15 @@ impl HttpClient {
             self.net.incarnation_at(address.ip()),
         );
         let exchange = connection.exchange(&bytes, request.method == "HEAD");
-        let response = match timeout_at::<SimEnv, _>(deadline, exchange).await {
+        let response = match net.until(deadline, exchange).await {
             // Without framing, the close after a server's death looks like the end of the body.
-            Ok(Ok(response))
+            Some(Ok(response))
                 if response.is_unframed && self.net.incarnation_at(address.ip()) != server =>
             {
                 Err("the node stopped, so its response may be incomplete".to_string())
             }
-            Ok(result) => result.map_err(|error| error.to_string()),
-            Err(_) => Err("no response in time".to_string()),
+            Some(result) => result.map_err(|error| error.to_string()),
+            None => Err("no response in time".to_string()),
         };
         let response = response.map_err(|why| Unknown(format!("{request} to {address}: {why}")))?;
         if response.keeps_alive && !request.closes() {
@@ -204,16 +202,8 @@ impl HttpClient {
             Some((host, port)) if !authority.ends_with(']') => (host, port.parse().ok()?),
             _ => (authority, 80),
         };
-        let ip = match host.trim_matches(['[', ']']).parse::<IpAddr>() {
-            Ok(ip) => ip,
-            Err(_) => match self.roles.iter().find(|it| it.0.eq_ignore_ascii_case(host)) {
-                Some((_, ip)) => *ip,
-                None => self.net.resolve(&host.to_ascii_lowercase())?,
-            },
-        };
         let slash = if path.starts_with('/') { "" } else { "/" };
-        let is_node = !ip.is_loopback() && !ip.is_unspecified();
-        is_node.then(|| (SocketAddr::new(ip, port), format!("{slash}{path}")))
+        Some((self.net.node_address(host, port)?, format!("{slash}{path}")))
     }
 }
 
@@ -222,12 +212,12 @@ impl RequestClient for HttpClient {
 
     fn begin_operation(&mut self) {
         // A counter would start again when the client is restarted.
-        let now = SimEnv::now().since(LocalInstant::default());
+        let now = self.net.now().since(LocalInstant::default());
         self.request_id = format!("{}-{}", self.client, now.as_nanos());
     }
 
     async fn attempt(&mut self, request: &Request, node: &NodeInfo, limit: Duration) -> Attempted {
-        let (http, deadline) = (self.http.clone(), SimEnv::now() + limit);
+        let (http, deadline) = (self.http.clone(), self.net.now() + limit);
         let address = SocketAddr::new(node.ip, node.ports.client());
         let mut fields = Fields(request.to_json());
         fields.0["node"] = node.id.to_string().into();

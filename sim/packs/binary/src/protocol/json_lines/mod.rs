@@ -3,6 +3,7 @@
 
 mod messages;
 mod process;
+pub(super) mod real;
 
 use super::sender::{Attempted, RequestClient, shorten};
 use crate::{

@@ -1,0 +1,36 @@
+//! Lists the files of a system file that belong to the test, as opposed to the service.
+
+use super::SystemFile;
+use std::{collections::BTreeSet, path::PathBuf};
+
+/// Returns the programs and files of the clients, commands and templates, and the files that nodes
+/// are given as configuration. Each is relative to the system file's directory.
+pub fn test_files(file: &SystemFile) -> BTreeSet<PathBuf> {
+    let (document, mut paths) = (&file.document, Vec::new());
+    let (commands, mut texts) = (document.client_commands(), Vec::new());
+    if let Some(client) = &document.client {
+        paths.push(client.binary.0.clone());
+        paths.extend(client.mounts.0.iter().map(|(_, path)| path.0.clone()));
+        texts.extend(client.args.0.iter().chain(client.env.0.iter().map(|it| &it.1)));
+    }
+    for (_, it) in &commands {
+        paths.push(it.command.program());
+        paths.extend(it.options.mounts.0.iter().map(|(_, path)| path.0.clone()));
+        texts.extend(it.templates());
+    }
+    for (_, command) in document.commands() {
+        paths.push(command.program());
+        texts.extend(command.args());
+    }
+    paths.extend(document.templates.iter().map(|it| it.0.0.clone()));
+    for kind in document.kinds() {
+        paths.extend(kind.prepare.iter().map(|it| it.program()));
+        let origins = kind.files.iter().filter_map(|(_, file)| file.origin());
+        paths.extend(origins.map(|path| path.0.clone()));
+    }
+    let named = texts.iter().flat_map(|it| it.source().split("{system_dir}/").skip(1));
+    let named = named.filter_map(|rest| rest.split([' ', '"', '\'', ',', ':', ';']).next());
+    paths.extend(named.map(str::to_string));
+    let exists = |path: &PathBuf| path.is_relative() && file.dir.join(path).exists();
+    paths.into_iter().map(PathBuf::from).filter(exists).collect()
+}
