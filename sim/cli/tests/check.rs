@@ -461,7 +461,7 @@ fn full_time_and_memory_limits_apply_in_every_phase() {
         }
     }
     let (_, text) = code_and_output(squall(&["check", name, "--time-limit", "150ms"]));
-    assert!(text.contains("stopped by --time-limit 150ms"), "{text}");
+    assert!(text.contains("stopped by --budget 150ms"), "{text}");
     for (input, limit) in [
         (&[name, "--model", "kv", "--witness"][..], 100.0),
         (&[queue, "--model", "queue"], 100.0),

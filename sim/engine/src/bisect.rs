@@ -1,55 +1,38 @@
-//! Finds the first commit at which a plan fails, by running `git bisect` in a temporary worktree.
+//! Finds the first commit at which a plan fails, by building and testing commits in a temporary
+//! worktree.
 
 mod error;
+pub(crate) mod service;
+pub(crate) mod subject;
 mod worktree;
 
 pub use error::{BisectError, EndProblem, RangeEnd};
 
 use crate::{
     Error, Systems,
-    artifacts::smallest_plan_path,
-    bundle::RunInput,
-    project::{self, Project},
+    process::this_program,
+    project,
     regression::{self, attempt_plan},
-    scenario::{self, load_plan},
+    scenario,
     violation::single_line,
 };
+use service::Service;
+use squall_report::{KnownFailures, Record};
 use std::{
+    ffi::OsString,
     fs,
     path::{Path, PathBuf},
-    process::Command,
+    process::{Command, Stdio},
     sync::atomic::{AtomicBool, Ordering},
 };
 use worktree::{Worktree, git};
-
-/// A script that builds the program and replays the plans in `$PLANS`. It exits with the code of
-/// the first replay that fails, or with 125 if the build fails. A plan may expose a bug during
-/// startup, so early faults do not make its replay fail.
-const REPLAY: &str = r#"(eval "$BUILD") || exit 125
-for plan in "$PLANS"/*; do
-  "$BINARY" replay "$plan" && continue
-  code=$?
-  [ $code = 4 ] || exit $code
-  "$BINARY" replay "$plan" --json | grep -q '"fingerprint":"unknown/early-faults"' || exit 4
-done"#;
 
 /// The exit codes of `replay` that count as a failure: a violation, nondeterminism and a crash of
 /// the harness.
 const FAILURE_CODES: [i32; 3] = [1, 5, 70];
 
-/// The script for `git bisect run`. It marks a commit as bad only if the replay exits with the same
-/// code as at the `--bad` commit. Commits that fail in any other way are skipped.
-const STEP: &str = r#"sh -c "$REPLAY"
-case $? in
-0) result=0 ;;
-"$FAILURE") result=1 ;;
-130) result=255 ;;
-*) result=125 ;;
-esac
-# A build that changed a tracked file would block the next checkout.
-git reset --quiet --hard
-exit $result
-"#;
+/// The number of timings for a service. Each of its builds runs a plan with another timing.
+const SERVICE_TIMINGS: u64 = 10;
 
 /// Options for [`bisect`].
 #[derive(Clone, Debug)]
@@ -89,7 +72,7 @@ pub enum BisectOutcome {
     /// The search could not identify the first failing commit, usually because some commits had to
     /// be skipped.
     Inconclusive {
-        /// The output of `git bisect log`.
+        /// The commits that may be the first failing one, each on a line with its subject.
         log: String,
     },
     /// The search was cancelled.
@@ -122,97 +105,183 @@ pub fn bisect(
     cancel: &AtomicBool,
     on_event: &(dyn Fn(BisectEvent) + Sync),
 ) -> Result<BisectOutcome, Error> {
-    let input = RunInput::open(path)?;
-    let path = smallest_plan_path(&input.path)?;
-    // An invalid plan would otherwise be noticed only after a build.
-    load_plan(&path, systems).map_err(|error| match error {
-        Error::WrongSystemFile { name, .. } => Error::Usage(format!(
-            "{name} is a plan for unmodified binaries, which `bisect` does not support: replay it \
-             with `--system FILE --node-binary PATH` for each version instead"
-        )),
-        other => other,
-    })?;
-    if options.build.is_none() {
-        project::require_sources("bisect")?;
-    }
-    let (good, bad) = resolve_range(options)?;
-    let tree = Worktree::create(&bad)?;
-    let plans = tree.scratch.path().join("plans");
-    write_plans(&path, &plans, systems)?;
-    let project = Project::current();
-    let mut binary = options.binary.clone().unwrap_or_else(|| project.binary());
-    if binary.components().count() == 1 {
-        // The shell would look for a bare name in PATH.
-        binary = Path::new(".").join(binary);
-    }
-    let run_script = |command: &mut Command| {
-        command
-            .current_dir(&tree.path)
-            .env("BUILD", options.build.as_deref().unwrap_or(project.build))
-            .env("BINARY", &binary)
-            .env("PLANS", &plans)
-            .env("REPLAY", REPLAY)
-            .stdout(std::io::stderr())
-            .status()
-            .map_err(Error::io(Path::new("sh")))
-    };
-
-    // Git trusts both ends, and would blame the wrong commit if either one were mislabelled.
-    let mut failure_code = 0;
-    for (end, name, commit) in [
-        (RangeEnd::Bad, &options.bad, &bad),
-        (RangeEnd::Good, &options.good, &good),
-    ] {
-        on_event(BisectEvent::Verifying(end));
-        tree.checkout(commit)?;
-        let status = run_script(Command::new("sh").args(["-c", REPLAY]))?;
-        if cancel.load(Ordering::Relaxed) {
-            return Ok(BisectOutcome::Cancelled);
-        }
-        let code = status.code().unwrap_or(-1);
-        if let Some(problem) = end_problem(end, code, &binary) {
-            let name = name.clone();
-            return Err(BisectError::UnusableEnd { end, name, problem }.into());
-        }
-        if end == RangeEnd::Bad {
-            failure_code = code;
-        }
-    }
-
-    on_event(BisectEvent::Searching);
-    tree.checkout(&bad)?;
-    git(&tree.path, &["bisect", "start", &bad, &good])?;
-    let mut search = Command::new("git");
-    search.args(["bisect", "run", "sh", "-c", STEP]);
-    let status = run_script(search.env("FAILURE", failure_code.to_string()))?;
-    if cancel.load(Ordering::Relaxed) {
-        return Ok(BisectOutcome::Cancelled);
-    }
-    if !status.success() {
-        let log = git(&tree.path, &["bisect", "log"])?;
-        return Ok(BisectOutcome::Inconclusive { log });
-    }
-    let field = |format| git(&tree.path, &["log", "-1", format, "refs/bisect/bad"]);
-    Ok(BisectOutcome::Found {
-        hash: field("--format=%H")?,
-        subject: single_line(&field("--format=%s")?),
-    })
+    let subject = subject::BisectSubject::default();
+    Ok(subject::bisect_subject(path, options, &subject, systems, cancel, on_event)?.0)
 }
 
-/// Copies the plan at `path` into `dir`. A regression gets one file for each of its attempts.
-fn write_plans(path: &Path, dir: &Path, systems: &Systems) -> Result<(), Error> {
-    fs::create_dir_all(dir).map_err(Error::io(dir))?;
+/// The result of testing one commit.
+enum Tested {
+    Passes,
+    /// A replay failed with this exit code.
+    Fails(i32),
+    Unusable(EndProblem),
+}
+
+/// Builds commits, and replays plans on them.
+struct Tester<'a> {
+    tree: Worktree,
+    plans: Vec<PathBuf>,
+    build: Option<&'a str>,
+    /// The program that the build produces. It replays the plans unless there is a `service`.
+    binary: PathBuf,
+    service: Option<&'a Service>,
+    known: KnownFailures,
+    systems: &'a Systems,
+    cancel: &'a AtomicBool,
+}
+
+impl Tester<'_> {
+    fn search(
+        &self,
+        options: &BisectOptions,
+        good: String,
+        mut bad: String,
+        on_event: &(dyn Fn(BisectEvent) + Sync),
+    ) -> Result<BisectOutcome, Error> {
+        let git = |args: &[&str]| git(&self.tree.path, args);
+        // The wrong commit would be blamed if an end were mislabelled, or if the failure were older
+        // than the branch of the good end.
+        let mut ends = vec![
+            (RangeEnd::Bad, options.bad.clone(), bad.clone()),
+            (RangeEnd::Good, options.good.clone(), good.clone()),
+        ];
+        for base in git(&["merge-base", "--all", &good, &bad])?.lines() {
+            let name = format!("{}, at its merge base {base}", options.good);
+            ends.extend((base != good).then(|| (RangeEnd::Good, name, base.to_string())));
+        }
+        let mut failure = 0;
+        for (end, name, commit) in ends {
+            on_event(BisectEvent::Verifying(end));
+            let problem = match (end, self.test(&commit)?) {
+                (RangeEnd::Bad, Tested::Fails(code)) => {
+                    failure = code;
+                    continue;
+                }
+                (RangeEnd::Good, Tested::Passes) => continue,
+                (RangeEnd::Bad, Tested::Passes) => EndProblem::Passes,
+                (RangeEnd::Good, Tested::Fails(_)) => EndProblem::Fails,
+                (_, Tested::Unusable(problem)) => problem,
+            };
+            return Err(BisectError::UnusableEnd { end, name, problem }.into());
+        }
+        on_event(BisectEvent::Searching);
+        let (mut passing, mut skipped) = (vec![good], Vec::new());
+        loop {
+            let mut range = vec![bad.as_str(), "--not"];
+            range.extend(passing.iter().map(String::as_str));
+            // The commits that split the range most evenly come first.
+            let ranked = git(&[&["rev-list", "--bisect-all"], &range[..]].concat())?;
+            let mut commits = ranked.lines().filter_map(|line| line.split(' ').next());
+            let next = commits.find(|it| *it != bad && !skipped.iter().any(|other| other == it));
+            let Some(commit) = next.map(str::to_string) else {
+                if ranked.lines().count() > 1 {
+                    let log = git(&[&["log", "--format=%H %s"], &range[..], &["--"]].concat())?;
+                    let log = Vec::from_iter(log.lines().map(single_line)).join("\n");
+                    return Ok(BisectOutcome::Inconclusive { log });
+                }
+                let subject = single_line(&git(&["log", "-1", "--format=%s", &bad, "--"])?);
+                return Ok(BisectOutcome::Found { hash: bad, subject });
+            };
+            match self.test(&commit)? {
+                Tested::Passes => passing.push(commit),
+                Tested::Fails(code) if code == failure => bad = commit,
+                Tested::Fails(_) | Tested::Unusable(_) => skipped.push(commit),
+            }
+        }
+    }
+
+    fn check_cancelled(&self) -> Result<(), Error> {
+        match self.cancel.load(Ordering::Relaxed) {
+            true => Err(Error::Interrupted),
+            false => Ok(()),
+        }
+    }
+
+    fn test(&self, commit: &str) -> Result<Tested, Error> {
+        self.check_cancelled()?;
+        let tree = &self.tree;
+        tree.checkout(commit)?;
+        let top = tree.counterpart(project::root().as_deref())?;
+        let mut arguments = self.limit_arguments();
+        let mut dir = top.clone();
+        if let Some(service) = self.service {
+            service.install(&tree.repository, &tree.path)?;
+            arguments.extend(service.arguments(&tree.repository, &tree.path)?);
+            dir = tree.counterpart(Some(Path::new("")))?;
+        }
+        if let Some(build) = self.build {
+            let mut shell = Command::new("sh");
+            shell.args(["-c", build]).current_dir(&top);
+            let status = shell.stdout(std::io::stderr()).status();
+            if !status.map_err(Error::io(Path::new("sh")))?.success() {
+                return Ok(Tested::Unusable(EndProblem::BuildFailed));
+            }
+        }
+        // The commit passes if some timing passes and none fails.
+        let mut result = Tested::Unusable(EndProblem::NoVerdict(4));
+        for plan in &self.plans {
+            self.check_cancelled()?;
+            let mut replay = match self.service {
+                Some(_) => this_program(),
+                None => Command::new(top.join(&self.binary)),
+            };
+            replay.arg("replay").arg(plan).arg("--json").args(&arguments);
+            let Ok(output) = replay.current_dir(&dir).stderr(Stdio::inherit()).output() else {
+                return Ok(Tested::Unusable(EndProblem::NoBinary(self.binary.clone())));
+            };
+            let mut lines = output.stdout.split(|byte| *byte == b'\n');
+            let record = lines.find_map(|line| Record::from_line(line).ok());
+            // A plan may expose a bug during startup, so early faults do not count against it.
+            let is_excused = record.is_some_and(|it| {
+                it.fingerprint.as_deref() == Some("unknown/early-faults") || self.known.covers(&it)
+            });
+            match output.status.code().unwrap_or(-1) {
+                0 => result = Tested::Passes,
+                1 | 4 if is_excused => result = Tested::Passes,
+                4 => {}
+                code if FAILURE_CODES.contains(&code) => return Ok(Tested::Fails(code)),
+                code => return Ok(Tested::Unusable(EndProblem::NoVerdict(code))),
+            }
+        }
+        Ok(result)
+    }
+
+    fn limit_arguments(&self) -> Vec<OsString> {
+        let limits = self.systems.limits;
+        let time = limits.wall_time.map(|it| it.as_millis().max(1));
+        let time = time.map(|ms| format!("--run-timeout={ms}ms"));
+        let memory = limits.memory.map(|it| format!("--memory-limit={}KiB", it >> 10));
+        time.into_iter().chain(memory).map(OsString::from).collect()
+    }
+}
+
+/// Writes one file into `dir` for each timing of the plan at `path`, and returns their paths.
+fn write_plans(
+    path: &Path,
+    dir: &Path,
+    service: Option<&Service>,
+    systems: &Systems,
+) -> Result<Vec<PathBuf>, Error> {
     let mut loaded = scenario::load_unmeasured(path, &[], systems)?;
-    let Some(settings) = regression::settings(&loaded, path) else {
-        return fs::write(dir.join("plan.yaml"), &loaded.source).map_err(Error::io(dir));
+    let attempts = regression::settings(&loaded, path).map(|it| it.attempts);
+    let count = match service {
+        Some(service) => service.count.or(attempts).or(Some(SERVICE_TIMINGS)),
+        None => attempts,
+    };
+    let Some(count) = count else {
+        let file = dir.join("plan.yaml");
+        fs::write(&file, &loaded.source).map_err(Error::io(dir))?;
+        return Ok(vec![file]);
     };
     // Older commits would reject this section.
     loaded.scenario.regression = None;
     let plan = loaded.plan(0);
-    (0..settings.attempts).try_for_each(|number| {
-        let text = attempt_plan(&plan, number).to_yaml_text();
-        fs::write(dir.join(format!("{number:05}.yaml")), text).map_err(Error::io(dir))
-    })
+    let write = |number| {
+        let file = dir.join(format!("{number:05}.yaml"));
+        fs::write(&file, attempt_plan(&plan, number).to_yaml_text()).map_err(Error::io(dir))?;
+        Ok(file)
+    };
+    (0..count).map(write).collect()
 }
 
 /// Returns the hashes of the good and the bad commit. Their names are resolved in the current
@@ -244,17 +313,4 @@ fn resolve_range(options: &BisectOptions) -> Result<(String, String), BisectErro
         return Err(BisectError::ReversedRange { good, bad });
     }
     Ok((good_hash, bad_hash))
-}
-
-/// Returns the reason why a commit cannot serve as the `end` of the range, given the exit code of
-/// [`REPLAY`] at that commit. Returns `None` if the plan passed at the good end or failed at the
-/// bad end, as required.
-fn end_problem(end: RangeEnd, code: i32, binary: &Path) -> Option<EndProblem> {
-    match code {
-        0 => (end == RangeEnd::Bad).then_some(EndProblem::Passes),
-        _ if FAILURE_CODES.contains(&code) => (end == RangeEnd::Good).then_some(EndProblem::Fails),
-        125 => Some(EndProblem::BuildFailed),
-        126 | 127 => Some(EndProblem::NoBinary(binary.to_path_buf())),
-        _ => Some(EndProblem::NoVerdict(code)),
-    }
 }

@@ -4,6 +4,7 @@
 //! Recordings use real time and cannot be replayed.
 
 mod error;
+pub(crate) mod failures;
 
 pub use error::RecordError;
 
@@ -189,12 +190,15 @@ async fn run_clients(
             sink,
         }
     };
+    if !plan.command_clients().is_empty() {
+        return Err(RecordError::Commands.into());
+    }
+    let suitable = pack.is_new(endpoints).await;
+    suitable.map_err(RecordError::UnsuitableCluster)?;
     if pack.connect(context(1, StreamSink::new(|_| {}))).is_none() {
         let system = pack.name();
         return Err(RecordError::SimulatedOnly { system }.into());
     }
-    let suitable = pack.is_new(endpoints).await;
-    suitable.map_err(RecordError::UnsuitableCluster)?;
 
     let final_reads = pack.leftovers();
     let connect: Connect = Arc::new(move |client: NewClient| {

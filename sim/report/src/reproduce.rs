@@ -102,7 +102,7 @@ impl Sweep {
             } else {
                 format!("{}ms", timeout.as_millis().max(1))
             };
-            command = command.option("--timeout", text);
+            command = command.option("--run-timeout", text);
         }
         if let Some(bytes) = self.context.memory_limit {
             command = command.option("--memory-limit", format!("{}MiB", bytes.div_ceil(1 << 20)));

@@ -1,11 +1,12 @@
 //! The subcommands, and the groups of options that they share.
 
-use crate::{commands, system_file::SystemOptions};
-use clap::{ArgMatches, Args as _, CommandFactory, Parser, Subcommand, parser::ValueSource};
+use crate::{commands, limits::LimitOptions, system_file::SystemOptions};
+use clap::{ArgMatches, Args as _, CommandFactory, FromArgMatches as _, Parser, Subcommand, parser::ValueSource};
+use squall_engine::internal::executor::Limits;
 use std::path::PathBuf;
 
 /// The commands that can use a system file.
-const WITH_SYSTEM: [&str; 15] = [
+const WITH_SYSTEM: [&str; 17] = [
     "run",
     "sweep",
     "replay",
@@ -15,7 +16,7 @@ const WITH_SYSTEM: [&str; 15] = [
     "keep",
     "verify",
     "score",
-    "export",
+    "export", "bisect", "record",
     "plan",
     "lint",
     "list",
@@ -26,6 +27,11 @@ const WITH_SYSTEM: [&str; 15] = [
 /// The commands that can run the programs of an archive.
 #[cfg(feature = "binary")]
 const WITH_ARCHIVE: [&str; 6] = ["replay", "debug", "shrink", "explain", "keep", "verify"];
+
+/// The commands whose runs can be limited. `sweep` and `score` have limits by default.
+const WITH_LIMITS: [&str; 8] = [
+    "run", "test", "replay", "shrink", "explain", "keep", "verify", "bisect",
+];
 
 #[derive(Parser)]
 #[command(
@@ -110,6 +116,9 @@ pub fn command() -> clap::Command {
         if WITH_SYSTEM.contains(&name) {
             command = SystemOptions::augment_args(command);
         }
+        if WITH_LIMITS.contains(&name) {
+            command = LimitOptions::augment_args(command);
+        }
         #[cfg(feature = "binary")]
         if WITH_ARCHIVE.contains(&name) {
             command = command.arg(crate::archive::option());
@@ -150,6 +159,14 @@ impl Invocation {
             name: names.join(" "),
             matches: matches.clone(),
             command: command.clone(),
+        }
+    }
+
+    /// Returns the limits that the user has put on each run.
+    pub(crate) fn limits(&self) -> Result<Limits, clap::Error> {
+        match WITH_LIMITS.contains(&self.name.as_str()) {
+            true => LimitOptions::from_arg_matches(&self.matches).map(Limits::from),
+            false => Ok(Limits::default()),
         }
     }
 

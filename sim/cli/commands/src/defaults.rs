@@ -81,9 +81,9 @@ impl Defaults {
             set(id, given.usual(id).iter().map(project::path).collect());
         }
         match name {
-            "night add" => set("sweeps", vec![reports.join("latest")]),
+            _ if given.accepts("sweeps") => set("sweeps", vec![reports.join("latest")]),
             // Otherwise, the job chooses among the directories below `scenarios`.
-            "night init" if file.scenarios != [project::path("scenarios")] => {
+            _ if given.accepts("scenarios") && file.scenarios != [project::path("scenarios")] => {
                 set("scenarios", file.scenarios.clone())
             }
             "sweep" | "tune" if given.lacks("paths") && !given.has("resume") => {

@@ -13,6 +13,7 @@ mod harness;
 mod help;
 #[doc(hidden)]
 pub mod internal;
+mod limits;
 mod seed_range;
 mod sweep_report;
 mod system_file;
@@ -26,7 +27,7 @@ use command_line::{Cli, Command, Invocation};
 use defaults::Defaults;
 use squall_engine::{
     Error, Systems,
-    internal::project::{self, UserProject},
+    internal::{executor::with_limits, project::{self, UserProject}},
     process,
 };
 use squall_run::Pack;
@@ -115,9 +116,13 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
         (None, "export" | "doctor") => builtin.clone(),
         (None, _) => options.apply(builtin, simulates)?,
     };
+    let systems = with_limits(&systems, given.limits()?);
     if let Command::Run(_) | Command::Sweep(_) = command {
         options.warn_about_host();
         options.warn_about_default_system(&defaults.inputs(&given), builtin);
+    }
+    if let Command::Run(_) | Command::Sweep(_) | Command::Lint(_) = command {
+        options.warn_about_ports();
     }
     if simulates {
         options.warn_about_project();
@@ -193,12 +198,12 @@ fn dispatch(command: Command, options: &SystemOptions, systems: &Systems) -> Res
         Command::Merge(args) => commands::merge::run(&args),
         Command::Night(args) => commands::night::run(&args, options, systems),
         Command::Score(args) => commands::score::run(&args, systems),
-        Command::Bisect(args) => commands::bisect::run(&args, systems),
+        Command::Bisect(args) => commands::bisect::run(&args, options, systems),
         Command::Tune(args) => commands::tune::run(&args, systems),
         Command::Export(args) => commands::export::run(&args, options, systems),
         Command::Keep(args) => commands::keep::run(&args, systems),
         Command::Verify(args) => commands::verify::run(&args, systems),
-        Command::Record(args) => commands::record::run(&args, systems),
+        Command::Record(args) => commands::record::run(&args, options, systems),
         Command::Check(args) => commands::check::run(&args, systems),
         Command::Plan(args) => commands::plan::run(&args, systems),
         Command::Lint(args) => commands::lint::run(&args, systems),

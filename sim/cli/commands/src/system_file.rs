@@ -3,7 +3,7 @@
 //! Only this option, its default from the user's own `squall.toml`, and `--run-programs` start a
 //! binary. No saved run, archive or environment variable does.
 
-use squall_engine::{Error, Systems, night::JobExtras};
+use squall_engine::{Error, Systems, internal::project::BisectService, night::JobExtras};
 use std::path::{Path, PathBuf};
 #[cfg(feature = "binary")]
 use {
@@ -12,7 +12,7 @@ use {
     squall_run::Pack,
     std::{
         collections::BTreeMap,
-        sync::{Arc, Once},
+        sync::{Arc, Mutex, Once},
     },
 };
 
@@ -49,6 +49,19 @@ impl SystemOptions {
     pub(crate) fn or_file(self, _path: Option<PathBuf>) -> SystemOptions {
         self
     }
+
+    /// Returns nothing, because this build has no such options.
+    pub(crate) fn as_arguments(&self) -> Vec<(&'static str, PathBuf)> {
+        Vec::new()
+    }
+
+    /// Returns `None`, because this build has no system files.
+    pub(crate) fn service(&self, _count: Option<u64>) -> Result<Option<BisectService>, Error> {
+        Ok(None)
+    }
+
+    /// Does nothing, because this build has no system files.
+    pub(crate) fn warn_about_ports(&self) {}
 
     /// Does nothing, because this build has no paths in these options.
     pub(crate) fn change_paths(&mut self, _change: &dyn Fn(&Path) -> PathBuf) {}
@@ -178,6 +191,25 @@ impl SystemOptions {
         }
     }
 
+    /// Warns if the system file relies on default ports that are meant for another protocol.
+    pub(crate) fn warn_about_ports(&self) {
+        let file = self.system.as_ref().and_then(|it| SystemFile::load(it).ok());
+        file.iter().for_each(warn_about_ports);
+    }
+
+    /// Returns the service whose commits `bisect` searches, if a system file was given.
+    pub(crate) fn service(&self, count: Option<u64>) -> Result<Option<BisectService>, Error> {
+        let Some(path) = &self.system else {
+            return Ok(None);
+        };
+        let file = SystemFile::load(path).map_err(convert)?;
+        Ok(Some(BisectService {
+            system_file: path.clone(),
+            test_files: squall_binary::internal::test_files(&file),
+            count,
+        }))
+    }
+
     /// Warns if the system file tests a project that contains neither the file nor the current
     /// directory. That happens in a copy of a project whose system file has not moved with it.
     pub(crate) fn warn_about_project(&self) {
@@ -274,6 +306,18 @@ pub(crate) fn name_or_file<'a>(
     Ok((given, builtin.clone()))
 }
 
+/// Prints the warning about the ports of `file`, unless it has been printed.
+#[cfg(feature = "binary")]
+fn warn_about_ports(file: &SystemFile) {
+    static PRINTED: Mutex<Vec<String>> = Mutex::new(Vec::new());
+    let mut printed = PRINTED.lock().expect("this mutex is never poisoned");
+    let warning = squall_binary::internal::default_port_warning(file);
+    if let Some(warning) = warning.filter(|it| !printed.contains(it)) {
+        eprintln!("warning: {warning}");
+        printed.push(warning);
+    }
+}
+
 /// Splits `[ROLE=]PATH`.
 #[cfg(feature = "binary")]
 fn split_role(value: &Path) -> (Option<&str>, &Path) {
@@ -346,7 +390,10 @@ pub(crate) fn note_omitted_faults(scenario: &squall_scenario::Scenario) {
 #[cfg(feature = "binary")]
 pub(crate) fn lint(path: &Path) -> Option<Result<(), Error>> {
     let source = scenario::read_source(path).ok()?;
-    let parse = || SystemFile::parse(path, &source).map(drop).map_err(convert);
+    let parse = || {
+        let file = SystemFile::parse(path, &source).map_err(convert);
+        file.map(|file| warn_about_ports(&file))
+    };
     SystemFile::is_system_file(&source).then(parse)
 }
 

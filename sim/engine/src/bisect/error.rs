@@ -69,7 +69,7 @@ pub enum EndProblem {
     #[error("the build failed. Choose another commit, or fix --build")]
     BuildFailed,
     /// The build did not leave an executable at this path.
-    #[error("cannot run {} after the build. Check --binary", .0.display())]
+    #[error("cannot run {} after the build. Check --squall", .0.display())]
     NoBinary(PathBuf),
     /// The replay ended with this exit code, which means neither a pass nor a failure.
     #[error("the replay gave no verdict (exit code {0}). Choose another commit")]

@@ -19,13 +19,15 @@ pub(super) struct Worktree {
     /// The temporary directory that contains the worktree. It also holds files that must survive
     /// checkouts.
     pub(super) scratch: TempDir,
-    repository: PathBuf,
+    /// The canonical top directory of the user's own working tree.
+    pub(super) repository: PathBuf,
 }
 
 impl Worktree {
     /// Creates a worktree with `commit` checked out.
     pub(super) fn create(commit: &str) -> Result<Worktree, Error> {
-        let repository = git(Path::new("."), &["rev-parse", "--show-toplevel"])?.into();
+        let top = PathBuf::from(git(Path::new("."), &["rev-parse", "--show-toplevel"])?);
+        let repository = top.canonicalize().map_err(Error::io(&top))?;
         let scratch = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;
         let tree = Worktree {
             path: scratch.path().join("tree"),
@@ -40,6 +42,16 @@ impl Worktree {
         Ok(tree)
     }
 
+    /// Returns the directory of this worktree that corresponds to the user's `dir`, and creates it.
+    /// That is the top directory if `dir` is `None` or outside the repository.
+    pub(super) fn counterpart(&self, dir: Option<&Path>) -> Result<PathBuf, Error> {
+        let dir = dir.and_then(|dir| dir.join(".").canonicalize().ok());
+        let name = dir.as_ref().and_then(|it| it.strip_prefix(&self.repository).ok());
+        let path = self.path.join(name.unwrap_or(Path::new("")));
+        std::fs::create_dir_all(&path).map_err(Error::io(&path))?;
+        Ok(path)
+    }
+
     /// Checks out `commit`, discarding changes to tracked files.
     pub(super) fn checkout(&self, commit: &str) -> Result<(), Error> {
         let args = ["checkout", "--quiet", "--force", "--detach", commit];
@@ -49,8 +61,7 @@ impl Worktree {
 
 impl Drop for Worktree {
     fn drop(&mut self) {
-        // If these commands fail, the next `git worktree prune` cleans up.
-        _ = git(&self.path, &["bisect", "reset"]);
+        // If this fails, the next `git worktree prune` cleans up.
         let path = self.path.to_string_lossy();
         _ = git(&self.repository, &["worktree", "remove", "--force", &path]);
     }

@@ -71,12 +71,12 @@ impl<'a> Limits<'a> {
         self.cancel.load(Ordering::Relaxed)
     }
 
-    /// Returns the reason for stopping, such as `stopped by --time-limit 500ms`.
+    /// Returns the reason for stopping, such as `stopped by --budget 500ms`.
     pub(super) fn stop_reason(&self) -> String {
         if self.is_cancelled() {
             return "interrupted".to_string();
         }
-        let time = |limit: Duration| format!("--time-limit {}ms", limit.as_millis());
+        let time = |limit: Duration| format!("--budget {}ms", limit.as_millis());
         let memory = |limit: u64| format!("--memory-limit {}MB", limit >> 20);
         let flags = [self.time.map(time), self.memory.map(memory)];
         let flags: Vec<String> = flags.into_iter().flatten().collect();

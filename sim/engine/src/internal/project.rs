@@ -1,5 +1,10 @@
 //! The user's project, and the commands that take their defaults from it.
 
+pub use crate::bisect::{
+    service::Service as BisectService,
+    subject::{BisectSubject, bisect_subject},
+};
+pub use crate::record::failures::{first_error, is_known, known_failures};
 pub use crate::project::{
     enter_root,
     latest_failure::latest_failure,

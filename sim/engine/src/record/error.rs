@@ -28,6 +28,12 @@ pub enum RecordError {
         /// The system's name.
         system: &'static str,
     },
+    /// The scenario runs commands, which exist only in a simulation.
+    #[error(
+        "the workload `commands` cannot be recorded: run those tests against the real cluster \
+         yourself, or use a workload such as `register`"
+    )]
+    Commands,
     /// The cluster is not suitable for recording, for example because its store is not empty.
     #[error("{0}")]
     UnsuitableCluster(String),

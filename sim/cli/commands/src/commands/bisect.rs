@@ -1,10 +1,14 @@
 //! `squall bisect`: finds the first commit at which a plan fails.
 
+use crate::{sweep_report::KnownArgs, system_file::SystemOptions};
+use serde_json::json;
 use squall_engine::{
     Error, Exit, Systems,
-    bisect::{BisectEvent, BisectOptions, BisectOutcome, bisect},
+    bisect::{BisectEvent, BisectOptions, BisectOutcome},
+    internal::project::{BisectSubject, bisect_subject},
     interrupt,
 };
+use squall_scenario::ATTEMPTS_MAX;
 use std::path::PathBuf;
 
 #[derive(clap::Args)]
@@ -18,36 +22,70 @@ pub(crate) struct Args {
     /// A commit at which the plan fails
     #[arg(long, value_name = "REV", default_value = "HEAD")]
     bad: String,
-    /// The command that builds the program at each commit [default: a release build of the project
-    /// in the current directory]
+    /// The shell command that builds each commit, in the project's top directory [default: none for
+    /// a system file, otherwise a release build]
     #[arg(long, value_name = "COMMAND")]
     build: Option<String>,
-    /// The path of the built program [default: this program's release build]
-    #[arg(long, value_name = "PATH")]
-    binary: Option<PathBuf>,
+    /// Without a system file, the harness or Squall that the build produces [default: this
+    /// program's release build]
+    #[arg(long, alias = "binary", value_name = "PATH")]
+    squall: Option<PathBuf>,
+    /// With a system file, the number of timings to try at each commit [default: 10, or the
+    /// attempts of a regression]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..=ATTEMPTS_MAX))]
+    count: Option<u64>,
+    /// Print the result as one JSON object
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    known: KnownArgs,
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
     let options = BisectOptions {
         good: args.good.clone(),
         bad: args.bad.clone(),
         build: args.build.clone(),
-        binary: args.binary.clone(),
+        binary: args.squall.clone(),
     };
+    let subject = BisectSubject {
+        service: system.service(args.count)?,
+        known: args.known.sources(),
+    };
+    let problem = match &subject.service {
+        Some(_) if args.squall.is_some() => Some(
+            "--squall has no effect with a system file: use --node-binary for the service's program",
+        ),
+        None if args.count.is_some() => Some("--count needs a system file: pass `--system FILE`"),
+        _ => None,
+    };
+    problem.map_or(Ok(()), |it| Err(Error::Usage(it.to_string())))?;
     let on_event = |event| match event {
         BisectEvent::Verifying(end) => eprintln!("building and testing the {end} commit"),
         BisectEvent::Searching => eprintln!("searching the commits in between"),
         _ => {}
     };
-    match bisect(&args.plan, &options, systems, interrupt::flag(), &on_event)? {
-        BisectOutcome::Found { hash, subject } => {
-            println!("first failing commit: {hash} {subject}");
-            Ok(Exit::Ok)
-        }
-        BisectOutcome::Inconclusive { log } => {
-            println!("the first failing commit could not be identified:\n{log}");
-            Ok(Exit::Inconclusive)
-        }
-        BisectOutcome::Cancelled => Ok(Exit::Interrupted),
-    }
+    let cancel = interrupt::flag();
+    let (outcome, plan) = bisect_subject(&args.plan, &options, &subject, systems, cancel, &on_event)?;
+    let label = squall_report::internal::run::system_label(&plan.system, plan.system_file());
+    let (exit, text, mut object) = match outcome {
+        BisectOutcome::Found { hash, subject } => (
+            Exit::Ok,
+            format!("first failing commit on {label}: {hash} {subject}"),
+            json!({ "result": "found", "commit": hash, "subject": subject }),
+        ),
+        BisectOutcome::Inconclusive { log } => (
+            Exit::Inconclusive,
+            format!(
+                "the first failing commit on {label} could not be identified, because some commits \
+                 could not be tested. It is one of:\n{log}"
+            ),
+            json!({ "result": "inconclusive", "candidates": Vec::from_iter(log.lines()) }),
+        ),
+        BisectOutcome::Cancelled => return Ok(Exit::Interrupted),
+    };
+    object["format"] = 1.into();
+    object["system"] = plan.system_file().unwrap_or(&plan.system).into();
+    println!("{}", if args.json { object.to_string() } else { text });
+    Ok(exit)
 }

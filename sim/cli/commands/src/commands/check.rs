@@ -7,17 +7,21 @@ use crate::{
 };
 use squall_engine::{
     Error, Exit, Systems,
+    artifacts::SavedRun,
+    bundle::{self, RunInput},
+    internal::project::Subject,
     check::{CheckEvent, CheckOptions, CheckOutcome, RecordsChecker, check, to_edn},
     interrupt,
     process::rss_mb,
 };
 use squall_input::units;
 use squall_linear::{InitialState, formats, txn::Level};
-use squall_report::{Format, ReportKind};
+use serde_json::Value;
+use squall_report::{CheckReport, CommandLine, Format, ReportKind, internal::run::system_label};
 use std::{
     io::Write as _,
     panic::{AssertUnwindSafe, catch_unwind},
-    path::PathBuf,
+    path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering},
     time::Duration,
 };
@@ -34,11 +38,11 @@ const RECORDS_CHECKER: Option<RecordsChecker> = None;
 
 #[derive(clap::Args)]
 pub(crate) struct Args {
-    /// The history, or `-` for standard input: Squall's history.jsonl, EDN, JSON, or a Jepsen or
-    /// Porcupine log; may be gzipped
-    file: PathBuf,
-    /// The system that a Squall history came from, by its name or its system file [default: the
-    /// first system that can parse the history's operations]
+    /// A saved run, an exported zip, or a history: Squall's history.jsonl, EDN, JSON, or a Jepsen or
+    /// Porcupine log. A history may be gzipped, or `-` for standard input
+    plan: PathBuf,
+    /// The system that a Squall history came from, by its name or its system file [default: that
+    /// of the saved run, or the first system that can parse the history's operations]
     #[arg(long, value_name = "NAME|FILE")]
     system: Option<String>,
     /// The model to check against (see `squall list models`). If omitted for a Squall history, all
@@ -55,8 +59,8 @@ pub(crate) struct Args {
     #[arg(long, requires = "model")]
     witness: bool,
     /// Stop after this much CPU time, including parsing and explanation: `10s`, `500ms`
-    #[arg(long, value_name = "TIME", value_parser = units::time_limit)]
-    time_limit: Option<Duration>,
+    #[arg(long, alias = "time-limit", value_name = "TIME", value_parser = units::time_limit)]
+    budget: Option<Duration>,
     /// Stop when the process uses this much memory: `256MB`, `2GB`
     #[arg(long, value_name = "SIZE", value_parser = units::size)]
     memory_limit: Option<u64>,
@@ -86,7 +90,7 @@ pub(crate) struct Args {
     /// Print the history in this format, for use by other tools, instead of checking it
     #[arg(long, value_name = "FORMAT", value_parser = EXPORTS)]
     #[arg(conflicts_with_all = ["model", "format", "json", "nil_means_absent"])]
-    #[arg(conflicts_with_all = ["time_limit", "memory_limit"])]
+    #[arg(conflicts_with_all = ["budget", "memory_limit"])]
     export: Option<String>,
 }
 
@@ -118,9 +122,9 @@ impl Args {
         if !EXPORTS.contains(&name) {
             return Ok(self.export.is_some());
         }
-        if self.time_limit.is_some() || self.memory_limit.is_some() {
+        if self.budget.is_some() || self.memory_limit.is_some() {
             return Err(Error::Usage(format!(
-                "--format {name} cannot be used with --time-limit or --memory-limit: it prints \
+                "--format {name} cannot be used with --budget or --memory-limit: it prints \
                  the history without checking it"
             )));
         }
@@ -132,12 +136,19 @@ impl Args {
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let format = if args.json { Format::JSON } else { args.format };
     let (system, systems) = &system_file::name_or_file(args.system.as_deref(), systems)?;
+    let input = Input::open(&args.plan)?;
+    let saved = input.subject.as_ref();
+    let system = system.or(saved.and_then(|it| it.system.as_deref()).filter(|_| input.is_run));
+    let file = match systems.binary_system() {
+        Some(binary) => Some(binary.name.clone()),
+        None => saved.and_then(|it| it.system_file.clone()),
+    };
     let options = CheckOptions {
         system: system.map(str::to_string),
         model: args.model.clone(),
         witness: args.witness,
         omit_call_details: !format.shows_calls(),
-        time_limit: args.time_limit,
+        time_limit: args.budget,
         count_startup_time: true,
         memory_limit: args.memory_limit,
         independent: args.independent,
@@ -149,30 +160,86 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         records_checker: RECORDS_CHECKER,
     };
     if args.is_export()? {
-        print!("{}", to_edn(&args.file, &options, systems)?);
+        print!("{}", to_edn(&input.history, &options, systems)?);
         return Ok(Exit::Ok);
     }
     let printer = Printer {
         format,
+        name: args.plan.display().to_string(),
+        system: system.or(saved.and_then(|it| it.system.as_deref())).map(|it| (it.to_string(), file)),
         progress: Progress::new(),
         head_printed: AtomicBool::new(false),
     };
     let on_event = |event: CheckEvent<'_>| printer.on_event(event);
-    let outcome = check(&args.file, &options, systems, interrupt::flag(), &on_event)?;
+    let outcome = check(&input.history, &options, systems, interrupt::flag(), &on_event)?;
     let exit = printer.print(&outcome);
     // The process is about to exit, and freeing a long history takes as long as checking it.
     std::mem::forget(outcome);
     exit
 }
 
+/// The history that the user named.
+struct Input {
+    history: PathBuf,
+    /// True if the user named a saved run or an archive.
+    is_run: bool,
+    /// What the plan states about the system, if the history belongs to a saved run.
+    subject: Option<Subject>,
+    _unpacked: Option<RunInput>,
+}
+
+impl Input {
+    fn open(path: &Path) -> Result<Input, Error> {
+        let is_run = bundle::is_archive(path) || SavedRun::new(path).plan_path().exists();
+        let unpacked = is_run.then(|| RunInput::open(path)).transpose()?;
+        let history = match &unpacked {
+            Some(run) => SavedRun::new(&run.path).history_path(),
+            None => path.to_path_buf(),
+        };
+        if is_run && !history.exists() {
+            let command = CommandLine::replay(path).arg("--save");
+            let reason = format!("only its plan was saved: record its history with `{command}`");
+            return Err(Error::invalid_file(path, reason));
+        }
+        let run = history.parent().map(SavedRun::new);
+        let run = run.filter(|run| run.history_path() == history);
+        let is_saved = |run: &SavedRun| is_run || run.digest().is_some();
+        Ok(Input {
+            subject: run.filter(is_saved).and_then(|run| Subject::of(&run.plan_path())),
+            history,
+            is_run,
+            _unpacked: unpacked,
+        })
+    }
+}
+
+/// Returns `report` as a JSON object, with the name of its system.
+pub(super) fn to_json(report: &CheckReport<'_>, system: &str) -> Result<Value, Error> {
+    let text = Format::JSON.check_head(report)? + &Format::JSON.check_rest(report)?;
+    let mut object: Value = serde_json::from_str(&text).expect("this format is one JSON object");
+    object["system"] = system.into();
+    Ok(object)
+}
+
 /// Prints a report in two parts: the verdict as soon as it is known, and the explanation later.
 struct Printer {
     format: &'static Format,
+    /// The input, as the user named it.
+    name: String,
+    /// The name of the system and that of its system file, if they are known.
+    system: Option<(String, Option<String>)>,
     progress: Progress,
     head_printed: AtomicBool,
 }
 
 impl Printer {
+    fn report<'a>(&self, outcome: &'a CheckOutcome) -> CheckReport<'a> {
+        CheckReport {
+            file: self.name.clone(),
+            ..outcome.report()
+        }
+    }
+
     fn on_event(&self, event: CheckEvent<'_>) {
         match event {
             CheckEvent::Progress { stage, cpu } => self.progress.update(|| {
@@ -201,7 +268,13 @@ impl Printer {
     /// printed.
     fn print_head(&self, outcome: &CheckOutcome) -> Result<(), Error> {
         self.progress.clear();
-        let head = self.format.check_head(&outcome.report())?;
+        let mut head = self.format.check_head(&self.report(outcome))?;
+        if let Some((system, file)) = &self.system
+            && self.format.for_people
+            && let Some(end) = head.find('\n')
+        {
+            head.insert_str(end, &format!(" on {}", system_label(system, file.as_deref())));
+        }
         if !self.head_printed.swap(true, Ordering::Relaxed) {
             print!("{head}");
             _ = std::io::stdout().flush();
@@ -212,7 +285,13 @@ impl Printer {
     /// Prints the parts of the report that have not been printed yet, and returns the exit code.
     fn print(&self, outcome: &CheckOutcome) -> Result<Exit, Error> {
         self.print_head(outcome)?;
-        print!("{}", self.format.check_rest(&outcome.report())?);
+        let report = self.report(outcome);
+        match &self.system {
+            Some((system, file)) if self.format.name == Format::JSON.name => {
+                println!("{}", to_json(&report, file.as_ref().unwrap_or(system))?)
+            }
+            _ => print!("{}", self.format.check_rest(&report)?),
+        }
         Ok(outcome.exit())
     }
 }

@@ -48,6 +48,7 @@ impl Status {
 }
 
 pub(crate) fn run(args: &Args, options: &SystemOptions, systems: &Systems) -> Result<Exit, Error> {
+    options.warn_about_ports();
     let (requirements, cpu) = (check_requirements(), cpu_profile(CpuModel::Portable));
     let worst = requirements.iter().map(Status::of).max();
     let worst = worst.unwrap_or(Status::Ok);
