@@ -36,7 +36,7 @@ jobs:
       - name: Sweep
         id: sweep
         run: |
-          "$HARNESS" sweep scenarios --count "$COUNT" --seeds-from "$SEEDS" --time-budget 2h --shrink --strict --junit junit.xml \
+          "$HARNESS" sweep scenarios --count "$COUNT" --seeds-from "$SEEDS" --budget 2h --shrink --strict --junit junit.xml \
             --known-failures nights.jsonl
       - name: Update the history
         id: history
