@@ -225,7 +225,11 @@ impl Tester<'_> {
                 Some(_) => this_program(),
                 None => Command::new(top.join(&self.binary)),
             };
-            replay.arg("replay").arg(plan).arg("--json").args(&arguments);
+            replay
+                .arg("replay")
+                .arg(plan)
+                .arg("--json")
+                .args(&arguments);
             let Ok(output) = replay.current_dir(&dir).stderr(Stdio::inherit()).output() else {
                 return Ok(Tested::Unusable(EndProblem::NoBinary(self.binary.clone())));
             };
@@ -250,7 +254,9 @@ impl Tester<'_> {
         let limits = self.systems.limits;
         let time = limits.wall_time.map(|it| it.as_millis().max(1));
         let time = time.map(|ms| format!("--run-timeout={ms}ms"));
-        let memory = limits.memory.map(|it| format!("--memory-limit={}KiB", it >> 10));
+        let memory = limits
+            .memory
+            .map(|it| format!("--memory-limit={}KiB", it >> 10));
         time.into_iter().chain(memory).map(OsString::from).collect()
     }
 }

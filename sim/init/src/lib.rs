@@ -81,8 +81,11 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
     for note in source.notes() {
         summary += &format!("Note: {note}\n");
     }
-    Ok(format!("{summary}Next:\n{}{NEXT_STEPS}\nWithout an installed `squall`, use `cargo harness run` \
-         and so on, in the top directory.", change_dir(dir)))
+    Ok(format!(
+        "{summary}Next:\n{}{NEXT_STEPS}\nWithout an installed `squall`, use `cargo harness run` \
+         and so on, in the top directory.",
+        change_dir(dir)
+    ))
 }
 
 fn reject_existing(files: &[File]) -> Result<(), Error> {

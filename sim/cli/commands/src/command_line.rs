@@ -1,7 +1,10 @@
 //! The subcommands, and the groups of options that they share.
 
 use crate::{commands, limits::LimitOptions, system_file::SystemOptions};
-use clap::{ArgMatches, Args as _, CommandFactory, FromArgMatches as _, Parser, Subcommand, parser::ValueSource};
+use clap::{
+    ArgMatches, Args as _, CommandFactory, FromArgMatches as _, Parser, Subcommand,
+    parser::ValueSource,
+};
 use squall_engine::internal::executor::Limits;
 use std::path::PathBuf;
 
@@ -16,7 +19,9 @@ const WITH_SYSTEM: [&str; 17] = [
     "keep",
     "verify",
     "score",
-    "export", "bisect", "record",
+    "export",
+    "bisect",
+    "record",
     "plan",
     "lint",
     "list",

@@ -27,7 +27,10 @@ use command_line::{Cli, Command, Invocation};
 use defaults::Defaults;
 use squall_engine::{
     Error, Systems,
-    internal::{executor::with_limits, project::{self, UserProject}},
+    internal::{
+        executor::with_limits,
+        project::{self, UserProject},
+    },
     process,
 };
 use squall_run::Pack;

@@ -193,7 +193,10 @@ impl SystemOptions {
 
     /// Warns if the system file relies on default ports that are meant for another protocol.
     pub(crate) fn warn_about_ports(&self) {
-        let file = self.system.as_ref().and_then(|it| SystemFile::load(it).ok());
+        let file = self
+            .system
+            .as_ref()
+            .and_then(|it| SystemFile::load(it).ok());
         file.iter().for_each(warn_about_ports);
     }
 

@@ -42,7 +42,11 @@ impl Service {
         let system_file = self.path_in(repository)?;
         let mut files = vec![];
         for path in &self.test_files {
-            let Ok(path) = repository.join(&system_file).with_file_name(path).canonicalize() else {
+            let Ok(path) = repository
+                .join(&system_file)
+                .with_file_name(path)
+                .canonicalize()
+            else {
                 continue;
             };
             // A directory that the commit has is left as it is, because it may hold the service.
@@ -71,7 +75,8 @@ impl Service {
                 "--system" => tree.join(self.path_in(repository)?),
                 _ => value.clone(),
             };
-            arguments.push([name.as_ref(), value.as_os_str()].join("=".as_ref() as &std::ffi::OsStr));
+            arguments
+                .push([name.as_ref(), value.as_os_str()].join("=".as_ref() as &std::ffi::OsStr));
         }
         Ok(arguments)
     }

@@ -46,7 +46,9 @@ impl Worktree {
     /// That is the top directory if `dir` is `None` or outside the repository.
     pub(super) fn counterpart(&self, dir: Option<&Path>) -> Result<PathBuf, Error> {
         let dir = dir.and_then(|dir| dir.join(".").canonicalize().ok());
-        let name = dir.as_ref().and_then(|it| it.strip_prefix(&self.repository).ok());
+        let name = dir
+            .as_ref()
+            .and_then(|it| it.strip_prefix(&self.repository).ok());
         let path = self.path.join(name.unwrap_or(Path::new("")));
         std::fs::create_dir_all(&path).map_err(Error::io(&path))?;
         Ok(path)

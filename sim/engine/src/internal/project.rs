@@ -4,7 +4,6 @@ pub use crate::bisect::{
     service::Service as BisectService,
     subject::{BisectSubject, bisect_subject},
 };
-pub use crate::record::failures::{first_error, is_known, known_failures};
 pub use crate::project::{
     enter_root,
     latest_failure::latest_failure,
@@ -13,3 +12,4 @@ pub use crate::project::{
     set_root,
     subject::Subject,
 };
+pub use crate::record::failures::{first_error, is_known, known_failures};

@@ -19,7 +19,9 @@ pub fn is_known(plan: &Plan, report: &RecordingReport, known: &KnownFailures) ->
     record.fingerprint = squall_report::fingerprint(&report.verdicts);
     record.reasons.clear();
     for (checker, verdict) in &report.verdicts {
-        record.checkers.insert(checker.to_string(), verdict.as_str().to_string());
+        record
+            .checkers
+            .insert(checker.to_string(), verdict.as_str().to_string());
         let reason = match verdict {
             Verdict::Valid => continue,
             Verdict::Unknown(reason) => reason,
@@ -36,8 +38,11 @@ pub fn is_known(plan: &Plan, report: &RecordingReport, known: &KnownFailures) ->
 
 /// Returns the reason why the first unsuccessful operation did not succeed.
 pub fn first_error(recording: &Recording) -> Option<String> {
-    recording.history.iter().find_map(|entry| match &entry.what {
-        EntryKind::Fail { why, .. } | EntryKind::Info { why, .. } => Some(why.clone()),
-        _ => None,
-    })
+    recording
+        .history
+        .iter()
+        .find_map(|entry| match &entry.what {
+            EntryKind::Fail { why, .. } | EntryKind::Info { why, .. } => Some(why.clone()),
+            _ => None,
+        })
 }

@@ -66,7 +66,8 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
         _ => {}
     };
     let cancel = interrupt::flag();
-    let (outcome, plan) = bisect_subject(&args.plan, &options, &subject, systems, cancel, &on_event)?;
+    let (outcome, plan) =
+        bisect_subject(&args.plan, &options, &subject, systems, cancel, &on_event)?;
     let label = squall_report::internal::run::system_label(&plan.system, plan.system_file());
     let (exit, text, mut object) = match outcome {
         BisectOutcome::Found { hash, subject } => (

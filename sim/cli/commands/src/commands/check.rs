@@ -5,18 +5,18 @@ use crate::{
     system_file,
     terminal::Progress,
 };
+use serde_json::Value;
 use squall_engine::{
     Error, Exit, Systems,
     artifacts::SavedRun,
     bundle::{self, RunInput},
-    internal::project::Subject,
     check::{CheckEvent, CheckOptions, CheckOutcome, RecordsChecker, check, to_edn},
+    internal::project::Subject,
     interrupt,
     process::rss_mb,
 };
 use squall_input::units;
 use squall_linear::{InitialState, formats, txn::Level};
-use serde_json::Value;
 use squall_report::{CheckReport, CommandLine, Format, ReportKind, internal::run::system_label};
 use std::{
     io::Write as _,
@@ -138,7 +138,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let (system, systems) = &system_file::name_or_file(args.system.as_deref(), systems)?;
     let input = Input::open(&args.plan)?;
     let saved = input.subject.as_ref();
-    let system = system.or(saved.and_then(|it| it.system.as_deref()).filter(|_| input.is_run));
+    let system = system.or(saved
+        .and_then(|it| it.system.as_deref())
+        .filter(|_| input.is_run));
     let file = match systems.binary_system() {
         Some(binary) => Some(binary.name.clone()),
         None => saved.and_then(|it| it.system_file.clone()),
@@ -166,12 +168,20 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let printer = Printer {
         format,
         name: args.plan.display().to_string(),
-        system: system.or(saved.and_then(|it| it.system.as_deref())).map(|it| (it.to_string(), file)),
+        system: system
+            .or(saved.and_then(|it| it.system.as_deref()))
+            .map(|it| (it.to_string(), file)),
         progress: Progress::new(),
         head_printed: AtomicBool::new(false),
     };
     let on_event = |event: CheckEvent<'_>| printer.on_event(event);
-    let outcome = check(&input.history, &options, systems, interrupt::flag(), &on_event)?;
+    let outcome = check(
+        &input.history,
+        &options,
+        systems,
+        interrupt::flag(),
+        &on_event,
+    )?;
     let exit = printer.print(&outcome);
     // The process is about to exit, and freeing a long history takes as long as checking it.
     std::mem::forget(outcome);
@@ -205,7 +215,9 @@ impl Input {
         let run = run.filter(|run| run.history_path() == history);
         let is_saved = |run: &SavedRun| is_run || run.digest().is_some();
         Ok(Input {
-            subject: run.filter(is_saved).and_then(|run| Subject::of(&run.plan_path())),
+            subject: run
+                .filter(is_saved)
+                .and_then(|run| Subject::of(&run.plan_path())),
             history,
             is_run,
             _unpacked: unpacked,
@@ -273,7 +285,10 @@ impl Printer {
             && self.format.for_people
             && let Some(end) = head.find('\n')
         {
-            head.insert_str(end, &format!(" on {}", system_label(system, file.as_deref())));
+            head.insert_str(
+                end,
+                &format!(" on {}", system_label(system, file.as_deref())),
+            );
         }
         if !self.head_printed.swap(true, Ordering::Relaxed) {
             print!("{head}");

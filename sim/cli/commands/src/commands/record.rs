@@ -50,7 +50,8 @@ impl Args {
         match (&self.endpoints[..], system.as_arguments().is_empty()) {
             ([], true) => Ok(vec![(Ipv4Addr::LOCALHOST, 2379).into()]),
             ([], false) => Err(Error::Usage(
-                "pass the addresses of your running nodes, as in `--endpoints 127.0.0.1:8080`".into(),
+                "pass the addresses of your running nodes, as in `--endpoints 127.0.0.1:8080`"
+                    .into(),
             )),
             (given, _) => Ok(given.to_vec()),
         }
@@ -89,7 +90,10 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
     // An earlier report must not remain if this command fails.
     let unfinished = Some("the recording did not finish");
     args.write_junit(&as_check(&args.scenario, &[], unfinished))?;
-    let (endpoints, known) = (args.endpoints(system)?, known_failures(&args.known.sources())?);
+    let (endpoints, known) = (
+        args.endpoints(system)?,
+        known_failures(&args.known.sources())?,
+    );
     let plan = scenario::load_unmeasured(&args.scenario, &[], systems)?.plan(args.seed);
     if !plan.faults.is_empty() {
         eprintln!("warning: `record` injects no faults, so the scenario's faults are ignored");
@@ -98,7 +102,10 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
     if let Some(path) = &args.history {
         history::write(&recording.history, path)?;
     }
-    let (report, name) = (recording.check(), plan.system_file().unwrap_or(&plan.system));
+    let (report, name) = (
+        recording.check(),
+        plan.system_file().unwrap_or(&plan.system),
+    );
     let RecordingReport {
         verdicts,
         operations,
@@ -125,7 +132,11 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
     } else if let Some(reason) = &stopped {
         eprintln!("{}", squall_report::escape_line(reason));
     } else {
-        let verdict = if is_known { "known" } else { check.verdict().as_str() };
+        let verdict = if is_known {
+            "known"
+        } else {
+            check.verdict().as_str()
+        };
         let (verdict, scenario, seed) = (verdict.to_uppercase(), &plan.name, args.seed);
         println!("{verdict}  {scenario} (seed {seed}) on {name} at {addresses}\n{report}");
     }

@@ -11,7 +11,9 @@ pub fn default_port_warning(file: &SystemFile) -> Option<String> {
     let relies_on = |kind: &NodeKind, port: &str| {
         let placeholder = format!("{port}_port");
         let in_peers = kind.peers.each.uses(&placeholder)
-            && ["peers", "other_peers"].iter().any(|it| kind.uses(it, false));
+            && ["peers", "other_peers"]
+                .iter()
+                .any(|it| kind.uses(it, false));
         let is_contacted = port == "client" && kind.serves_clients && document.has_protocol();
         !kind.ports.gives(port) && (is_contacted || in_peers || kind.uses(&placeholder, false))
     };

@@ -11,7 +11,13 @@ pub fn test_files(file: &SystemFile) -> BTreeSet<PathBuf> {
     if let Some(client) = &document.client {
         paths.push(client.binary.0.clone());
         paths.extend(client.mounts.0.iter().map(|(_, path)| path.0.clone()));
-        texts.extend(client.args.0.iter().chain(client.env.0.iter().map(|it| &it.1)));
+        texts.extend(
+            client
+                .args
+                .0
+                .iter()
+                .chain(client.env.0.iter().map(|it| &it.1)),
+        );
     }
     for (_, it) in &commands {
         paths.push(it.command.program());
@@ -28,9 +34,15 @@ pub fn test_files(file: &SystemFile) -> BTreeSet<PathBuf> {
         let origins = kind.files.iter().filter_map(|(_, file)| file.origin());
         paths.extend(origins.map(|path| path.0.clone()));
     }
-    let named = texts.iter().flat_map(|it| it.source().split("{system_dir}/").skip(1));
+    let named = texts
+        .iter()
+        .flat_map(|it| it.source().split("{system_dir}/").skip(1));
     let named = named.filter_map(|rest| rest.split([' ', '"', '\'', ',', ':', ';']).next());
     paths.extend(named.map(str::to_string));
     let exists = |path: &PathBuf| path.is_relative() && file.dir.join(path).exists();
-    paths.into_iter().map(PathBuf::from).filter(exists).collect()
+    paths
+        .into_iter()
+        .map(PathBuf::from)
+        .filter(exists)
+        .collect()
 }

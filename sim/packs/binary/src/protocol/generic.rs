@@ -3,7 +3,10 @@
 
 use super::{
     http::{HttpClient, Network},
-    json_lines::{ProgramClient, real::{self, RealProgramClient}},
+    json_lines::{
+        ProgramClient,
+        real::{self, RealProgramClient},
+    },
     sender::{RequestClient, RequestSender},
 };
 use crate::{
@@ -14,7 +17,10 @@ use serde_yaml::Mapping;
 use squall_env::{Env, real::TokioEnv};
 use squall_generic::{Request, WorkloadSpec, is_placeholder};
 use squall_history::{Dependency, Failure, Op, Outcome};
-use squall_run::{BoxFuture, Client, ClientContext, RealContext, SimEnv, Transport, router::{Router, RouterConfig}};
+use squall_run::{
+    BoxFuture, Client, ClientContext, RealContext, SimEnv, Transport,
+    router::{Router, RouterConfig},
+};
 use squall_scenario::{BinarySystem, Params, language::single_entry, yaml::flow};
 use std::{net::SocketAddr, sync::Arc};
 
@@ -53,7 +59,8 @@ impl GenericTransport {
     /// options allow. Returns `None` if the client does not implement it.
     fn full_workload(&self, workload: &WorkloadSpec) -> Option<String> {
         let operations = self.file.document.operations(workload)?;
-        let given = self.file
+        let given = self
+            .file
             .document
             .workload_options
             .of(workload)
@@ -172,8 +179,9 @@ impl Transport for GenericTransport {
             return Box::new(NoClient);
         };
         let program = launch.as_ref().map_err(String::clone);
-        let program = program
-            .map(|launch| launch.for_client(&self.file.document, &client.args.0, &client.env.0, params));
+        let program = program.map(|launch| {
+            launch.for_client(&self.file.document, &client.args.0, &client.env.0, params)
+        });
         let topology = Topology::current(&self.file.document);
         let expected = &self.file.document.expected_failures.0;
         let client = ProgramClient::new(program, &topology, expected, &context);

@@ -55,12 +55,7 @@ impl Reply {
 }
 
 impl HttpClient {
-    pub(super) fn new(
-        http: Arc<Http>,
-        net: Network,
-        ordinal: u32,
-        params: &Params,
-    ) -> HttpClient {
+    pub(super) fn new(http: Arc<Http>, net: Network, ordinal: u32, params: &Params) -> HttpClient {
         HttpClient {
             http,
             params: params.clone(),
@@ -88,8 +83,7 @@ impl HttpClient {
         }
         let mut connection = match reusable {
             Some(connection) => connection,
-            None => match net.until(deadline, net.connect(address)).await
-            {
+            None => match net.until(deadline, net.connect(address)).await {
                 Some(Ok(stream)) => Connection::new(stream),
                 Some(Err(error)) => {
                     return Err(Retryable(format!("cannot connect to {address}: {error}")));

@@ -29,22 +29,34 @@ pub(in crate::protocol) fn command(
 ) -> Result<Command, String> {
     let client = file.document.client.as_ref();
     let client = client.ok_or("the system file has no `protocol`, so it has no clients")?;
-    let dir = file.dir.join(".").canonicalize().map_err(|it| it.to_string())?;
+    let dir = file
+        .dir
+        .join(".")
+        .canonicalize()
+        .map_err(|it| it.to_string())?;
     let mut values = with_params(topology.client_values(&file.document.peers), params);
     values.insert("system_dir".into(), Ok(dir.display().to_string()));
     let expand = |template: &Template| -> Result<String, String> {
-        let text = template
-            .try_expand(&values)
-            .map_err(|name| format!("the client uses `{{{name}}}`, which --endpoints does not give"))?;
+        let text = template.try_expand(&values).map_err(|name| {
+            format!("the client uses `{{{name}}}`, which --endpoints does not give")
+        })?;
         // Nothing is mounted, so the program needs the path on the host.
         let on_host = client.mounts.0.iter().find_map(|(point, source)| {
             let rest = Path::new(&text).strip_prefix(point).ok()?;
-            Some(dir.join(&source.0).join(rest).components().as_path().display().to_string())
+            Some(
+                dir.join(&source.0)
+                    .join(rest)
+                    .components()
+                    .as_path()
+                    .display()
+                    .to_string(),
+            )
         });
         Ok(on_host.unwrap_or(text))
     };
     let search_path = std::env::var_os("PATH").unwrap_or_default();
-    let mut command = Command::new(executable::find(client.binary.0.as_ref(), &dir, &search_path)?.path);
+    let mut command =
+        Command::new(executable::find(client.binary.0.as_ref(), &dir, &search_path)?.path);
     command.env("SQUALL_NODES", nodes_variable(topology));
     command.env("SQUALL_CLIENT", ClientId(ordinal).to_string());
     command.env("PYTHONUNBUFFERED", "1");
@@ -68,7 +80,9 @@ impl Process {
         std::thread::spawn(move || {
             let lines = output.lines().map_while(Result::ok);
             let lines = lines.map(|line| line.trim_start_matches('\u{feff}').to_string());
-            _ = lines.filter(|line| !line.trim().is_empty()).try_for_each(|line| sender.send(line));
+            _ = lines
+                .filter(|line| !line.trim().is_empty())
+                .try_for_each(|line| sender.send(line));
         });
         Ok(Process(child, lines))
     }
@@ -120,12 +134,18 @@ impl RequestClient for RealProgramClient {
         let line = match timeout::<TokioEnv, _>(allowed, process.1.recv()).await {
             Ok(Some(line)) => line,
             Ok(None) => return Err(Unknown("the client program exited".to_string())),
-            Err(_) => return Err(Unknown("the client program printed no outcome in time".into())),
+            Err(_) => {
+                return Err(Unknown(
+                    "the client program printed no outcome in time".into(),
+                ));
+            }
         };
         let (outcome, contacted) = messages::outcome(self.last_id, request, &self.nodes, &line)
             .map_err(|problem| {
                 let line = shorten(&line);
-                Unknown(format!("the client program printed `{line}`, but {problem}"))
+                Unknown(format!(
+                    "the client program printed `{line}`, but {problem}"
+                ))
             })?;
         (self.idle, self.contacted) = (Some(process), contacted);
         outcome
