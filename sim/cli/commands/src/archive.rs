@@ -1,6 +1,6 @@
 //! The `--run-programs` option, which takes the system file and its binaries from an archive.
 
-use crate::{command_line::Invocation, system_file::SystemOptions};
+use crate::{invocation::Invocation, system_file::SystemOptions};
 use clap::{Arg, ArgMatches, value_parser};
 use serde::{Deserialize, Serialize};
 use squall_engine::{

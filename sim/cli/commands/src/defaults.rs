@@ -4,7 +4,7 @@
 //! missing, and once with those values as defaults.
 
 use crate::{
-    command_line::{Invocation, map_commands},
+    invocation::{Invocation, map_commands},
     system_file,
 };
 use clap::{Arg, Command, builder::Resettable};

@@ -1,6 +1,6 @@
 //! Builds the Rust harness that `squall.toml` names, and runs the command there.
 
-use crate::command_line::Invocation;
+use crate::invocation::Invocation;
 use serde_json::Value;
 use squall_engine::Error;
 use squall_report::CommandLine;

@@ -13,6 +13,7 @@ mod harness;
 mod help;
 #[doc(hidden)]
 pub mod internal;
+mod invocation;
 mod limits;
 mod seed_range;
 mod sweep_report;
@@ -23,7 +24,8 @@ mod worker;
 pub use squall_engine::Exit;
 
 use clap::FromArgMatches;
-use command_line::{Cli, Command, Invocation};
+use command_line::{Cli, Command};
+use invocation::Invocation;
 use defaults::Defaults;
 use squall_engine::{
     Error, Systems,
@@ -119,7 +121,7 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
         (None, "export" | "doctor") => builtin.clone(),
         (None, _) => options.apply(builtin, simulates)?,
     };
-    let systems = with_limits(&systems, given.limits()?);
+    let systems = with_limits(&systems, command_line::limits(&given)?);
     if let Command::Run(_) | Command::Sweep(_) = command {
         options.warn_about_host();
         options.warn_about_default_system(&defaults.inputs(&given), builtin);

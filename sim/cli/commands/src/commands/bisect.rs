@@ -1,6 +1,6 @@
 //! `squall bisect`: finds the first commit at which a plan fails.
 
-use crate::{sweep_report::KnownArgs, system_file::SystemOptions};
+use crate::{groups::KnownArgs, system_file::SystemOptions};
 use serde_json::json;
 use squall_engine::{
     Error, Exit, Systems,

@@ -1,6 +1,6 @@
 //! `squall record`: runs a scenario's workloads against a real cluster, and checks the history.
 
-use crate::{sweep_report::KnownArgs, system_file::SystemOptions};
+use crate::{groups::{Junit, KnownArgs}, system_file::SystemOptions};
 use squall_engine::{
     Error, Exit, Systems, history,
     internal::project::{first_error, is_known, known_failures},
@@ -10,7 +10,6 @@ use squall_engine::{
 use squall_judge::Verdict;
 use squall_report::{CheckReport, CheckedBy, Format};
 use std::{
-    fs,
     net::{Ipv4Addr, SocketAddr},
     path::{Path, PathBuf},
     time::Duration,
@@ -33,9 +32,8 @@ pub(crate) struct Args {
     /// Print the result as one JSON object
     #[arg(long)]
     json: bool,
-    /// Also write JUnit XML to this file
-    #[arg(long, value_name = "FILE")]
-    junit: Option<PathBuf>,
+    #[command(flatten)]
+    junit: Junit,
     #[command(flatten)]
     known: KnownArgs,
 }
@@ -58,14 +56,8 @@ impl Args {
     }
 
     fn write_junit(&self, report: &CheckReport<'_>) -> Result<(), Error> {
-        let Some(path) = &self.junit else {
-            return Ok(());
-        };
-        let xml = Format::JUNIT.check_head(report)? + &Format::JUNIT.check_rest(report)?;
-        path.parent()
-            .map_or(Ok(()), fs::create_dir_all)
-            .and_then(|()| squall_input::atomic::write(path, xml))
-            .map_err(Error::io(path))
+        let xml = || Ok(Format::JUNIT.check_head(report)? + &Format::JUNIT.check_rest(report)?);
+        self.junit.write(xml)
     }
 }
 

@@ -1,6 +1,6 @@
 //! `squall replay`: runs a plan again, to reproduce its result or to inspect it.
 
-use super::run::{Mode, Output, run_and_print};
+use super::run::{Mode, Output, enforce_limits, run_and_print};
 use crate::terminal::show;
 use squall_engine::{
     Error, Exit, Systems, artifacts,
@@ -118,6 +118,7 @@ pub(super) fn open<'a>(path: &Path, systems: &'a Systems) -> Result<Replay<'a>, 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let replay = open(&args.plan, systems)?;
     let format = args.output.format();
+    let limits = enforce_limits(systems);
     if let Some(dir) = &args.files {
         write_files(&replay, dir, args)?;
     } else if let Some(until) = args.until.filter(|_| args.stacks) {
@@ -148,6 +149,8 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         }
         println!("the two histories are identical");
     } else {
+        // A report can take two runs, and limits each of them itself.
+        drop(limits);
         return print_report(&replay, args, systems);
     }
     Ok(Exit::Ok)
