@@ -43,6 +43,8 @@ mod printed_commands;
 mod probes;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod process_trees;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod project;
 mod reference;
 mod regressions;
 mod reports;

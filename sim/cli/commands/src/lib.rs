@@ -25,8 +25,8 @@ pub use squall_engine::Exit;
 
 use clap::FromArgMatches;
 use command_line::{Cli, Command};
-use invocation::Invocation;
 use defaults::Defaults;
+use invocation::Invocation;
 use squall_engine::{
     Error, Systems,
     internal::{

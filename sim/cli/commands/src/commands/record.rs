@@ -1,6 +1,9 @@
 //! `squall record`: runs a scenario's workloads against a real cluster, and checks the history.
 
-use crate::{groups::{Junit, KnownArgs}, system_file::SystemOptions};
+use crate::{
+    groups::{Junit, KnownArgs},
+    system_file::SystemOptions,
+};
 use squall_engine::{
     Error, Exit, Systems, history,
     internal::project::{first_error, is_known, known_failures},
