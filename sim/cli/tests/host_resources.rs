@@ -55,7 +55,7 @@ fn memory_limit_includes_the_nodes() {
 }
 
 #[test]
-fn run_repeats_the_warnings_of_doctor() {
+fn run_names_the_warnings_of_doctor_on_one_line() {
     let dir = project("pause()", "1s");
     let limited = |line: &str| {
         let mut shell = Command::new("/bin/sh");
@@ -64,12 +64,17 @@ fn run_repeats_the_warnings_of_doctor() {
     };
     let report: Value = serde_json::from_slice(&limited("doctor --json").stdout).unwrap();
     let warnings = text(&limited("run s.yaml --system system.yaml").stderr);
-    assert!(warnings.contains("999 s, `ulimit -t`"), "{warnings}");
-    let requirements = report["requirements"].as_array().unwrap();
-    for problem in requirements.iter().filter_map(|it| it["problem"].as_str()) {
-        assert!(
-            warnings.contains(&format!("warning: {problem}")),
-            "{warnings}"
-        );
-    }
+    assert!(
+        report.to_string().contains("999 s, `ulimit -t`"),
+        "{report}"
+    );
+    let requirements = report["requirements"].as_array().unwrap().iter();
+    let failed = requirements.filter(|it| it["problem"].is_string());
+    let names = Vec::from_iter(failed.filter_map(|it| it["name"].as_str())).join(", ");
+    let start = format!("warning: this computer limits the simulation ({names}): see `");
+    let lines = Vec::from_iter(warnings.lines().filter(|it| it.starts_with("warning:")));
+    assert!(
+        matches!(lines[..], [line] if line.starts_with(&start) && line.ends_with(" doctor`")),
+        "{warnings}"
+    );
 }

@@ -106,7 +106,7 @@ fn lint_checks_system_files_and_scenarios_without_the_binary() {
     project.expect(
         "run small.yaml --node-binary ./server",
         USAGE,
-        &["--system <FILE>"],
+        &["--system FILE"],
     );
     project.edit("node.yaml", "{heartbeat_ms}", "{heartbeat}");
     for line in ["lint node.yaml", "run small.yaml --system node.yaml"] {
