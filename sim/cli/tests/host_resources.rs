@@ -72,7 +72,7 @@ fn run_names_the_warnings_of_doctor_on_one_line() {
     let failed = requirements.filter(|it| it["problem"].is_string());
     let names = Vec::from_iter(failed.filter_map(|it| it["name"].as_str())).join(", ");
     let start = format!("warning: this computer limits the simulation ({names}): see `");
-    let lines = Vec::from_iter(warnings.lines().filter(|it| it.starts_with("warning:")));
+    let lines = Vec::from_iter(warnings.lines().filter(|it| it.contains("this computer")));
     assert!(
         matches!(lines[..], [line] if line.starts_with(&start) && line.ends_with(" doctor`")),
         "{warnings}"

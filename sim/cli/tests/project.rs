@@ -13,7 +13,8 @@ use std::{
 };
 use tempfile::TempDir;
 
-const SYSTEM: &str = "format: 1\nname: serve\nbinary: ./serve\nargs: ['{param.bug}']\n\
+const SYSTEM: &str = "format: 1\nname: serve\nbinary: ./serve\n\
+    args: ['{system_dir}/store', '{param.bug}']\n\
     params: { bug: [default, none] }\nports: { client: 8080 }\nsetup: []\nprotocol: http\n\
     http: { register: { read: 'GET /{key}', write: 'PUT /{key}?{value}' } }\n";
 
@@ -52,7 +53,7 @@ impl Project {
     }
 
     fn set_bug(&self, bug: &str) {
-        let script = format!("#!/bin/sh\n[ $1 = none ] || set {bug}\nexec /opt/system/store $1\n");
+        let script = format!("#!/bin/sh\n[ $2 = none ] || set $1 {bug}\nexec $1 $2\n");
         self.install("serve", script);
     }
 
@@ -129,7 +130,7 @@ fn a_bug_is_found_kept_and_verified_from_a_subdirectory_without_flags() {
 
     project.expect(
         dir,
-        "keep --name lost --budget 300ms --jobs 1",
+        "keep --name lost --exact --jobs 1",
         0,
         "../../scenarios/regressions/lost.yaml",
     );
@@ -148,7 +149,7 @@ fn a_bug_is_found_kept_and_verified_from_a_subdirectory_without_flags() {
     );
     project.expect(
         dir,
-        "verify --count 2 --jobs 1",
+        "verify --count 5 --jobs 1",
         0,
         "note: using the latest failure",
     );
@@ -159,7 +160,7 @@ fn a_bug_is_found_kept_and_verified_from_a_subdirectory_without_flags() {
 fn options_and_scenarios_can_choose_another_system() {
     let project = Project::failing();
     project.expect("a", "run --set bug=none", 0, " on serve");
-    project.install("a/fixed", "#!/bin/sh\nexec /opt/system/store none\n");
+    project.install("a/fixed", "#!/bin/sh\nexec $1 none\n");
     project.expect("a", "run --node-binary ./fixed", 0, " on serve");
     project.write("other.yaml", SYSTEM.replace("name: serve", "name: other"));
     project.expect(
@@ -184,7 +185,7 @@ fn options_and_scenarios_can_choose_another_system() {
 fn generated_scenarios_never_test_the_built_in_cluster() {
     let project = Project::empty();
     project.run("", "init --binary /bin/false --test /bin/true", 0);
-    project.expect("", "run", 6, "false");
+    project.expect("", "run", 6, "failed to start");
     fs::remove_file(project.at("squall.toml")).unwrap();
     for name in ["faults", "swarm"] {
         project.expect(
@@ -269,7 +270,7 @@ fn neither_an_archive_nor_its_unpacked_files_start_a_program() {
     receiver.expect("run", "replay . --system system.yaml", 1, "INVALID");
 
     receiver.expect("", "keep x.zip", 2, "pass `--run-programs`");
-    let keep = "keep x.zip --run-programs --name lost --budget 300ms --jobs 1 --run-timeout 5m";
+    let keep = "keep x.zip --run-programs --name lost --exact --jobs 1 --run-timeout 5m";
     receiver.expect("", keep, 0, "scenarios/regressions/lost.yaml");
 }
 
@@ -366,11 +367,7 @@ fn reliance_on_the_default_ports_gets_a_warning() {
 fn limits_stop_the_runs_of_each_command() {
     let project = Project::failing();
     project.run("", "run", 1);
-    // The store now takes all the memory that it can get.
-    project.install(
-        "serve",
-        "#!/bin/sh\nx=x\nwhile :; do x=$x$x; sleep 0; done\n",
-    );
+    project.install("serve", "#!/bin/sh\nwhile :; do :; done\n");
     for command in [
         "run",
         "replay",
@@ -379,13 +376,15 @@ fn limits_stop_the_runs_of_each_command() {
         "explain",
         "keep",
     ] {
-        project.expect(
-            "",
-            &format!("{command} --memory-limit 16MiB"),
-            70,
-            "more than 16 MiB",
-        );
+        let line = format!("{command} --run-timeout 20ms");
+        project.expect("", &line, 70, "longer than 20ms");
     }
+    project.expect(
+        "",
+        "verify --count 1 --memory-limit 16MiB",
+        4,
+        "more than 16 MiB",
+    );
 }
 
 #[test]

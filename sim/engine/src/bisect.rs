@@ -132,13 +132,14 @@ struct Tester<'a> {
 
 impl Tester<'_> {
     fn search(
-        &self,
+        &mut self,
         options: &BisectOptions,
         good: String,
         mut bad: String,
         on_event: &(dyn Fn(BisectEvent) + Sync),
     ) -> Result<BisectOutcome, Error> {
-        let git = |args: &[&str]| git(&self.tree.path, args);
+        let dir = self.tree.path.clone();
+        let git = |args: &[&str]| git(&dir, args);
         // The wrong commit would be blamed if an end were mislabelled, or if the failure were older
         // than the branch of the good end.
         let mut ends = vec![
@@ -152,7 +153,13 @@ impl Tester<'_> {
         let mut failure = 0;
         for (end, name, commit) in ends {
             on_event(BisectEvent::Verifying(end));
-            let problem = match (end, self.test(&commit)?) {
+            let mut tested = self.test(&commit)?;
+            // The failure to search for may itself be a known one.
+            if end == RangeEnd::Bad && matches!(tested, Tested::Passes) && !self.known.is_empty() {
+                self.known = KnownFailures::default();
+                tested = self.test(&commit)?;
+            }
+            let problem = match (end, tested) {
                 (RangeEnd::Bad, Tested::Fails(code)) => {
                     failure = code;
                     continue;
@@ -202,13 +209,6 @@ impl Tester<'_> {
         let tree = &self.tree;
         tree.checkout(commit)?;
         let top = tree.counterpart(project::root().as_deref())?;
-        let mut arguments = self.limit_arguments();
-        let mut dir = top.clone();
-        if let Some(service) = self.service {
-            service.install(&tree.repository, &tree.path)?;
-            arguments.extend(service.arguments(&tree.repository, &tree.path)?);
-            dir = tree.counterpart(Some(Path::new("")))?;
-        }
         if let Some(build) = self.build {
             let mut shell = Command::new("sh");
             shell.args(["-c", build]).current_dir(&top);
@@ -216,6 +216,14 @@ impl Tester<'_> {
             if !status.map_err(Error::io(Path::new("sh")))?.success() {
                 return Ok(Tested::Unusable(EndProblem::BuildFailed));
             }
+        }
+        // This follows the build, which might take a copied file for its own output.
+        let mut arguments = self.limit_arguments();
+        let mut dir = top.clone();
+        if let Some(service) = self.service {
+            service.install(&tree.repository, &tree.path)?;
+            arguments.extend(service.arguments(&tree.repository, &tree.path)?);
+            dir = tree.counterpart(Some(Path::new("")))?;
         }
         // The commit passes if some timing passes and none fails.
         let mut result = Tested::Unusable(EndProblem::NoVerdict(4));

@@ -16,7 +16,7 @@ fn the_commit_that_broke_a_service_is_found() {
     git(&project, &["init", "-q"]);
     // Only the service is committed, and `serve` is what its build produces.
     for (number, bug) in [
-        "none",
+        "frequent",
         "none",
         "unbuildable",
         "none",
@@ -37,7 +37,7 @@ fn the_commit_that_broke_a_service_is_found() {
     }
     project.run("a", "run", 1);
     let bisect = |more: &[&str], code| {
-        let args = ["bisect", "--good=HEAD~5", "--build=sh build", "--count=1"];
+        let args = ["bisect", "--build=sh build", "--count=1"];
         let output = squall(&project.at("a"), &[&args, more].concat());
         (
             expect_exit(&output, code),
@@ -46,7 +46,7 @@ fn the_commit_that_broke_a_service_is_found() {
     };
     let culprit = git(&project, &["rev-parse", "HEAD~1"]);
     assert_eq!(
-        json(&bisect(&["--json"], 0).0),
+        json(&bisect(&["--good=HEAD~4", "--json"], 0).0),
         serde_json::json!({
             "format": 1,
             "result": "found",
@@ -55,13 +55,24 @@ fn the_commit_that_broke_a_service_is_found() {
             "system": "serve",
         })
     );
-    project.write("a/list.yaml", KNOWN);
-    for option in ["--known-failures=list.yaml", "--set=bug=none"] {
-        let errors = bisect(&[option], 2).1;
-        assert!(
-            errors.contains("--bad HEAD: the plan passes there"),
-            "{errors}"
-        );
-    }
+    let errors = bisect(&["--good=HEAD~4", "--set=bug=none"], 2).1;
+    assert!(errors.contains("the plan passes there"), "{errors}");
+    let errors = bisect(&["--good=HEAD~5"], 2).1;
+    assert!(errors.contains("the plan already fails there"), "{errors}");
+
+    // A list hides the first commit's bug, but never the one that is searched for.
+    let found = format!(
+        "first failing commit on serve: {} 4: forgetful\n",
+        culprit.trim()
+    );
+    let effects = KNOWN.replace("link:", "with: [known-values], link:");
+    let cause = "  - { fingerprint: known-values, link: issue-2, until: 2099-01-01 }\n";
+    project.write("a/list.yaml", effects + cause);
+    assert_eq!(
+        bisect(&["--good=HEAD~5", "--known-failures=list.yaml"], 0).0,
+        found
+    );
+    project.write("known-failures.yaml", KNOWN);
+    assert_eq!(bisect(&["--good=HEAD~2"], 0).0, found);
     assert_eq!(git(&project, &["worktree", "list"]).lines().count(), 1);
 }

@@ -7,7 +7,7 @@ use std::{
     net::{SocketAddr, TcpListener},
 };
 
-/// Starts a store with one register. If it `forgets`, reads find nothing.
+/// Starts a store with one register. If it `forgets`, it keeps only the first write.
 fn store(forgets: bool) -> SocketAddr {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap();
@@ -18,7 +18,9 @@ fn store(forgets: bool) -> SocketAddr {
             let head = Vec::from_iter(lines.take_while(|line| !line.is_empty()));
             let written = head.first().and_then(|line| line.split(['?', ' ']).nth(2));
             let written = written.filter(|_| head[0].starts_with("PUT"));
-            value = written.filter(|_| !forgets).map_or(value, str::to_string);
+            value = written
+                .filter(|_| !forgets || value.is_empty())
+                .map_or(value, str::to_string);
             let status = if written.is_none() && value.is_empty() {
                 404
             } else {

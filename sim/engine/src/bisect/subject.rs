@@ -47,7 +47,7 @@ pub fn bisect_subject(
     let (good, bad) = resolve_range(options)?;
     let (tree, project) = (Worktree::create(&bad)?, Project::current());
     let default_build = service.is_none().then_some(project.build);
-    let tester = Tester {
+    let mut tester = Tester {
         plans: write_plans(&path, tree.scratch.path(), service, systems)?,
         build: options.build.as_deref().or(default_build),
         binary: options.binary.clone().unwrap_or_else(|| project.binary()),

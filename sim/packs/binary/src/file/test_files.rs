@@ -1,7 +1,10 @@
 //! Lists the files of a system file that belong to the test, as opposed to the service.
 
 use super::SystemFile;
-use std::{collections::BTreeSet, path::PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 /// Returns the programs and files of the clients, commands and templates, and the files that nodes
 /// are given as configuration. Each is relative to the system file's directory.
@@ -39,10 +42,15 @@ pub fn test_files(file: &SystemFile) -> BTreeSet<PathBuf> {
         .flat_map(|it| it.source().split("{system_dir}/").skip(1));
     let named = named.filter_map(|rest| rest.split([' ', '"', '\'', ',', ':', ';']).next());
     paths.extend(named.map(str::to_string));
-    let exists = |path: &PathBuf| path.is_relative() && file.dir.join(path).exists();
+    let real = |path: &Path| file.dir.join(path).canonicalize().ok();
+    let binaries = document.kinds().into_iter().filter_map(|kind| kind.binary);
+    let binaries = Vec::from_iter(binaries.filter_map(|it| real(it.0.as_ref())));
+    // A command may run the service's own binary.
+    let is_of_test =
+        |path: &PathBuf| path.is_relative() && real(path).is_some_and(|it| !binaries.contains(&it));
     paths
         .into_iter()
         .map(PathBuf::from)
-        .filter(exists)
+        .filter(is_of_test)
         .collect()
 }
