@@ -199,19 +199,15 @@ impl<'a> Executor<'a> {
             };
             let result = worker.run(&task, terms, clones, options);
             self.idle().extend(worker.is_alive().then_some(worker));
-            match result {
-                // A forked process retains freed memory, including that of earlier runs. Only a new
-                // process shows whether this run exceeds the limit.
-                Some(Err(Error::Unfinished {
-                    status: RunStatus::OutOfMemory,
-                    ..
-                })) => {
-                    if may_clone {
-                        clones.disable("a clone and its original together exceed --memory-limit");
-                    }
-                }
-                Some(result) => return result,
-                None => {}
+            // A forked process retains freed memory, including that of earlier runs. Only a new
+            // process shows whether this run exceeds the limit.
+            let is_too_large = matches!(&result, Some(Err(Error::Unfinished { status, .. }))
+                if *status == RunStatus::OutOfMemory);
+            if is_too_large && may_clone {
+                clones.disable("a clone and its original together exceed --memory-limit");
+            }
+            if let Some(result) = result.filter(|_| !is_too_large) {
+                return result;
             }
         }
         let terms = Terms {
