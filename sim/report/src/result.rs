@@ -26,7 +26,7 @@ pub(crate) const UNEXAMINED: &str = "unexamined";
 pub(crate) const UNEXAMINED_REASON: &str =
     "a violation kept these checkers from examining the whole run";
 
-/// What a finding says about its run.
+/// The effect of a finding on its run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -47,7 +47,7 @@ pub enum FindingClass {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct RunFinding {
-    /// What the finding says about the run.
+    /// The effect on the run.
     pub class: FindingClass,
     /// The checker that reported it, or `harness`.
     pub checker: String,
@@ -66,7 +66,7 @@ pub struct RunFinding {
     /// The name under which reports list the finding, which is unique in its run.
     #[serde(deserialize_with = "renamed::deserialize")]
     pub label: String,
-    /// A description for people.
+    /// A human-readable description.
     pub summary: String,
     /// The time of a violation, in virtual seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -178,7 +178,7 @@ pub struct RunResult {
     /// The checkers that may have violations besides those in `findings`.
     #[serde(default)]
     pub unexamined: Vec<String>,
-    /// Remarks for people, by their source.
+    /// Human-readable remarks, by their source.
     #[serde(default)]
     pub notes: BTreeMap<String, String>,
     #[serde(default, with = "renamed")]

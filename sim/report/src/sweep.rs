@@ -106,7 +106,7 @@ pub(crate) const SEEDS_FOR_SOMETIMES: usize = 20;
 
 /// The methods of [`Sweep`] that work with whole results.
 pub trait SweepResults {
-    /// Adds a run. If the sweep already has its seed, the value says whether the two runs agree.
+    /// Adds a run. If the sweep already has its seed, the value reports whether the two runs agree.
     fn add_result(&mut self, result: RunResult) -> AddResult;
 
     /// Adds the assertions of `result` to the sweep, and removes from it those that add nothing, so
@@ -227,7 +227,7 @@ impl Sweep {
         run.filter(|run| run.result.test_result() == TestResult::Failed)
     }
 
-    /// Returns the notes on the run that `record` stands for.
+    /// Returns the notes on the run of `record`.
     pub(crate) fn notes_on(&self, record: &Record) -> impl Iterator<Item = &str> {
         let result = self.failed_result(&record.scenario, &record.seed);
         let notes = result.into_iter().flat_map(RunResult::notes);

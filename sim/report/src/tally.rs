@@ -117,7 +117,7 @@ pub enum AddResult {
 /// The coverage of one scenario's checked runs.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Reach {
-    /// How often the runs reached each goal that only they know of.
+    /// The total count of each goal that the scenario does not declare.
     pub(crate) goals: BTreeMap<(GoalKind, String), u64>,
     /// The number of runs with each number of acknowledged writes, and of effective faults.
     pub(crate) writes: BTreeMap<u64, usize>,

@@ -1,4 +1,4 @@
-//! Lists every goal of a sweep, and decides what it means that no run reached one.
+//! Lists every goal of a sweep, and decides the consequence of missing each one.
 
 use super::GoalKind;
 use crate::{
@@ -25,7 +25,7 @@ const SWARM_RUNS_PER_KIND: usize = 100;
 /// The number of attempts from which a kind of operation that never succeeded is a coverage gap.
 const UNSUCCESSFUL_OPS_MIN: u64 = 20;
 
-/// What the runs of a sweep mean for one goal.
+/// The status of one goal after the runs of a sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Standing {
     /// The goal was reached, or it is optional.
@@ -71,7 +71,7 @@ pub(crate) struct Assessment<'s> {
     pub(crate) scenario: &'s str,
     pub(crate) goal: GoalKind,
     pub(crate) name: &'s str,
-    /// How often the goal was reached, in all runs.
+    /// The number of times that all runs reached the goal.
     pub(crate) count: u64,
     pub(crate) standing: Standing,
     /// The description of a miss, unless reports describe it together with others.
@@ -234,7 +234,7 @@ impl<'s> Assessor<'s, '_> {
         self.sweep.context.swarms.get(&self.selected.scenario)
     }
 
-    /// Returns whether the runs so far stand for the whole scenario.
+    /// Returns whether the runs so far represent the whole scenario.
     fn has_enough_runs(&self) -> bool {
         let is_sample = self.sweep.context.is_shard
             || self.swarm().is_some()
