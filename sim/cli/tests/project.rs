@@ -343,6 +343,9 @@ fn the_commands_of_a_harness_project_run_in_its_harness() {
         run(&["sweep", "--count", "1"], 4),
         "squall: sweep --count 1 in service\n"
     );
+    // A harness's plans name no system.
+    project.write("reports/runs/0/x/0/plan.yaml", "world_seed: 1\n");
+    assert_eq!(run(&["replay"], 4), "squall: replay in service\n");
     assert!(run(&["run", "quick.yaml"], 0).starts_with("VALID"));
 }
 

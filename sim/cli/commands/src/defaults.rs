@@ -156,7 +156,11 @@ impl Defaults {
                 let is_file = |it: &PathBuf| it.canonicalize().ok() == file.canonicalize().ok();
                 find_files(&inputs).is_ok_and(|all| all.iter().any(is_file))
             }
-            _ => are_built_in(&inputs, value("protocol").as_deref(), builtin),
+            // A system file replaces the built-in system that has the name of its protocol.
+            _ => all_subjects(&inputs, |it| match it.is_plan {
+                true => it.system_file.is_none(),
+                false => names_built_in(it, builtin) && it.system != value("protocol"),
+            }),
         };
         if is_for_other {
             return None;
@@ -184,25 +188,22 @@ impl Defaults {
     }
 }
 
-/// Returns whether `inputs` are all for systems of this program, other than the `replaced` one.
-pub(crate) fn are_built_in(inputs: &[PathBuf], replaced: Option<&str>, builtin: &Systems) -> bool {
-    let is_built_in = |path: &PathBuf| {
-        let Some(subject) = Subject::of(path).filter(|it| it.system_file.is_none()) else {
-            return false;
-        };
-        let Some(name) = subject.system.as_deref() else {
-            return subject.is_plan;
-        };
-        builtin
-            .get(name)
-            .is_ok_and(|pack| !pack.needs_system_file())
-            && (subject.is_plan || replaced != Some(name))
-    };
+/// Returns whether `subject` names one of the `builtin` systems that needs no system file.
+pub(crate) fn names_built_in(subject: &Subject, builtin: &Systems) -> bool {
+    let pack = subject.system.as_ref().and_then(|it| builtin.get(it).ok());
+    subject.system_file.is_none() && pack.is_some_and(|pack| !pack.needs_system_file())
+}
+
+/// Returns whether `inputs` have scenarios or plans, all of which satisfy `test`.
+pub(crate) fn all_subjects(inputs: &[PathBuf], test: impl Fn(&Subject) -> bool) -> bool {
     let files = match inputs {
         [run] if run.join("plan.yaml").exists() => vec![run.clone()],
         _ => find_files(inputs).unwrap_or_default(),
     };
-    !files.is_empty() && files.iter().all(is_built_in)
+    !files.is_empty()
+        && files
+            .iter()
+            .all(|it| Subject::of(it).is_some_and(|it| test(&it)))
 }
 
 /// Returns whether the sweep in `dir` was started with a system file.

@@ -25,7 +25,7 @@ pub use squall_engine::Exit;
 
 use clap::FromArgMatches;
 use command_line::{Cli, Command};
-use defaults::Defaults;
+use defaults::{Defaults, all_subjects, names_built_in};
 use invocation::Invocation;
 use squall_engine::{
     Error, Systems,
@@ -170,7 +170,7 @@ fn find_defaults(
     if let (Some(project), Ok(defaults)) = (&project, &defaults)
         && let Some(dir) = &project.file.harness
         && harness::is_needed(given)
-        && !defaults::are_built_in(&defaults.inputs(given), None, builtin)
+        && !all_subjects(&defaults.inputs(given), |it| names_built_in(it, builtin))
     {
         return Err(harness::exec(&project.root, dir));
     }

@@ -141,6 +141,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let system = system.or(saved
         .and_then(|it| it.system.as_deref())
         .filter(|_| input.is_run));
+    // A plan omits `system` if that is the default.
+    let default = systems.all().first().map(|pack| pack.name());
+    let name = system.or(saved.and_then(|it| it.system.as_deref().or(default)));
     let file = match systems.binary_system() {
         Some(binary) => Some(binary.name.clone()),
         None => saved.and_then(|it| it.system_file.clone()),
@@ -168,9 +171,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let printer = Printer {
         format,
         name: args.plan.display().to_string(),
-        system: system
-            .or(saved.and_then(|it| it.system.as_deref()))
-            .map(|it| (it.to_string(), file)),
+        system: name.map(|it| (it.to_string(), file)),
         progress: Progress::new(),
         head_printed: AtomicBool::new(false),
     };
