@@ -82,7 +82,7 @@ pub(crate) const fn handler<J: Job>() -> Handler {
     Handler::of::<Planned<J>>()
 }
 
-/// What a task's process may have done before. `may_share` is true if the task's system leaves no
+/// The kind of process that a task needs. `may_share` is true if the task's system leaves no
 /// state in a process, so that one process can execute many of its runs.
 #[derive(Clone, Copy)]
 pub(crate) enum Isolation {

@@ -19,7 +19,7 @@ pub(crate) struct Pool {
 pub(crate) enum Ended {
     /// Every item's result was delivered.
     Complete,
-    /// The receiver asked for no more.
+    /// The receiver stopped the stream.
     Stopped,
     /// The budget was spent, or the work was cancelled.
     Spent,

@@ -2,7 +2,7 @@
 //!
 //! A worker's standard input is a socket that carries lines in both directions, so a service's own
 //! output cannot disturb them. A request is a task's name, a space, and the JSON of its [`Terms`] and
-//! the task. The worker answers with [`Message::Started`] and [`Message::Done`], and waits for the
+//! the task. The worker responds with [`Message::Started`] and [`Message::Done`], and waits for the
 //! next request. An empty line makes it exit.
 //!
 //! A *forking* worker is a fork server, as in AFL. It prepares what all runs share, sends

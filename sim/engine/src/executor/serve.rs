@@ -30,20 +30,20 @@ fn set_charged(cpu_s: f64) {
 #[derive(Clone, Copy)]
 pub(crate) struct Handler {
     name: &'static str,
-    /// Takes the JSON of a request, and returns the line that answers it.
-    answer: fn(&str, &Systems) -> Result<String, Error>,
+    /// Takes the JSON of a request, and returns the response.
+    respond: fn(&str, &Systems) -> Result<String, Error>,
 }
 
 impl Handler {
     pub(crate) const fn of<T: Task>() -> Handler {
         Handler {
             name: T::NAME,
-            answer: answer::<T>,
+            respond: respond::<T>,
         }
     }
 }
 
-fn answer<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
+fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
     let (terms, task): (Terms, T) = serde_json::from_str(json)
         .map_err(|error| Error::Usage(format!("invalid run request: {error}")))?;
     let clones = systems.clones();
@@ -75,7 +75,7 @@ struct Socket(BufReader<File>);
 
 impl Socket {
     /// Reads a request, or returns `None` if the process should exit. The command sends a line only
-    /// after an answer, so the buffer never holds input that is meant for another process.
+    /// after a response, so the buffer never holds input that is meant for another process.
     fn receive(&mut self) -> Result<Option<String>, Error> {
         let mut line = String::new();
         self.0.read_line(&mut line).map_err(socket_error)?;
@@ -95,7 +95,7 @@ fn socket_error(error: io::Error) -> Error {
     Error::io(Path::new("standard input"))(error)
 }
 
-/// Answers the requests on standard input, in forked processes if `forks` is true.
+/// Serves the requests on standard input, in forked processes if `forks` is true.
 pub(super) fn serve(forks: bool, handlers: &[Handler], systems: &Systems) -> Result<(), Error> {
     die_with_parent();
     let input = io::stdin().as_fd().try_clone_to_owned();
@@ -110,7 +110,7 @@ pub(super) fn serve(forks: bool, handlers: &[Handler], systems: &Systems) -> Res
         let (name, json) = request.split_once(' ').unwrap_or_default();
         let handler = handlers.iter().find(|handler| handler.name == name);
         let handler = handler.ok_or_else(|| Error::Usage(format!("unknown task `{name}`")))?;
-        socket.write(&(handler.answer)(json, systems)?)?;
+        socket.write(&(handler.respond)(json, systems)?)?;
         next = socket.receive()?;
         platform::current().reset_peak_resident_bytes();
     }

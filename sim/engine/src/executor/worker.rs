@@ -34,7 +34,7 @@ const RUNS_PER_PROCESS: u32 = 50;
 /// The maximum resident memory, in bytes, of a process that is reused for another run.
 const REUSE_BYTES: u64 = 256 << 20;
 
-/// The time allowed for an idle process to exit after it is asked to.
+/// The time allowed for an idle process to exit on request.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The settings that all workers of an executor share.
@@ -192,7 +192,7 @@ impl Worker {
         }
     }
 
-    /// Writes `line`. If the worker has died, its missing answer shows that.
+    /// Writes `line`. If the worker has died, its missing response shows that.
     fn send(
         &mut self,
         line: &str,

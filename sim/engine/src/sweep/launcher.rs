@@ -38,7 +38,7 @@ use std::{
     },
 };
 
-/// A task, and what its record must say even if the task gives no result.
+/// A task, and the names that its record needs even if the task gives no result.
 #[derive(Clone)]
 pub(crate) struct Request {
     pub(crate) task: SeedTask,

@@ -59,7 +59,7 @@ impl Execution {
     }
 }
 
-/// What all runs of a sweep share.
+/// The settings and state that all runs of a sweep share.
 pub(super) struct Runner<'a> {
     pub(super) runs: &'a [ScheduledRun<'a>],
     pub(super) launcher: Launcher<'a>,

@@ -89,7 +89,7 @@ pub(crate) struct SeedRun {
     pub(crate) aborted: Option<Aborted>,
 }
 
-/// What `run` prints about a run that it stops at.
+/// The details that `run` prints about a run that it stops at.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Notice {
     pub(crate) exit: Exit,
