@@ -18,7 +18,7 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-/// What the commits of a search contain, and which of its failures to disregard.
+/// The software that a search builds, and the failures that it disregards.
 #[derive(Clone, Debug, Default)]
 pub struct BisectSubject {
     /// The service of a system file. If `None`, the commits build Squall or a harness.

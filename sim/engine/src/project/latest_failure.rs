@@ -9,7 +9,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-/// How useful a saved run is to a user who is looking for a bug. The most useful comes first.
+/// The priority of a saved run as the default, from highest to lowest.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
     Violation,
@@ -87,7 +87,7 @@ fn best_failure(dir: &Path, known: &KnownFailures) -> Option<(Rank, PathBuf)> {
             _ => Rank::NoVerdict,
         };
         let is_shrunk = run.join("plan.min.yaml").exists();
-        // Simulated time stands for the cost, because it is the same on every machine.
+        // Simulated time approximates the cost, because it is the same on every machine.
         Some((rank, !is_shrunk, (record.sim_s * 1e3) as u64, run))
     });
     failures.min().map(|(rank, _, _, run)| (rank, run))

@@ -11,7 +11,7 @@ use std::{
 /// The most bytes that are read of an archive's plan.
 const PLAN_MAX: u64 = 64 << 20;
 
-/// What a scenario or plan states about the system that it tests.
+/// The keys of a scenario or plan that select its system.
 #[derive(Clone, Debug, Default)]
 pub struct Subject {
     /// The value of `system`.

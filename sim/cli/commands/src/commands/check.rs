@@ -194,7 +194,7 @@ struct Input {
     history: PathBuf,
     /// True if the user named a saved run or an archive.
     is_run: bool,
-    /// What the plan states about the system, if the history belongs to a saved run.
+    /// The system of the plan, if the history belongs to a saved run.
     subject: Option<Subject>,
     _unpacked: Option<RunInput>,
 }

@@ -185,7 +185,10 @@ pub(super) fn run(
     extras.known_failures.dedup();
     let job = night::generate_job_with(&options, &extras, systems, warn)?;
     for path in &job.files {
-        println!("{}", args.top.join(path).display());
+        println!(
+            "{}",
+            PathBuf::from_iter(args.top.join(path).components()).display()
+        );
     }
     println!("\n{}", job.instructions);
     if let Some(line) = job.crontab_line {
