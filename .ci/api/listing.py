@@ -7,6 +7,7 @@ from rustdoc import Item, Json, Workspace, variant
 Entry = tuple[str, str]
 """The path of an item, and one line about it."""
 
+HIDDEN = {"other": "#[doc(hidden)]"}
 LEAKED = "<internal>"
 REQUIRES = "requires "
 UNLISTED_TRAITS = {"Freeze", "RefUnwindSafe", "StructuralPartialEq", "TrivialClone", "Unpin", "UnsafeUnpin", "UnwindSafe"}
@@ -16,7 +17,7 @@ class Listing:
     """Lists an item under one path, preferably the one in `released`, so that moving it changes nothing."""
 
     def __init__(self, workspace: Workspace, released: set[Entry]) -> None:
-        self.workspace = workspace
+        self.workspace, self.released = workspace, released
         described = {path for path, line in released if not line.startswith("= ")}
         self.names = {
             item: min(paths, key=lambda it: (it not in described, it.split("::")[0] != item.crate, it.count(":"), it))
@@ -56,7 +57,7 @@ class Listing:
                 if inner["is_dyn_compatible"]:
                     yield "dyn compatible"
                 for member in self.items(inner["items"]):
-                    yield self.member(member)
+                    yield from self.offered(member, "")
                     details = self.workspace.kind(member)[1]
                     if not details.get("has_body", details.get("value", details.get("type"))):
                         yield REQUIRES + self.own_name(member)
@@ -96,13 +97,20 @@ class Listing:
         generics, self_type = self.generics(block["generics"]), self.type(block["for"])
         if not block["trait"]:
             context = "" if self_type == "Self" else f" in impl{generics} {self_type}"
-            yield from (self.member(member) + context for member in self.items(block["items"]))
+            for member in self.items(block["items"]):
+                yield from self.offered(member, context)
         elif (name := self.path(block["trait"])) not in UNLISTED_TRAITS:
             types = [self.member(it) for it in self.items(block["items"]) if self.workspace.kind(it)[0] == "assoc_type"]
             line = f"impl{generics} {name}" + ("" if self_type == "Self" else f" for {self_type}")
             # Users cannot name such an implementation.
             if LEAKED not in line:
                 yield "; ".join([line, *sorted(types)])
+
+    def offered(self, item: Item, context: str) -> Iterator[str]:
+        """Omits a new hidden method. It is internal, but Rust keeps it with its type."""
+        line, details = self.member(item) + context, self.workspace.get(item)
+        if HIDDEN not in details["attrs"] or details["deprecation"] or not self.released or (self.subject, line) in self.released:
+            yield line
 
     def member(self, item: Item) -> str:
         tag, inner = self.workspace.kind(item)

@@ -108,7 +108,7 @@ class Workspace:
         return self.renamed(target) if target else item
 
     def visit(self, item: Item, path: str) -> None:
-        is_internal = INTERNAL in path.split("::")
+        is_internal = path.split("::")[1:2] == [INTERNAL]
         is_inside_itself = any(path.startswith(f"{earlier}::") for earlier in self.paths.get(item, []))
         if is_internal:
             self.internal.add(item)

@@ -52,7 +52,9 @@ class Check(unittest.TestCase):
 
     def test_moves_and_internal_items_change_nothing(self):
         moved = f"mod compat {{ {RELEASED} }} pub use compat::*;"
-        self.assertEqual(self.check(moved + "#[doc(hidden)] pub mod internal { pub struct Finding { pub at: u8 } }"), "")
+        internal = "#[doc(hidden)] pub mod internal { pub struct Finding { pub at: u8 } }"
+        method = "impl Plan { #[doc(hidden)] pub fn note(&self, _: internal::Finding) {} }"
+        self.assertEqual(self.check(moved + internal + method), "")
 
     def test_compatible_additions_need_a_review(self):
         for source in [

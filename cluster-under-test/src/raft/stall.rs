@@ -4,7 +4,7 @@
 //! deadline. Only the time without progress is limited.
 
 use squall_env::{Env, LocalInstant};
-use squall_rpc::{Channel, Pacing};
+use squall_rpc::{Channel, internal::Pacing};
 use std::time::Duration;
 
 /// The factor by which the limit grows once a peer has proved to be slow rather than unreachable.

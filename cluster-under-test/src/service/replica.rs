@@ -26,7 +26,8 @@ use openraft_rt::WatchReceiver as _;
 use prost::Message;
 use squall_env::{Env, timeout, timeout_at};
 use squall_rpc::{
-    Channel, Pacing,
+    Channel,
+    internal::Pacing,
     outcome::{Certainty, classify},
 };
 use std::{

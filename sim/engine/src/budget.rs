@@ -4,7 +4,7 @@
 //! It therefore includes planning, saving, worker processes and supervised programs.
 
 use crate::clock::unix_ms;
-use squall_machine::platform;
+use squall_machine::internal::platform;
 use std::{
     sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering},
     time::Duration,

@@ -6,7 +6,7 @@ mod unpack;
 use crate::{Error, artifacts::SavedRun, build_info, input};
 use scratch::Scratch;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use std::{
     fs::{self, File},
     io::{self, BufWriter, Cursor, Read, Write as _},

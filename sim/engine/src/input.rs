@@ -3,7 +3,7 @@
 
 use crate::Error;
 use sha2::{Digest, Sha256};
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use std::{
     fs,
     path::{Path, PathBuf},

@@ -21,7 +21,7 @@ use crate::{
     violation::{Target, saved_target, single_line},
 };
 use measure::{Candidate, Measurement};
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_judge::EARLY_FAULTS;
 use squall_report::internal::RunResult;
 use squall_scenario::{ATTEMPTS_MAX, Expect, Plan, Regression, Scenario, shrink::variations};

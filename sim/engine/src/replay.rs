@@ -30,7 +30,7 @@ use squall_history::{
     Entry, EntryKind, History, Party, SimTime, digest_of,
     stacks::{DumpReason, StackDump},
 };
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_judge::Verdict;
 use squall_machine::StackLog;
 use squall_report::{CommandLine, Moment};

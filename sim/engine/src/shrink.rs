@@ -31,8 +31,8 @@ use crate::{
 use candidate_errors::CandidateErrors;
 use oracle::TrialOracle;
 use serde::{Deserialize, Serialize};
-use squall_history::{ClientId, History, NodeId, Party, SimTime};
-use squall_input::atomic;
+use squall_history::{History, SimTime};
+use squall_input::internal::atomic;
 use squall_report::CommandLine;
 use squall_scenario::{
     Plan, format_duration,
@@ -343,15 +343,9 @@ fn run_from_scratch(
 
 /// Describes a failure for the shrinker. The hosts are those that the witness's summary names.
 fn failing_run(failure: &Failure, history: History) -> FailingRun {
-    let host = |word: &str| match word.split_at_checked(1)? {
-        ("n", id) => Some(Party::Node(NodeId(id.parse().ok()?))),
-        ("c", id) => Some(Party::Client(ClientId(id.parse().ok()?))),
-        _ => None,
-    };
-    let words = failure.summary.split(|c: char| !c.is_ascii_alphanumeric());
     let mut run = FailingRun::new(history, failure.at);
     run.ops = failure.ops.clone();
-    run.hosts = words.filter_map(host).collect();
+    run.hosts = squall_judge::internal::named_hosts(&failure.summary).collect();
     run
 }
 

@@ -36,7 +36,7 @@ pub(crate) mod manifest;
 pub(crate) mod outcome;
 mod prepared;
 pub(crate) mod records;
-mod report_options;
+pub(crate) mod report_options;
 mod runner;
 pub(crate) mod schedule;
 pub(crate) mod seed;
@@ -50,8 +50,7 @@ pub use error::SweepError;
 pub use event::SweepEvent;
 pub use outcome::SweepOutcome;
 pub use prepared::PreparedSweep;
-#[doc(hidden)]
-pub use report_options::ReportOptions;
+pub(crate) use report_options::ReportOptions;
 pub use selection::{DEFAULT_SEED_COUNT, MAX_SEEDS, Selection, seed_from_text};
 pub use settings::SweepOptions;
 pub use shard::{Shard, ShardError};

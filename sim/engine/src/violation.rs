@@ -3,7 +3,7 @@
 use crate::{Error, input, later::find_violation, run::CheckedRun};
 use serde::{Deserialize, Serialize};
 use squall_history::{OpId, SimTime};
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_judge::{Verdict, Witness, internal::finding_of};
 use squall_report::{
     KnownFailures, RunStatus, fingerprint,

@@ -46,7 +46,9 @@ impl<O: Operation, A: Response> Harness<O, A> {
             assert!(is_new, "a generic harness already has the checker `{name}`");
         }
         let checkers = suite.checkers().iter().chain(&self.checkers);
-        let mut system = System::new(leak(&self.name), &self.about, nodes, suite, transport);
+        let name = leak(&self.name);
+        squall_report::internal::run::declare_own_system(name);
+        let mut system = System::new(name, &self.about, nodes, suite, transport);
         for change in self.profile {
             change(system.profile_mut());
         }

@@ -100,7 +100,7 @@ fn reject_existing(files: &[File]) -> Result<(), Error> {
 
 /// Writes all of `files`, or none.
 fn write_files<'a>(files: impl Iterator<Item = &'a File>) -> Result<(), Error> {
-    squall_input::atomic::write_all(files.map(|file| (&*file.path, &*file.contents)))
+    squall_input::internal::atomic::write_all(files.map(|file| (&*file.path, &*file.contents)))
         .map_err(|(path, error)| Error::io(path)(error))
 }
 

@@ -12,11 +12,11 @@
 //! assert_eq!(error.position(), Some((1, 10)));
 //! ```
 
-#[doc(hidden)]
-pub mod atomic;
 mod binary;
 mod encoding;
 mod error;
+#[doc(hidden)]
+pub mod internal;
 mod lines;
 mod quote;
 mod source;

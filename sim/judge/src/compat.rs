@@ -1,6 +1,7 @@
 //! Deprecated names from earlier releases, and adapters for released functions.
 
 mod collect;
+pub(crate) mod hosts;
 
 pub use collect::{collect_violations, set_aside};
 

@@ -68,14 +68,10 @@ mod verdict;
 
 pub use compat::*;
 pub use early_faults::{EARLY_FAULTS_ALLOWED, check_fault_times};
-#[doc(hidden)]
-pub use early_faults::{EarlyFaults, find_early_faults};
 pub use empty_run::{CONVERGENCE, EARLY_FAULTS, EMPTY_RUN, FAULTS_UNNOTICED, check_empty_run};
 pub use failing_writes::{failing_writes, frequent_errors};
 pub use leadership::{Elections, LEADERSHIP_DUE};
 pub use liveness::FINAL_STATE_MISSING;
-#[doc(hidden)]
-pub use liveness::OVERLOADED;
 pub use log_index_map::LogIndexMap;
 pub use model::{check_linearizable, check_linearizable_with, without_minimization};
 pub use named_model::check_with_model;

@@ -78,11 +78,11 @@ mod host;
 mod hosting;
 mod ids;
 mod inspection;
+#[doc(hidden)]
+pub mod internal;
 mod logs;
 mod machine;
 mod net;
-#[doc(hidden)]
-pub mod platform;
 mod preemption;
 mod process;
 mod process_table;

@@ -4,7 +4,7 @@
 use crate::{
     abort::{Abort, AbortKind},
     ids::HostId,
-    platform::ThreadClock,
+    internal::platform::ThreadClock,
 };
 use squall_history::SimTime;
 use std::{

@@ -6,7 +6,8 @@
 
 use crate::{
     abort::{Abort, AbortKind},
-    heartbeat, platform,
+    heartbeat,
+    internal::platform,
     progress::Progress,
 };
 use std::{

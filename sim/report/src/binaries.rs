@@ -4,7 +4,7 @@
 use crate::plain::{flat, log_line, one_line};
 use squall_history::{DependencyKind, NodeId, Party, SimTime, stacks::StackDump};
 use squall_wire::TraceEvent;
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, sync::Mutex};
 
 /// The number of lines that [`BinaryDetails::last_output`] shows for each node.
 const LAST_LINES: usize = 3;
@@ -28,11 +28,24 @@ pub struct BinaryDetails {
     pub(crate) system: Option<(String, Option<String>)>,
 }
 
+/// The systems that a user's harness has defined in this program.
+static OWN_SYSTEMS: Mutex<Vec<&str>> = Mutex::new(Vec::new());
+
+/// Records that `system` is the user's own, so that reports do not call it built-in.
+pub fn declare_own_system(system: &'static str) {
+    OWN_SYSTEMS.lock().expect("never poisoned").push(system);
+}
+
 /// Returns the words that follow "on" in a headline, such as `the built-in kv` or `store`. `system` is
 /// the name of the pack, and `system_file` is the `name` in the system file, if there is one.
 pub fn system_label(system: &str, system_file: Option<&str>) -> String {
+    let is_own = OWN_SYSTEMS
+        .lock()
+        .expect("never poisoned")
+        .contains(&system);
     match system_file {
         Some(name) => flat(name),
+        None if is_own => flat(system),
         None => format!("the built-in {}", flat(system)),
     }
 }

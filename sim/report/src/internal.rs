@@ -6,6 +6,7 @@ pub mod run;
 pub use crate::{
     coverage::{Coverage, GoalKind},
     nightly::system_of,
+    plain::escape_for_log,
     result::{FindingClass, RunFinding, RunResult},
     sweep::SweepResults,
 };

@@ -92,7 +92,7 @@ pub use nightly::{
     ScenarioTotals, findings, sort_nightly_entries,
 };
 pub use parse_error::ParseError;
-pub use plain::{escape_for_log, escape_line, escape_markdown, wrap_text};
+pub use plain::{escape_line, escape_markdown, wrap_text};
 pub use problems::Problem;
 pub use program::{
     CommandLine, RUN_PROGRAMS, clear_system_options, command, program, set_program_path,

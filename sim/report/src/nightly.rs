@@ -423,6 +423,7 @@ impl NightlyHistory {
 
     /// Describes the runs that `night` lacks, if its sweep was interrupted or a shard was missing.
     /// Its failures count, but it does not show that a finding is gone.
+    #[doc(hidden)]
     pub fn missing(&self, night: &NightlyRun) -> Option<&str> {
         let missing = self.missing.get(&(night.at, night.digest.clone()));
         missing?.as_deref()

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use squall_history::{EffectChange, Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes};
 use squall_judge::{
     Witness,
-    internal::{Finding, program_findings},
+    internal::{Finding, named_hosts, program_findings},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,11 +40,10 @@ pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<N
             ..
         }) => _ = nodes.insert(node),
         Some(_) => {}
-        None => {
-            let words = witness.summary.split(|c: char| !c.is_ascii_alphanumeric());
-            let numbers = words.filter_map(|word| word.strip_prefix('n')?.parse().ok());
-            nodes.extend(numbers.map(NodeId));
-        }
+        None => nodes.extend(named_hosts(&witness.summary).filter_map(|host| match host {
+            Party::Node(node) => Some(node),
+            Party::Client(_) => None,
+        })),
     }
     let view = View::new(history);
     let completed = view

@@ -13,6 +13,8 @@ mod channel;
 mod compat;
 mod connection;
 mod deadline;
+#[doc(hidden)]
+pub mod internal;
 mod keepalive;
 mod options;
 pub mod outcome;
@@ -30,8 +32,6 @@ pub use compat::*;
 pub use deadline::{GRPC_TIMEOUT, format_timeout, parse_timeout};
 pub use options::{ChannelOptions, ServerOptions};
 pub use outcome::{NeverSent, RejectionRules};
-#[doc(hidden)]
-pub use pacer::Pacing;
 pub use reply::Reply;
 pub use routes::{Routes, TonicService};
 pub use server::serve;

@@ -22,8 +22,8 @@ use squall_effect::{Effect, Exemption, FailpointAction, Party, Preemption};
 use squall_history::{
     ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
 };
-use squall_judge::find_early_faults;
-use squall_scenario::{ClusterView, FAULTS_EXTENDED, PlannedFault};
+use squall_judge::internal::find_early_faults;
+use squall_scenario::{ClusterView, PlannedFault, internal::FAULTS_EXTENDED};
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,

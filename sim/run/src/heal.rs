@@ -11,7 +11,7 @@ use crate::{
 use squall_effect::ClockChange;
 use squall_effect::Party;
 use squall_history::{EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, SimTime};
-use squall_scenario::{Capacity, Heal};
+use squall_scenario::{Heal, internal::Capacity};
 use std::{
     future::Future,
     sync::{Mutex, OnceLock},
@@ -160,7 +160,7 @@ impl<'r> Healer<'r> {
             && (were_clients_congested(context, membership, timeout)
                 || !LoadMeter::default().fits(context, capacity, timeout))
         {
-            let event = squall_judge::OVERLOADED;
+            let event = squall_judge::internal::OVERLOADED;
             context.record(EntryKind::Event { event, node: None });
         }
     }

@@ -17,7 +17,7 @@ use squall_effect::{
 };
 use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId, SimTime};
 use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
-use squall_scenario::Capacity;
+use squall_scenario::internal::Capacity;
 use std::{
     collections::BTreeSet,
     sync::{Mutex, MutexGuard},

@@ -2,7 +2,7 @@
 //! a slow but healthy system is not reported as stuck.
 
 use squall_machine::WINDOW;
-use squall_scenario::{Capacity, ClientOptions, Plan};
+use squall_scenario::{ClientOptions, Plan, internal::Capacity};
 use std::time::Duration;
 
 /// The limit on [`queueing`], which keeps a run short however slow its links are.

@@ -10,6 +10,8 @@ use crate::{
 };
 use std::{fmt, str::FromStr};
 
+pub use crate::model::{Capacity, FAULTS_EXTENDED};
+
 /// Returns whether the scenario runs on a built-in system only because it is the default: it has no
 /// `system` key, and was not parsed for a system file.
 pub fn uses_default_system(scenario: &Scenario) -> bool {

@@ -45,8 +45,6 @@ pub use model::{
     parse_with_profiles,
 };
 pub use model::{Calibration, Site, SiteCause};
-#[doc(hidden)]
-pub use model::{Capacity, FAULTS_EXTENDED};
 pub use plan::{NotAPlan, Plan, plan};
 pub use squall_effect::budget::Tolerance;
 pub use target::{PlannedTarget, ProcessScope, ProcessTarget, RoleTarget, TARGET_WORDS, Target};

@@ -41,6 +41,8 @@ mod blame;
 mod command;
 mod fingerprint;
 pub mod host;
+#[doc(hidden)]
+pub mod internal;
 mod layout;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod linux;
@@ -61,8 +63,6 @@ pub use linux::{
     Forked, RunningClone, Snapshot, can_snapshot, check_requirements, cpu_profile, exit_clone,
     flush_mappings, run, run_counting, run_with, run_with_input,
 };
-#[doc(hidden)]
-pub use platform::check_platform;
 pub use program::{
     CpuModel, DATA_DIR, Exit, INSTALL_DIR, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver,
     Program, Project, Requirement, RunOptions, SDK_MESSAGE_MAX, UnavailableCalls,

@@ -8,7 +8,7 @@ use squall_engine::{
     known::KnownSources,
     sweep::{Shard, SweepOptions, seed_from_text},
 };
-use squall_input::{atomic, units};
+use squall_input::{internal::atomic, units};
 use squall_report::{Format, Sweep};
 use std::{ffi::OsString, fs, ops::Range, path::PathBuf, time::Duration};
 

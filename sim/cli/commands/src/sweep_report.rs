@@ -7,11 +7,8 @@ use crate::{
     groups::Junit,
     terminal::{columns, print_error, print_nondeterminism_causes, show},
 };
-use squall_engine::{
-    Error, Exit,
-    sweep::{ReportOptions, SweepOutcome},
-};
-use squall_input::atomic;
+use squall_engine::{Error, Exit, internal::executor::ReportOptions, sweep::SweepOutcome};
+use squall_input::internal::atomic;
 use squall_report::{Format, ReportKind, Sweep};
 use std::path::Path;
 

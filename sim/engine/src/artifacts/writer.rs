@@ -12,7 +12,7 @@ use crate::{
 };
 use serde_json::{Value, json};
 use squall_history::stacks::StackDump;
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_report::{
     BinaryDetails, FailureSummary, Format, RunReport, StackLimits, format_stacks, node_log_files,
     saved_run_files_detailed, trace_excerpt,

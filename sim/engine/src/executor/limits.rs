@@ -1,7 +1,7 @@
 //! Measures a process against the limits of its run.
 
 use crate::{Error, budget::children_cpu_time, clock::unix_ms};
-use squall_machine::platform;
+use squall_machine::internal::platform;
 use squall_report::RunStatus;
 use std::{
     sync::mpsc::{self, RecvTimeoutError},

@@ -3,7 +3,7 @@
 use super::protocol::{Failure, Message, Reply, Task, Terms, to_line};
 use crate::{Error, Systems, budget::process_cpu_s, process::die_with_parent};
 use rustix::process::{Pid, WaitOptions, getpid, getppid, waitpid};
-use squall_machine::platform;
+use squall_machine::internal::platform;
 use std::{
     fs::File,
     io::{self, BufRead, BufReader, Write},

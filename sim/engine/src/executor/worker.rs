@@ -9,7 +9,7 @@ use super::{
 use crate::{Error, budget::add_worker_cpu_s, process::write_unlocked};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde::de::DeserializeOwned;
-use squall_machine::platform;
+use squall_machine::internal::platform;
 use squall_report::RunStatus;
 use std::{
     io::{self, BufRead, BufReader, ErrorKind, PipeReader, Read, Write},

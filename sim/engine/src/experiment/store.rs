@@ -8,7 +8,7 @@ use super::{OwnRun, Sample, Timings};
 use crate::{Error, artifacts::SavedRun, input, violation::Target};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_judge::EARLY_FAULTS;
 use squall_report::{RunStatus, internal::RunResult};
 use squall_scenario::{ATTEMPTS_MAX, Plan};

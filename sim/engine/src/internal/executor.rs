@@ -3,7 +3,10 @@
 pub use crate::{
     executor::limits::{Limits, Watchdog},
     run::seeds::SeedSearch,
-    sweep::seed::{result_of_run, sweep_of_run},
+    sweep::{
+        report_options::ReportOptions,
+        seed::{result_of_run, sweep_of_run},
+    },
     test_command::outcome::TestRun,
 };
 

@@ -2,7 +2,7 @@
 
 use super::values::{Date, Fingerprint, List, Text, Values, parse_end_of_day};
 use crate::{Error, input};
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_report::KnownFailure;
 use squall_scenario::{Number, language::arguments, yaml::flow};
 use std::{fs, path::Path};

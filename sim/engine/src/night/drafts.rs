@@ -7,7 +7,7 @@ use crate::{
     project::{Project, relocate},
     violation::saved_target,
 };
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_report::{
     CommandLine, Finding, FindingStatus, NightlyHistory, escape_line, escape_markdown,
     internal::system_of,

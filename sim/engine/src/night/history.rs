@@ -13,7 +13,7 @@ use crate::{
     merge::completeness::describe_missing,
     sweep::{manifest::MANIFEST_FILE, records::read_sweep},
 };
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_report::{
     KnownFailure, KnownIssue, NightlyEntry, NightlyHistory, NightlyRun, escape_line,
 };

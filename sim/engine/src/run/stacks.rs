@@ -6,7 +6,7 @@ use squall_history::{
 };
 use squall_judge::{
     Verdict,
-    internal::{Finding, NO_PANIC, finding_of},
+    internal::{Finding, NO_PANIC, finding_of, named_hosts},
 };
 use squall_machine::StackLog;
 use squall_report::RunReport;
@@ -63,7 +63,7 @@ fn stuck(log: &StackLog, at: SimTime, summary: &str) -> Vec<StackDump> {
     let closest = headers.map(|it| it.at).min_by_key(|it| it.0.abs_diff(at.0));
     let mut dumps = log.dumps(&|it| it.reason == DumpReason::Stuck && Some(it.at) == closest);
     dumps.sort_by_key(|dump| {
-        let is_named = summary.split([' ', ',']).any(|word| word == dump.host);
+        let is_named = named_hosts(summary).any(|host| host.to_string() == dump.host);
         (
             !is_named,
             !dump.stacks.iter().any(|it| it.is_suspect),

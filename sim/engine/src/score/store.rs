@@ -5,7 +5,7 @@
 use super::{OnEvent, ScoreEvent, ScoreOptions, Trial, selection::ScenarioSet};
 use crate::{Error, build_info, process, sweep::schedule::ScenarioEntry};
 use sha2::{Digest, Sha256};
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use std::{
     collections::BTreeMap,
     fs::{self, File},

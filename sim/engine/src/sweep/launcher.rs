@@ -21,7 +21,7 @@ use crate::{
     scenario::LoadedScenario,
 };
 use squall_history::{Codec, read_jsonl};
-use squall_machine::platform::process_exists;
+use squall_machine::internal::platform::process_exists;
 use squall_report::{
     CanaryResult, KnownFailures, Provenance, RunStatus, TestResult, internal::RunResult,
 };

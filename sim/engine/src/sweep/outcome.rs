@@ -5,7 +5,7 @@ use super::{
     shard::Shard,
 };
 use crate::{Aborted, Error, Exit, artifacts::SavedRun};
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_report::{FailureSummary, Format, RunStatus, ShrunkRun, Sweep};
 use std::{
     fs,

@@ -13,7 +13,7 @@ use crate::{
     scenario::{self, find_files, is_plan},
 };
 use sha2::{Digest, Sha256};
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_scenario::{Expect, Scenario};
 use std::{
     fs,

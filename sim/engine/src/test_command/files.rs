@@ -13,7 +13,7 @@ use crate::{
 };
 use paths::{beside_copy, between, in_copy, is_in_project, project_root, relative, text_of};
 use serde_json::{Map, Value, json};
-use squall_input::atomic;
+use squall_input::internal::atomic;
 use squall_scenario::format_duration;
 use std::{
     collections::BTreeMap,

@@ -98,7 +98,8 @@ impl BinaryNodes {
     /// Names the first thing that is missing, and the fix.
     pub fn check_runnable(&self) -> Result<(), Error> {
         // On another platform, installing a missing program would not help.
-        squall_supervisor::check_platform().map_err(|why| Error::Unavailable(why.to_string()))?;
+        squall_supervisor::internal::check_platform()
+            .map_err(|why| Error::Unavailable(why.to_string()))?;
         if let Err(reason) = &self.launcher.programs {
             return Err(Error::Missing(reason.clone()));
         }

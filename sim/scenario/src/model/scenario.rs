@@ -131,6 +131,7 @@ impl Scenario {
     }
 
     /// Returns `cluster.network.bandwidth` in bytes per second, or `None` if links have no limit.
+    #[doc(hidden)]
     pub fn bandwidth(&self) -> Option<u64> {
         self.bandwidth
     }

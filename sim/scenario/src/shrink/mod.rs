@@ -57,7 +57,7 @@ pub fn shrink(plan: &Plan, history: &[Entry], violated: SimTime, oracle: &mut dy
 pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Plan {
     // `sometimes`, `about`, `dropped` and `regression` describe the original, not the shrunk plan.
     let extension = EntryKind::Event {
-        event: crate::FAULTS_EXTENDED,
+        event: crate::model::FAULTS_EXTENDED,
         node: None,
     };
     let stripped = Scenario {

@@ -169,7 +169,7 @@ fn run_all(args: &Args, builtin: &Systems, sweeps: &mut Vec<Sweep>) -> Result<Ex
         let message = "--simulated-timeout and --max-stall must be at most 30m";
         return Err(Error::Usage(message.to_string()));
     }
-    squall_supervisor::check_platform().map_err(|why| Error::Usage(why.to_string()))?;
+    squall_supervisor::internal::check_platform().map_err(|why| Error::Usage(why.to_string()))?;
     let programs = args.test_command()?.write_files(&args.reports)?;
     let (mut exit, mut failures, mut idle) = (None, 0, Vec::new());
     let search = TestRun {

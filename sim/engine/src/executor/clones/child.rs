@@ -69,7 +69,7 @@ pub(super) fn connect(
                 history: lines,
                 digest: run.digest,
                 sim: run.sim,
-                cpu: run.cpu + squall_machine::platform::own_cpu_time(),
+                cpu: run.cpu + squall_machine::internal::platform::own_cpu_time(),
                 overflowed: run.overflowed,
                 stopped: run.stopped,
                 memory,

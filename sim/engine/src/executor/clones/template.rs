@@ -218,5 +218,5 @@ fn receive(pid: u32, reader: &mut impl BufRead) -> Option<Message> {
 /// Returns whether a clone waits for a lock. Another thread must have held it during the fork, and
 /// that thread does not exist in the clone.
 fn is_deadlocked(pid: u32) -> bool {
-    squall_machine::platform::current().waits_for_lock(pid)
+    squall_machine::internal::platform::current().waits_for_lock(pid)
 }
