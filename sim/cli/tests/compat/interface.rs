@@ -185,6 +185,7 @@ fn json_keys_of_3c40734a_are_emitted() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn listed_json_keys_are_emitted() {
     assert!(check_keys(FOURTH, &root().join(".ci/api/json-keys.txt")) > 0);
 }
