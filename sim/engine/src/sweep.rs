@@ -50,7 +50,6 @@ pub use error::SweepError;
 pub use event::SweepEvent;
 pub use outcome::SweepOutcome;
 pub use prepared::PreparedSweep;
-pub(crate) use report_options::ReportOptions;
 pub use selection::{DEFAULT_SEED_COUNT, MAX_SEEDS, Selection, seed_from_text};
 pub use settings::SweepOptions;
 pub use shard::{Shard, ShardError};
