@@ -209,6 +209,17 @@ fn without_a_project_the_built_in_system_is_chosen_with_a_warning() {
         "warning: this tests the built-in etcd, not system.yaml: pass `--system system.yaml`, or \
          name it in squall.toml\n"
     );
+    project.write("app/scenarios/x.yaml", SCENARIO);
+    project.write("app/system.yaml", SYSTEM);
+    project.write("app/squall.toml", "format = 1\nsystem = \"system.yaml\"\n");
+    for line in ["run app/scenarios/x.yaml", "sweep app/scenarios"] {
+        project.expect(
+            "",
+            line,
+            2,
+            "would test the built-in etcd, not app/system.yaml",
+        );
+    }
     project.expect("", "sweep", 2, "required");
     project.expect(
         "",
@@ -230,6 +241,22 @@ fn the_latest_failure_is_neither_a_pass_nor_a_canary() {
     project.run("", "run canary.yaml", 0);
     project.run("", "sweep canary.yaml --count 1", 0);
     project.expect("", "replay", 1, "/broken/0\n");
+    // This saves a newer failure, but only its plan.
+    project.run("", "verify --count 1", 1);
+    project.expect("", "check", 1, "/broken/0\n");
+}
+
+#[test]
+fn outside_a_project_the_system_file_of_the_latest_failure_is_only_shown() {
+    let project = Project::failing();
+    project.run("", "sweep --count 1", 1);
+    fs::remove_file(project.at("squall.toml")).unwrap();
+    project.expect(
+        "",
+        "replay",
+        2,
+        "note: it ran with `--system system.yaml`\n",
+    );
 }
 
 #[test]

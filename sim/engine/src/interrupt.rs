@@ -10,13 +10,14 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+static FLAG: OnceLock<Arc<AtomicBool>> = OnceLock::new();
+
 /// Returns a flag that is set on the first SIGINT (Ctrl-C), SIGTERM or SIGHUP. A second signal
 /// exits the process at once.
 ///
 /// The first call installs the signal handlers. Pass the flag as an operation's `cancel` argument,
 /// so that an interrupted operation still saves and returns its results.
 pub fn flag() -> &'static Arc<AtomicBool> {
-    static FLAG: OnceLock<Arc<AtomicBool>> = OnceLock::new();
     FLAG.get_or_init(|| {
         let flag = Arc::new(AtomicBool::new(false));
         for signal in [SIGINT, SIGTERM, SIGHUP]
@@ -29,6 +30,12 @@ pub fn flag() -> &'static Arc<AtomicBool> {
         }
         flag
     })
+}
+
+/// Returns the [`flag`] if the program has asked for it, and otherwise one that is never set.
+pub(crate) fn flag_if_installed() -> &'static AtomicBool {
+    static NEVER: AtomicBool = AtomicBool::new(false);
+    FLAG.get().map_or(&NEVER, |flag| flag)
 }
 
 /// Runs `work` with SIGPIPE ignored, so that a write to a closed socket returns an error.

@@ -10,7 +10,6 @@ use std::{
     collections::BTreeSet,
     fs, io,
     path::{Path, PathBuf},
-    sync::atomic::AtomicBool,
 };
 
 /// A parsed scenario or plan, with its source text.
@@ -57,7 +56,7 @@ impl LoadedScenario {
     }
 
     fn measured(mut self, systems: &Systems) -> Result<LoadedScenario, Error> {
-        probes::measure(&mut self, systems, &AtomicBool::new(false))?;
+        probes::measure(&mut self, systems, crate::interrupt::flag_if_installed())?;
         Ok(self)
     }
 

@@ -268,6 +268,7 @@ pub fn verify(
     let mut result = overall_result(&plan, example.map(|(_, run)| run), &conclusion);
     result.kept = saved.as_ref().map(|it| it.dir().display().to_string());
     result.cpu_s = round_cpu_s(cpu_s);
+    result.set_system(&plan.system, plan.system_file());
     Ok(Verification {
         name: plan.name.clone(),
         conclusion,

@@ -66,7 +66,7 @@ impl Defaults {
         let reports = project.map_or(Path::new("reports"), |it| &it.file.reports);
         if given.lacks("plan") {
             let reports = given.paths("reports").pop().unwrap_or(reports.into());
-            let run = latest_failure(&reports)?;
+            let run = latest_failure(&reports, given.name == "check")?;
             let shown = CommandLine::quote(&run);
             defaults.choice = Some(format!("using the latest failure, {shown}"));
             defaults.values.push(("plan", vec![run]));
@@ -149,7 +149,7 @@ impl Defaults {
                         .unwrap_or(project.file.reports.clone())
                         .join("latest")
                 };
-                !has_system_file(&dir.unwrap_or_else(latest))
+                system_options(&dir.unwrap_or_else(latest)).is_none()
             }
             // `lint` then reports the errors of the file like those of any other.
             (_, "lint") if matches!(system_file::lint(file), Some(Err(_))) => {
@@ -167,6 +167,19 @@ impl Defaults {
         }
         self.values.push(("system", vec![file.clone()]));
         Some(file.clone())
+    }
+
+    /// Returns the system file of the sweep whose failure was chosen, if the command lacks one. It is
+    /// only shown, because a saved run must not start programs.
+    pub(crate) fn system_of_latest_failure(&self, given: &Invocation) -> Option<PathBuf> {
+        let needs_system = given.lacks("system") && given.name != "export";
+        let (_, runs) = self
+            .values
+            .iter()
+            .find(|it| needs_system && it.0 == "plan")?;
+        let options = system_options(runs[0].ancestors().nth(2)?)?;
+        let option = options.as_array()?.iter().find(|it| it[0] == "--system")?;
+        option[1].as_str().map(PathBuf::from)
     }
 
     /// Returns `program` with these defaults for the command `name`.
@@ -206,11 +219,11 @@ pub(crate) fn all_subjects(inputs: &[PathBuf], test: impl Fn(&Subject) -> bool) 
             .all(|it| Subject::of(it).is_some_and(|it| test(&it)))
 }
 
-/// Returns whether the sweep in `dir` was started with a system file.
-fn has_system_file(dir: &Path) -> bool {
-    let manifest = std::fs::read(dir.join("sweep.json")).unwrap_or_default();
-    let manifest = serde_json::from_slice::<serde_json::Value>(&manifest);
-    manifest.is_ok_and(|it| it.get("system_options").is_some())
+/// Returns the options that selected the system file of the sweep in `dir`, if it has one.
+fn system_options(dir: &Path) -> Option<serde_json::Value> {
+    let manifest = std::fs::read(dir.join("sweep.json")).ok()?;
+    let manifest: serde_json::Value = serde_json::from_slice(&manifest).ok()?;
+    manifest.get("system_options").cloned()
 }
 
 fn existing_scenarios(project: &UserProject) -> Result<&[PathBuf], Error> {

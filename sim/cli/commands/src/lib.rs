@@ -124,7 +124,7 @@ fn run(builtin: &Systems) -> Result<Exit, Stop> {
     let systems = with_limits(&systems, command_line::limits(&given)?);
     if let Command::Run(_) | Command::Sweep(_) = command {
         options.warn_about_host();
-        options.warn_about_default_system(&defaults.inputs(&given), builtin);
+        options.check_default_system(&defaults.inputs(&given), builtin)?;
     }
     if let Command::Run(_) | Command::Sweep(_) | Command::Lint(_) = command {
         options.warn_about_ports();
@@ -180,13 +180,16 @@ fn find_defaults(
         .choice
         .iter()
         .for_each(|it| eprintln!("note: {it}"));
-    let Some(project) = project else {
-        return Ok((defaults, None));
-    };
-    if let Some(file) = &project.file.system {
+    if let Some(file) = project.as_ref().and_then(|it| it.file.system.as_ref()) {
         squall_report::internal::project::set_project_system(file);
     }
-    let system = defaults.choose_system(given, &project, builtin);
+    let system = project.and_then(|it| defaults.choose_system(given, &it, builtin));
+    if let (None, Some(file)) = (&system, defaults.system_of_latest_failure(given)) {
+        eprintln!(
+            "note: it ran with `--system {}`",
+            squall_report::CommandLine::quote(file)
+        );
+    }
     Ok((defaults, system))
 }
 

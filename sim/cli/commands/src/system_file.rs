@@ -70,7 +70,9 @@ impl SystemOptions {
     pub(crate) fn warn_about_host(&self) {}
 
     /// Does nothing, because this build has no system files.
-    pub(crate) fn warn_about_default_system(&self, _inputs: &[PathBuf], _builtin: &Systems) {}
+    pub(crate) fn check_default_system(&self, _: &[PathBuf], _: &Systems) -> Result<(), Error> {
+        Ok(())
+    }
 
     /// Does nothing, because this build cannot run binaries.
     pub(crate) fn warn_about_project(&self) {}
@@ -164,10 +166,14 @@ impl SystemOptions {
     }
 
     /// Warns if one of `inputs` runs on the built-in system only because no system was named,
-    /// although it is beside a system file.
-    pub(crate) fn warn_about_default_system(&self, inputs: &[PathBuf], builtin: &Systems) {
+    /// although it is beside a system file. That is an error if the system file is in a project.
+    pub(crate) fn check_default_system(
+        &self,
+        inputs: &[PathBuf],
+        builtin: &Systems,
+    ) -> Result<(), Error> {
         if self.is_given() || !builtin.all().iter().any(|pack| pack.needs_system_file()) {
-            return;
+            return Ok(());
         }
         let default_of = |path: &PathBuf| {
             let loaded = scenario::load_unmeasured(path, &[], builtin).ok()?;
@@ -182,13 +188,22 @@ impl SystemOptions {
                 let scenarios = scenario::find_files(std::slice::from_ref(input)).ok()?;
                 Some((file, scenarios.iter().find_map(default_of)?))
             });
-        if let Some((file, system)) = found {
-            let file = squall_report::CommandLine::quote(file);
-            eprintln!(
-                "warning: this tests the built-in {system}, not {file}: pass `--system {file}`, or \
-                 name it in squall.toml"
-            );
+        let Some((path, system)) = found else {
+            return Ok(());
+        };
+        let file = squall_report::CommandLine::quote(&path);
+        let problem = format!("the built-in {system}, not {file}: pass `--system {file}`");
+        if path
+            .with_file_name(squall_init::internal::PROJECT_FILE)
+            .exists()
+        {
+            return Err(Error::Usage(format!(
+                "this would test {problem}, or run the command in a project whose squall.toml names \
+                 that file. To test the built-in system, add `system: {system}` to the scenario"
+            )));
         }
+        eprintln!("warning: this tests {problem}, or name it in squall.toml");
+        Ok(())
     }
 
     /// Warns if the system file relies on default ports that are meant for another protocol.

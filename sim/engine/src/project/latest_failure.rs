@@ -1,7 +1,7 @@
 //! Finds the failure that commands use if they are given no run.
 
 use super::subject::Subject;
-use crate::{Error, known::KnownSources};
+use crate::{Error, artifacts::SavedRun, known::KnownSources};
 use squall_report::{KnownFailures, Record, RunStatus, TestResult};
 use std::{
     cmp::Reverse,
@@ -20,14 +20,16 @@ enum Rank {
 /// Returns the directory of a failed run from the newest command below `reports` that saved one.
 ///
 /// Of a sweep's failures, this prefers a violation, then one that has been shrunk, and then the
-/// cheapest. Known failures are used only if there is no other.
-pub fn latest_failure(reports: &Path) -> Result<PathBuf, Error> {
+/// cheapest. Known failures are used only if there is no other. With `needs_history`, it skips a
+/// failure of which only the plan was saved.
+pub fn latest_failure(reports: &Path, needs_history: bool) -> Result<PathBuf, Error> {
     let known = KnownSources::default().load(vec![]).unwrap_or_default();
     let mut dirs = subdirectories(&reports.join("runs"));
     dirs.sort_by_cached_key(|dir| Reverse(creation_order(dir)));
     let mut newest_known = None;
     for dir in dirs {
         match best_failure(&dir, &known) {
+            Some((_, run)) if needs_history && !SavedRun::new(&run).history_path().exists() => {}
             Some((Rank::Known, run)) => _ = newest_known.get_or_insert(run),
             Some((Rank::Violation | Rank::NoVerdict, run)) => return Ok(run),
             None => {}

@@ -118,7 +118,8 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     }
     let output = args.output.with_reports(reports);
     output.with_junit_guard(|| {
-        let printer = EventPrinter::new(&output);
+        // Preparing a sweep runs its probes, which Ctrl-C must end too.
+        let (printer, cancel) = (EventPrinter::new(&output), interrupt::flag());
         let on_event = |event: SweepEvent<'_>| printer.print(event);
         let sweep = match args.resume_dir()? {
             Some(dir) => PreparedSweep::resume(&dir, &args.options(), systems)?,
@@ -150,7 +151,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             }
             return Ok(Exit::Ok);
         }
-        let outcome = sweep.run(systems, interrupt::flag(), &on_event)?;
+        let outcome = sweep.run(systems, cancel, &on_event)?;
         output.finish(outcome)
     })
 }

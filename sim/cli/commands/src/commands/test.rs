@@ -145,6 +145,7 @@ impl Args {
             serde_json::from_str(&Format::JSON.sweep(&outcome.sweep)?)
                 .expect("the JSON format writes JSON");
         (object["program"], object["result"]) = (files.label().into(), word.to_lowercase().into());
+        object["summary"] = outcome.text.trim_end().into();
         println!("{object}");
         Ok(())
     }
