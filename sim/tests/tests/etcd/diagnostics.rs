@@ -1390,11 +1390,12 @@ fn corpus_covers_every_diagnostic_message() {
                 "effect.rs",
                 "typed.rs",
                 "probe.rs",
-                "crash.rs",
-                "snippet.rs",
+                "draft.rs",
+                "picked.rs",
+                "settings.rs",
+                "internal.rs",
                 "storage.rs",
                 "assertions.rs",
-                "test_schedule.rs",
             ]
             .contains(&name.as_str())
             {
@@ -1419,6 +1420,8 @@ fn corpus_covers_every_diagnostic_message() {
     missing.retain(|m| !m.ends_with("`any` or"));
     // These need a system with fewer features. sim/scenario/src/reachability.rs tests them.
     missing.retain(|m| !m.contains("this system does not support `"));
+    // These need binaries, or a stored measurement. The tests of crash points cover the states.
+    missing.retain(|m| !m.starts_with("crash_points.rs") && !m.starts_with("crash_states.rs"));
     // The YAML parser reports an incomplete document before the tree can.
     missing.retain(|m| !m.contains("a value is missing here"));
     assert!(

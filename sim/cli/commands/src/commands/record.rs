@@ -137,6 +137,8 @@ pub(crate) fn run(args: &Args, system: &SystemOptions, systems: &Systems) -> Res
     }
     let mut counted = verdicts.clone();
     counted.retain(|(_, verdict)| !is_known || matches!(verdict, Verdict::Valid));
-    args.write_junit(&as_check(&args.scenario, &counted, stopped.as_deref()))?;
+    let mut suite = as_check(&args.scenario, &counted, stopped.as_deref());
+    suite.file += &format!(" on {name}");
+    args.write_junit(&suite)?;
     Ok(if is_known { Exit::Ok } else { report.exit() })
 }
