@@ -11,7 +11,9 @@ cd "$work"
 # search SERVICE NODES BUG...
 search() {
   local bugs=("${@:3}")
-  "$squall" init --binary "bin/$1" --nodes "$2" "generated-$1" >/dev/null
+  # The generated scenario requires a system file with the program's name.
+  cp "bin/$1" "benchmark-$1"
+  "$squall" init --binary "./benchmark-$1" --nodes "$2" "generated-$1" >/dev/null
   "$squall" score "generated-$1/scenarios/swarm.yaml" --system "$1/system.yaml" --strict --bases 1 --budget 120s "${bugs[@]/#/--bug=}"
 }
 
