@@ -19,6 +19,7 @@ pub struct Systems {
     packs: Vec<Arc<dyn Pack>>,
     clones: Arc<Clones>,
     on_measured: OnceLock<fn(&str)>,
+    pub(crate) on_probe_note: Option<fn(&str)>,
     pub(crate) limits: Limits,
 }
 
@@ -29,6 +30,7 @@ impl Systems {
             packs,
             clones: Arc::default(),
             on_measured: OnceLock::new(),
+            on_probe_note: None,
             limits: Limits::default(),
         }
     }

@@ -5,6 +5,7 @@ use crate::{
     faults::build::CrashState,
     language::Value,
     model::States,
+    probe,
     values::{Number, Set},
     yaml::{flow, suggest},
 };
@@ -16,6 +17,14 @@ pub use crate::model::{Capacity, FAULTS_EXTENDED};
 /// `system` key, and was not parsed for a system file.
 pub fn uses_default_system(scenario: &Scenario) -> bool {
     !scenario.names_system && scenario.system_file().is_none()
+}
+
+/// Like [`probe::measure`], but returns the description and the notes separately.
+pub fn measure_with_notes(
+    scenario: &mut Scenario,
+    run: &mut probe::Runner<'_>,
+) -> (Vec<String>, Vec<String>) {
+    probe::measure_with_notes(scenario, run)
 }
 
 /// A value for `crash_points.states`. It is parsed from a number or from names with commas between

@@ -82,15 +82,28 @@ impl Scenario {
 /// Takes the measurements that `scenario` still lacks, and stores them in it. Returns lines that
 /// describe them. A probe that fails leaves default values and a note.
 pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> Vec<String> {
-    let mut lines = Vec::new();
+    let (mut lines, notes) = measure_with_notes(scenario, run);
+    lines.extend(notes.iter().map(|note| format!("note: {note}")));
+    lines
+}
+
+/// Like [`measure`], but returns the description and the notes separately.
+pub(crate) fn measure_with_notes(
+    scenario: &mut Scenario,
+    run: &mut Runner<'_>,
+) -> (Vec<String>, Vec<String>) {
+    let (mut lines, mut notes) = (Vec::new(), Vec::new());
     if scenario.calibration == Some(CalibrationSetting::Auto) {
-        let (values, notes) = calibrate::calibrate(scenario, run);
+        let values;
+        (values, notes) = calibrate::calibrate(scenario, run);
         lines.extend(summary::describe(&values));
-        lines.extend(notes.iter().map(|note| format!("note: {note}")));
         if values.assertions.is_empty()
             && matches!(&scenario.swarm_shape.chains, Some(Chains::Named(it)) if it.0.contains(&Chain::AtAssertion))
         {
-            lines.push("note: the chain `at-assertion` has no effect, because no probe reached an assertion".to_string());
+            notes.push(
+                "the chain `at-assertion` has no effect, because no probe reached an assertion"
+                    .to_string(),
+            );
         }
         scenario.set_calibration(values);
     }
@@ -98,14 +111,14 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> Vec<String> {
         .calibration()
         .is_some_and(|it| has_no_effect(scenario, it))
     {
-        lines.push(
-            "note: `calibration` has no effect, because no swarm uses it and the deadlines are long \
+        notes.push(
+            "`calibration` has no effect, because no swarm uses it and the deadlines are long \
              enough. Add `swarm.chains`, or remove it"
                 .to_string(),
         );
     }
     if scenario.crash_points.is_some() && scenario.crash_list.is_none() {
-        let (list, notes) = match scenario.runs_test() {
+        let (list, more_notes) = match scenario.runs_test() {
             true => test_points::list(scenario, run),
             false => crash_points::list(scenario, run),
         };
@@ -115,10 +128,10 @@ pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> Vec<String> {
             list.states,
             list.seeds_needed()
         ));
-        lines.extend(notes.iter().map(|note| format!("note: {note}")));
+        notes.extend(more_notes);
         scenario.crash_list = Some(list.into());
     }
-    lines
+    (lines, notes)
 }
 
 fn has_no_effect(scenario: &Scenario, values: &Calibration) -> bool {

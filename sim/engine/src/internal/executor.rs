@@ -21,6 +21,11 @@ pub fn with_limits(systems: &Systems, limits: Limits) -> Systems {
     systems
 }
 
+/// Passes each note about a probe run to `report`, without the description of what was measured.
+pub fn on_probe_note(systems: &mut Systems, report: fn(&str)) {
+    systems.on_probe_note = Some(report);
+}
+
 /// Returns the limits that [`with_limits`] has set.
 pub fn limits(systems: &Systems) -> Limits {
     systems.limits

@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use squall_history::{Entry, SimTime};
 use squall_judge::{Verdict, check_all, without_minimization};
 use squall_run::{CallSurvey, RunOptions};
-use squall_scenario::probe::{self, Observed, Stop};
+use squall_scenario::probe::{Observed, Stop};
 use std::{
     sync::{Arc, atomic::AtomicBool},
     time::Duration,
@@ -44,27 +44,35 @@ pub fn measure_with(
     let (mut error, mut probes, mut cpu_s) = (None, 0, 0.0);
     let was_stated = loaded.scenario.calibration().is_some();
     let name = loaded.scenario.name.clone();
-    let lines = probe::measure(&mut loaded.scenario, &mut |plan, stop| {
-        if error.is_some() {
-            return Err(String::new());
-        }
-        probes += 1;
-        let request = serde_json::json!([plan.to_yaml_text(), stop]).to_string();
-        let response = run(&request).map_err(|it| error.insert(it).to_string())??;
-        let (result, cost): (Result<Observed, String>, f64) =
-            serde_json::from_str(&response).map_err(|error| error.to_string())?;
-        cpu_s += cost;
-        if cpu_s > QUIET_CPU_S {
-            systems.report_measured(&format!(
-                "{name}: probe run {probes} is done ({cpu_s:.0} CPU-s so far)"
-            ));
-        }
-        result
-    });
+    let (mut lines, notes) =
+        squall_scenario::internal::measure_with_notes(&mut loaded.scenario, &mut |plan, stop| {
+            if error.is_some() {
+                return Err(String::new());
+            }
+            probes += 1;
+            let request = serde_json::json!([plan.to_yaml_text(), stop]).to_string();
+            let response = run(&request).map_err(|it| error.insert(it).to_string())??;
+            let (result, cost): (Result<Observed, String>, f64) =
+                serde_json::from_str(&response).map_err(|error| error.to_string())?;
+            cpu_s += cost;
+            if cpu_s > QUIET_CPU_S {
+                systems.report_measured(&format!(
+                    "{name}: probe run {probes} is done ({cpu_s:.0} CPU-s so far)"
+                ));
+            }
+            result
+        });
     error.map_or(Ok(()), Err)?;
     if !was_stated {
         loaded.note_calibration();
     }
+    let notes = notes
+        .iter()
+        .map(|note| format!("note: {}", note.replace(char::is_control, " ")));
+    if let Some(report) = systems.on_probe_note {
+        notes.clone().for_each(|note| report(&note));
+    }
+    lines.extend(notes);
     if !lines.is_empty() {
         let mut text = format!("{name}:");
         text.extend(

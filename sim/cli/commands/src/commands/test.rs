@@ -9,7 +9,7 @@ use crate::{
 use clap::builder::NonEmptyStringValueParser;
 use squall_engine::{
     Error, Exit, Systems,
-    internal::executor::{TestRun, limits},
+    internal::executor::{TestRun, limits, on_probe_note},
     interrupt,
     sweep::{SweepEvent, SweepOptions},
     test_command::{TestCommand, TestFiles, TestOutcome},
@@ -215,15 +215,9 @@ fn run_one(
 ) -> Result<(TestOutcome, &'static str), Error> {
     squall_report::clear_system_options();
     let options = SystemOptions::of_file(files.system_file());
-    let systems = options.apply(builtin, true)?;
+    let mut systems = options.apply(builtin, true)?;
     options.warn_about_host();
-    systems.on_measured(|text| {
-        let notes = text
-            .lines()
-            .map(str::trim)
-            .filter(|it| it.starts_with("note:"));
-        notes.for_each(|note| eprintln!("{note}"));
-    });
+    on_probe_note(&mut systems, |note| eprintln!("{note}"));
     let progress = Progress::new();
     search.run(
         files,
