@@ -192,7 +192,7 @@ fn an_action_that_breaks_a_check_is_found_and_shrunk() {
     );
     for more in ["", "aimed: {}"] {
         project.scenario(&format!("swarm: {{ kinds: [action], {more} }}"));
-        project.expect("run s.yaml --seeds 5..30", INVALID, &["invalid (no-panic)"]);
+        project.expect("run s.yaml --seeds 5..30", INVALID, &["invalid (tests)"]);
     }
 }
 
