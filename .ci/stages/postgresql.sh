@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Unmodified PostgreSQL passes its scenarios, and fails with unsafe parameters.
+# Unmodified PostgreSQL passes scripted faults, and fails with unsafe parameters. The stage `databases` goes further.
 # shellcheck source=.ci/binary-examples.sh
 source "$(dirname "$0")/../binary-examples.sh"
 
@@ -7,9 +7,6 @@ install_debian postgresql python3-psycopg2
 enter_examples
 cd systems
 
-squall sweep postgresql/scenarios --system postgresql/system.yaml --count 4
-reproduce no-panic/failed-check postgresql-silent-primary/plan.yaml --system postgresql/system.yaml
+squall sweep postgresql/scenarios/faults.yaml --system postgresql/system.yaml --count 4
 sweep_finds isolation/ squall sweep postgresql/scenarios/contention.yaml --system postgresql/system.yaml --set 'isolation=read committed' --max-fail 1
 sweep_finds durable/ squall sweep postgresql/scenarios/lost-write.yaml --system postgresql/system.yaml --set synchronous_commit=off --max-fail 1
-squall shrink "$(awk '$2 == "replay" { print $NF; exit }' "$work/output")" --system postgresql/system.yaml --out "$work/shrunk.yaml"
-[ "$(grep -c '^  - id: ' "$work/shrunk.yaml")" = 1 ] || fail "the lost write did not shrink to one fault: $(cat "$work/shrunk.yaml")"
