@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Strict sweeps of the tutorial and classic scenarios, a sample of the nightly ones, and checks of determinism.
+# A strict sweep of the tutorial scenarios, a sample of the classic and nightly ones, and checks of determinism.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -8,9 +8,9 @@ sweep=("$squall" sweep --reports "$work/reports")
 
 # --strict fails a scenario whose `sometimes` events never happen. That is checked from 20 runs on.
 "${sweep[@]}" scenarios/tutorial scenarios/smoke --count 20 --strict
-"${sweep[@]}" scenarios/classics --count 20 --strict --recheck 0% --no-regressions
 
 # The slow stage `swarms` runs more seeds, and checks their coverage.
+"${sweep[@]}" scenarios/classics --count 6 --recheck 0% --no-regressions
 "${sweep[@]}" scenarios/nightly --count 6 --recheck 20% --no-regressions
 
 # The debug build has overflow checks in every crate.
@@ -18,7 +18,7 @@ build_debug
 target/debug/squall sweep scenarios/nightly --seeds 6..7 --recheck 0% --no-regressions --reports "$work/reports"
 
 echo "All linearizability algorithms agree on random histories"
-"$squall" bench checker --differential 25000
+"$squall" bench checker --differential 50000
 
 echo "A plan has one digest on one core, on all cores and in a debug build"
 "$squall" plan scenarios/smoke/first.yaml --seed 7 >"$work/plan.yaml"

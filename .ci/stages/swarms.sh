@@ -1,10 +1,12 @@
 #!/usr/bin/env bash
-# Twenty seeds of every nightly scenario pass, repeat exactly, and leave no gap in coverage.
+# Twenty seeds of every classic and nightly scenario pass, and leave no gap in coverage.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
 build_release
 sweep=("$squall" sweep --reports "$work/reports")
+
+"${sweep[@]}" scenarios/classics --count 20 --strict --recheck 0% --no-regressions
 
 # A swarm does not draw every fault in so few runs, which --strict would demand. Its other conditions are checked in the JSON report.
 check_swarms() {

@@ -31,18 +31,10 @@ fn on_all_cores<T: Send>(seeds: u64, round: impl Fn(u64) -> T + Copy + Send) -> 
     })
 }
 
+/// The CI stage `smoke` runs many more rounds, with `squall bench checker`.
 #[test]
 fn engines_agree_on_random_histories() {
-    compare_engines(1_500);
-}
-
-#[test]
-#[ignore = "exhaustive; CI runs it"]
-fn full_engines_agree_on_random_histories() {
-    compare_engines(50_000);
-}
-
-fn compare_engines(histories: u32) {
+    let histories: u32 = 1_500;
     let round = |seed: u64| {
         differential(&mut stream(seed, "revisions"))
             .unwrap_or_else(|why| panic!("seed {seed}: {why}"))
