@@ -15,7 +15,7 @@ squall sweep scenarios/power-loss.yaml --system postgresql.yaml --count 20
 # loses_writes SYSTEM NAME=VALUE: with this parameter, the system must lose an acknowledged write.
 loses_writes() {
   expect_exit 1 squall run scenarios/power-loss.yaml --system "$1.yaml" --set "$2" --seeds 0..40
-  expect_output 'invalid (durable'
+  grep -qE 'invalid \([^)]*durable' "$work/output" || fail "no write was lost: $(cat "$work/output")"
   echo "$1 loses a write with $2"
 }
 
