@@ -3,6 +3,7 @@
 use super::{
     command::{CommandPhase, CommandSpec, Placement},
     params::{AllowedParams, Params},
+    promises::Promises,
     role::{NodeRole, assign_roles},
 };
 use squall_history::{CommandOp, Event, NodeId, Op};
@@ -61,6 +62,8 @@ pub struct BinarySystem {
     /// If the program is a test that runs to completion on one node, the longest stall that a swarm
     /// draws for it.
     pub test_stall: Option<Duration>,
+    /// What the service guarantees across restarts and disk errors.
+    pub promises: Promises,
 }
 
 impl BinarySystem {
@@ -90,6 +93,7 @@ impl BinarySystem {
             param_overrides: Params::new(),
             allows_no_workload: false,
             test_stall: None,
+            promises: Promises::default(),
         }
     }
 

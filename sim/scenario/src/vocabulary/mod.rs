@@ -7,6 +7,7 @@ mod decode;
 mod named;
 mod params;
 mod profile;
+mod promises;
 mod role;
 mod system;
 
@@ -16,6 +17,7 @@ pub use command::{CommandPhase, CommandSpec, Placement, Precondition};
 pub use named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
 pub use params::{AllowedParams, Params};
 pub use profile::{Framing, Profile};
+pub use promises::{GracefulRestarts, Promises};
 pub use role::NodeRole;
 pub(crate) use role::assign_roles;
 pub use system::{

@@ -1,7 +1,11 @@
 //! The facts about a system's nodes that faults and deadlines are fitted to.
 
-use super::{binary::BinarySystem, named::Capabilities, params::AllowedParams};
+use super::{
+    binary::BinarySystem, named::Capabilities, params::AllowedParams, promises::Promises,
+    role::assign_roles,
+};
 use squall_effect::budget::Tolerance;
+use squall_history::NodeId;
 use std::{collections::BTreeMap, ops::RangeInclusive, sync::Arc, time::Duration};
 
 /// Everything that the planner and the damage budget know about a system's nodes.
@@ -26,6 +30,8 @@ pub struct Profile {
     pub opt_in_faults: Vec<(&'static str, &'static str)>,
     /// The parameters of a system that has no system file. Plans omit those that are not set.
     pub params: AllowedParams,
+    /// What the service guarantees across restarts and disk errors.
+    pub promises: Promises,
     /// The system file, if the nodes are binaries.
     pub binary: Option<Arc<BinarySystem>>,
 }
@@ -36,7 +42,7 @@ impl Profile {
         Duration::from_millis(10)..=Duration::from_secs(600);
 
     /// Describes a system that tolerates the failure of a minority. Its framing follows
-    /// [`Capabilities::http2`], and its lists of faults are those of `binary`.
+    /// [`Capabilities::http2`], and its promises and lists of faults are those of `binary`.
     pub fn new(capabilities: Capabilities, binary: Option<Arc<BinarySystem>>) -> Profile {
         let file = binary.as_deref();
         Profile {
@@ -51,8 +57,20 @@ impl Profile {
             unsupported_faults: file.map_or(vec![], |it| it.unsupported_faults.clone()),
             opt_in_faults: file.map_or(vec![], |it| it.opt_in_faults.clone()),
             params: AllowedParams::default(),
+            promises: file.map(|it| it.promises.clone()).unwrap_or_default(),
             binary,
         }
+    }
+
+    /// Returns whether a graceful restart of `node`, in a cluster of `size` nodes, is promised to
+    /// drop no request.
+    #[doc(hidden)]
+    pub fn restarts_gracefully(&self, node: NodeId, size: u32) -> bool {
+        let roles = self.binary.as_ref().map_or(&[][..], |it| &it.roles);
+        let roles = assign_roles(roles, size);
+        let role = roles.iter().find(|(_, nodes)| nodes.contains(&node));
+        let name = role.map(|(role, _)| role.name.as_str());
+        self.promises.graceful_restarts.covers(name)
     }
 
     /// Returns the parameters of the system file if there is one, and otherwise the system's own.

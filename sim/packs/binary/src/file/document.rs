@@ -10,6 +10,7 @@ use super::{
     nodes::{NodeKind, Role, RoleName},
     params::{Choices, ParamName},
     ports::Ports,
+    promises::{PromisesSection, check_promises},
     protocols::{Extension, ProtocolName},
     sections::{CpuModelName, Disk, FaultName, Peers, Restart, Roles, Upgrade},
     setup::SetupItem,
@@ -95,6 +96,8 @@ test: Option<TestProgram>,
         framing: Framing = Framing::Opaque,
         /// the kinds of fault that the service is not meant to survive
         unsupported_faults: List<FaultName>,
+        /// what the service guarantees across restarts and disk errors
+        promises: PromisesSection = default_arguments(),
         /// the shortest election timeout that the program accepts, in heartbeat intervals
         min_election_heartbeats: Number<1, 1_000> = Number(1),
         /// the time between the first start of one initial node and that of the next
@@ -158,6 +161,7 @@ fn check(document: &Document, check: &mut Check<'_>) {
     check_sections(document.protocol, check);
     check_event_names(document, check);
     check_workload_options(document, check);
+    check_promises(document, check);
     if document.test.is_some() {
         reject_server_keys(check);
     }

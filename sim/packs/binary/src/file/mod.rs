@@ -11,6 +11,7 @@ mod http;
 mod nodes;
 mod params;
 mod ports;
+mod promises;
 mod protocols;
 mod sections;
 mod setup;
