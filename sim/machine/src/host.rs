@@ -13,6 +13,8 @@ pub(crate) struct Host {
     pub(crate) label: String,
     /// The number of faults that currently pause the process.
     pub(crate) pauses: u32,
+    /// The number of freezes that currently stop the process and the clocks.
+    pub(crate) freezes: u32,
     pub(crate) clock: Clock,
     pub(crate) disk: DiskState,
     /// The file system in memory.

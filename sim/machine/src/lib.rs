@@ -73,6 +73,7 @@ mod external;
 mod failpoint;
 mod failpoint_state;
 mod faults;
+mod freeze;
 mod heartbeat;
 mod host;
 mod hosting;

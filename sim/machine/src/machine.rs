@@ -134,6 +134,7 @@ pub(crate) fn new_host(config: &MachineConfig, id: HostId) -> (Host, Nic) {
     let nic = Nic::new(label.clone(), ip);
     let host = Host {
         pauses: 0,
+        freezes: 0,
         clock: Clock::new(start),
         disk: DiskState::new(config.disk.clone(), DiskState::rngs(seed, &label)),
         memory: DiskState::in_memory(),

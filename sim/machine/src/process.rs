@@ -454,7 +454,7 @@ impl Machine {
                 }
                 return false;
             };
-            if std::mem::take(&mut entry.pauses) > 0 {
+            if std::mem::take(&mut entry.pauses) > 0 || entry.freezes > 0 {
                 self.madsim.resume(boot.node.id());
             }
             boot.mark_dead();
@@ -505,7 +505,9 @@ impl Machine {
         if entry.pauses > 0 {
             return true;
         }
-        self.madsim.resume(boot.node.id());
+        if entry.freezes == 0 {
+            self.madsim.resume(boot.node.id());
+        }
         drop(state);
         self.end_by_signal(host);
         true

@@ -201,6 +201,7 @@ impl Machine {
                             state.handle_event(now, event);
                         }
                     }
+                    machine.freeze_if_due(&mut state, now);
                     state.queue.rearm(now, cx.waker()).map(|at| at.since(now))
                 };
                 for (host, incarnation, power_loss) in crashes {

@@ -18,6 +18,10 @@ pub(crate) enum Action {
     AwaitReady(Firing, NodeId),
     /// Records the end of a `preempt` fault.
     EndPreemption(Arc<PreemptedNode>),
+    /// Advances the unseen restart for which the commands are frozen.
+    ContinueUnseen,
+    /// Ends the active faults, as an experiment requests.
+    EndFaults,
 }
 
 /// A fault that waits for an event.
@@ -39,6 +43,8 @@ pub(crate) struct Agenda {
     actions: BTreeMap<(SimTime, u64), Action>,
     ordinal: u64,
     waiting: Vec<Waiting>,
+    /// The time by which [`Agenda::suspend`] has delayed the faults.
+    suspended: Duration,
 }
 
 impl Agenda {
@@ -82,17 +88,29 @@ impl Agenda {
             Action::FollowUp(by, _, effect) => {
                 *by == firing && started_party(effect) == Some(party)
             }
-            Action::Fire(..) | Action::AwaitReady(..) | Action::EndPreemption(_) => false,
+            _ => false,
         };
         self.actions.values().any(is_start)
     }
 
     /// Delays the remaining effects of `firing`, one occurrence of a fault, by `delay`.
     pub(crate) fn postpone(&mut self, firing: Firing, delay: Duration) {
-        let is_own = |action: &Action| matches!(action, Action::FollowUp(by, ..) if *by == firing);
+        self.delay(
+            delay,
+            |it| matches!(it, Action::FollowUp(by, ..) if *by == firing),
+        );
+    }
+
+    /// Delays the faults that have not started, and the periods in which events trigger them.
+    pub(crate) fn suspend(&mut self, delay: Duration) {
+        self.suspended += delay;
+        self.delay(delay, |it| matches!(it, Action::Fire(..)));
+    }
+
+    fn delay(&mut self, delay: Duration, is_selected: impl Fn(&Action) -> bool) {
         let remaining: Vec<_> = self
             .actions
-            .extract_if(.., |_, action| is_own(action))
+            .extract_if(.., |_, action| is_selected(action))
             .collect();
         for ((at, _), action) in remaining {
             self.schedule(at + delay, action);
@@ -113,6 +131,12 @@ impl Agenda {
         self.actions.first_key_value().map(|((at, _), _)| *at)
     }
 
+    /// Returns whether any fault has a scheduled action.
+    pub(crate) fn has_faults(&self) -> bool {
+        let mut actions = self.actions.values();
+        actions.any(|it| !matches!(it, Action::EndFaults))
+    }
+
     /// Returns the events that can trigger the waiting faults.
     pub(crate) fn awaited(&self) -> impl Iterator<Item = Event> + '_ {
         self.waiting.iter().map(|waiting| waiting.wait.event)
@@ -120,7 +144,8 @@ impl Agenda {
 
     /// Counts an occurrence of `event`, and schedules the faults that it triggers.
     pub(crate) fn on_event(&mut self, at: SimTime, event: Event, subject: Option<Party>) {
-        let within = |span: &Span| SimTime(0) + span.min <= at && at < SimTime(0) + span.max;
+        let start = SimTime(0) + self.suspended;
+        let within = |span: &Span| start + span.min <= at && at < start + span.max;
         let mut due = Vec::new();
         for waiting in &mut self.waiting {
             let wait = waiting.wait;

@@ -70,7 +70,7 @@ impl Group {
         let PlannedTrigger { count, within, .. } = self.members[0].1;
         let counts = self.selects(context, it)
             && it.at >= self.free_at
-            && within.is_none_or(|span| (span.min..span.max).contains(&it.at.since(SimTime(0))))
+            && within.is_none_or(|span| (span.min..span.max).contains(&context.scheduled_time(it.at).since(SimTime(0))))
             && self.filter.during.is_none_or(|period| period == it.period)
             && self
                 .filter
@@ -215,7 +215,7 @@ impl CallObserver for CallTriggers {
             return false;
         };
         let at = context.now();
-        if at >= SimTime(0) + context.plan.duration {
+        if context.scheduled_time(at) >= SimTime(0) + context.plan.duration {
             return false;
         }
         let mut state = membership.state(node);
@@ -271,7 +271,7 @@ impl CallObserver for CallTriggers {
         match host {
             Party::Node(node) => self.observe(node, side, call),
             Party::Client(_) => {
-                at < SimTime(0) + context.plan.duration
+                context.scheduled_time(at) < SimTime(0) + context.plan.duration
                     && self.count(
                         &context,
                         &Occurrence {

@@ -1,6 +1,11 @@
 //! The context that all parts of a run share.
 
-use crate::{history_sink::HistorySink, recorder::Recorder, time_limits::is_quick_error};
+use crate::{
+    history_sink::HistorySink,
+    recorder::Recorder,
+    time_limits::is_quick_error,
+    trial::{CLOCK_RESTORED, Trial},
+};
 use squall_effect::{Exemption, Party};
 use squall_history::{
     ClientId, Effect, EffectChange, EffectResult, EntryKind, FaultRef, NodeId, SimTime,
@@ -12,8 +17,12 @@ use squall_scenario::{
     faults::{self, Requirement},
 };
 use std::{
+    collections::BTreeSet,
     ops::Deref,
-    sync::{Arc, Mutex, MutexGuard, OnceLock},
+    sync::{
+        Arc, Mutex, MutexGuard, OnceLock,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -25,6 +34,14 @@ pub(crate) struct RunContext {
     pub(crate) plan: CurrentPlan,
     /// The host or link that is exempt from faults in this run, if any.
     pub(crate) spared: OnceLock<Exemption>,
+    /// The changes that an experiment makes to this run. They are set at time 0.
+    pub(crate) trial: OnceLock<Trial>,
+    /// A token of which the trial's active freeze and cuts each hold a clone.
+    pub(crate) trial_steps: Arc<()>,
+    /// True while the wall clock of the commands' host is behind because of a freeze.
+    pub(crate) is_command_clock_behind: AtomicBool,
+    /// The time for which the plan's schedule has stood still.
+    pub(crate) suspended: Mutex<Duration>,
     /// The end of the period of faults, if that has been extended beyond the plan's duration.
     pub(crate) extended_end: Mutex<Option<SimTime>>,
     /// The result of [`changes_members`], which nodes need even in the setup phase.
@@ -81,6 +98,69 @@ impl RunContext {
         *self.extended_end() = Some(end);
     }
 
+    fn suspended(&self) -> MutexGuard<'_, Duration> {
+        self.suspended.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Lets the plan's schedule stand still for `time` from now, which extends the period of faults.
+    pub(crate) fn suspend_schedule(&self, time: Duration) {
+        let end = self.faults_end().max(self.now() + Duration::from_millis(1));
+        *self.extended_end() = Some(end + time);
+        *self.suspended() += time;
+    }
+
+    /// Converts a time of the run to the corresponding one in the plan's schedule.
+    pub(crate) fn scheduled_time(&self, time: SimTime) -> SimTime {
+        SimTime(time.0.saturating_sub(self.suspended().as_nanos() as u64))
+    }
+
+    pub(crate) fn trial(&self) -> &Trial {
+        self.trial.get().expect("the setup phase has ended")
+    }
+
+    /// Ends the run now. Its history then has no `End` entry.
+    pub(crate) fn stop_run(&self) {
+        self.recorder.stop();
+    }
+
+    /// Returns the host on which all commands run, if there are any.
+    pub(crate) fn command_host(&self) -> Option<HostId> {
+        Some(self.machine.client_host(self.plan.command_host()?.0))
+    }
+
+    /// Lets the commands' wall clock catch up if `next` starts a command while no other is running.
+    /// A running command would notice the jump, and a new one the difference from the nodes' clocks.
+    #[cold]
+    fn restore_command_clock(&self, next: &EntryKind) {
+        let (clients, host) = (self.plan.command_clients(), self.plan.command_host());
+        let started_command = |what: &EntryKind| match what {
+            EntryKind::Invoke { client, op, .. } => {
+                (clients.contains(&client.0) || Some(*client) == host).then_some(*op)
+            }
+            _ => None,
+        };
+        let is_idle = |history: &[squall_history::Entry]| {
+            let mut running = BTreeSet::new();
+            for entry in history {
+                match &entry.what {
+                    EntryKind::Ok { op, .. }
+                    | EntryKind::Fail { op, .. }
+                    | EntryKind::Info { op, .. } => _ = running.remove(op),
+                    other => running.extend(started_command(other)),
+                }
+            }
+            running.is_empty()
+        };
+        if started_command(next).is_some()
+            && self.recorder.inspect(is_idle)
+            && (self.command_host()).is_some_and(|it| self.machine.restore_wall_clock(it))
+        {
+            self.is_command_clock_behind.store(false, Relaxed);
+            let event = CLOCK_RESTORED;
+            self.record(EntryKind::Event { event, node: None });
+        }
+    }
+
     /// Captures the stacks of all nodes, because the service has missed a deadline.
     pub(crate) fn note_stuck(&self) {
         StackLog::capture(DumpReason::Stuck, &|it| it.node_id().is_some());
@@ -93,6 +173,9 @@ impl RunContext {
 
     /// Appends an entry to the history.
     pub(crate) fn record(&self, what: EntryKind) {
+        if self.is_command_clock_behind.load(Relaxed) {
+            self.restore_command_clock(&what);
+        }
         self.recorder.record(self.machine.now_and_cut(), what);
     }
 

@@ -11,6 +11,7 @@ use crate::{
     recorder::ContinueFn,
     simulation::{Branch, ForkFn, Observer, Run, RunError, simulate},
     trace::Trace,
+    trial::Trial,
 };
 use squall_history::{ProbedState, SimTime};
 use squall_machine::{StackLog, Tap};
@@ -48,6 +49,9 @@ pub struct RunOptions {
     pub disks: Option<Arc<DiskSurvey>>,
     /// The collector of the calls at which faults could fire.
     pub calls: Option<Arc<CallSurvey>>,
+    /// The changes that an experiment makes to the run.
+    #[doc(hidden)]
+    pub trial: Trial,
 }
 
 /// Runs a plan with any combination of options. Returns the run and its trace, which is empty
@@ -79,6 +83,7 @@ pub fn run_with(
     }
     let branch = Branch {
         overrides: options.overrides,
+        trial: options.trial,
         should_continue: options.should_continue,
         ..Branch::new(plan.clone())
     };

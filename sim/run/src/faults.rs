@@ -17,15 +17,17 @@ use crate::{
     preemptions::PreemptedNode,
     process_faults::ProcessFaults,
     test_program::TEST_ENDED,
+    unseen::{RESPONSES_ARRIVED, UnseenRestart, UnseenRestarts},
 };
 use squall_effect::{Effect, Exemption, FailpointAction, Party, Preemption};
 use squall_history::{
     ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
 };
 use squall_judge::internal::find_early_faults;
-use squall_scenario::{ClusterView, PlannedFault, internal::FAULTS_EXTENDED};
+use squall_scenario::{ClusterView, PlannedFault, faults::Family, internal::FAULTS_EXTENDED};
 use std::{
     collections::{BTreeMap, BTreeSet},
+    sync::Arc,
     time::Duration,
 };
 
@@ -45,6 +47,8 @@ pub(crate) struct Faults<'r> {
     holds: FaultHolds,
     lasting: LastingFaults,
     processes: ProcessFaults,
+    /// The unseen restarts, if the run has commands.
+    unseen: Option<UnseenRestarts<'r>>,
     firings: u64,
     /// The rolling restarts that have started. The value is true if one upgrades the nodes.
     rolling: BTreeMap<Firing, bool>,
@@ -54,9 +58,15 @@ pub(crate) struct Faults<'r> {
 
 impl<'r> Faults<'r> {
     pub(crate) fn new(interpreter: &'r Interpreter) -> Faults<'r> {
+        let context = &interpreter.context;
+        let mut agenda = Agenda::new(context.plan.planned_faults());
+        if let Some(at) = context.trial().faults_end {
+            agenda.schedule(at, Action::EndFaults);
+        }
         Faults {
             interpreter,
-            agenda: Agenda::new(interpreter.context.plan.planned_faults()),
+            agenda,
+            unseen: UnseenRestarts::new(context),
             bound: BTreeMap::new(),
             holds: FaultHolds::default(),
             lasting: LastingFaults::default(),
@@ -80,13 +90,26 @@ impl<'r> Faults<'r> {
         }
         context.recorder.await_events(BTreeSet::new());
         self.finish_process_faults();
+        self.await_trial().await;
+    }
+
+    /// Delays the heal while a trial freezes the commands or disrupts their traffic.
+    async fn await_trial(&mut self) {
+        let context = &self.interpreter.context;
+        let is_active = || Arc::strong_count(&context.trial_steps) > 1;
+        if is_active() {
+            self.stop_faults();
+        }
+        while is_active() {
+            context.sleep(READY_POLL).await;
+        }
     }
 
     /// Fires faults until the period of faults ends. Returns false if a test program ends first.
     async fn fire_until_end(&mut self, calls: &CallTriggers) -> bool {
         let context = &self.interpreter.context;
-        let end = context.faults_end();
         loop {
+            let end = context.faults_end();
             let next = self.agenda.next().map_or(end, |at| at.min(end));
             if let Some(awaited) = context.recorder.next_event(&context.machine, next).await {
                 self.handle_calls(calls.take_held());
@@ -97,13 +120,21 @@ impl<'r> Faults<'r> {
                     self.handle_failpoint_hits();
                 } else if awaited.event == STOP_FAULTS {
                     self.stop_faults();
+                } else if awaited.event == RESPONSES_ARRIVED
+                    && (self.unseen.as_ref()).is_some_and(UnseenRestarts::is_awaiting_responses)
+                {
+                    self.continue_unseen();
                 }
                 self.agenda
                     .on_event(awaited.at, awaited.event, awaited.subject);
                 continue;
             }
             if next >= end {
-                return true;
+                if !self.unseen.as_mut().is_some_and(UnseenRestarts::finish) {
+                    return true;
+                }
+                self.continue_unseen();
+                continue;
             }
             match self.agenda.pop_due(context.now()) {
                 Some(Action::Fire(fault, subject)) => self.fire(&fault, subject),
@@ -112,8 +143,40 @@ impl<'r> Faults<'r> {
                 }
                 Some(Action::AwaitReady(firing, node)) => self.await_ready(firing, node),
                 Some(Action::EndPreemption(preempted)) => preempted.finish(context),
+                Some(Action::ContinueUnseen) => self.continue_unseen(),
+                Some(Action::EndFaults) => self.end_faults_early(),
                 None => {}
             }
+        }
+    }
+
+    /// Returns whether a command has requested a period without faults, which has not passed yet.
+    fn are_faults_stopped(&self) -> bool {
+        let (commands, now) = (
+            &self.interpreter.clients.commands,
+            self.interpreter.context.now(),
+        );
+        commands.as_ref().is_some_and(|it| now < it.quiet_until())
+    }
+
+    /// Advances the unseen restart. The schedule stands still for as long as the commands do.
+    fn continue_unseen(&mut self) {
+        let (context, are_stopped) = (&self.interpreter.context, self.are_faults_stopped());
+        let Some(unseen) = &mut self.unseen else {
+            return;
+        };
+        let step = unseen.step(&self.interpreter.membership, are_stopped);
+        if let Some((fault, effects)) = step.effects {
+            let firing = self.next_firing();
+            for effect in effects {
+                self.perform(firing, &fault, effect);
+            }
+        }
+        if let Some(wait) = step.wait {
+            context.suspend_schedule(wait);
+            self.agenda.suspend(wait);
+            self.agenda
+                .schedule(context.now() + wait, Action::ContinueUnseen);
         }
     }
 
@@ -137,7 +200,7 @@ impl<'r> Faults<'r> {
         let (mut deadline, mut has_stopped) = (context.now() + context.plan.liveness.within, false);
         while has_worked() == Some(false) {
             // A node that a fault has killed for good may be needed.
-            if !has_stopped && (self.agenda.next().is_none() || context.now() >= deadline) {
+            if !has_stopped && (!self.agenda.has_faults() || context.now() >= deadline) {
                 self.end_faults_early();
                 (deadline, has_stopped) = (context.now() + context.plan.liveness.within, true);
             }
@@ -179,7 +242,7 @@ impl<'r> Faults<'r> {
                     self.perform(firing, &fault, effect)
                 }
                 Action::EndPreemption(preempted) => preempted.finish(&self.interpreter.context),
-                Action::Fire(..) | Action::FollowUp(..) | Action::AwaitReady(..) => {}
+                _ => {}
             }
         }
     }
@@ -373,14 +436,15 @@ impl<'r> Faults<'r> {
             id: fault.id.clone(),
             kind: fault.fault.kind().to_string(),
         };
-        let Interpreter {
-            context, clients, ..
-        } = self.interpreter;
-        if clients
-            .commands
-            .as_ref()
-            .is_some_and(|it| context.now() < it.quiet_until())
+        let context = &self.interpreter.context;
+        // An unseen restart has its first effect later.
+        if context.trial().skips_faults_at(context.now())
+            && fault.fault.family() != Family::Load
+            && fault.fault.unseen().is_none()
         {
+            return;
+        }
+        if self.are_faults_stopped() {
             return context.record_effect(&named, vec![], Change::Nothing, EffectResult::Spared);
         }
         if context.plan.repeats_early_faults() {
@@ -407,6 +471,16 @@ impl<'r> Faults<'r> {
         }
         if effects.is_empty() {
             context.record_effect(&named, vec![], Change::Nothing, EffectResult::NoTarget);
+        }
+        if let (Some(settings), Some(unseen)) = (fault.fault.unseen(), &mut self.unseen)
+            && !effects.is_empty()
+        {
+            return unseen.push(UnseenRestart {
+                fault: named,
+                settings,
+                targets: fault.fault.resolve_target(&view),
+                effects: effects.into_iter().map(|it| it.1).collect(),
+            });
         }
         self.prepare_disks(fault, &view);
         let (now, firing) = (context.now(), self.next_firing());

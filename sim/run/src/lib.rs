@@ -112,10 +112,13 @@ mod due_time;
 mod entry_points;
 mod events;
 mod faults;
+mod freezer;
 mod heal;
 mod history_sink;
 mod hosting;
 mod inferred_leader;
+#[doc(hidden)]
+pub mod internal;
 mod interpreter;
 mod io_tracker;
 mod lasting_faults;
@@ -153,7 +156,9 @@ mod test_program;
 mod time_limits;
 mod timeouts;
 mod trace;
+mod trial;
 mod unready;
+mod unseen;
 mod write_recovery;
 
 pub use binary_recorder::BinaryRecorder;

@@ -416,6 +416,11 @@ impl Recorder {
         });
     }
 
+    /// Stops the run, and ignores all further entries.
+    pub(crate) fn stop(&self) {
+        self.lock().stop();
+    }
+
     /// Runs `body` until it completes, or until the callback installed with [`Recorder::monitor`]
     /// stops the run.
     pub(crate) async fn unless_stopped(&self, body: impl Future<Output = ()>) {
@@ -518,8 +523,12 @@ impl RecorderState {
         let should_continue = (monitor.should_continue)(&self.history[monitor.seen..]);
         (monitor.seen, monitor.next) = (entries, Monitor::next_check(entries));
         if !should_continue {
-            self.stopped = true;
-            self.stop_waker.take().into_iter().for_each(Waker::wake);
+            self.stop();
         }
+    }
+
+    fn stop(&mut self) {
+        self.stopped = true;
+        self.stop_waker.take().into_iter().for_each(Waker::wake);
     }
 }

@@ -9,6 +9,8 @@ use crate::{
     delivery_tap::DeliveryTap,
     director::Director,
     disk_survey::DiskSurvey,
+    freezer::perform_trial,
+    heal::with_background,
     hosting::Hosting,
     inferred_leader::InferredLeader,
     membership::{Membership, node_hosts},
@@ -17,6 +19,7 @@ use crate::{
     recorder::{ContinueFn, MonitorSchedule, Recorded, Recorder},
     setup::set_up,
     tee::tee,
+    trial::Trial,
 };
 use squall_history::{History, ProbedState, SimTime, digest_of, stacks::DumpReason};
 use squall_machine::{
@@ -91,6 +94,9 @@ pub struct Branch {
     pub should_continue: Option<ContinueFn>,
     /// If true, that function is called as in [`run_by_phases`](crate::run_by_phases).
     pub by_phases: bool,
+    /// The changes that an experiment makes to the run.
+    #[doc(hidden)]
+    pub trial: Trial,
 }
 
 impl Branch {
@@ -101,6 +107,7 @@ impl Branch {
             overrides: Overrides::default(),
             should_continue: None,
             by_phases: false,
+            trial: Trial::default(),
         }
     }
 }
@@ -200,6 +207,7 @@ pub(crate) fn simulate(
     loop {
         let branch = Branch {
             plan: branch.plan.clone(),
+            trial: branch.trial.clone(),
             should_continue: monitor.as_ref().map(|copy| copy()),
             ..branch
         };
@@ -271,6 +279,10 @@ fn attempt(
                 whole: whole.map(OnceLock::from).unwrap_or_default(),
             },
             spared: OnceLock::new(),
+            trial: OnceLock::new(),
+            trial_steps: Arc::default(),
+            is_command_clock_behind: Default::default(),
+            suspended: Default::default(),
             extended_end: Default::default(),
             may_change_members: changes_members(&branch.plan),
         });
@@ -356,6 +368,7 @@ impl Simulation {
         if let Some(exemption) = branch.overrides.spared {
             _ = spared.set(exemption);
         }
+        _ = self.context.trial.set(branch.trial);
         let commands = CommandClients::start(&self.context, &*self.pack).await;
         let director = Director::new(
             self.context.clone(),
@@ -372,9 +385,10 @@ impl Simulation {
             };
             recorder.monitor(should_continue, schedule);
         }
-        let mut whole = std::pin::pin!(
-            recorder.unless_stopped(director.direct(branch.overrides.clients_leave))
-        );
+        let mut whole = std::pin::pin!(recorder.unless_stopped(with_background(
+            director.direct(branch.overrides.clients_leave),
+            perform_trial(&self.context, &self.membership),
+        )));
         let is_cut = tokio::select! {
             biased;
             () = &mut whole => false,

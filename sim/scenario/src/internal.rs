@@ -11,6 +11,7 @@ use crate::{
 };
 use std::{fmt, str::FromStr};
 
+pub use crate::faults::fault::Unseen;
 pub use crate::model::{Capacity, FAULTS_EXTENDED};
 
 /// Returns whether the scenario runs on a built-in system only because it is the default: it has no

@@ -29,6 +29,11 @@ pub(crate) struct Clock {
     base_local: i64,
     rate_ppm: u64,
     wall_offset: i64,
+    /// True while the clocks stand still.
+    is_stopped: bool,
+    /// The nanoseconds for which they have stood still until `base_time`, and by which the wall
+    /// clock is behind.
+    lag: i64,
 }
 
 impl Clock {
@@ -39,12 +44,15 @@ impl Clock {
             base_local: start.0 as i64,
             rate_ppm: PERFECT_RATE_PPM,
             wall_offset: WALL_START - start.0 as i64,
+            is_stopped: false,
+            lag: 0,
         }
     }
 
     pub(crate) fn local(&self, now: SimTime) -> LocalInstant {
         let elapsed = now.0 - self.base_time.0;
         let elapsed = match self.rate_ppm {
+            _ if self.is_stopped => 0,
             PERFECT_RATE_PPM => elapsed,
             rate => (u128::from(elapsed) * u128::from(rate) / u128::from(PERFECT_RATE_PPM)) as u64,
         };
@@ -63,6 +71,7 @@ impl Clock {
     pub(crate) fn sim_time_of(&self, deadline: LocalInstant) -> SimTime {
         let ahead = deadline.0.saturating_add_signed(-self.base_local);
         let ahead = match self.rate_ppm {
+            _ if self.is_stopped && ahead > 0 => return SimTime::MAX,
             PERFECT_RATE_PPM => u128::from(ahead),
             rate => (u128::from(ahead) * u128::from(PERFECT_RATE_PPM)).div_ceil(u128::from(rate)),
         };
@@ -88,8 +97,25 @@ impl Clock {
             "cannot change a clock at {now}: the clock was last changed at the later time {}",
             self.base_time
         );
+        if self.is_stopped {
+            self.lag += (now.0 - self.base_time.0) as i64;
+        }
         self.base_local = self.local(now).0 as i64;
         self.base_time = now;
+    }
+
+    /// Stops or continues the clocks. The host's timers must then be rescheduled.
+    pub(crate) fn set_stopped(&mut self, now: SimTime, is_stopped: bool) {
+        self.rebase(now);
+        self.is_stopped = is_stopped;
+    }
+
+    /// Removes the wall clock's lag. Returns false, and does nothing, while the clocks stand still.
+    pub(crate) fn catch_up(&mut self) -> bool {
+        if !self.is_stopped {
+            self.wall_offset += std::mem::take(&mut self.lag);
+        }
+        !self.is_stopped
     }
 }
 
@@ -110,7 +136,7 @@ impl Clock {
             ClockChange::Reset => {
                 self.rebase(now);
                 self.rate_ppm = PERFECT_RATE_PPM;
-                self.wall_offset = WALL_START + now.0 as i64 - self.base_local;
+                self.wall_offset = WALL_START + now.0 as i64 - self.base_local - self.lag;
             }
             ClockChange::Wall(nanos) => {
                 self.wall_offset += nanos;
@@ -124,6 +150,22 @@ impl Clock {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn stopped_time_stays_hidden_until_the_clock_catches_up() {
+        let mut clock = Clock::new(LocalInstant(1_000));
+        clock.set_stopped(SimTime(10), true);
+        clock.change(SimTime(50), ClockChange::Reset);
+        assert_eq!(clock.sim_time_of(LocalInstant(1_011)), SimTime::MAX);
+        assert!(!clock.catch_up());
+        clock.set_stopped(SimTime(110), false);
+        clock.change(SimTime(115), ClockChange::Reset);
+        assert_eq!(clock.sim_time_of(LocalInstant(1_020)), SimTime(120));
+        assert_eq!(clock.wall(SimTime(120)), WallTime(WALL_START + 20));
+        assert!(clock.catch_up());
+        assert_eq!(clock.wall(SimTime(120)), WallTime(WALL_START + 120));
+        assert_eq!(clock.local(SimTime(120)), LocalInstant(1_020));
+    }
 
     #[test]
     fn deadline_converts_to_exact_sim_time_at_any_rate() {

@@ -151,6 +151,8 @@ pub(super) struct End {
     pub(super) keepalive: Option<Probing>,
     /// The time at which a segment or an acknowledgement last arrived from the peer.
     pub(super) last_received: SimTime,
+    /// True if this end has sent data, and has received none since.
+    pub(super) awaits_response: bool,
     pub(super) reader: Option<Waker>,
     pub(super) writer: Option<Waker>,
     pub(super) pipe: Pipe,
@@ -187,6 +189,7 @@ impl End {
             resets_on_close: false,
             keepalive: None,
             last_received: SimTime(0),
+            awaits_response: false,
             reader: None,
             writer: None,
             pipe: Pipe::default(),

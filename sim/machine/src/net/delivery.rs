@@ -8,6 +8,7 @@
 use super::{
     address::is_broadcast,
     datagrams::{Datagram, Packet},
+    gate::CutOffKind,
     traffic::Traffic,
 };
 use crate::{
@@ -49,6 +50,9 @@ impl Traffic<'_> {
     }
 
     fn send_packet(&mut self, now: SimTime, from: usize, to: usize, packet: Packet) {
+        if let Packet::Data(datagram) = &packet {
+            self.note_data(now, from, to, datagram.to.port());
+        }
         let arrivals = match &packet {
             _ if from == to => vec![Ok(now)],
             _ if self.net.is_cut(from, to) => vec![Err(Loss::LinkCut)],
@@ -78,7 +82,8 @@ impl Traffic<'_> {
 
     pub(crate) fn datagram_arrives(&mut self, now: SimTime, id: u64) {
         let (from, to, _) = self.net.datagrams.in_flight[&id];
-        let cut = self.net.is_cut(from, to).then_some(Loss::LinkCut);
+        let is_cut = self.net.is_cut(from, to) || self.net.gate.has(CutOffKind::Refuse, from, to);
+        let cut = is_cut.then_some(Loss::LinkCut);
         let down = (!self.net.nics[to].powered).then_some(Loss::HostDown);
         self.finish_packet(now, id, cut.or(down));
     }
@@ -89,6 +94,9 @@ impl Traffic<'_> {
         match packet.expect("a packet must arrive only once") {
             (from, to, Packet::Data(datagram)) => {
                 let loss = loss.or_else(|| self.deliver(now, from, to, datagram).err());
+                if loss.is_none() {
+                    self.net.count_response(from, to);
+                }
                 let event = PacketEvent::DatagramEnded { id, loss };
                 self.net.emit_packet(now, from, to, event);
             }

@@ -4,6 +4,7 @@ use super::{
     RTO_MAX,
     address::{Binding, EPHEMERAL_PORTS, destination},
     conn::{Body, Conn, End, EndState},
+    gate::CutOffKind,
     network::{Attempt, Connecting},
     options::TcpOptions,
     traffic::Traffic,
@@ -205,7 +206,8 @@ impl Traffic<'_> {
         if self.net.is_cut(c.host, to) || !self.net.nics[to].powered {
             return None;
         }
-        let refuses = self.net.refuses(to) && !c.remote.ip().is_loopback();
+        let refuses = (self.net.refuses(to) && !c.remote.ip().is_loopback())
+            || self.net.gate.has(CutOffKind::Refuse, c.host, to);
         let listening = self.net.listening.receiving(to, c.remote);
         let Some(listening) = listening.filter(|_| !refuses) else {
             return Some(false);

@@ -5,6 +5,7 @@ use super::{
     conn::{Body, Conn},
     conns::Conns,
     datagrams::Datagrams,
+    gate::{CutOffKind, Gate},
     link::{Link, LinkProfile},
     listeners::Listeners,
     options::TcpOptions,
@@ -152,6 +153,7 @@ pub(crate) struct Network {
     pub(super) listening: Listeners,
     pub(super) next_conn: u64,
     pub(super) datagrams: Datagrams,
+    pub(crate) gate: Gate,
     /// The seed of `datagram_rngs` and `piece_rngs`.
     seed: u64,
     /// The random stream of each directed link that has carried a datagram. Datagrams do not draw
@@ -193,6 +195,7 @@ impl Network {
             listening: Listeners::default(),
             next_conn: 1,
             datagrams: Datagrams::default(),
+            gate: Gate::default(),
             seed: world_seed,
             datagram_rngs: BTreeMap::new(),
             splits_streams: false,
@@ -361,7 +364,7 @@ impl Network {
         if is_cut {
             self.has_met_cut.set(true);
         }
-        is_cut
+        is_cut || self.gate.has(CutOffKind::Silence, from, to)
     }
 
     /// Cuts one directed link. Cuts are counted, so each needs its own heal.

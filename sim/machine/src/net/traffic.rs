@@ -48,6 +48,9 @@ impl Traffic<'_> {
             return;
         };
         let size = body.len();
+        if size > 0 && !self.net.gate.cut_offs.is_empty() && self.is_reset_by_data(now, id, end) {
+            return;
+        }
         match &body {
             Body::Hello => {}
             Body::Data(bytes) => self
@@ -59,6 +62,7 @@ impl Traffic<'_> {
         let is_throttled = self.net.link(from, to).bandwidth().is_some();
         let splits = self.net.splits(from, to);
         let sender = &mut self.net.conns.get_mut(id).expect(ROUTED).ends[end];
+        sender.awaits_response |= size > 0;
         let (window, pipe) = (sender.largest_window, &mut sender.pipe);
         assert!(
             !pipe.fin_queued,
@@ -108,6 +112,7 @@ impl Traffic<'_> {
             return;
         };
         let (arrives, corruption) = self.net.link(from, to).transit(now, id.0, size);
+        let arrives = self.net.gate.delay(arrives, from, to);
         if let Some(corruption) = corruption {
             self.corrupt(now, arrives, id, end, corruption);
         }
@@ -242,7 +247,7 @@ impl Traffic<'_> {
         if cut || ((hello || is_deferred) && self.backlog_is_full(id)) {
             return self.stall(now, id, end);
         }
-        let (mut acked, mut bytes_in) = (0, 0);
+        let (mut acked, mut bytes_in, mut is_response) = (0, 0, false);
         while let Some(conn) = self.net.conns.get_mut(id) {
             let [first, second] = &mut conn.ends;
             let (sender, peer) = if end == 0 {
@@ -290,6 +295,7 @@ impl Traffic<'_> {
                 Some(Body::Hello) => self.hello_arrives(now, id),
                 Some(Body::Data(bytes)) => {
                     bytes_in += bytes.len();
+                    is_response |= std::mem::take(&mut peer.awaits_response);
                     peer.inbox.push_back(bytes);
                     acked += 1;
                     peer.wake_reader();
@@ -307,6 +313,9 @@ impl Traffic<'_> {
             if was_deferred {
                 self.admit(now, id);
             }
+        }
+        if is_response {
+            self.net.count_response(from, to);
         }
         if acked > 0 {
             self.net

@@ -13,7 +13,7 @@ pub(crate) use super::{
     partition::{Partition, Shape, Word},
     pause::Pause,
     reset::ResetConnections,
-    restart::Restart,
+    restart::{Responses, Restart},
 };
 
 use super::{
@@ -115,8 +115,7 @@ pub(crate) fn kill(target: &Target, down: Duration) -> Built {
 }
 
 pub(crate) fn restart(target: &Target) -> Built {
-    let target = NodeTarget(target.clone());
-    Box::new(Restart { target })
+    Box::new(Restart::of(target.clone()))
 }
 
 /// Stops the targets gracefully, and restarts them after `grace`.

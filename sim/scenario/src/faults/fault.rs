@@ -116,6 +116,15 @@ pub fn named(fault: &dyn Fault) -> Vec<Party> {
     all
 }
 
+/// The way in which a fault is hidden from a system file's commands.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Unseen {
+    /// The number of responses that the commands receive before they are frozen.
+    pub after_responses: u64,
+    /// The time from the nodes' readiness until the commands continue, if it is not the default.
+    pub warm_up: Option<Duration>,
+}
+
 /// A fault in a plan, with its random choices resolved.
 pub trait PlannedAction: Debug + Send + Sync {
     /// Returns the name of the fault's kind.
@@ -159,6 +168,12 @@ pub trait PlannedAction: Debug + Send + Sync {
 
     /// Returns the name of the system file's action that the fault runs on its target, if any.
     fn action(&self) -> Option<&str> {
+        None
+    }
+
+    /// Returns how the fault's effects are hidden from the commands, if they are.
+    #[doc(hidden)]
+    fn unseen(&self) -> Option<Unseen> {
         None
     }
 

@@ -3,7 +3,7 @@
 use super::{
     aim::{Aim, AimContext, Strike},
     family::{Family, Requirement},
-    fault::{Fault, PlannedAction, targets},
+    fault::{Fault, PlannedAction, Unseen, targets},
 };
 use crate::{
     Profile, Service,
@@ -137,6 +137,11 @@ pub(crate) trait PlannedEffects {
 
     /// Returns the name of the system file's action that the fault runs, if any.
     fn action(&self) -> Option<&str> {
+        None
+    }
+
+    /// Returns how the fault's effects are hidden from the commands, if they are.
+    fn unseen(&self) -> Option<Unseen> {
         None
     }
 
@@ -321,6 +326,10 @@ impl<K: Kind> PlannedAction for Planned<K> {
 
     fn keeps_names(&self) -> bool {
         self.0.keeps_names()
+    }
+
+    fn unseen(&self) -> Option<Unseen> {
+        self.0.unseen()
     }
 
     fn destroys(&self) -> bool {

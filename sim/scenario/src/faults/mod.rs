@@ -11,7 +11,7 @@ mod degrade;
 mod disk;
 mod failpoint;
 mod family;
-mod fault;
+pub(crate) mod fault;
 mod flap;
 mod http2;
 mod kill;

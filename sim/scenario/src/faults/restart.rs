@@ -1,15 +1,16 @@
 //! The `restart` fault: kills nodes and starts them again immediately.
 
-use super::{
-    Aim, Family, Kind, PlannedEffects, effects_for_each,
-    kill::{Kill, kill_effect},
-};
+use super::{Aim, Family, Kind, PlannedEffects, effects_for_each, fault::Unseen, kill::Kill};
 use crate::{
-    Service,
-    effect::{ClusterView, Effect},
-    language::arguments,
+    Decoder, Service, Vocabulary,
+    effect::{ClusterView, Effect, PowerLoss},
+    language::{Check, Part, PlanRng, Value, Visit, arguments, schema},
     target::{NodeTarget, Target},
+    values::{Span, integer_range_schema, parse_integer_range},
+    yaml::Node,
 };
+use serde_json::{Value as Json, json};
+use serde_yaml::Value as Yaml;
 use squall_history::SeededStream;
 use std::time::Duration;
 
@@ -19,6 +20,104 @@ arguments! {
     pub(crate) struct Restart => PlannedRestart, "a restart" {
         /// the nodes to restart
         target: NodeTarget,
+        /// whether to cut the hosts' power instead, so that all unsynced writes are lost
+        power_loss: bool = false,
+        /// whether to hide the restart from the system file's commands. They are frozen between two
+        /// requests, with their clocks, until the nodes have recovered, and then find their
+        /// connections closed. Later faults are delayed by that time
+        unseen: bool = false,
+        /// with `unseen`, the number of responses that the commands first receive
+        after_responses: Responses = Responses(1, 1),
+        /// with `unseen`, the time from the nodes' readiness until the commands continue. If
+        /// omitted, `liveness.within`
+        warm_up: Option<Span>,
+    }
+    check check
+}
+
+fn check(restart: &Restart, check: &mut Check<'_>) {
+    let binary = check.profile().binary.as_ref();
+    let lacks_commands = binary.map_or(check.capabilities().is_some(), |it| {
+        it.client_commands.is_empty()
+    });
+    if restart.unseen && lacks_commands {
+        let message = "`unseen` needs a system file with `commands` or `templates`";
+        check.error("unseen", message).help = Some("remove `unseen`".to_string());
+    }
+    for (key, is_set) in [
+        (
+            "after_responses",
+            restart.after_responses != Responses(1, 1),
+        ),
+        ("warm_up", restart.warm_up.is_some()),
+    ] {
+        if !restart.unseen && (is_set || check.is_given(key)) {
+            check.error(key, format!("`{key}` needs `unseen`")).help =
+                Some(format!("add `unseen: true`, or remove `{key}`"));
+        }
+    }
+}
+
+/// A number of responses, or the range from which a seed draws one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Responses(pub(crate) u64, pub(crate) u64);
+
+impl Value for Responses {
+    type Planned = u64;
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let read = |text: &str| match parse_integer_range(text) {
+            Some((min @ 1.., max)) => Ok(Responses(min.into(), max.into())),
+            _ => Err(String::new()),
+        };
+        decoder.parsed(node, "a number from 1, or a range such as 1..4", read)
+    }
+
+    fn write(&self) -> Yaml {
+        match self.planned() {
+            Some(count) => count.into(),
+            None => format!("{}..{}", self.0, self.1).into(),
+        }
+    }
+
+    fn form() -> String {
+        "a number or a range".to_string()
+    }
+
+    fn schema(_vocabulary: &Vocabulary) -> Json {
+        json!({ "anyOf": [schema::integer(1, u32::MAX.into()), integer_range_schema()] })
+    }
+
+    fn plan(&self, rng: &PlanRng) -> u64 {
+        rng.stream().in_range(self.0..=self.1)
+    }
+
+    fn planned(&self) -> Option<u64> {
+        (self.0 == self.1).then_some(self.0)
+    }
+
+    fn unplanned(planned: &u64) -> Self {
+        Responses(*planned, *planned)
+    }
+
+    fn parts(&mut self, key: &'static str, visit: &mut Visit<'_>) {
+        if self.0 == self.1 {
+            visit(key, Part::Number(&mut self.0, 1, u32::MAX.into()));
+            self.1 = self.0;
+        }
+    }
+}
+
+impl Restart {
+    /// Returns a restart with SIGKILL, which clients notice.
+    pub(crate) fn of(target: Target) -> Restart {
+        Restart {
+            target: NodeTarget(target),
+            power_loss: false,
+            unseen: false,
+            after_responses: Responses(1, 1),
+            warm_up: None,
+        }
     }
 }
 
@@ -30,22 +129,33 @@ impl Kind for Restart {
     const AIM: Aim = Aim::CRASH;
 
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
-        Restart {
-            target: NodeTarget(
-                rng.pick(&[Target::One, Target::LEADER, Target::Minority, Target::All])
-                    .clone(),
-            ),
-        }
+        let targets = [Target::One, Target::LEADER, Target::Minority, Target::All];
+        Restart::of(rng.pick(&targets).clone())
+    }
+
+    /// An unseen restart stays unseen, because a test that sees it fails for another reason.
+    fn simplified(&self) -> Vec<Self> {
+        let mut all = crate::language::Arguments::leaner(self);
+        all.retain(|it| it.unseen == self.unseen);
+        all
     }
 }
 
 impl PlannedEffects for PlannedRestart {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {
+        let power_loss = self.power_loss.then_some(PowerLoss::Everything);
         effects_for_each(self.target.nodes(view), |node| {
             vec![
-                (Duration::ZERO, kill_effect(node, false)),
+                (Duration::ZERO, Effect::Kill { node, power_loss }),
                 (Duration::ZERO, Effect::Boot { node }),
             ]
+        })
+    }
+
+    fn unseen(&self) -> Option<Unseen> {
+        self.unseen.then_some(Unseen {
+            after_responses: self.after_responses,
+            warm_up: self.warm_up,
         })
     }
 }
