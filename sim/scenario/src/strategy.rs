@@ -14,6 +14,7 @@ mod settings;
 mod test_schedules;
 #[cfg(test)]
 mod tests;
+mod unseen;
 mod vary;
 
 use crate::{Decoder, model::Scenario, plan::Draft, yaml::SourceLocation};
@@ -25,6 +26,8 @@ pub(crate) const REGISTRY: &[&dyn Strategy] = &[
     &test_schedules::TestSchedules,
     &picked::PickedKinds,
     &aimed::AimedSequences,
+    // This takes some seeds from the chains, so it precedes them.
+    &unseen::UnseenRestarts,
     &chains::FocusedChains,
     &conditions::Conditions,
 ];
