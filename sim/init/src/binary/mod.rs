@@ -108,6 +108,11 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
     ))
 }
 
+/// The fault that makes an existing test check durability.
+const UNSEEN_RESTART: &str = "  \
+    # The test is frozen between two requests, so it notices only the writes that this loses.\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 1..3 } }\n";
+
 fn templates(service: &Service) -> impl Iterator<Item = &(&str, &str)> {
     FILES
         .iter()
@@ -146,7 +151,8 @@ fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> V
                 "  - { at: 10500ms, partition: { isolate: one, for: 2s } }\n".to_string()
             }
             "KINDS" if is_cluster => "partition, flap, reorder, ".to_string(),
-            "PARTITION" | "KINDS" => String::new(),
+            "UNSEEN" if service.test.is_some() => UNSEEN_RESTART.to_string(),
+            "PARTITION" | "KINDS" | "UNSEEN" => String::new(),
             _ => return None,
         })
     };

@@ -1,6 +1,8 @@
 //! Tests of system files, and of the scenarios that they accept.
 
 mod roles;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod unseen;
 
 use crate::{
     BinaryPack, Overrides, SystemFile,
