@@ -16,5 +16,4 @@ faults:
   # After an event: the second elected leader is paused.
   - when: { event: leader-changed, count: 2, after: 100ms }
     pause: { target: subject, for: 1s }
-liveness: { within: 10s }
 sometimes: [leader-changed, write-during-partition]

@@ -31,6 +31,27 @@ pub const OVERLOADED: Event = Event::custom(&EventKind {
     about: "the load exceeds what the cluster's links can carry without faults",
 });
 
+/// The event recorded when a part of the recovery completes in `liveness.overtime`.
+pub const RECOVERED_LATE: Event = Event::custom(&EventKind {
+    name: "recovered-late",
+    subject: None,
+    about: "the service recovered, but only after `liveness.within`",
+});
+
+/// The event recorded when the final reads find the last missing write in `liveness.overtime`.
+pub const DELIVERED_LATE: Event = Event::custom(&EventKind {
+    name: "delivered-late",
+    subject: None,
+    about: "all writes became visible, but only after `settle`",
+});
+
+/// The event recorded right after the last attempt of a final read that never succeeded.
+pub const FINAL_READ_FAILED: Event = Event::custom(&EventKind {
+    name: "final-read-failed",
+    subject: None,
+    about: "every attempt of a final read failed",
+});
+
 pub(crate) const CHECKER: Checker = Checker {
     name: "liveness",
     client_side: false,
@@ -136,10 +157,32 @@ fn check_recovery(view: &View<'_>) -> Verdict {
     }
     let replicas = check_replicas(view, nodes, within, deadline);
     // Of equally bad verdicts, this selects the last.
-    let all = [writes, check_readiness(view), replicas].into_iter();
-    all.filter_map(|it| sink.offer(it))
+    let all = [
+        check_final_reads(view),
+        writes,
+        check_readiness(view),
+        replicas,
+    ];
+    all.into_iter()
+        .filter_map(|it| sink.offer(it))
         .max_by_key(Verdict::kind)
         .unwrap_or(Verdict::Valid)
+}
+
+/// Returns `unknown` if a final read never succeeded.
+fn check_final_reads(view: &View<'_>) -> Verdict {
+    let mut last = None;
+    for (_, entry) in view.entries() {
+        match &entry.what {
+            EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } => last = Some((op, why)),
+            EntryKind::Event { event, .. } if *event == FINAL_READ_FAILED => {
+                let attempt = last.map_or(String::new(), |(op, why)| format!(" ({op}: {why})"));
+                return Verdict::Unknown(format!("a final read never succeeded{attempt}"));
+            }
+            _ => {}
+        }
+    }
+    Verdict::Valid
 }
 
 /// Finds a command that still met an outage when the time for the recovery had passed.

@@ -30,7 +30,7 @@ use crate::{
     timeouts,
 };
 use squall_effect::Party;
-use squall_history::{ClientId, EntryKind, NodeId, SimTime};
+use squall_history::{AvailableUntil, ClientId, EntryKind, NodeId, SimTime};
 use squall_machine::{LinkProfile, SimEnv, SimNet};
 use squall_scenario::{ClientOptions, Number, Sticky};
 use std::{sync::Arc, time::Duration};
@@ -273,14 +273,18 @@ impl Director {
         let context = &self.context;
         if context.plan.workloads.is_empty() {
             let membership = &self.interpreter.membership;
-            return no_workload::finish(context, membership, self.commands(), || {
-                healer.recovery_deadline(healed)
-            })
-            .await;
+            let deadline = || healer.recovery_deadline(healed);
+            let finish = no_workload::finish(context, membership, self.commands(), deadline);
+            return with_background(finish, self.note_late_starts(healer, healed)).await;
         }
         let mut deadline = healer.recovery_deadline(healed);
         driver.begin_recovery(healed);
         self.commands().into_iter().for_each(CommandClients::stop);
+        // Pauses would count as outages against `available`.
+        let available = context.plan.available.as_ref();
+        let may_thin = available.is_none_or(|it| it.until == AvailableUntil::Heal);
+        let overdue = || (!healer.overtime().is_zero()).then(|| healer.recovery_due(healed));
+        driver.thin_after(overdue().filter(|_| may_thin));
         loop {
             self.wait(&driver, deadline, || driver.has_recovered())
                 .await;
@@ -292,15 +296,21 @@ impl Director {
             deadline = later;
         }
         healer.note_overload();
-        if !driver.has_recovered() {
-            context.note_stuck();
+        match driver.has_recovered() {
+            true => healer.note_if_late(healed, healed),
+            false => context.note_stuck(),
         }
+        driver.thin_after(None);
         commands::await_commands(context, &self.interpreter.membership).await;
         if !driver.has_recovered() {
             self.interpreter.membership.require_readiness().await;
         }
         if let Some(commands) = self.commands() {
+            let since = context.now().max(healer.recovery_due(healed));
             commands.recover(&|| healer.recovery_deadline(healed)).await;
+            if self.has_failed_since(since) {
+                healer.note_if_late(healed, since);
+            }
         }
         if let Some(prompt) = context
             .plan
@@ -326,12 +336,15 @@ impl Director {
         context.record(EntryKind::FinalReads);
         // Even after a late recovery, the client needs time to find the remaining nodes.
         let until = deadline.max(context.now() + driver.read_grace());
-        self.final_reads(
-            &driver,
-            driver.final_read_plan(timeouts::slack(&context.plan)),
-            until,
-        )
-        .await;
+        let mut reads = driver.final_read_plan(timeouts::slack(&context.plan));
+        if driver.has_recovered() {
+            reads.overtime = healer.overtime();
+        }
+        driver.thin_after(overdue());
+        self.final_reads(&driver, reads, until).await;
+        // The remaining steps take some time even if the service has recovered.
+        let usual_end = || context.now() + context.plan.liveness.within / 2;
+        let since = usual_end();
         await_stable_leaders(context, healer.recovery_deadline(healed)).await;
         // Waiting for data to expire may have outlasted the recovery deadline.
         settle(
@@ -342,6 +355,7 @@ impl Director {
                 .max(context.now() + timeouts::settling(&context.plan)),
         )
         .await;
+        healer.note_if_late(healed, since);
         self.interpreter.membership.require_readiness().await;
         note_unnoticed_faults(context, &self.interpreter.membership);
         let membership = &self.interpreter.membership;
@@ -350,8 +364,30 @@ impl Director {
         if let Some(commands) = self.commands() {
             commands.finish(&|| healer.recovery_deadline(healed)).await;
         }
+        let since = usual_end();
         probe_nodes(context, membership, &self.pack, &driver, deadline).await;
+        healer.note_if_late(healed, since);
         commands::run_checks(context, membership, driver.has_recovered()).await;
+    }
+
+    /// Returns whether an operation has ended without success after the time `since`.
+    fn has_failed_since(&self, since: SimTime) -> bool {
+        self.context.recorder.inspect(|history| {
+            let mut recent = history.iter().rev().take_while(|it| it.t > since);
+            recent.any(|it| matches!(it.what, EntryKind::Fail { .. } | EntryKind::Info { .. }))
+        })
+    }
+
+    /// Records a late recovery if nodes are still starting when it is due, and become ready later.
+    async fn note_late_starts(&self, healer: &Healer<'_>, healed: SimTime) {
+        let (context, membership) = (&self.context, &self.interpreter.membership);
+        let due = healer.recovery_due(healed);
+        context.machine.sleep_until(due).await;
+        let is_starting = |id: &NodeId| membership.is_starting(*id);
+        while membership.members().iter().any(is_starting) {
+            context.sleep(Duration::from_millis(100)).await;
+        }
+        healer.note_if_late(healed, due);
     }
 
     /// Waits until `done` returns true or the deadline passes. `done` is re-evaluated whenever the
@@ -386,7 +422,8 @@ impl Director {
         let host = machine.client_host(driver.first_client().0);
         machine.end_process(host, false);
         let nodes_total = self.interpreter.membership.hosts().len() as u32;
-        let (poll_timeout, count) = (reads_plan.poll_timeout, reads_plan.count());
+        let poll_timeout = reads_plan.poll_timeout + reads_plan.overtime * 2;
+        let count = reads_plan.count();
         let finished = Arc::new(Notify::new());
         let (reads, notify) = (
             driver.final_reads(reads_plan, deadline, nodes_total),

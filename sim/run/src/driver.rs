@@ -8,10 +8,12 @@ use crate::{
     progress::{Progress, Shared},
     service_events::{FinalReadPlan, FinalReads},
     session::Session,
+    timeouts::thinned,
     write_recovery::WriteRecovery,
 };
 use squall_env::Env;
 use squall_history::{ClientId, EntryKind, Op, OpId, OpResponse, SimTime};
+use squall_judge::internal::{DELIVERED_LATE, FINAL_READ_FAILED, RECOVERED_LATE};
 use squall_scenario::{
     ClientOptions,
     workloads::{COMMANDS, PlannedWorkload},
@@ -61,6 +63,7 @@ impl<E: Env> Driver<E> {
         let progress = Progress {
             stop: false,
             healed: None,
+            thins_after: None,
             clients: 0,
             running: 0,
             final_reads,
@@ -164,6 +167,16 @@ impl<E: Env> Driver<E> {
         self.shared.wake_clients.notify_waiters();
     }
 
+    /// Makes clients pause for longer and longer after the time `due`. With `None`, they resume their
+    /// usual pace.
+    pub(crate) fn thin_after(&self, due: Option<SimTime>) {
+        let was_thinned = !self.shared.thinned_pause().is_zero();
+        self.shared.lock().thins_after = due;
+        if was_thinned {
+            self.shared.wake_clients.notify_waiters();
+        }
+    }
+
     /// Makes each client test the service with a read whenever a blocking operation, such as a lock
     /// wait, does not succeed. Otherwise an outage would look like a long wait.
     pub(crate) fn probe_after_waits(&self) {
@@ -250,9 +263,16 @@ impl<E: Env> Driver<E> {
                 session.shared.lock().final_reads.repeats(read, response)
             };
             let (mut untried, mut deadline) = (nodes_total, deadline);
+            let note = |event| history.write(EntryKind::Event { event, node: None });
             for read in plan.reads {
+                let mut first_failure: Option<SimTime> = None;
                 loop {
                     if let Some(response) = session.perform(&mut *client, &read).await {
+                        if first_failure.take().is_some_and(|at| history.now().since(at) > grace)
+                            && !session.shared.thinned_pause().is_zero()
+                        {
+                            note(RECOVERED_LATE);
+                        }
                         // Many keys or slow links must not use up the time for retries.
                         deadline = deadline.max(history.now() + grace);
                         if repeats(&read, &response) {
@@ -261,10 +281,14 @@ impl<E: Env> Driver<E> {
                         break;
                     }
                     if history.now() >= deadline && untried == 0 {
+                        note(FINAL_READ_FAILED);
                         break;
                     }
                     untried = untried.saturating_sub(1);
-                    E::sleep(Duration::from_millis(50)).await;
+                    let failing = history.now().since(*first_failure.get_or_insert(history.now()));
+                    let pause = session.shared.thinned_pause().min(thinned(failing));
+                    let pause = pause.min(deadline.since(history.now()));
+                    E::sleep(pause.max(Duration::from_millis(50))).await;
                 }
             }
             let follows_reads = session.shared.lock().final_reads.polls_follow_reads();
@@ -273,6 +297,7 @@ impl<E: Env> Driver<E> {
                 false => plan.polls,
             };
             let poll_deadline = history.now() + plan.poll_timeout;
+            let mut is_overtime = false;
             while !polls.is_empty() {
                 let round_start = history.now();
                 for poll_op in &polls {
@@ -289,9 +314,16 @@ impl<E: Env> Driver<E> {
                     history.now()
                 };
                 if polled_at > poll_deadline {
-                    break;
+                    polls.retain(|it| session.shared.lock().final_reads.deserves_overtime(it));
+                    if is_overtime && polls.is_empty() {
+                        note(DELIVERED_LATE);
+                    }
+                    if polls.is_empty() || polled_at > poll_deadline + plan.overtime {
+                        break;
+                    }
+                    is_overtime = true;
                 }
-                E::sleep(POLL_INTERVAL).await;
+                E::sleep(POLL_INTERVAL.max(thinned(polled_at.since(poll_deadline)))).await;
             }
         }
     }

@@ -31,6 +31,8 @@ pub(crate) struct Healer<'r> {
     late_error: Mutex<Option<SimTime>>,
     /// The time allowed for the recovery, which is known from the heal on.
     within: OnceLock<Duration>,
+    /// The further time in which a recovery is late, but no violation.
+    overtime: OnceLock<Duration>,
 }
 
 impl<'r> Healer<'r> {
@@ -39,6 +41,7 @@ impl<'r> Healer<'r> {
             interpreter,
             late_error: Mutex::default(),
             within: OnceLock::new(),
+            overtime: OnceLock::new(),
         }
     }
 
@@ -127,7 +130,7 @@ impl<'r> Healer<'r> {
             EffectResult::Applied,
         );
         context.record(EntryKind::Healed {
-            within: self.within().as_nanos() as u64,
+            within: (self.within() + self.overtime()).as_nanos() as u64,
             nodes: running,
         });
         context.now()
@@ -145,6 +148,29 @@ impl<'r> Healer<'r> {
                 false => context.plan.liveness.within,
             }
         })
+    }
+
+    /// Returns `liveness.overtime`. A service that has served nothing although it met no fault gets
+    /// none, because it is misconfigured and not recovering.
+    pub(crate) fn overtime(&self) -> Duration {
+        let context = &self.interpreter.context;
+        *self.overtime.get_or_init(|| {
+            let is_success = |it: &EntryKind| matches!(it, EntryKind::Ok { .. });
+            match context.recorder.has_recorded(is_success) || context.recorder.has_had_faults() {
+                true => context.plan.overtime(),
+                false => Duration::ZERO,
+            }
+        })
+    }
+
+    /// Records a late recovery if the run is in its overtime, and has been waiting beyond `since`.
+    pub(crate) fn note_if_late(&self, healed: SimTime, since: SimTime) {
+        let context = &self.interpreter.context;
+        let now = context.now();
+        if now > self.recovery_due(healed).max(since) && now < self.recovery_deadline(healed) {
+            let event = squall_judge::internal::RECOVERED_LATE;
+            context.record(EntryKind::Event { event, node: None });
+        }
     }
 
     /// Records an event if the links have been too slow for the load since the heal.
@@ -187,10 +213,15 @@ impl<'r> Healer<'r> {
             .for_each(|host| machine.assert_no_faults(host));
     }
 
-    /// Returns the time by which the cluster must have recovered. The deadline is [`Self::within`]
-    /// after `healed`, the time at which all faults ended. If an injected error makes a node exit
-    /// later than that, the deadline counts from the latest such exit instead.
+    /// Returns the time by which the cluster must have recovered, including the overtime.
     pub(crate) fn recovery_deadline(&self, healed: SimTime) -> SimTime {
+        self.recovery_due(healed) + self.overtime()
+    }
+
+    /// Returns the time after which a recovery is late. That is [`Self::within`] after `healed`, the
+    /// time at which all faults ended. If an injected error makes a node exit later than that, it
+    /// counts from the latest such exit instead.
+    pub(crate) fn recovery_due(&self, healed: SimTime) -> SimTime {
         let last = *self
             .late_error
             .lock()

@@ -2,7 +2,7 @@
 
 use crate::{
     history_sink::HistorySink, load_factor::LoadFactor, op_queue::SharedOpQueue, pack::Connect,
-    service_events::FinalReads, write_recovery::WriteRecovery,
+    service_events::FinalReads, timeouts::thinned, write_recovery::WriteRecovery,
 };
 use squall_history::{ClientId, Op, OpId, SimTime};
 use squall_scenario::ClientOptions;
@@ -21,6 +21,8 @@ pub(crate) struct Progress {
     /// The time at which all faults ended, or `None` until then. From that time, every client must
     /// complete an operation promptly.
     pub(crate) healed: Option<SimTime>,
+    /// The time after which the service is overdue, so that clients test it less and less often.
+    pub(crate) thins_after: Option<SimTime>,
     pub(crate) clients: u32,
     pub(crate) running: u32,
     pub(crate) final_reads: Box<dyn FinalReads>,
@@ -70,6 +72,13 @@ pub(crate) struct Shared {
 impl Shared {
     pub(crate) fn lock(&self) -> MutexGuard<'_, Progress> {
         self.progress.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Returns the minimum pause between two operations of a client.
+    pub(crate) fn thinned_pause(&self) -> Duration {
+        let overdue = |due: SimTime| thinned(self.history.now().since(due));
+        let due = self.lock().thins_after;
+        due.map_or(Duration::ZERO, overdue)
     }
 
     pub(crate) fn abandon_timeout(&self) -> Duration {

@@ -70,6 +70,17 @@ pub trait FinalReads: Send {
     /// Notes that an operation succeeded.
     fn answered(&mut self, _op: &Op, _answer: &OpResponse) {}
 
+    /// Notes that an operation failed, and certainly had no effect.
+    #[doc(hidden)]
+    fn failed(&mut self, _op: &Op) {}
+
+    /// Returns whether `read`, which is among the [`looks`](Self::looks), waits for data whose absence
+    /// would be a violation, with a timeout that the user has not chosen.
+    #[doc(hidden)]
+    fn deserves_overtime(&self, _read: &Op) -> bool {
+        false
+    }
+
     /// Returns the final reads, in order. Each is retried until it succeeds or the deadline passes.
     fn reads(&self) -> Vec<Op>;
 
@@ -138,6 +149,8 @@ pub(crate) struct FinalReadPlan {
     pub(crate) polls: Vec<Op>,
     /// The longest time for which `polls` are repeated.
     pub(crate) poll_timeout: Duration,
+    /// The further time for those that [deserve it](FinalReads::deserves_overtime).
+    pub(crate) overtime: Duration,
 }
 
 impl FinalReadPlan {
@@ -147,6 +160,7 @@ impl FinalReadPlan {
         FinalReadPlan {
             reads: final_reads.reads(),
             polls: final_reads.looks(),
+            overtime: Duration::ZERO,
             poll_timeout: match final_reads.polls_follow_reads() {
                 true => final_reads.lives(),
                 false => final_reads.lives() + slack,

@@ -85,6 +85,10 @@ impl<E: Env> Session<E> {
             if in_doubt || self.is_waited_for() || self.shared.lock().awaits_write() {
                 until = until.min(ended + PROBE_INTERVAL);
             }
+            let thinned = self.shared.thinned_pause();
+            if !thinned.is_zero() {
+                until = until.max(ended + thinned);
+            }
             tokio::select! {
                 biased;
                 () = self.pause(until) => {}
@@ -252,6 +256,9 @@ impl<E: Env> Session<E> {
                 None,
             ),
         };
+        if matches!(what, EntryKind::Fail { .. }) {
+            self.shared.lock().final_reads.failed(op);
+        }
         history.write(what);
         if let Some(answer) = &answer {
             let mut progress = self.shared.lock();

@@ -1,6 +1,6 @@
 //! The last phase of a run, in which replicas converge and report their final state.
 
-use crate::{context::RunContext, membership::Membership, unready::unready_nodes};
+use crate::{context::RunContext, membership::Membership, timeouts::thinned, unready::unready_nodes};
 use squall_history::{EffectChange as Change, Entry, EntryKind, SimTime};
 use squall_judge::{FAULTS_UNNOTICED, FINAL_STATE_MISSING};
 use std::time::Duration;
@@ -66,6 +66,7 @@ pub(crate) fn note_unnoticed_faults(context: &RunContext, membership: &Membershi
 /// records the state of each.
 pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadline: SimTime) {
     await_stable_processes(context, membership, deadline).await;
+    let due = context.now() + context.plan.liveness.within;
     loop {
         membership.query_final_states(deadline).await;
         let finals = membership.final_states();
@@ -93,6 +94,9 @@ pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadli
             }
             return;
         }
-        context.sleep(POLL_INTERVAL).await;
+        // The last query must start before the deadline.
+        let (now, last) = (context.now(), deadline.since(context.now()));
+        let pause = thinned(now.since(due)).min(last.saturating_sub(POLL_INTERVAL));
+        context.sleep(pause.max(POLL_INTERVAL)).await;
     }
 }

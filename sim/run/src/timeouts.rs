@@ -8,6 +8,15 @@ use std::time::Duration;
 /// The limit on [`queueing`], which keeps a run short however slow its links are.
 const QUEUEING_MAX: Duration = Duration::from_secs(60);
 
+/// The longest pause between two tests of a service that is overdue.
+const THINNED_MAX: Duration = Duration::from_secs(15);
+
+/// Returns the pause between two tests of a service that has been overdue for this long. The pauses
+/// grow, so that a wait of minutes takes few tests and still measures the delay within a quarter.
+pub(crate) fn thinned(overdue: Duration) -> Duration {
+    (overdue / 4).min(THINNED_MAX)
+}
+
 /// Returns the time for which a message can wait behind a bulk transfer on a limited link.
 fn queueing(plan: &Plan) -> Duration {
     let time = Capacity::of(plan).transfer_time(WINDOW as u64);

@@ -28,6 +28,8 @@ pub(crate) struct Definition {
     /// Returns whether a read's response, which has these values, reflects every acknowledged
     /// write. If reads may be stale, the final read is repeated until it does.
     pub(crate) is_complete: fn(&Writes, &Response, &[String]) -> bool,
+    /// Returns whether reads that are not complete show a violation, unless the service catches up.
+    pub(crate) is_overdue: fn(&Writes) -> bool,
     /// The workload's own checker, and the rule that each kind of its violations breaks.
     pub(crate) checker: Option<(Checker, RuleOf)>,
 }
@@ -51,6 +53,7 @@ impl Definition {
                     .acknowledged()
                     .all(|(value, _)| present.contains(value))
             },
+            is_overdue: |writes| writes.acknowledgements > 0,
             checker: None,
         }
     }
@@ -69,6 +72,8 @@ pub(crate) struct Writes {
     pub(crate) times: BTreeMap<String, (u64, Option<u64>)>,
     /// The values that operations have removed and returned.
     pub(crate) taken: BTreeSet<String>,
+    /// The number of operations that may have removed a value without returning it.
+    pub(crate) unknown_takes: usize,
     pub(crate) attempts: u64,
     pub(crate) acknowledgements: u64,
 }

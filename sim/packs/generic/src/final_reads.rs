@@ -6,6 +6,7 @@ use crate::{
     definition::Writes,
     generator::unique_value,
     keys::write_once_key,
+    options::Settle,
     request::Request,
     response::Response,
     spec::{Action, Guarantee},
@@ -106,6 +107,7 @@ impl FinalReads for Tracker {
             state.replica_reads += usize::from(request.replica.is_some());
             state.read.guarantee = state.read.guarantee.min(request.guarantee);
             state.read.settle_ms = state.read.settle_ms.max(request.settle_ms);
+            state.writes.unknown_takes += usize::from(op.action == Action::Take);
             if !op.observes() {
                 state.writes.attempts += 1;
                 if state.read.settle_ms > 0 {
@@ -133,6 +135,7 @@ impl FinalReads for Tracker {
             if let Some(node) = request.replica {
                 state.replicas.insert(node, Response::clone(response));
             }
+            state.writes.unknown_takes -= usize::from(op.action == Action::Take);
             let values = Response::values(response, step);
             state.deliveries += u64::from(op.action == Action::Take && !values.is_empty());
             if state.read.settle_ms == 0 {
@@ -151,6 +154,27 @@ impl FinalReads for Tracker {
                 }
             }
         }
+    }
+
+    fn failed(&mut self, op: &Op) {
+        let request = op.get::<Request>();
+        if let Some(take) = request.filter(|it| it.operation().action == Action::Take)
+            && let Some(state) = self.keys.get_mut(&(take.spec().index(), take.key.clone()))
+        {
+            state.writes.unknown_takes -= 1;
+        }
+    }
+
+    fn deserves_overtime(&self, read: &Op) -> bool {
+        read.get::<Request>().is_some_and(|read| {
+            let (workload, mut keys) = (read.spec(), read.accesses());
+            let is_overdue = |state: &KeyState| (workload.definition().is_overdue)(&state.writes);
+            Settle::is_default(read.settle_ms)
+                && keys.any(|(_, key, _)| {
+                    let state = self.keys.get(&(workload.index(), key.to_string()));
+                    state.is_some_and(is_overdue)
+                })
+        })
     }
 
     fn reads(&self) -> Vec<Op> {

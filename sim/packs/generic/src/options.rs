@@ -33,6 +33,11 @@ impl Settle {
     pub(crate) const DEFAULT: Settle = Settle(Duration::from_secs(10));
     const MAX: Duration = Duration::from_secs(600);
 
+    /// Returns whether a request's `settle_ms` is the default, which is no deadline of the user's.
+    pub(crate) fn is_default(millis: u32) -> bool {
+        Duration::from_millis(millis.into()) == Settle::DEFAULT.0
+    }
+
     /// Reports a `settle` key that has no effect with `guarantee`.
     pub(crate) fn check(guarantee: Guarantee, check: &mut Check<'_>) {
         if check.is_given("settle") && !guarantee.allows_stale_reads() {

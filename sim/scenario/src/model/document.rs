@@ -374,11 +374,16 @@ impl Scenario {
         };
         let default = default_deadline(&self.cluster, self.profile.failover, is_plan);
         let is_omitted = may_omit && within == default;
-        LivenessSection {
+        let mut section = LivenessSection {
             heal,
             within: (!is_omitted).then_some(within),
+            overtime: None,
             stable_leader: self.stable_leader,
+        };
+        if self.overtime != section.default_overtime(is_plan) {
+            section.overtime = Some(self.overtime);
         }
+        section
     }
 
     /// Converts the scenario into a YAML value.

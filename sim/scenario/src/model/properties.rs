@@ -55,9 +55,23 @@ arguments! {
         /// all faults. If omitted, it is 10s, or the time for three failovers if that
         /// is longer. In a plan, it is 10s unless given
         within: Option<Duration>,
+        /// the further time that a run waits before it reports a failure to recover or to deliver.
+        /// A recovery in that time is valid, with a note. If omitted, it is 3m, or 0s if `within`
+        /// is given. In a plan, it is 0s unless given
+        overtime: Option<Duration>,
         /// whether leadership must settle within that time. Set it to false for a service that
         /// rotates its leader by design
         stable_leader: bool = true,
+    }
+}
+
+impl LivenessSection {
+    /// Returns the value of an omitted `overtime`. A deadline that a user or a plan states is final.
+    pub(super) fn default_overtime(&self, is_plan: bool) -> Duration {
+        match is_plan || self.within.is_some() {
+            true => Duration::ZERO,
+            false => Duration::from_secs(180),
+        }
     }
 }
 

@@ -291,6 +291,10 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         dropped: document.dropped.0.map_or(vec![], |lines| lines.0),
         liveness,
         derives_deadline: document.liveness.within.is_none() && document.world_seed.0.is_none(),
+        overtime: document.liveness.overtime.unwrap_or_else(|| {
+            let is_plan = document.world_seed.0.is_some();
+            document.liveness.default_overtime(is_plan)
+        }),
         stable_leader: document.liveness.stable_leader,
         available: document.available,
         quorum_writes: document.quorum_writes,

@@ -86,6 +86,8 @@ pub struct Scenario {
     pub liveness: Liveness,
     /// Whether `liveness.within` was omitted, and so follows the settings that each seed draws.
     pub(crate) derives_deadline: bool,
+    /// The time after `liveness.within` in which a recovery is late, but no violation.
+    pub(crate) overtime: Duration,
     /// Whether leadership must settle after the faults end.
     pub stable_leader: bool,
     /// The limit on the length of outages, if any.
@@ -134,6 +136,12 @@ impl Scenario {
     #[doc(hidden)]
     pub fn bandwidth(&self) -> Option<u64> {
         self.bandwidth
+    }
+
+    /// Returns the time after `liveness.within` in which a recovery is late, but no violation.
+    #[doc(hidden)]
+    pub fn overtime(&self) -> Duration {
+        self.overtime
     }
 
     /// Returns whether a run fires its faults again if all of them fired before the service worked.

@@ -56,6 +56,7 @@ pub(crate) const WORKLOAD: Definition = Definition {
     linearizable: Some(linearizable),
     // Balances do not show which transfers they include, so the service gets all of `settle`.
     is_complete: |_, _, _| false,
+    is_overdue: |_| false,
     checker: Some((BALANCES, rule)),
     ..Definition::new::<Bank>(SPEC)
 };

@@ -51,6 +51,11 @@ pub(crate) const WORKLOAD: Definition = Definition {
             .acknowledged()
             .all(|(value, _)| writes.taken.contains(value))
     },
+    is_overdue: |writes| {
+        let acknowledged = writes.acknowledged();
+        let missing = acknowledged.filter(|(value, _)| !writes.taken.contains(*value));
+        missing.count() > writes.unknown_takes
+    },
     ..Definition::new::<Queue>(SPEC)
 };
 
