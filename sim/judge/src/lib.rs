@@ -46,6 +46,7 @@ mod failing_writes;
 mod finding;
 #[doc(hidden)]
 pub mod internal;
+mod lasting_errors;
 mod leaderless;
 mod leadership;
 mod liveness;
@@ -63,7 +64,6 @@ mod replicas_equal;
 mod results;
 mod sink;
 mod slack;
-mod unwritable;
 mod verdict;
 
 pub use compat::*;

@@ -1,9 +1,9 @@
 //! The `liveness` checker: within a time limit after all faults are healed, every client completes
-//! an operation successfully, a write succeeds, leadership settles, and every running replica
-//! is ready and catches up.
+//! an operation successfully, a write succeeds, leadership settles, every running replica is ready
+//! and catches up, and errors return to their level without faults.
 
 use crate::{
-    Checker, Verdict, Witness, disk_errors::DiskErrors, leaderless::no_leader_hint,
+    Checker, Verdict, Witness, disk_errors::DiskErrors, lasting_errors::check_errors, leaderless::no_leader_hint,
     leadership::check_leadership, no_workload, readiness::check_readiness, sink::Sink,
 };
 use squall_collections::{Lookup, LookupSet};
@@ -160,6 +160,7 @@ fn check_recovery(view: &View<'_>) -> Verdict {
     let all = [
         check_final_reads(view),
         writes,
+        check_errors(view, healed),
         check_readiness(view),
         replicas,
     ];

@@ -1,7 +1,7 @@
 //! Runs a plan from time 0 to its end.
 //!
 //! ```text
-//! faults and load │ heal │ recovery │ final reads │ leaders settle │ replicas converge │ end
+//! faults and load │ heal │ recovery │ final reads │ leaders settle │ replicas converge │ errors │ end
 //! ```
 
 use crate::{
@@ -13,6 +13,7 @@ use crate::{
     context::RunContext,
     damage::Damage,
     driver::Driver,
+    error_level::test_error_level,
     faults::Faults,
     heal::{Healer, with_background},
     hosting::Hosting,
@@ -368,6 +369,8 @@ impl Director {
         probe_nodes(context, membership, &self.pack, &driver, deadline).await;
         healer.note_if_late(healed, since);
         commands::run_checks(context, membership, driver.has_recovered()).await;
+        let times = [healer.recovery_due(healed), deadline];
+        test_error_level(&self.interpreter, &self.pack, &driver, times).await;
     }
 
     /// Returns whether an operation has ended without success after the time `since`.

@@ -6,13 +6,13 @@ use crate::{
     op_queue::{OpQueue, SharedOpQueue},
     pack::Connect,
     progress::{Progress, Shared},
-    service_events::{FinalReadPlan, FinalReads},
+    service_events::{FinalReadPlan, FinalReads, Repetition},
     session::Session,
     timeouts::thinned,
     write_recovery::WriteRecovery,
 };
 use squall_env::Env;
-use squall_history::{ClientId, EntryKind, Op, OpId, OpResponse, SimTime};
+use squall_history::{ClientId, EntryKind, NodeId, Op, OpId, OpResponse, SimTime};
 use squall_judge::internal::{DELIVERED_LATE, FINAL_READ_FAILED, RECOVERED_LATE};
 use squall_scenario::{
     ClientOptions,
@@ -72,6 +72,7 @@ impl<E: Env> Driver<E> {
             writes: WriteRecovery::default(),
             probes_after_waits: false,
             in_flight: BTreeMap::new(),
+            first_failures: BTreeMap::new(),
             sources: BTreeMap::new(),
         };
         let shared = Shared {
@@ -229,6 +230,23 @@ impl<E: Env> Driver<E> {
     /// Returns the number of operations that have been invoked.
     pub(crate) fn invocations(&self) -> u64 {
         self.shared.lock().next_op
+    }
+
+    /// Returns the node of the first attempt of `op` that failed, if any did.
+    pub(crate) fn first_failure(&self, op: OpId) -> Option<NodeId> {
+        self.shared.lock().first_failures.get(&op).copied()
+    }
+
+    /// See [`FinalReads::repetitions`].
+    pub(crate) fn repetitions(&self, op: &Op, serial: u64) -> Vec<Repetition> {
+        self.shared.lock().final_reads.repetitions(op, serial)
+    }
+
+    /// Returns a write whose value differs from those of the recorded probes.
+    pub(crate) fn write_probe(&self, serial: u64) -> Option<Op> {
+        let progress = self.shared.lock();
+        let probe = progress.final_reads.write_probe(progress.next_op + serial + 1);
+        probe.filter(|_| progress.writes.has_succeeded())
     }
 
     /// Waits until a client makes progress, such as completing an operation or exiting.

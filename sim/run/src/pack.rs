@@ -559,6 +559,28 @@ pub struct StreamSink {
     record_event: Arc<dyn Fn(StreamEvent) + Send + Sync>,
     record_target: Arc<dyn Fn(NodeId) + Send + Sync>,
     sends: Arc<dyn Fn() -> Option<u64> + Send + Sync>,
+    attempts: Arc<Mutex<Attempts>>,
+}
+
+/// The details of an operation's attempts that a router shares with its caller.
+#[derive(Default)]
+pub(crate) struct Attempts {
+    /// The only node to try.
+    pub(crate) required: Option<NodeId>,
+    /// The node of the first attempt that failed.
+    pub(crate) first_failure: Option<NodeId>,
+    /// The node that served the operation, if that is known.
+    pub(crate) server: Option<NodeId>,
+}
+
+impl Attempts {
+    /// Prepares for an operation that makes one attempt, at `node`.
+    pub(crate) fn steer(&mut self, node: NodeId) {
+        *self = Attempts {
+            required: Some(node),
+            ..Attempts::default()
+        };
+    }
 }
 
 impl StreamSink {
@@ -568,7 +590,12 @@ impl StreamSink {
             record_event: Arc::new(on_event),
             record_target: Arc::new(|_| {}),
             sends: Arc::new(|| None),
+            attempts: Arc::default(),
         }
+    }
+
+    pub(crate) fn attempts(&self) -> MutexGuard<'_, Attempts> {
+        self.attempts.lock().expect("this mutex is never poisoned")
     }
 
     /// Records a stream event, such as a watch notification, for the operation in flight. During a
@@ -589,13 +616,18 @@ impl StreamSink {
     }
 }
 
-/// The id of a client's operation in flight, if any.
+/// The id of a client's operation in flight, if any, and its attempts.
 #[derive(Clone, Default)]
-pub(crate) struct CurrentOp(Arc<Mutex<Option<OpId>>>);
+pub(crate) struct CurrentOp(Arc<Mutex<Option<OpId>>>, Arc<Mutex<Attempts>>);
 
 impl CurrentOp {
     pub(crate) fn set(&self, op: Option<OpId>) {
         *self.0.lock().expect("this mutex is never poisoned") = op;
+    }
+
+    /// Returns the attempts since the last call.
+    pub(crate) fn take_attempts(&self) -> Attempts {
+        std::mem::take(&mut self.1.lock().expect("this mutex is never poisoned"))
     }
 
     /// Returns a sink that records the stream events of `client` in `history`, under the current
@@ -615,6 +647,7 @@ impl CurrentOp {
             record_event: on_event,
             record_target: on_target,
             sends: Arc::new(move || counter.sends(client)),
+            attempts: self.1.clone(),
         }
     }
 }

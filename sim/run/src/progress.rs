@@ -4,7 +4,7 @@ use crate::{
     history_sink::HistorySink, load_factor::LoadFactor, op_queue::SharedOpQueue, pack::Connect,
     service_events::FinalReads, timeouts::thinned, write_recovery::WriteRecovery,
 };
-use squall_history::{ClientId, Op, OpId, SimTime};
+use squall_history::{ClientId, NodeId, Op, OpId, SimTime};
 use squall_scenario::ClientOptions;
 use std::{
     collections::BTreeMap,
@@ -35,6 +35,8 @@ pub(crate) struct Progress {
     pub(crate) probes_after_waits: bool,
     /// Each client's operation in flight.
     pub(crate) in_flight: BTreeMap<ClientId, (OpId, Op)>,
+    /// The node of each operation's first failed attempt, which the history omits after a retry.
+    pub(crate) first_failures: BTreeMap<OpId, NodeId>,
     pub(crate) sources: BTreeMap<ClientId, SharedOpQueue>,
 }
 

@@ -169,6 +169,7 @@ impl<E: Env, S: Sender> Router<E, S> {
     /// Chooses the first node for `op`, and returns the maximum number of retries.
     fn begin(&mut self, op: &Op) -> Result<Option<u32>, Failure> {
         let required = self.sender.begin(op)?;
+        let required = required.or(self.config.tracker.sink.attempts().required);
         self.operations += 1;
         if S::OPERATIONS_PER_NODE.is_some_and(|count| self.operations.is_multiple_of(count)) {
             self.cursor += 1;
@@ -255,6 +256,12 @@ impl<E: Env, S: Sender> Attempt for Call<'_, E, S> {
             route.node = node.unwrap_or(NodeId::NONE);
         }
         self.router.config.tracker.record(route.node);
+        let mut attempts = self.router.config.tracker.sink.attempts();
+        match result {
+            Ok(_) => attempts.server = Some(route.node).filter(|it| *it != NodeId::NONE),
+            Err(_) => _ = attempts.first_failure.get_or_insert(route.node),
+        }
+        drop(attempts);
         self.router.cursor += usize::from(result.is_err() && !route.keep_node);
         result
     }

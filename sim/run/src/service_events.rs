@@ -115,6 +115,28 @@ pub trait FinalReads: Send {
     fn write_probe(&self, _attempt: u64) -> Option<Op> {
         None
     }
+
+    /// Returns, for each key of `op`, a request that does the same and that a healthy service accepts
+    /// in any state. Their values must be new for each `serial`.
+    #[doc(hidden)]
+    fn repetitions(&self, _op: &Op, _serial: u64) -> Vec<Repetition> {
+        vec![]
+    }
+}
+
+/// A request that tests one kind of operation on one key.
+#[doc(hidden)]
+pub struct Repetition {
+    pub(crate) operation: &'static str,
+    pub(crate) key: String,
+    pub(crate) op: Op,
+}
+
+impl Repetition {
+    /// Describes `op`, which performs `operation` on `key`.
+    pub fn new(operation: &'static str, key: String, op: Op) -> Repetition {
+        Repetition { operation, key, op }
+    }
 }
 
 /// A fixed list of final reads, independent of the earlier operations.

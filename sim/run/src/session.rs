@@ -228,7 +228,12 @@ impl<E: Env> Session<E> {
         )
         .await;
         self.current.set(None);
-        self.shared.lock().in_flight.remove(&self.id);
+        {
+            let mut progress = self.shared.lock();
+            progress.in_flight.remove(&self.id);
+            let node = self.current.take_attempts().first_failure;
+            progress.first_failures.extend(node.map(|node| (id, node)));
+        }
         let outcome =
             called.unwrap_or_else(|_| Outcome::Info("the client reported no outcome".to_string()));
         let (what, answer) = match outcome {

@@ -6,7 +6,7 @@ use squall_history::NodeId;
 /// A tracker of a client's target node, which records each change in the history.
 pub struct TargetTracker {
     pub(crate) nodes: Vec<NodeId>,
-    sink: StreamSink,
+    pub(crate) sink: StreamSink,
     current: Option<NodeId>,
 }
 

@@ -42,6 +42,11 @@ impl WriteRecovery {
         }
     }
 
+    /// Returns whether any write has succeeded.
+    pub(crate) fn has_succeeded(&self) -> bool {
+        self.acknowledged.is_some()
+    }
+
     /// Records that the client's workload has no more operations.
     pub(crate) fn finished(&mut self, client: ClientId) {
         self.writers.remove(&client);

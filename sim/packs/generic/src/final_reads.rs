@@ -9,10 +9,10 @@ use crate::{
     options::Settle,
     request::Request,
     response::Response,
-    spec::{Action, Guarantee},
+    spec::{Action, Guarantee, OpSpec, Returns},
 };
 use squall_history::{NodeId, Op, OpRequest, OpResponse};
-use squall_run::FinalReads;
+use squall_run::{FinalReads, Repetition};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The number of deliveries per enqueued value after which draining stops, because the queue may
@@ -21,6 +21,9 @@ const DELIVERIES_MAX: u64 = 4;
 
 /// The number of rounds after which the replicas are compared without a node that has served no read.
 const ROUNDS_FOR_SILENT_NODES: usize = 3;
+
+/// The serial number of the first value that a repetition writes. Write probes use lower ones.
+const REPETITIONS_FROM: u64 = 100_000;
 
 #[derive(Default)]
 pub(crate) struct Tracker {
@@ -207,6 +210,36 @@ impl FinalReads for Tracker {
     fn lives(&self) -> Duration {
         let longest = self.keys.values().map(|state| state.read.settle_ms).max();
         Duration::from_millis(longest.unwrap_or(0).into())
+    }
+
+    fn repetitions(&self, op: &Op, serial: u64) -> Vec<Repetition> {
+        let Some(request) = op.get::<Request>() else {
+            return vec![];
+        };
+        let unique = unique_value(0, REPETITIONS_FROM + serial);
+        let repeat = |(op, key, value): (&'static OpSpec, &str, &str)| {
+            let is_step = request.operation().returns == Returns::Steps;
+            let mut new = match is_step {
+                true => request.sibling(op, key),
+                false => request.clone(),
+            };
+            let mut name = key.to_string();
+            new.replica = None;
+            if !value.is_empty() {
+                new.value.clone_from(&unique);
+                if key == write_once_key(value) {
+                    (new.key, name) = (write_once_key(&unique), String::new());
+                }
+            }
+            if !new.owner.is_empty() {
+                new.owner.clone_from(&unique);
+            }
+            if is_step {
+                new = request.with_steps([new]);
+            }
+            Repetition::new(op.name, name, Op::new(new))
+        };
+        request.accesses().map(repeat).collect()
     }
 
     /// Repeats the last write with a new value.

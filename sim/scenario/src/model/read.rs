@@ -295,6 +295,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
             let is_plan = document.world_seed.0.is_some();
             document.liveness.default_overtime(is_plan)
         }),
+        errors_to_measure: None,
         stable_leader: document.liveness.stable_leader,
         available: document.available,
         quorum_writes: document.quorum_writes,

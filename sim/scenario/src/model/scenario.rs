@@ -12,7 +12,7 @@ use super::{
     swarm::{Swarm, SwarmShape},
 };
 use crate::{Params, Profile, Service, workloads::Workload};
-use squall_history::{Event, EventKind};
+use squall_history::{Event, EventKind, internal::ErrorLevel};
 use std::{sync::Arc, time::Duration};
 
 /// The event recorded when a run outlasts its `duration` to repeat its early faults.
@@ -88,6 +88,8 @@ pub struct Scenario {
     pub(crate) derives_deadline: bool,
     /// The time after `liveness.within` in which a recovery is late, but no violation.
     pub(crate) overtime: Duration,
+    /// In a rerun without faults, the requests that kept failing with them. No file has this.
+    pub(crate) errors_to_measure: Option<Arc<ErrorLevel>>,
     /// Whether leadership must settle after the faults end.
     pub stable_leader: bool,
     /// The limit on the length of outages, if any.
@@ -136,6 +138,20 @@ impl Scenario {
     #[doc(hidden)]
     pub fn bandwidth(&self) -> Option<u64> {
         self.bandwidth
+    }
+
+    /// Removes the faults, and makes a run measure the requests of `level` at its end.
+    #[doc(hidden)]
+    pub fn into_control(mut self, level: ErrorLevel) -> Scenario {
+        self.faults.clear();
+        self.errors_to_measure = Some(Arc::new(level));
+        self
+    }
+
+    /// Returns the argument of [`into_control`](Self::into_control).
+    #[doc(hidden)]
+    pub fn errors_to_measure(&self) -> Option<&ErrorLevel> {
+        self.errors_to_measure.as_deref()
     }
 
     /// Returns the time after `liveness.within` in which a recovery is late, but no violation.
