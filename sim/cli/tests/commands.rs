@@ -45,6 +45,8 @@ mod probes;
 mod process_trees;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod project;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod recovery;
 mod reference;
 mod regressions;
 mod reports;

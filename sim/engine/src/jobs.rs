@@ -1,6 +1,7 @@
 //! The list of the jobs that worker processes can execute.
 
 use crate::{
+    error_control::ErrorControlJob,
     executor::{Handler, handler},
     experiment::{DetectJob, FindFailureJob, ResultJob},
     explain::TraceResponseJob,
@@ -11,6 +12,7 @@ use crate::{
 
 pub(crate) const JOBS: &[Handler] = &[
     handler::<DetectJob>(),
+    handler::<ErrorControlJob>(),
     handler::<FilesJob>(),
     handler::<FindFailureJob>(),
     handler::<RerunJob>(),

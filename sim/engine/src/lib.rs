@@ -52,6 +52,7 @@ pub mod check;
 pub mod clock;
 mod environment;
 mod error;
+mod error_control;
 mod executor;
 mod exit_code;
 mod experiment;

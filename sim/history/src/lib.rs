@@ -37,6 +37,7 @@ mod dependency;
 mod digest;
 mod effect;
 mod entry;
+mod error_level;
 mod event;
 mod identity;
 mod ids;

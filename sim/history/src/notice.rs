@@ -3,6 +3,7 @@
 #[cfg(test)]
 mod tests;
 
+use crate::error_level::ErrorLevel;
 use crate::identity::Identity;
 use crate::{Entry, Incident, NodeId, Party, SimTime, Stall, assertions::AssertionSummary};
 use serde::{Deserialize, Serialize};
@@ -32,6 +33,8 @@ pub enum Notice {
         #[serde(flatten)]
         details: ExitDetails,
     },
+    /// Requests kept failing after the faults, or a rerun without faults measured them.
+    Errors(ErrorLevel),
     /// A fault stalled a thread.
     Stall {
         /// The node that runs the thread.
@@ -67,6 +70,7 @@ impl Notice {
     /// Returns the node or the client that this is about, or `None` for the whole run.
     pub fn host(&self) -> Option<Party> {
         match self {
+            Notice::Errors(_) => None,
             Notice::Incident { host, .. } => Some(*host),
             Notice::Exit { node, .. } | Notice::Stall { node, .. } => Some(Party::Node(*node)),
             Notice::Assertions(_) => None,
@@ -78,6 +82,7 @@ impl Notice {
 impl fmt::Display for Notice {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Notice::Errors(level) => level.fmt(f),
             Notice::Incident { incident, .. } => incident.fmt(f),
             Notice::Exit { details, .. } if details.notes.is_empty() => {
                 f.write_str("is about to exit")

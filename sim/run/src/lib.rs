@@ -110,6 +110,7 @@ mod disk_survey;
 mod driver;
 mod due_time;
 mod entry_points;
+mod error_level;
 mod events;
 mod faults;
 mod freezer;
@@ -182,6 +183,8 @@ pub use pack::{
     RealContext, Reporter, StreamSink, StreamingCheck, service,
 };
 pub use recorder::{ContinueFn, HISTORY_MAX};
+#[doc(hidden)]
+pub use service_events::Repetition;
 pub use service_events::{FinalReads, ServiceEvents, with_reported_events};
 pub use setup::setup_key;
 pub use simulation::{Branch, BranchEnd, ForkFn, Run, RunError};

@@ -35,6 +35,9 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("liveness", "no-writes") => {
             "After the faults end, writes must succeed again within the time limit."
         }
+        ("liveness", "lasting-errors") => {
+            "After the faults end, errors must return to their level without faults."
+        }
         ("liveness", "unstable-leader") => "After the faults end, leadership must settle.",
         ("liveness", "lagging-replica") => "After the faults end, every replica must catch up.",
         ("liveness", "not-rejoined") => {

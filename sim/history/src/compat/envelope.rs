@@ -7,12 +7,14 @@
 use crate::{
     Entry, EntryKind, Incident, NodeId, Observation, Party, Stall,
     assertions::AssertionSummary,
+    error_level::ErrorLevel,
     notice::{ExitDetails, Notice, assertions},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use std::borrow::Cow;
 
+const ERRORS: &str = "squall_errors";
 const INCIDENT: &str = "squall_incident";
 const EXIT: &str = "squall_exit";
 const STALL: &str = "squall_stall";
@@ -59,6 +61,7 @@ impl Notice {
             incident,
         });
         incident
+            .or_else(|| unwrap(ERRORS, saw).map(Notice::Errors))
             .or_else(|| unwrap(STALL, saw).map(|stall| Notice::Stall { node, stall }))
             .or_else(|| unwrap(EXIT, saw).map(|details| Notice::Exit { node, details }))
             .or_else(|| unwrap(ASSERTIONS, saw).map(Notice::Assertions))
@@ -78,6 +81,7 @@ impl Notice {
                 };
                 incident.into()
             }
+            Notice::Errors(level) => wrap(ERRORS, &level),
             Notice::Exit { details, .. } => details.into_observation(),
             Notice::Stall { stall, .. } => stall.into(),
             Notice::Assertions(summary) => summary.into(),
@@ -97,6 +101,10 @@ impl Notice {
             return Some(Cow::Borrowed(entry));
         };
         if content(EXIT, saw).is_some() {
+            return None;
+        }
+        // A rerun is no part of the run.
+        if unwrap(ERRORS, saw).is_some_and(|level: ErrorLevel| level.is_control) {
             return None;
         }
         let mut state = state.clone();

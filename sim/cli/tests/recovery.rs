@@ -1,0 +1,108 @@
+//! Tests that errors must return to their level without faults, and that slow is not stuck.
+
+use crate::empty_runs::Project;
+use std::fs;
+
+const RUN: &str = "run s.yaml --system system.yaml";
+const SYSTEM: &str = "format: 1\nname: r\nbinary: ./register\nports: { client: 80 }\n\
+    protocol: http\nhttp:\n  \
+    register: { read: 'GET /{key}', write: { method: PUT, path: '/{key}={value}', body: '' } }\n  \
+    queue: { enqueue: { method: PUT, path: '/push={value}', body: '' }, dequeue: 'POST /pop' }\n";
+const REGISTER: &str = "workloads: [register: { clients: 2, keys: 2, think: 100ms }]\n";
+const ROTATING: &str = "workloads: [register: { clients: 1, keys: 1, think: 50ms, rotate_after: 8 }]\n";
+const STATED: &str = "liveness: { within: 2s }\n";
+
+/// Returns a project with one node for each mode. The fault restarts `target`.
+fn project(modes: &[&str], target: &str, keys: &[&str]) -> Project {
+    let project = Project::with_program(include_str!("recovery/server.c"));
+    let role = |(index, mode)| format!("r{index}: {{ count: 1, args: [{mode}] }}");
+    let roles = Vec::from_iter(modes.iter().enumerate().map(role)).join(", ");
+    project.write("system.yaml", &format!("{SYSTEM}nodes: {{ {roles} }}\n"));
+    let fault = format!("faults: [{{ at: 1s, kill: {{ target: {target}, restart_after: 10ms }} }}]\n");
+    // The nodes do not replicate.
+    let checkers = ["checkers: [liveness]\n", ""][usize::from(modes.len() == 1)];
+    project.scenario(2, &[&fault, checkers, &keys.concat()]);
+    project
+}
+
+/// Runs the scenario, which must be valid, and returns the time of its last `event` in seconds.
+fn time_of(project: &Project, event: &str) -> Option<u64> {
+    project.expect(&format!("{RUN} --history h.jsonl"), 0, &[]);
+    let history = fs::read_to_string(project.path().join("h.jsonl")).unwrap();
+    let line = history.lines().rfind(|line| line.contains(event))?;
+    let entry: serde_json::Value = serde_json::from_str(line).unwrap();
+    Some(entry["t"].as_u64()? / 1_000_000_000)
+}
+
+#[test]
+fn one_request_in_ten_must_not_fail_for_good() {
+    let parts = ["lasting-errors", "0 of 800 in a rerun without faults"];
+    project(&["tenth"], "n1", &[REGISTER, STATED]).expect(RUN, 1, &parts);
+}
+
+#[test]
+fn an_old_key_must_accept_writes() {
+    let parts = ["`write` of k1 still failed 48 of 48 times"];
+    project(&["old-read-only"], "n1", &[ROTATING, STATED]).expect(RUN, 1, &parts);
+}
+
+#[test]
+fn an_old_key_must_not_hang() {
+    let parts = ["`read` of k1 still failed 48 of 48 times"];
+    project(&["old-hangs"], "n1", &[ROTATING, STATED]).expect(RUN, 1, &parts);
+}
+
+#[test]
+fn retries_do_not_hide_a_node_that_fails() {
+    let project = project(&["none", "none", "read-only"], "n3", &[REGISTER, STATED]);
+    project.expect(RUN, 1, &["`write` of k", " on n3 still failed"]);
+}
+
+#[test]
+fn followers_may_reject_writes_after_the_leader_has_moved() {
+    let modes = ["read-only", "promoted", "follower"];
+    project(&modes, "all", &[REGISTER, STATED]).expect(RUN, 0, &[]);
+}
+
+#[test]
+fn errors_that_need_no_fault_are_no_violation() {
+    project(&["always-tenth"], "n1", &[REGISTER, STATED]).expect(RUN, 0, &[]);
+    project(&["always-read-only"], "n1", &[ROTATING, STATED]).expect(RUN, 0, &[]);
+}
+
+#[test]
+fn a_slow_recovery_is_valid_unless_a_deadline_is_stated() {
+    let slow = project(&["slow"], "n1", &[REGISTER]);
+    assert!(matches!(time_of(&slow, "recovered-late"), Some(16..=18)));
+    let stated = "liveness: { within: 10s }";
+    project(&["slow"], "n1", &[REGISTER, stated]).expect(RUN, 1, &["not-served"]);
+    let prompt = project(&["none"], "n1", &[REGISTER]);
+    assert_eq!(time_of(&prompt, "recovered-late"), None);
+}
+
+#[test]
+fn errors_that_end_late_are_noted() {
+    let project = project(&["warms-up"], "n1", &[REGISTER]);
+    assert!(matches!(time_of(&project, "recovered-late"), Some(40..=65)));
+}
+
+#[test]
+fn a_late_delivery_is_valid_unless_a_deadline_is_stated() {
+    let queue = |settle| {
+        let keys = "clients: 1, think: 100ms, delivery: at-least-once";
+        let workload = format!("workloads: [queue: {{ {keys}{settle} }}]");
+        project(&["redelivers"], "n1", &[&workload])
+    };
+    assert!(matches!(time_of(&queue(""), "delivered-late"), Some(90..=107)));
+    queue(", settle: 20s").expect(RUN, 1, &["never delivered"]);
+}
+
+#[test]
+fn only_a_plan_that_states_its_overtime_has_one() {
+    let project = project(&["slow"], "n1", &[REGISTER]);
+    let plan = project.expect("plan s.yaml --system system.yaml", 0, &["overtime: 3m"]);
+    project.write("s.yaml", &plan);
+    project.expect(RUN, 0, &[]);
+    project.write("s.yaml", &plan.replace("overtime: 3m", ""));
+    project.expect(RUN, 1, &["not-served"]);
+}

@@ -1,0 +1,67 @@
+// An HTTP server for registers and a queue, which it keeps in files. Its argument selects what goes
+// wrong. Most modes apply only after a restart.
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#define IS(mode) (!strcmp(argv[1], mode))
+#define AGAIN(mode) (restarted && IS(mode))
+
+// Reads a file into `value`, and returns the HTTP status.
+static int load(const char *name, char value[32]) {
+    int file = open(name, O_RDONLY), length = read(file, value, 31);
+    close(file);
+    return length > 0 ? 200 : 404;
+}
+
+static void store(const char *name, const char *value) {
+    int file = open(name, O_WRONLY | O_CREAT | O_TRUNC, 0644);
+    dprintf(file, "%s", value);
+    close(file);
+}
+
+// Adds `change` to the number in a file, and returns the number that it held.
+static int count(const char *name, int change) {
+    char text[32] = "";
+    load(name, text);
+    int old = atoi(text);
+    sprintf(text, "%d", old + change);
+    store(name, text);
+    return old;
+}
+
+int main(int argc, char **argv) {
+    int restarted = count("boots", 1), on = 1;
+    time_t start = time(NULL);
+    if (AGAIN("slow")) sleep(15);
+    signal(SIGPIPE, SIG_IGN);
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
+    if (argc < 2 || bind(listener, (void *)&address, sizeof address) || listen(listener, 16)) return 1;
+    for (int requests = 1;; requests++) {
+        char request[512] = "", method[8] = "", key[32] = "", value[32] = "";
+        int peer = accept(listener, NULL, NULL), length = 0, got, status = 200;
+        while (!strstr(request, "\r\n\r\n") && (got = read(peer, request + length, 511 - length)) > 0) length += got;
+        sscanf(request, "%7s /%31[^= ]=%31s", method, key, value);
+        int is_write = !strcmp(method, "PUT"), is_old = !strcmp(key, "k1"), age = time(NULL) - start;
+        if (AGAIN("old-hangs") && is_old && !is_write) continue;
+        if ((AGAIN("tenth") || IS("always-tenth")) && requests % 10 == 0) status = 500;
+        else if ((AGAIN("read-only") || IS("follower")) && is_write) status = 503;
+        else if (IS("promoted") && !restarted && is_write) status = 503;
+        else if (AGAIN("warms-up") && age < 40 && requests % 3 == 0) status = 503;
+        else if ((AGAIN("old-read-only") || IS("always-read-only")) && is_old && is_write) status = 500;
+        else if (!strcmp(key, "push")) sprintf(key, "m%d", count("tail", 1)), store(key, value);
+        else if (!strcmp(key, "pop") && AGAIN("redelivers") && age < 90) status = 404;
+        else if (!strcmp(key, "pop")) sprintf(key, "m%d", count("head", 0)), count("head", (status = load(key, value)) == 200);
+        else if (is_write) store(key, value);
+        else status = load(key, value);
+        dprintf(peer, "HTTP/1.0 %d X\r\nConnection: close\r\n\r\n%s", status, value);
+        close(peer);
+    }
+}
