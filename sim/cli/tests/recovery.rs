@@ -9,7 +9,8 @@ const SYSTEM: &str = "format: 1\nname: r\nbinary: ./register\nports: { client: 8
     register: { read: 'GET /{key}', write: { method: PUT, path: '/{key}={value}', body: '' } }\n  \
     queue: { enqueue: { method: PUT, path: '/push={value}', body: '' }, dequeue: 'POST /pop' }\n";
 const REGISTER: &str = "workloads: [register: { clients: 2, keys: 2, think: 100ms }]\n";
-const ROTATING: &str = "workloads: [register: { clients: 1, keys: 1, think: 50ms, rotate_after: 8 }]\n";
+const ROTATING: &str =
+    "workloads: [register: { clients: 1, keys: 1, think: 50ms, rotate_after: 8 }]\n";
 const STATED: &str = "liveness: { within: 2s }\n";
 
 /// Returns a project with one node for each mode. The fault restarts `target`.
@@ -18,7 +19,8 @@ fn project(modes: &[&str], target: &str, keys: &[&str]) -> Project {
     let role = |(index, mode)| format!("r{index}: {{ count: 1, args: [{mode}] }}");
     let roles = Vec::from_iter(modes.iter().enumerate().map(role)).join(", ");
     project.write("system.yaml", &format!("{SYSTEM}nodes: {{ {roles} }}\n"));
-    let fault = format!("faults: [{{ at: 1s, kill: {{ target: {target}, restart_after: 10ms }} }}]\n");
+    let fault =
+        format!("faults: [{{ at: 1s, kill: {{ target: {target}, restart_after: 10ms }} }}]\n");
     // The nodes do not replicate.
     let checkers = ["checkers: [liveness]\n", ""][usize::from(modes.len() == 1)];
     project.scenario(2, &[&fault, checkers, &keys.concat()]);
@@ -93,7 +95,10 @@ fn a_late_delivery_is_valid_unless_a_deadline_is_stated() {
         let workload = format!("workloads: [queue: {{ {keys}{settle} }}]");
         project(&["redelivers"], "n1", &[&workload])
     };
-    assert!(matches!(time_of(&queue(""), "delivered-late"), Some(90..=107)));
+    assert!(matches!(
+        time_of(&queue(""), "delivered-late"),
+        Some(90..=107)
+    ));
     queue(", settle: 20s").expect(RUN, 1, &["never delivered"]);
 }
 

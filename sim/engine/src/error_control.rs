@@ -27,36 +27,38 @@ impl Job for ErrorControlJob {
             Some((run, _)) => run,
             None => squall_run::run(&plan, pack)?,
         };
-        Ok((level_of(&run.history), run.cpu))
+        Ok((level_of(&run.history).map(|(_, level)| level), run.cpu))
     }
 }
 
-fn level_of(history: &[Entry]) -> Option<ErrorLevel> {
-    let mut notices = history.iter().filter_map(|entry| Notice::of(&entry.what));
-    notices.find_map(|notice| match notice {
-        Notice::Errors(level) => Some(level),
+/// Returns the level that a run has recorded, and the index of its entry.
+fn level_of(history: &[Entry]) -> Option<(usize, ErrorLevel)> {
+    let mut entries = history.iter().enumerate();
+    entries.find_map(|(index, entry)| match Notice::of(&entry.what)? {
+        Notice::Errors(level) => Some((index, level)),
         _ => None,
     })
 }
 
-/// Returns the level without faults if `run` needs it, and the CPU time that the rerun took. If the
-/// rerun cannot finish, the checker has only the start of `run` to compare with.
-pub(crate) fn decide(
-    plan: &Plan,
-    run: &Run,
-    systems: &Systems,
-) -> Result<(Vec<Notice>, Duration), Error> {
-    let Some(level) = level_of(&run.history) else {
-        return Ok(Default::default());
+/// Adds the level without faults to the history of `run`, if it needs one. If the rerun cannot finish,
+/// the checker has only the start of `run` to compare with.
+pub(crate) fn decide(plan: &Plan, run: &mut Run, systems: &Systems) -> Result<(), Error> {
+    let Some((index, level)) = level_of(&run.history) else {
+        return Ok(());
     };
     let job = ErrorControlJob(level);
     let result = match systems.get(&plan.system)?.may_share_process() {
         true => job.execute(plan, systems),
         false => job.run(plan, systems),
     };
-    match result {
-        Ok((level, cpu)) => Ok((Vec::from_iter(level.map(Notice::Errors)), cpu)),
-        Err(Error::Interrupted) => Err(Error::Interrupted),
-        Err(_) => Ok(Default::default()),
+    if let Err(Error::Interrupted) = result {
+        return Err(Error::Interrupted);
     }
+    let (control, cpu) = result.unwrap_or_default();
+    run.cpu += cpu;
+    if let Some(control) = control {
+        let (t, what) = (run.history[index].t, Notice::Errors(control).into_entry());
+        run.history.insert(index + 1, Entry { t, what });
+    }
+    Ok(())
 }

@@ -114,7 +114,8 @@ mod tests {
             for (a, b) in (0..=own).flat_map(|a| (0..=other).map(move |b| (a, b))) {
                 let orders = (0u32..1 << (own + other)).filter(|it| it.count_ones() == a + b);
                 let is_extreme = |it: &u32| (it & ((1 << own) - 1)).count_ones() >= a;
-                let exact = orders.clone().filter(is_extreme).count() as f64 / orders.count() as f64;
+                let exact =
+                    orders.clone().filter(is_extreme).count() as f64 / orders.count() as f64;
                 let chance = count(a, own).chance_given(count(b, other));
                 assert!((chance - exact).abs() < 1e-12, "{a}/{own} {b}/{other}");
             }

@@ -110,7 +110,9 @@ impl Levels {
 
     /// Returns whether the group fails significantly more often than usual, and by half at least.
     fn is_excessive(&self, group: &[usize]) -> bool {
-        let usual = self.in_control(group).unwrap_or_else(|| self.at_start(group));
+        let usual = self
+            .in_control(group)
+            .unwrap_or_else(|| self.at_start(group));
         let count = self.count(group);
         let scaled = |errors: u32, requests: u32| u128::from(errors) * u128::from(requests);
         2 * scaled(count.errors, usual.requests) >= 3 * scaled(usual.errors, count.requests)
@@ -131,7 +133,10 @@ impl Levels {
         }
         let nodes: BTreeSet<&NodeId> = self.failing(group).flat_map(|it| &it.failed_at).collect();
         if (1..self.after.nodes as usize).contains(&nodes.len()) {
-            text += &format!(" on {}", list(nodes.iter().map(|it| it.to_string()).collect()));
+            text += &format!(
+                " on {}",
+                list(nodes.iter().map(|it| it.to_string()).collect())
+            );
         }
         text
     }

@@ -3,8 +3,9 @@
 //! and catches up, and errors return to their level without faults.
 
 use crate::{
-    Checker, Verdict, Witness, disk_errors::DiskErrors, lasting_errors::check_errors, leaderless::no_leader_hint,
-    leadership::check_leadership, no_workload, readiness::check_readiness, sink::Sink,
+    Checker, Verdict, Witness, disk_errors::DiskErrors, lasting_errors::check_errors,
+    leaderless::no_leader_hint, leadership::check_leadership, no_workload,
+    readiness::check_readiness, sink::Sink,
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::{

@@ -245,7 +245,9 @@ impl<E: Env> Driver<E> {
     /// Returns a write whose value differs from those of the recorded probes.
     pub(crate) fn write_probe(&self, serial: u64) -> Option<Op> {
         let progress = self.shared.lock();
-        let probe = progress.final_reads.write_probe(progress.next_op + serial + 1);
+        let probe = progress
+            .final_reads
+            .write_probe(progress.next_op + serial + 1);
         probe.filter(|_| progress.writes.has_succeeded())
     }
 
@@ -286,7 +288,9 @@ impl<E: Env> Driver<E> {
                 let mut first_failure: Option<SimTime> = None;
                 loop {
                     if let Some(response) = session.perform(&mut *client, &read).await {
-                        if first_failure.take().is_some_and(|at| history.now().since(at) > grace)
+                        if first_failure
+                            .take()
+                            .is_some_and(|at| history.now().since(at) > grace)
                             && !session.shared.thinned_pause().is_zero()
                         {
                             note(RECOVERED_LATE);
@@ -303,7 +307,9 @@ impl<E: Env> Driver<E> {
                         break;
                     }
                     untried = untried.saturating_sub(1);
-                    let failing = history.now().since(*first_failure.get_or_insert(history.now()));
+                    let failing = history
+                        .now()
+                        .since(*first_failure.get_or_insert(history.now()));
                     let pause = session.shared.thinned_pause().min(thinned(failing));
                     let pause = pause.min(deadline.since(history.now()));
                     E::sleep(pause.max(Duration::from_millis(50))).await;

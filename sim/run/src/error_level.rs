@@ -80,8 +80,7 @@ pub(crate) async fn test_error_level(
             && !interpreter.damage.was_damaged(id)
     });
     // Squall's own nodes report their whole state, so they are tested only after a sign of trouble.
-    let is_failed_read =
-        |it: &EntryKind| matches!(it, EntryKind::Event { event, .. } if *event == FINAL_READ_FAILED);
+    let is_failed_read = |it: &EntryKind| matches!(it, EntryKind::Event { event, .. } if *event == FINAL_READ_FAILED);
     let is_needed = context.recorder.has_had_faults()
         && (Hosting::of(&**pack).needs_probes || context.recorder.has_recorded(is_failed_read));
     nodes.retain(|id| contacts.contains_key(id) && !membership.state(*id).is_leaving);
@@ -164,7 +163,9 @@ impl Test {
                 break;
             }
             let pause = Duration::from_millis(250 << round.min(6));
-            context.sleep(pause.min(deadline.since(context.now()))).await;
+            context
+                .sleep(pause.min(deadline.since(context.now())))
+                .await;
         }
         self.measure(&mut suspects).await;
         if suspects.iter().any(|it| it.sample.count.errors > 0) {

@@ -1,6 +1,8 @@
 //! The last phase of a run, in which replicas converge and report their final state.
 
-use crate::{context::RunContext, membership::Membership, timeouts::thinned, unready::unready_nodes};
+use crate::{
+    context::RunContext, membership::Membership, timeouts::thinned, unready::unready_nodes,
+};
 use squall_history::{EffectChange as Change, Entry, EntryKind, SimTime};
 use squall_judge::{FAULTS_UNNOTICED, FINAL_STATE_MISSING};
 use std::time::Duration;

@@ -135,8 +135,9 @@ pub(crate) fn run_in_clone(
         .unzip();
     let mut branch = Branch::new(plan.clone());
     (branch.overrides, branch.should_continue) = (overrides, should_continue);
-    let (run, memory) = systems.clones().run(branch, &pack)?;
+    let (mut run, memory) = systems.clones().run(branch, &pack)?;
     let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
+    crate::error_control::decide(plan, &mut run, systems).ok()?;
     catch_unwind(AssertUnwindSafe(|| {
         check(plan, run, monitor_cpu, memory, pack)
     }))
@@ -184,9 +185,10 @@ fn run_with(
             .map(|stop_at| Monitor::start(stop_at, pack.checkers()))
             .unzip();
         options.should_continue = should_continue;
-        let (run, trace) = squall_run::run_with(plan, pack.clone(), options)?;
+        let (mut run, trace) = squall_run::run_with(plan, pack.clone(), options)?;
         let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
         let memory = squall_machine::take_program_memory();
+        crate::error_control::decide(plan, &mut run, systems)?;
         let mut checked = check(plan, run, monitor_cpu, memory, pack);
         checked.report.told = trace;
         Ok(checked)
@@ -229,10 +231,11 @@ pub(crate) fn has_violation(
         (branch.should_continue, branch.by_phases) = (Some(monitor()), true);
         systems.clones().run(branch, &pack)
     });
-    let run = match cloned.flatten() {
+    let mut run = match cloned.flatten() {
         Some((run, _)) => run,
         None => squall_run::run_by_phases(plan, pack.clone(), monitor())?,
     };
+    crate::error_control::decide(plan, &mut run, systems)?;
     let check =
         || without_minimization(|| check_all(&View::new(&run.history), &selected, pack_checkers));
     let verdicts = catch_unwind(AssertUnwindSafe(check))

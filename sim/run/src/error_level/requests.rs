@@ -72,9 +72,8 @@ fn repeatable(history: &[Entry], driver: &Driver<SimEnv>) -> Vec<Ranked> {
         }
     }
     // A checker could not explain a state that an unrecorded write has changed.
-    let is_allowed = |it: &Repetition| {
-        working.contains(it.operation) && !(reports_state && it.op.may_write())
-    };
+    let is_allowed =
+        |it: &Repetition| working.contains(it.operation) && !(reports_state && it.op.may_write());
     let allowed = requests.into_values().filter(is_allowed);
     Vec::from_iter(allowed.map(|it| (ranks.get(&it.key).copied().unwrap_or(2), it)))
 }

@@ -32,7 +32,10 @@ impl Start {
     pub(super) fn of(context: &RunContext, driver: &Driver<SimEnv>) -> Start {
         let calls = context.recorder.inspect(|history| {
             let is_calm = |entry: &&Entry| !matches!(entry.what, EntryKind::Effect(_));
-            calls(&history[..history.iter().take_while(is_calm).count()], driver)
+            calls(
+                &history[..history.iter().take_while(is_calm).count()],
+                driver,
+            )
         });
         let mut servers: BTreeMap<&str, BTreeSet<NodeId>> = BTreeMap::new();
         for call in calls.iter().filter(|it| it.is_ok) {
@@ -41,13 +44,20 @@ impl Start {
         }
         let mut start = Start::default();
         let several = servers.iter().filter(|(_, nodes)| nodes.len() > 1);
-        start.shared.extend(several.map(|(operation, _)| *operation));
+        start
+            .shared
+            .extend(several.map(|(operation, _)| *operation));
         for call in &calls {
-            let has_moved = call.is_ok && call.failed_at.is_some_and(|it| Some(it) != call.last_node);
+            let has_moved =
+                call.is_ok && call.failed_at.is_some_and(|it| Some(it) != call.last_node);
             if has_moved {
                 start.shared.remove(call.operation);
             }
-            let serves = |node| servers.get(call.operation).is_some_and(|it| it.contains(&node));
+            let serves = |node| {
+                servers
+                    .get(call.operation)
+                    .is_some_and(|it| it.contains(&node))
+            };
             let is_error = !call.is_ok || call.failed_at.is_some();
             let is_explained = call.is_contended || call.failed_at.is_some_and(|it| !serves(it));
             if !is_explained {
