@@ -2,6 +2,7 @@
 
 use crate::{
     ClientId,
+    execution::Conclusion,
     identity::{Identity, Subject},
 };
 use serde::{Deserialize, Serialize};
@@ -92,6 +93,9 @@ pub struct Incident {
     /// This is `None` in old histories, and for kinds that are never a violation.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     identity: Option<Box<Identity>>,
+    /// The decision behind this incident, if it was added after the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    conclusion: Option<Box<Conclusion>>,
 }
 
 impl Incident {
@@ -107,6 +111,7 @@ impl Incident {
             client: None,
             is_expected: false,
             identity: None,
+            conclusion: None,
         }
     }
 }
@@ -129,6 +134,20 @@ pub fn named_incident(
         message,
         ..error_incident(kind, subject.into(), output)
     }
+}
+
+/// Makes `incident` the record of a decision about a failed execution.
+pub fn concluded(incident: Incident, conclusion: Conclusion) -> Incident {
+    Incident {
+        is_expected: conclusion.ruling.is_explained(),
+        conclusion: Some(Box::new(conclusion)),
+        ..incident
+    }
+}
+
+/// Returns the decision that an incident records, if any.
+pub fn conclusion_of(incident: &Incident) -> Option<&Conclusion> {
+    incident.conclusion.as_deref()
 }
 
 /// Returns the identity of an incident.

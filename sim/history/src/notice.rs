@@ -3,9 +3,13 @@
 #[cfg(test)]
 mod tests;
 
+<<<<<<< HEAD
 use crate::error_level::ErrorLevel;
 use crate::identity::Identity;
+=======
+>>>>>>> f4d68611 (Add the record of a command's execution to histories)
 use crate::{Entry, Incident, NodeId, Party, SimTime, Stall, assertions::AssertionSummary};
+use crate::{execution::ExecutionRecord, identity::Identity};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -45,6 +49,8 @@ pub enum Notice {
     },
     /// The state of all assertions at the end of the run.
     Assertions(AssertionSummary),
+    /// An execution of a command failed, or met a fault.
+    Execution(Box<ExecutionRecord>),
 }
 
 /// The parts of a node's panic or fatal error.
@@ -74,6 +80,7 @@ impl Notice {
             Notice::Incident { host, .. } => Some(*host),
             Notice::Exit { node, .. } | Notice::Stall { node, .. } => Some(Party::Node(*node)),
             Notice::Assertions(_) => None,
+            Notice::Execution(record) => Some(Party::Client(record.client)),
         }
     }
 }
@@ -91,6 +98,7 @@ impl fmt::Display for Notice {
                 write!(f, "is about to exit: {}", details.notes.join("; "))
             }
             Notice::Stall { stall, .. } => stall.fmt(f),
+            Notice::Execution(record) => record.fmt(f),
             Notice::Assertions(_) => f.write_str("is at the end of the run"),
         }
     }

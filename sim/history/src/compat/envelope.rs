@@ -17,6 +17,7 @@ use std::borrow::Cow;
 const ERRORS: &str = "squall_errors";
 const INCIDENT: &str = "squall_incident";
 const EXIT: &str = "squall_exit";
+const EXECUTION: &str = "squall_execution";
 const STALL: &str = "squall_stall";
 const ASSERTIONS: &str = "squall_assertions";
 
@@ -64,6 +65,7 @@ impl Notice {
             .or_else(|| unwrap(ERRORS, saw).map(Notice::Errors))
             .or_else(|| unwrap(STALL, saw).map(|stall| Notice::Stall { node, stall }))
             .or_else(|| unwrap(EXIT, saw).map(|details| Notice::Exit { node, details }))
+            .or_else(|| unwrap(EXECUTION, saw).map(Notice::Execution))
             .or_else(|| unwrap(ASSERTIONS, saw).map(Notice::Assertions))
     }
 
@@ -85,6 +87,7 @@ impl Notice {
             Notice::Exit { details, .. } => details.into_observation(),
             Notice::Stall { stall, .. } => stall.into(),
             Notice::Assertions(summary) => summary.into(),
+            Notice::Execution(record) => wrap(EXECUTION, &record),
         };
         EntryKind::Node { node, saw }
     }
@@ -100,7 +103,9 @@ impl Notice {
         else {
             return Some(Cow::Borrowed(entry));
         };
-        if content(EXIT, saw).is_some() {
+        // A conclusion is added after the run, so a rerun without experiments lacks it.
+        let is_conclusion = content(INCIDENT, saw).is_some_and(|it| it.get("conclusion").is_some());
+        if is_conclusion || content(EXIT, saw).or(content(EXECUTION, saw)).is_some() {
             return None;
         }
         // A rerun is no part of the run.
