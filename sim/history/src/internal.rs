@@ -1,15 +1,12 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
 pub use crate::{
-<<<<<<< HEAD
-    error_level::{ErrorCount, ErrorLevel, ErrorSample},
-=======
     command_results::{CommandResults, command_results, executions},
+    error_level::{ErrorCount, ErrorLevel, ErrorSample},
     execution::{
         Conclusion, ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, OutageSign,
         Period, Reply, Ruling, SlowResponses, Variation,
     },
->>>>>>> f4d68611 (Add the record of a command's execution to histories)
     identity::{Identity, Subject},
     incident::{concluded, conclusion_of, error_incident, identity_of, named_incident},
     notice::{ExitDetails, Notice, assertions, exit_details, incidents, stalls},

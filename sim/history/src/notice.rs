@@ -3,11 +3,7 @@
 #[cfg(test)]
 mod tests;
 
-<<<<<<< HEAD
 use crate::error_level::ErrorLevel;
-use crate::identity::Identity;
-=======
->>>>>>> f4d68611 (Add the record of a command's execution to histories)
 use crate::{Entry, Incident, NodeId, Party, SimTime, Stall, assertions::AssertionSummary};
 use crate::{execution::ExecutionRecord, identity::Identity};
 use serde::{Deserialize, Serialize};
