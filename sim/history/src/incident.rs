@@ -46,6 +46,8 @@ pub enum IncidentKind {
     Aborted,
     /// A command failed, either because of an outage or because of wrong data. The run is then not valid.
     UnclearFailure,
+    /// A thread died of an uncaught error, and the rest of its process continued.
+    ThreadCrash,
 }
 
 impl IncidentKind {
@@ -57,6 +59,7 @@ impl IncidentKind {
     fn words(self) -> (&'static str, &'static str) {
         match self {
             IncidentKind::ChildCrash => ("child-crash", "had a process crash"),
+            IncidentKind::ThreadCrash => ("thread-crash", "had a thread crash"),
             IncidentKind::ClientCrash => ("client-crash", "crashed"),
             IncidentKind::ClientAssertion => ("client-assertion", "failed an assertion"),
             IncidentKind::RestartLoop => ("restart-loop", "exited soon after its start"),
@@ -101,6 +104,10 @@ pub struct Incident {
 impl Incident {
     /// The time within which the exit of a node counts as the consequence of an incident.
     pub const EXIT_WINDOW: Duration = Duration::from_millis(100);
+
+    /// The time within which the crash of a process counts as the consequence of a thread's death.
+    #[doc(hidden)]
+    pub const THREAD_WINDOW: Duration = Duration::from_secs(1);
 
     /// Creates an unexpected incident of a node.
     pub fn new(kind: IncidentKind, message: String, output: Vec<String>) -> Incident {

@@ -184,6 +184,16 @@ pub enum ProcessEvent<'a> {
         /// The record of the command that the process belongs to, if that is watched.
         traffic: Option<&'a Traffic>,
     },
+    /// A Rust, Python or Java thread of the process has died of an uncaught error.
+    #[doc(hidden)]
+    ThreadDied {
+        /// The text that the thread wrote from the start of its runtime's report on.
+        report: &'a str,
+        /// True if it is the main thread, so that the process may be about to exit.
+        is_main: bool,
+        /// True if the thread was started for an incoming connection, which had just broken.
+        has_lost_caller: bool,
+    },
     /// The process replaced its program.
     Executed {
         /// The path at which the process sees its new executable.

@@ -11,7 +11,7 @@ use super::{
 use crate::{Witness, disk_errors::DiskErrors, finding::Finding};
 use squall_history::{
     EntryKind, Incident, IncidentKind, NodeId, Observation, Party, SimTime, View,
-    internal::{ExitDetails, Identity, exit_details_in},
+    internal::{ExitDetails, Identity, exit_details_in, incidents},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -25,6 +25,7 @@ const KINDS: &[(&str, &str)] = &[
         "A node with a healthy disk must not exit with an error.",
     ),
     ("child-crash", "No process of a program may crash."),
+    ("thread-crash", "No thread may die of an uncaught error."),
     ("client-crash", "A client program must not crash."),
     (
         "restart-loop",
@@ -107,6 +108,9 @@ fn exit(
 
 /// Returns the finding for an incident, if that counts as a violation.
 fn crash(view: &View<'_>, restarts: &mut Restarts, failure: &Unexpected) -> Option<Finding> {
+    if failure.incident.kind == IncidentKind::ThreadCrash && ends_its_process(view, failure) {
+        return None;
+    }
     let mut finding = failure.finding();
     let Party::Node(node) = failure.host else {
         return Some(finding);
@@ -134,6 +138,30 @@ fn panics_soon(view: &View<'_>, node: NodeId, from: SimTime) -> bool {
     view.observations().any(|(at, id, observation)| {
         id == node && window.contains(&at) && matches!(observation, Observation::Panicked { .. })
     })
+}
+
+/// Returns whether a process crashes or exits with an error soon after the death of a thread. The
+/// rules for that exit then apply instead.
+fn ends_its_process(view: &View<'_>, death: &Unexpected) -> bool {
+    use IncidentKind::{ChildCrash, ClientAssertion, ClientCrash};
+    let later = || {
+        let entries = view.entries().skip_while(|(index, _)| *index <= death.index);
+        let entries = entries.map(|(_, entry)| entry);
+        entries.take_while(|it| it.t <= death.at + Incident::THREAD_WINDOW)
+    };
+    let has_exited = later().any(|entry| match &entry.what {
+        EntryKind::Node {
+            node,
+            saw: Observation::Panicked { .. } | Observation::Refused { .. },
+        } => death.host == Party::Node(*node),
+        _ => false,
+    });
+    has_exited
+        || incidents(later()).any(|(_, host, it)| {
+            host == death.host
+                && !it.is_expected
+                && matches!(it.kind, ChildCrash | ClientCrash | ClientAssertion)
+        })
 }
 
 /// Counts each node's early exits in a row.
@@ -209,6 +237,16 @@ mod tests {
         ] {
             assert_eq!(verdict(&[(1, observation)]), expect);
         }
+    }
+
+    #[test]
+    fn a_dead_thread_is_a_violation_unless_its_node_exits_for_a_good_reason() {
+        let death = Incident::new(IncidentKind::ThreadCrash, "m".into(), vec![]);
+        let disk = DiskHealth::Failing;
+        let start = [(1, Observation::Disk { disk }), (1, death.into())];
+        assert_eq!(verdict(&start), "invalid");
+        let exit = (1, Observation::Refused { why: "w".into() });
+        assert_eq!(verdict(&[&start[..], &[exit]].concat()), "valid");
     }
 
     #[test]

@@ -20,7 +20,7 @@ const SIGNALS: [(i32, &str); 6] = [
 ];
 
 /// SIGINT, SIGQUIT and SIGTERM, which runtimes turn into exceptions and stack dumps.
-const STOP_SIGNALS: [i32; 3] = [2, 3, 15];
+pub(crate) const STOP_SIGNALS: [i32; 3] = [2, 3, 15];
 
 /// The exit codes after a panic in Go and in Rust.
 const PANIC_CODES: [i32; 2] = [2, 101];
@@ -71,10 +71,17 @@ pub(crate) enum Nature {
     ErrorExit,
 }
 
+impl Nature {
+    /// Classifies the message of a panic or an exception.
+    pub(crate) fn of_error(message: &str) -> Nature {
+        let known = NATURES.iter().find(|(_, it)| it.is_match(message));
+        known.map_or(Nature::Unhandled, |(nature, _)| *nature)
+    }
+}
+
 /// Returns whether an exception is a failed assertion or an error of the language.
 pub(crate) fn is_bug(message: &str) -> bool {
-    let known = NATURES.iter().find(|(_, it)| it.is_match(message));
-    matches!(known, Some((Nature::Assertion | Nature::Bug, _)))
+    matches!(Nature::of_error(message), Nature::Assertion | Nature::Bug)
 }
 
 pub(crate) struct Crash {

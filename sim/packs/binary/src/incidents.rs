@@ -1,9 +1,10 @@
 //! Monitors the processes of a node or a client, and records their crashes and sanitizer reports.
 
 use crate::{
-    crash::{Crash, ErrorLog, Nature},
+    crash::{Crash, ErrorLog, Nature, STOP_SIGNALS, is_bug},
+    dead_thread::DeadThread,
     disruption::Disruption,
-    file::{ExpectedFailure, Restart},
+    file::{Document, ExpectedFailure, Restart},
     outage::Period,
     sanitizer::{Reports, is_signal},
     sdk::Sender,
@@ -12,13 +13,13 @@ use crate::{
 use squall_env::{Env, LocalInstant};
 use squall_history::{
     Incident, IncidentKind,
-    internal::{Subject, error_incident},
+    internal::{Identity, Subject, error_incident},
 };
 use squall_machine::Process;
 use squall_run::{Lifecycle, SimEnv, protocol::Readiness};
 use squall_supervisor::{ProcessEnd, ProcessEvent, ProcessObserver};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, Mutex, MutexGuard,
         atomic::{AtomicU16, Ordering},
@@ -51,6 +52,12 @@ pub(crate) struct Monitor {
     /// The current operation of a client, or the time since its last one.
     period: Mutex<Period>,
     last_crash: Mutex<Option<CrashSite>>,
+    /// Whether each process has ended, among those in which a thread has died.
+    has_ended: Mutex<BTreeMap<u32, bool>>,
+    /// True if the program is a test, whose exit code covers its threads.
+    is_test: bool,
+    /// True if the system file promises no recovery from a disk error without a restart.
+    needs_restart_after_disk_error: bool,
 }
 
 /// The function in which a process crashed.
@@ -66,7 +73,21 @@ fn process() -> Arc<Process> {
 
 impl Monitor {
     pub(crate) fn new(host: Host, expected: &[ExpectedFailure]) -> Arc<Monitor> {
+        Arc::new(Monitor::unshared(host, expected))
+    }
+
+    /// Returns the monitor for one boot of a node of `document`.
+    pub(crate) fn of_node(host: Host, document: &Document) -> Arc<Monitor> {
+        let promises = document.promises.to_promises();
         Arc::new(Monitor {
+            is_test: document.test.is_some(),
+            needs_restart_after_disk_error: !promises.recovers_from_disk_errors,
+            ..Monitor::unshared(host, &document.expected_failures.0)
+        })
+    }
+
+    fn unshared(host: Host, expected: &[ExpectedFailure]) -> Monitor {
+        Monitor {
             host,
             expected: expected.to_vec(),
             ready: Readiness::default(),
@@ -76,7 +97,14 @@ impl Monitor {
             busy_port: AtomicU16::new(0),
             period: Mutex::default(),
             last_crash: Mutex::default(),
-        })
+            has_ended: Mutex::default(),
+            is_test: false,
+            needs_restart_after_disk_error: false,
+        }
+    }
+
+    fn has_ended(&self) -> MutexGuard<'_, BTreeMap<u32, bool>> {
+        self.has_ended.lock().expect("this mutex is never poisoned")
     }
 
     fn recorded(&self) -> MutexGuard<'_, Vec<Incident>> {
@@ -117,9 +145,10 @@ impl Monitor {
         self.period().advance(&process(), None);
     }
 
-    /// Returns whether an unexpected incident has been recorded.
+    /// Returns whether an unexpected incident has been recorded that can explain an exit.
     pub(crate) fn has_failed(&self) -> bool {
-        self.recorded().iter().any(|it| !it.is_expected)
+        let is_cause = |it: &Incident| !it.is_expected && it.kind != IncidentKind::ThreadCrash;
+        self.recorded().iter().any(is_cause)
     }
 
     /// Describes a port that the program could not bind, if that kept it from becoming ready.
@@ -151,6 +180,7 @@ impl Monitor {
         let monitor = self.clone();
         let mut processes: BTreeMap<u32, (ErrorLog, Reports)> = BTreeMap::new();
         let (mut sender, mut command) = (String::new(), None);
+        let mut stopping = BTreeSet::new();
         Box::new(move |pid, event| match event {
             ProcessEvent::SdkSender {
                 executable,
@@ -168,8 +198,25 @@ impl Monitor {
                 log.push(line);
                 monitor.on_report(reports.push(line));
             }
-            ProcessEvent::Signalled(_) => monitor.disruption().observe(pid, event),
+            ProcessEvent::Signalled(signal) => {
+                stopping.extend(STOP_SIGNALS.contains(&signal).then_some(pid));
+                monitor.disruption().observe(pid, event)
+            }
+            ProcessEvent::ThreadDied {
+                report,
+                is_main,
+                has_lost_caller,
+            } => {
+                if let Some(thread) = DeadThread::of(report).filter(|_| !monitor.is_test) {
+                    let is_done = has_lost_caller || stopping.contains(&pid);
+                    let is_excused = monitor.excuses_death(&thread.error, is_done);
+                    let mut incident = thread.into_incident();
+                    incident.is_expected = is_excused;
+                    monitor.on_thread_death(pid, incident, is_main);
+                }
+            }
             ProcessEvent::Ended(end) => {
+                monitor.has_ended().entry(pid).and_modify(|it| *it = true);
                 monitor.disruption().observe(pid, event);
                 if let Some(function) = end.function.map(str::to_string) {
                     let (at, ends_program) = (SimEnv::now(), end.ends_program);
@@ -243,6 +290,39 @@ impl Monitor {
                     || process().was_run_disturbed()
             }
         }
+    }
+
+    /// Returns whether the circumstances excuse a thread's death of `error`. A disk or network error
+    /// alone does not: a process that exits is restarted, but a dead thread stays dead.
+    /// `is_done` is true if the thread's connection has broken, or its process is stopping.
+    fn excuses_death(&self, error: &str, is_done: bool) -> bool {
+        let Host::Node(node, _) = &self.host else {
+            let crash = Crash {
+                nature: Nature::of_error(error),
+                identity: Identity::error(error.to_string(), None, None),
+                output: vec![],
+            };
+            return self.may_follow_outage(&crash);
+        };
+        let has_no_work_left = is_done || node.was_signalled() || node.is_leaving();
+        node.is_disk_damaged()
+            || (self.needs_restart_after_disk_error && process().saw_disk_error())
+            || (has_no_work_left && !is_bug(error))
+    }
+
+    fn on_thread_death(self: &Arc<Self>, pid: u32, incident: Incident, is_main: bool) {
+        if !is_main && !matches!(self.host, Host::Node(_, Restart::Always)) {
+            return self.record(incident);
+        }
+        // If the process is about to exit, the rules for exits apply instead.
+        self.has_ended().insert(pid, false);
+        let monitor = self.clone();
+        drop(SimEnv::spawn(async move {
+            SimEnv::sleep(Incident::THREAD_WINDOW).await;
+            if !monitor.has_ended()[&pid] {
+                monitor.record(incident);
+            }
+        }));
     }
 
     fn on_crash(self: &Arc<Self>, crash: Crash, end: &ProcessEnd<'_>) {

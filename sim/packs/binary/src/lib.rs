@@ -18,6 +18,7 @@ mod command_host;
 mod compat;
 mod complaint;
 mod crash;
+mod dead_thread;
 mod disruption;
 mod error;
 mod events;

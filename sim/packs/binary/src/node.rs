@@ -170,7 +170,7 @@ impl Launcher {
             .as_ref()
             .filter(|_| lifecycle.is_upgraded());
         let host = Host::Node(lifecycle.clone(), kind.restart);
-        let monitor = Monitor::new(host, &self.document.expected_failures.0);
+        let monitor = Monitor::of_node(host, &self.document);
         let progress = Progress {
             lifecycle: lifecycle.clone(),
             reporter: node.reporter.clone(),

@@ -49,6 +49,7 @@ word_value!(
     [
         IncidentKind::Assertion,
         IncidentKind::ChildCrash,
+        IncidentKind::ThreadCrash,
         IncidentKind::ClientCrash,
         IncidentKind::ClientAssertion,
         IncidentKind::RestartLoop,

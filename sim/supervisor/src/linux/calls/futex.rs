@@ -120,7 +120,10 @@ fn wait(k: &mut Kernel, futex: Futex, value: i32, bits: u32, deadline: Option<De
     match deadline {
         _ if k.has_passed(deadline) => Err(Errno::ETIMEDOUT.into()),
         Some(_) => Err(Wait::sleep(deadline, OnSignal::Fail).into()),
-        None => Err(Wait::sleep(None, OnSignal::Restart).into()),
+        None => {
+            k.examine_endless_wait();
+            Err(Wait::sleep(None, OnSignal::Restart).into())
+        }
     }
 }
 

@@ -165,14 +165,14 @@ pub(super) fn accept4(
     if !out.is_null() {
         write_sized(k, out, len, &peer.encode())?;
     }
-    open_socket(
-        k,
-        Socket {
-            socket_type,
-            transport,
-        },
-        flags.0,
-    )
+    let socket = Socket {
+        socket_type,
+        transport,
+    };
+    let accepted = open_socket(k, socket, flags.0)?;
+    let id = k.file_id(accepted as i32)?;
+    k.thread().vitals.note_accept(id);
+    Ok(accepted)
 }
 
 pub(super) fn connect(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32) -> Reply {

@@ -75,6 +75,7 @@ pub(super) fn clone(
     if flags & libc::CLONE_CHILD_CLEARTID != 0 {
         thread.exit_futex = child_id;
     }
+    thread.vitals = k.thread().vitals.for_child();
     k.threads.push(thread);
     Ok(k.last_thread_id.into())
 }
@@ -85,6 +86,7 @@ pub(super) fn exit(k: &mut Kernel, code: i32) -> Reply {
     }
     k.hand_over_signals(k.current, u64::MAX);
     let mut thread = k.threads.remove(k.current);
+    k.examine_thread_exit(&mut thread);
     robust::release(k, thread.id, thread.robust_list)?;
     k.tracee().exit_thread(&mut thread.traced)?;
     if !thread.exit_futex.is_null() && k.memory().set(thread.exit_futex, 0).is_ok() {

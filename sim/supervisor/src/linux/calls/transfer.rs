@@ -209,7 +209,11 @@ pub(super) fn receive(k: &mut Kernel, request: Request) -> Reply {
         Object::Socket(_) if len == 0 => return Ok(0),
         Object::Socket(_) => return Ok(receive_message(k, request)?.0),
         Object::SignalFd(_) => return signal_fd::read(k, request.fd, &request.buffers),
-        Object::Pipe(pipe) => pipe.read(len),
+        Object::Pipe(pipe) => {
+            let received = pipe.read(len);
+            note_exchange(k, request.fd, true);
+            received
+        }
         Object::EventFd(event) => event.read(len),
         Object::Inotify(instance) => instance.read(len),
         Object::TimerFd(timer) => timer.read(k.clock.readings(), len),
@@ -223,8 +227,21 @@ pub(super) fn receive(k: &mut Kernel, request: Request) -> Reply {
     Ok(bytes.len() as i64)
 }
 
+fn note_exchange(k: &mut Kernel, fd: i32, has_data: bool) {
+    if let Ok(id) = k.file_id(fd) {
+        k.thread().vitals.note_exchange(id, has_data);
+    }
+}
+
 /// Receives from a socket. Returns the call's result, and the last message that it took.
-pub(super) fn receive_message(k: &mut Kernel, mut request: Request) -> Reply<(i64, Incoming)> {
+pub(super) fn receive_message(k: &mut Kernel, request: Request) -> Reply<(i64, Incoming)> {
+    let fd = request.fd;
+    let received = take_messages(k, request);
+    note_exchange(k, fd, matches!(received, Ok((1.., _))));
+    received
+}
+
+fn take_messages(k: &mut Kernel, mut request: Request) -> Reply<(i64, Incoming)> {
     request.buffers.advance(k.call().transferred);
     let is_stream = socket_of(k, request.fd)?.is_stream();
     let peek = request.has_flag(libc::MSG_PEEK);
@@ -303,6 +320,7 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
             Some(SDK_FILE) => k.write_messages(id, &bytes),
             _ => k.find_messages(id, &bytes),
         }
+        k.find_error_report(id, &bytes);
         let len = write_data(k, &file, offset, &bytes)?;
         k.call().written = offset..offset + len as u64;
         report_descriptor(k, request.fd, libc::IN_MODIFY);
@@ -330,6 +348,12 @@ pub(super) fn send(k: &mut Kernel, request: Request) -> Reply {
         && let Ok(bytes) = k.memory().gather(&buffers, CHUNK_MAX.min(sent as usize))
     {
         k.output.observe_errors(k.pid(), &bytes);
+        // Writes to any other object have been searched already.
+        if let Ok(id) = k.file_id(libc::STDERR_FILENO)
+            && matches!(k.files.get(id).object, Object::Device(_) | Object::Socket(_))
+        {
+            k.find_error_report(id, &bytes);
+        }
     }
     Ok(sent)
 }
@@ -415,6 +439,11 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
         }
         _ => Err(Errno::EINVAL),
     };
+    match (&k.files.get(id).object, sent) {
+        (Object::Socket(_), _) => k.thread().vitals.note_exchange(id, sent.is_ok()),
+        (_, Ok(len)) => k.find_error_report(id, &bytes[..len]),
+        (_, Err(_)) => {}
+    }
     if sent == Err(Errno::EPIPE)
         && k.call().transferred == 0
         && !request.has_flag(libc::MSG_NOSIGNAL)

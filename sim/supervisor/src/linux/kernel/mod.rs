@@ -28,6 +28,7 @@ mod state;
 mod streams;
 mod switch;
 mod thread;
+mod thread_deaths;
 mod timers;
 mod timing;
 mod triggers;

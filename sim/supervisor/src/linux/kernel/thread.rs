@@ -1,6 +1,6 @@
 //! A thread of the program, its system call in progress, and what it waits for.
 
-use super::{clock::Deadline, sampling::SiteId, settings::Settings, signals::Pending};
+use super::{clock::Deadline, sampling::SiteId, settings::Settings, signals::Pending, thread_deaths::Vitals};
 use crate::linux::{
     abi::Ptr,
     fs::Lock,
@@ -142,6 +142,7 @@ pub(crate) struct Thread {
     pub(crate) stall: Option<(SiteId, u64)>,
     /// The time for which the thread has just been kept from entering a busy wait.
     pub(crate) delayed: Duration,
+    pub(crate) vitals: Vitals,
 }
 
 impl Thread {
@@ -164,6 +165,7 @@ impl Thread {
             last_call: None,
             stall: None,
             delayed: Duration::ZERO,
+            vitals: Vitals::default(),
         }
     }
 

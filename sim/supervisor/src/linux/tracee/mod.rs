@@ -39,7 +39,7 @@ pub(crate) use loader::is_native_executable;
 pub(crate) use memory::{Accesses, Buffers, Excerpts, Memory, Region};
 pub(crate) use process::Tracee;
 pub(crate) use running::{Instruction, Interposer, Trap};
-pub(crate) use stack::{Sample, Unwinder, resolve};
+pub(crate) use stack::{Backtrace, Sample, Unwinder, resolve};
 pub(crate) use startup::Launch;
 pub(crate) use thread::{CRASH_SIGNALS, TracedThread};
 pub(crate) use tracer::{prepare_clone, prepare_template, prepare_thread};

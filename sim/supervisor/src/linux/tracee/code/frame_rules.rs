@@ -51,23 +51,39 @@ pub(crate) struct Callee<'a> {
     pub(crate) read: ReadWord<'a>,
 }
 
+type EhEntry<'f> = (
+    EhFrame<Bytes<'f>>,
+    BaseAddresses,
+    FrameDescriptionEntry<Bytes<'f>>,
+);
+
+/// Finds the entry of `.eh_frame` that describes the function at `address`.
+fn eh_entry(file: &ElfFile, address: u64) -> Option<EhEntry<'_>> {
+    let file = file.code()?;
+    let (start, bytes) = file.section(".eh_frame")?;
+    let (index_start, index) = file.section(".eh_frame_hdr").unwrap_or_default();
+    let bases = BaseAddresses::default()
+        .set_eh_frame(start)
+        .set_eh_frame_hdr(index_start);
+    let section = EhFrame::new(bytes, LittleEndian);
+    let index = EhFrameHdr::new(index, LittleEndian).parse(&bases, 8).ok();
+    let entry = match index.as_ref().and_then(|it| it.table()) {
+        Some(it) => it.fde_for_address(&section, &bases, address, EhFrame::cie_from_offset),
+        None => section.fde_for_address(&bases, address, EhFrame::cie_from_offset),
+    };
+    Some((section, bases, entry.ok()?))
+}
+
+/// Returns the start of the function at `address`, and the address of its table of landing pads.
+pub(super) fn exception_table(file: &ElfFile, address: u64) -> Option<(u64, u64)> {
+    let (_, _, entry) = eh_entry(file, address)?;
+    Some((entry.initial_address(), entry.lsda()?.direct().ok()?))
+}
+
 impl Callee<'_> {
     pub(super) fn by_eh_frame(&self, file: &ElfFile) -> Option<Registers> {
-        let file = file.code()?;
-        let (start, bytes) = file.section(".eh_frame")?;
-        let (index_start, index) = file.section(".eh_frame_hdr").unwrap_or_default();
-        let bases = BaseAddresses::default()
-            .set_eh_frame(start)
-            .set_eh_frame_hdr(index_start);
-        let section = EhFrame::new(bytes, LittleEndian);
-        let index = EhFrameHdr::new(index, LittleEndian).parse(&bases, 8).ok();
-        let entry = match index.as_ref().and_then(|it| it.table()) {
-            Some(it) => {
-                it.fde_for_address(&section, &bases, self.address, EhFrame::cie_from_offset)
-            }
-            None => section.fde_for_address(&bases, self.address, EhFrame::cie_from_offset),
-        };
-        self.apply(&section, &bases, &entry.ok()?)
+        let (section, bases, entry) = eh_entry(file, self.address)?;
+        self.apply(&section, &bases, &entry)
     }
 
     pub(super) fn by_debug_frame(&self, file: &ElfFile) -> Option<Registers> {

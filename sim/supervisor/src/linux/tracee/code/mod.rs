@@ -6,6 +6,7 @@ mod frame_rules;
 mod functions;
 mod go_table;
 mod instructions;
+mod landing_pads;
 mod module;
 mod names;
 mod random;

@@ -2,8 +2,9 @@
 
 use super::{
     debug_files::ElfFile,
-    frame_rules::{Callee, Registers},
+    frame_rules::{Callee, Registers, exception_table},
     go_table::GoTable,
+    landing_pads::catches,
     symbols::Function,
 };
 use crate::linux::sys::pages::PAGE;
@@ -103,6 +104,20 @@ impl Module {
     pub(crate) fn go_function_at(&self, address: u64) -> Option<&str> {
         let go = self.go.as_ref()?;
         Some(&go.functions[go.find(address)?.0].symbol)
+    }
+
+    /// Returns the mangled name that the file itself has for the function at `address`.
+    pub(crate) fn symbol_at(&self, address: u64) -> Option<&str> {
+        guarded(|| self.file.code()?.symbol_at(address))
+    }
+
+    /// Returns whether the call at `address` catches exceptions and panics.
+    pub(crate) fn catches_at(&self, address: u64) -> bool {
+        let found = guarded(|| {
+            let (start, table) = exception_table(&self.file, address)?;
+            catches(self.file.code()?.bytes_from(table)?, address - start)
+        });
+        found == Some(true)
     }
 
     /// Returns the address and the code of a Go function.

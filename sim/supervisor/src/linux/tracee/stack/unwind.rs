@@ -20,6 +20,9 @@ use std::{
 /// The most frames of one stack, without inlined calls.
 const DEPTH_MAX: usize = 64;
 
+/// The limit for a stack whose outermost frames matter.
+const DEEP_MAX: usize = 4_096;
+
 /// The code to which a signal handler returns: `mov rax, 15` and `syscall`.
 const SIGNAL_RETURN: [u8; 9] = [0x48, 0xc7, 0xc0, 0x0f, 0, 0, 0, 0x0f, 0x05];
 
@@ -74,6 +77,7 @@ impl Backtrace {
 pub(crate) struct Unwinder<'a> {
     tracee: &'a Tracee,
     executable: &'a str,
+    depth_max: usize,
     /// The executable mappings.
     regions: Vec<(Region, OnceCell<Option<Arc<Loaded>>>)>,
 }
@@ -86,8 +90,15 @@ impl<'a> Unwinder<'a> {
         Unwinder {
             tracee,
             executable,
+            depth_max: DEPTH_MAX,
             regions: code.map(|it| (it, OnceCell::new())).collect(),
         }
+    }
+
+    /// Makes this follow stacks to their outermost frames.
+    pub(crate) fn deep(mut self) -> Unwinder<'a> {
+        self.depth_max = DEEP_MAX;
+        self
     }
 
     pub(super) fn word(&self, address: u64) -> Option<u64> {
@@ -200,7 +211,7 @@ impl<'a> Unwinder<'a> {
     ) -> Backtrace {
         let (mut trace, mut next) = (Backtrace::default(), Some(first));
         while let Some((code, caller)) = next.and_then(|it| self.step(it, is_calling)) {
-            if trace.frames.len() == DEPTH_MAX {
+            if trace.frames.len() == self.depth_max {
                 trace.is_truncated = true;
                 break;
             }
