@@ -32,6 +32,15 @@ impl LoadedScenario {
         is_plan(&self.scenario)
     }
 
+    /// Returns the plans of the probes that broke the service. Their `about` describes the failure.
+    #[doc(hidden)]
+    pub fn failed_probes(&self, systems: &Systems) -> Result<Vec<LoadedScenario>, Error> {
+        let measurements = self.scenario.measurements().unwrap_or_default();
+        let all = measurements.failed_probes();
+        all.map(|it| parse_unmeasured(&it.seed, &it.plan, systems))
+            .collect()
+    }
+
     /// Adopts the measurements that another process took of the same scenario.
     pub(crate) fn adopt(&mut self, measurements: Option<&Measurements>) -> Result<(), Error> {
         let was_stated = self.scenario.calibration().is_some();

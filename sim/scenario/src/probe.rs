@@ -7,11 +7,14 @@ mod assertions;
 mod calibrate;
 mod crash_points;
 mod draft;
+mod failures;
 mod observed;
 mod sites;
 mod summary;
 mod test_points;
 
+#[doc(hidden)]
+pub use crate::model::FailedProbe;
 pub use observed::{Observed, Runner, Stop};
 
 use crate::{
@@ -31,6 +34,9 @@ pub struct Measurements {
     calibration: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     crash_points: Option<PointList>,
+    /// The probes of the calibration that broke the service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    failed_probes: Vec<FailedProbe>,
 }
 
 impl Measurements {
@@ -39,7 +45,15 @@ impl Measurements {
         Measurements {
             calibration: self.calibration.clone(),
             crash_points: self.crash_points.as_ref().map(|it| it.for_seed(seed)),
+            failed_probes: Vec::new(),
         }
+    }
+
+    /// Returns the probes that broke the service. Each must be run besides the scenario's seeds.
+    #[doc(hidden)]
+    pub fn failed_probes(&self) -> impl Iterator<Item = &FailedProbe> {
+        let of_points = self.crash_points.iter().flat_map(|it| &it.failed_probes);
+        self.failed_probes.iter().chain(of_points)
     }
 
     /// Returns the description of each crash point, and the id of its fault for each disk state.
@@ -60,6 +74,7 @@ impl Scenario {
         let all = Measurements {
             calibration: known.map(|it| flow(&it.write())),
             crash_points: self.crash_list.as_deref().cloned(),
+            failed_probes: (self.calibration()).map_or(vec![], |it| it.failed_probes.clone()),
         };
         Some(all).filter(|all| *all != Measurements::default())
     }
@@ -70,8 +85,9 @@ impl Scenario {
     /// If they were stored in a file, and have been damaged.
     pub fn set_measurements(&mut self, measurements: &Measurements) -> Result<(), Diagnostics> {
         if let Some(text) = &measurements.calibration
-            && let CalibrationSetting::Known(values) = parse_value("stored calibration", text)?
+            && let CalibrationSetting::Known(mut values) = parse_value("stored calibration", text)?
         {
+            values.failed_probes.clone_from(&measurements.failed_probes);
             self.set_calibration(values);
         }
         self.crash_list = measurements.crash_points.clone().map(Into::into);
@@ -80,7 +96,8 @@ impl Scenario {
 }
 
 /// Takes the measurements that `scenario` still lacks, and stores them in it. Returns lines that
-/// describe them. A probe that fails leaves default values and a note.
+/// describe them. A probe that fails leaves default values and a note. If it has broken the service,
+/// its plan becomes part of the measurements.
 pub fn measure(scenario: &mut Scenario, run: &mut Runner<'_>) -> Vec<String> {
     let (mut lines, notes) = measure_with_notes(scenario, run);
     lines.extend(notes.iter().map(|note| format!("note: {note}")));
@@ -94,8 +111,10 @@ pub(crate) fn measure_with_notes(
 ) -> (Vec<String>, Vec<String>) {
     let (mut lines, mut notes) = (Vec::new(), Vec::new());
     if scenario.calibration == Some(CalibrationSetting::Auto) {
-        let values;
-        (values, notes) = calibrate::calibrate(scenario, run);
+        let measure = |run: &mut Runner<'_>| calibrate::calibrate(scenario, run);
+        let (mut values, failed);
+        ((values, notes), failed) = failures::watch(scenario, "calibration", run, measure);
+        values.failed_probes.extend(failed);
         lines.extend(summary::describe(&values));
         if values.assertions.is_empty()
             && matches!(&scenario.swarm_shape.chains, Some(Chains::Named(it)) if it.0.contains(&Chain::AtAssertion))
@@ -118,10 +137,13 @@ pub(crate) fn measure_with_notes(
         );
     }
     if scenario.crash_points.is_some() && scenario.crash_list.is_none() {
-        let (list, more_notes) = match scenario.runs_test() {
-            true => test_points::list(scenario, run),
-            false => crash_points::list(scenario, run),
+        let measure = |run: &mut Runner<'_>| crash_points::list(scenario, run);
+        let ((mut list, more_notes), failed) = match scenario.runs_test() {
+            // The last crash point follows the exit, so its seeds repeat the whole probe.
+            true => (test_points::list(scenario, run), vec![]),
+            false => failures::watch(scenario, "crash-points", run, measure),
         };
+        list.failed_probes = failed;
         lines.push(format!(
             "{} crash points with {} states each, which the seeds 0..{} cover",
             list.total,
@@ -130,6 +152,10 @@ pub(crate) fn measure_with_notes(
         ));
         notes.extend(more_notes);
         scenario.crash_list = Some(list.into());
+    }
+    if !lines.is_empty() {
+        let all = scenario.measurements().unwrap_or_default();
+        notes.extend(all.failed_probes().map(|it| it.about.clone()));
     }
     (lines, notes)
 }

@@ -11,7 +11,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{Entry, SimTime};
-use squall_judge::{Verdict, check_all, without_minimization};
+use squall_judge::{Verdict, check_all, violations_so_far, without_minimization};
 use squall_run::{CallSurvey, RunOptions};
 use squall_scenario::probe::{Observed, Stop};
 use std::{
@@ -136,7 +136,10 @@ fn respond(request: &str, start_s: f64, systems: &Systems) -> String {
             .unwrap_or_default()
             .to_string()
     };
-    let result = run_probe(request, systems).map_err(first_line);
+    let result = match run_probe(request, systems) {
+        Err(Error::Aborted(aborted)) if aborted.is_stuck => Ok(Observed::spinning()),
+        result => result.map_err(first_line),
+    };
     serde_json::to_string(&(result, process_cpu_s() - start_s)).expect("a probe serializes to JSON")
 }
 
@@ -160,8 +163,8 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     observed.add_calls(&survey.records());
     observed.prints = survey.prints();
     observed.add_reached(&run.history, survey.reached());
+    let view = squall_history::View::new(&run.history);
     if is_checked {
-        let view = squall_history::View::new(&run.history);
         let verdicts = without_minimization(|| check_all(&view, &plan.checkers, pack.checkers()));
         let mut safety = verdicts
             .iter()
@@ -170,6 +173,21 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
         let failed = verdicts.iter().filter(|(_, it)| *it != Verdict::Valid);
         let failed = failed.min_by_key(|(checker, _)| *checker != "no-panic");
         observed.failed_checker = failed.map(|(checker, _)| checker.to_string());
+        // A lack of service comes last, since any other violation may explain it.
+        for is_liveness in [false, true] {
+            for (checker, verdict) in &verdicts {
+                if let Verdict::Invalid(witness) = verdict
+                    && is_liveness == (*checker == "liveness")
+                {
+                    observed.add_violation(checker, witness.kind, witness.at);
+                }
+            }
+        }
+    } else if !plan.runs_test() {
+        let find = || violations_so_far(&view, &plan.checkers, pack.checkers());
+        for (checker, witness) in without_minimization(find) {
+            observed.add_violation(checker, witness.kind, witness.at);
+        }
     }
     Ok(observed)
 }

@@ -26,7 +26,7 @@ use squall_report::{
     CanaryResult, KnownFailures, Provenance, RunStatus, TestResult, internal::RunResult,
 };
 use squall_run::CallDifference;
-use squall_scenario::probe::Measurements;
+use squall_scenario::probe::{FailedProbe, Measurements};
 use std::{
     collections::BTreeSet,
     fs::{self, File},
@@ -73,6 +73,21 @@ impl Request {
             scenario: entry.expected.scenario.clone(),
             seed: entry.plan.clone().unwrap_or_else(|| seed.to_string()),
             canary: entry.expected.canary.clone(),
+            system: entry.system.clone(),
+        }
+    }
+
+    /// Returns the request that repeats a probe of `entry`.
+    pub(super) fn of_probe(entry: &ScenarioEntry, probe: &FailedProbe) -> Request {
+        let source = Source::Planned {
+            plan: probe.plan.clone(),
+            scenario: probe.plan.clone(),
+        };
+        Request {
+            task: SeedTask::new(source, None),
+            scenario: entry.expected.scenario.clone(),
+            seed: probe.seed.clone(),
+            canary: None,
             system: entry.system.clone(),
         }
     }

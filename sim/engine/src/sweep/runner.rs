@@ -11,9 +11,12 @@ use super::{
     usage::Usage,
 };
 use crate::{Error, clock::unix_ms, regression, scenario};
-use squall_report::internal::{RunResult, SweepResults};
+use squall_report::{TestResult, internal::{RunResult, SweepResults}};
 use squall_scenario::{Plan, Regression};
 use std::{fs, path::Path};
+
+/// The key of the notes in a record that reports show with its failure.
+const NOTE_SOURCE: &str = "harness";
 
 /// The reason why a sweep stopped starting runs before the end of its schedule.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -124,11 +127,19 @@ impl Runner<'_> {
     /// the time budget ended between the attempts of a regression.
     fn run(&self, index: usize) -> Result<Option<RunResult>, Error> {
         let run = &self.runs[index];
-        let mut request = Request::of(run.entry, run.seed.unwrap_or(0), self.bugs, None);
+        let mut request = match run.probe {
+            Some(probe) => Request::of_probe(run.entry, probe),
+            None => Request::of(run.entry, run.seed.unwrap_or(0), self.bugs, None),
+        };
         request.task.save = Save::In(without_leading_dash(self.dir).into());
         let recheck = request.is_rechecked(index == 0, self.settings.recheck_percent);
         let Some((plan, settings)) = self.regression(run) else {
-            return Ok(Some(self.launcher.run(&request, recheck)?.record));
+            let mut record = self.launcher.run(&request, recheck)?.record;
+            if let Some(probe) = run.probe.filter(|_| record.test_result() == TestResult::Failed) {
+                let note = record.notes.entry(NOTE_SOURCE.to_string());
+                note.or_insert_with(|| probe.about.clone());
+            }
+            return Ok(Some(record));
         };
         regression::sweep_attempts((&plan, &settings), &self.launcher.known, |number| {
             if number > 0 && self.deadline.is_some_and(|deadline| unix_ms() >= deadline) {

@@ -5,7 +5,7 @@
 use super::shard::Shard;
 use serde::{Deserialize, Serialize};
 use squall_report::SelectedScenario;
-use squall_scenario::probe::Measurements;
+use squall_scenario::probe::{FailedProbe, Measurements};
 use std::{collections::BTreeMap, ops::Range, path::PathBuf};
 
 /// The manifest's entry for one scenario or plan.
@@ -41,12 +41,20 @@ pub(crate) struct ScenarioEntry {
     pub(crate) seed_count: Option<u64>,
 }
 
+impl ScenarioEntry {
+    fn failed_probes(&self) -> impl Iterator<Item = &FailedProbe> {
+        self.measurements.iter().flat_map(|it| it.failed_probes())
+    }
+}
+
 /// One run of a sweep. The struct is kept small because a sweep can have millions of runs.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ScheduledRun<'a> {
     pub(crate) entry: &'a ScenarioEntry,
-    /// The seed to run, or `None` if the file is already a plan and needs no seed.
+    /// The seed to run, or `None` for a plan or a probe, which need no seed.
     pub(super) seed: Option<u64>,
+    /// The probe that this run repeats, in place of a seed.
+    pub(super) probe: Option<&'a FailedProbe>,
     /// The number that assigns this run to a shard: the shard's zero-based index is this number
     /// modulo the shard count.
     shard_key: u64,
@@ -65,9 +73,10 @@ impl<'a> ScheduledRun<'a> {
 
     /// Returns the seed as it appears in the run's record.
     pub(crate) fn seed_text(&self) -> String {
-        match self.seed {
-            Some(seed) => seed.to_string(),
-            None => self.entry.plan.clone().unwrap_or_default(),
+        match (self.seed, self.probe) {
+            (Some(seed), _) => seed.to_string(),
+            (None, Some(probe)) => probe.seed.clone(),
+            (None, None) => self.entry.plan.clone().unwrap_or_default(),
         }
     }
 
@@ -77,8 +86,8 @@ impl<'a> ScheduledRun<'a> {
     }
 }
 
-/// Returns the runs of a shard, or of the whole sweep, in order: plans, then canaries (scenarios
-/// that are expected to fail), then all other scenarios seed by seed.
+/// Returns the runs of a shard, or of the whole sweep, in order: the probes that broke a service,
+/// plans, then canaries (scenarios that are expected to fail), then all other scenarios seed by seed.
 ///
 /// Canaries come early so that they have a result even if the sweep runs out of time.
 pub(super) fn schedule(
@@ -94,6 +103,7 @@ pub(super) fn schedule(
     let plan_runs = plans.into_iter().zip(0..).map(|(entry, i)| ScheduledRun {
         entry,
         seed: None,
+        probe: None,
         shard_key: i,
     });
     // All seeds of a canary belong to one shard, because the first violation makes the rest
@@ -106,6 +116,7 @@ pub(super) fn schedule(
             .map(|(entry, i)| ScheduledRun {
                 entry,
                 seed: Some(first_seed.saturating_add(round)),
+                probe: None,
                 shard_key: i,
             })
             .collect::<Vec<_>>()
@@ -125,9 +136,18 @@ pub(super) fn schedule(
     let ordinary_runs = (0..longest.saturating_mul(runs_per_seed)).map(move |n| ScheduledRun {
         entry: ordinary[(n % runs_per_seed) as usize],
         seed: Some(first_seed + n / runs_per_seed),
+        probe: None,
         shard_key: plan_count + n,
     });
-    plan_runs
+    let probes = entries.iter().flat_map(|entry| entry.failed_probes().map(move |it| (entry, it)));
+    let probe_runs = probes.zip(0..).map(|((entry, probe), i)| ScheduledRun {
+        entry,
+        seed: None,
+        probe: Some(probe),
+        shard_key: i,
+    });
+    probe_runs
+        .chain(plan_runs)
         .chain(canary_runs)
         .chain(ordinary_runs.filter(is_needed))
         .filter(move |run| run.is_in(shard))

@@ -41,6 +41,13 @@ enum TestFailure {
         report: String,
         repeat: String,
     },
+    #[error("{about}\n\n{text}\nreport      {report}\nrepeat      {repeat}")]
+    Probe {
+        about: String,
+        text: String,
+        report: String,
+        repeat: String,
+    },
     #[error(
         "seed {seed} gave two different runs, so the service or its client is not deterministic\n\
          {NONDETERMINISM_CAUSES}\n\nThe first run:\n{first_run}\nrepeat      {repeat}"
@@ -114,6 +121,7 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
         Ok(call.probe(request).map_err(|error| error.to_string()))
     })?;
     let seeds = select_seeds(scenario, &loaded)?;
+    run_failed_probes(&loaded, call, *seeds.start(), systems)?;
     let settings = regression::settings(&loaded, &path);
     let attempts = settings.as_ref().map_or(1, |settings| settings.attempts);
     let mut records = Vec::new();
@@ -196,6 +204,39 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
     }
     let passed = runs - sweep.empty_runs();
     println!("{}: {passed} of {runs} runs passed", loaded.scenario.name);
+    Ok(())
+}
+
+/// Repeats the probes that broke the service. They are the same for every `seed`.
+fn run_failed_probes(
+    loaded: &LoadedScenario,
+    call: &TestCall,
+    seed: u64,
+    systems: &Systems,
+) -> Result<(), TestFailure> {
+    for LoadedScenario { scenario, source } in loaded.failed_probes(systems)? {
+        let dir = reports_dir(call).join(&scenario.name);
+        let repeat = repeat_command(call, seed);
+        let request = Request {
+            plan: source.clone(),
+            source,
+            save_in: Some(dir.join(scenario.seed.unwrap_or_default()).into()),
+            repeat: repeat.clone(),
+        };
+        let result = call.run(request).map_err(|error| TestFailure::Worker {
+            seed,
+            error,
+            repeat: repeat.clone(),
+        })?;
+        if result.record.test_result() == TestResult::Failed {
+            return Err(TestFailure::Probe {
+                about: scenario.about,
+                text: result.text,
+                report: result.report,
+                repeat,
+            });
+        }
+    }
     Ok(())
 }
 

@@ -10,6 +10,7 @@ use crate::{
     values::{List, Number},
     yaml::{Kind, Node, emit},
 };
+use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_history::{NodeId, calls::FileCall};
@@ -46,6 +47,21 @@ pub struct Calibration {
     pub sites: Vec<Site>,
     /// The assertions and events that programs reach.
     pub(crate) assertions: Vec<AssertionSite>,
+    /// The probes that broke the service. They are not part of the `calibration` section.
+    pub(crate) failed_probes: Vec<FailedProbe>,
+}
+
+/// A probe run that broke the service.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+#[doc(hidden)]
+pub struct FailedProbe {
+    /// The name that its run has in place of a seed, such as `probe-values`.
+    pub seed: String,
+    /// The load that broke the service, and the way to declare a limit if there is one.
+    pub about: String,
+    /// The plan, in YAML.
+    pub plan: String,
 }
 
 /// One kind of system call on the files that match a pattern.
@@ -194,6 +210,7 @@ impl Default for Calibration {
             calls_per_restart: 0,
             sites: Vec::new(),
             assertions: Vec::new(),
+            failed_probes: Vec::new(),
         }
     }
 }
@@ -239,6 +256,7 @@ impl From<CalibrationSection> for Calibration {
             calls_per_restart: section.calls_per_restart.0,
             sites: section.sites.0.into_iter().map(site).collect(),
             assertions: section.assertions.map_or(vec![], |it| it.0),
+            failed_probes: Vec::new(),
         }
     }
 }

@@ -77,32 +77,37 @@ impl Value for Chains {
 
 /// The settings that a scenario's file gives, as paths such as `workloads.register.keys`.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Stated(BTreeSet<String>);
+pub(crate) struct Stated {
+    paths: BTreeSet<String>,
+    has_chains: bool,
+}
 
 impl Stated {
     pub(crate) fn of(tree: &Node, profile: &Profile) -> Stated {
-        let mut stated = Stated::default();
+        let swarm = tree.get("swarm");
+        let mut stated = Stated {
+            paths: BTreeSet::new(),
+            has_chains: swarm.is_some_and(|it| it.get("chains").is_some()),
+        };
+        if !stated.has_chains && tree.get("calibration").is_none() {
+            return stated;
+        }
+        for section in ["cluster", "clients", "workloads"] {
+            tree.get(section)
+                .into_iter()
+                .for_each(|node| stated.collect(section, node));
+        }
         if tree
-            .get("swarm")
-            .is_some_and(|swarm| swarm.get("chains").is_some())
+            .get("workloads")
+            .is_some_and(|it| it.as_text().is_some())
         {
-            for section in ["cluster", "clients", "workloads"] {
-                tree.get(section)
-                    .into_iter()
-                    .for_each(|node| stated.collect(section, node));
-            }
-            if tree
-                .get("workloads")
-                .is_some_and(|it| it.as_text().is_some())
-            {
-                let all = profile.binary.iter().flat_map(|it| &it.all_workloads);
-                all.flat_map(|text| parse_tree(text))
-                    .for_each(|it| stated.collect("workloads", &it));
-                // These only list the operations that the client implements.
-                stated.0.retain(|path| !path.ends_with(".mix"));
-            } else {
-                stated.0.insert("workloads".to_string());
-            }
+            let all = profile.binary.iter().flat_map(|it| &it.all_workloads);
+            all.flat_map(|text| parse_tree(text))
+                .for_each(|it| stated.collect("workloads", &it));
+            // These only list the operations that the client implements.
+            stated.paths.retain(|path| !path.ends_with(".mix"));
+        } else {
+            stated.paths.insert("workloads".to_string());
         }
         stated
     }
@@ -115,13 +120,19 @@ impl Stated {
                 for (key, value) in entries {
                     let path = format!("{path}.{}", key.as_text().unwrap_or_default());
                     self.collect(&path, value);
-                    self.0.insert(path);
+                    self.paths.insert(path);
                 }
             }
         }
     }
 
+    /// Returns whether chains must leave the setting as it is.
     pub(crate) fn has(&self, path: &str) -> bool {
-        self.0.contains(path)
+        self.has_chains && self.binds_probes(path)
+    }
+
+    /// Returns whether the probes of the calibration must leave the setting as it is.
+    pub(crate) fn binds_probes(&self, path: &str) -> bool {
+        self.paths.contains(path)
     }
 }

@@ -159,6 +159,9 @@ pub(crate) struct PointList {
     pub(crate) recovery: Duration,
     /// The points by their index. A worker receives only the one that it needs.
     pub(crate) points: BTreeMap<u64, Point>,
+    /// The probes that broke the service.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) failed_probes: Vec<super::calibration::FailedProbe>,
 }
 
 impl PointList {
@@ -175,6 +178,7 @@ impl PointList {
         PointList {
             points: point.into_iter().collect(),
             names: self.names.clone(),
+            failed_probes: Vec::new(),
             ..*self
         }
     }

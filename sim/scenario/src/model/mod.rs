@@ -38,7 +38,7 @@ mod workload_list;
 
 pub(crate) use calibration::AssertionSite;
 pub(crate) use calibration::CalibrationSetting;
-pub use calibration::{Calibration, Site, SiteCause};
+pub use calibration::{Calibration, FailedProbe, Site, SiteCause};
 pub(crate) use call_filter::Message;
 pub use capacity::Capacity;
 pub(crate) use chains::{Chain, Chains};

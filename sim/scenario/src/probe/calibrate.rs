@@ -6,11 +6,11 @@ mod capacity;
 use super::{
     assertions,
     draft::{self, CLIENTS, Draft, Schedule, after_writes},
-    observed::{LAST, Observed, Runner, Stop},
+    observed::{LAG, LAST, Observed, Runner, Stop},
     sites,
 };
 use crate::{
-    Calibration, PlannedTarget, Profile, Scenario, SiteCause, Span, Target,
+    Calibration, Expect, PlannedTarget, Profile, Scenario, SiteCause, Span, Target,
     faults::{
         Fault,
         build::{self, CrashState, Direction, INSTANT},
@@ -45,6 +45,7 @@ pub(super) fn calibrate(scenario: &Scenario, run: &mut Runner<'_>) -> (Calibrati
         base: Draft::new(scenario),
         run,
         has_chains: scenario.swarm_shape.chains.is_some(),
+        expects_violation: scenario.expect != Expect::Valid,
         wait: WAIT.max(assumed * 2),
         values: Calibration {
             startup: assumed,
@@ -83,6 +84,8 @@ struct Probes<'p, 'r> {
     base: Draft,
     run: &'p mut Runner<'r>,
     has_chains: bool,
+    /// True for a canary, whose runs are the only ones that count.
+    expects_violation: bool,
     wait: Duration,
     values: Calibration,
     notes: Vec<String>,
@@ -342,7 +345,7 @@ impl Probes<'_, '_> {
         let writes =
             self.first_writes() * 2 + sites::cycle(&self.values.sites).unwrap_or(0) * 5 / 4;
         let (mut draft, pause) = (self.busy(), self.values.restart + SECOND);
-        let (leaves, name) = (after_writes("lag", self.first_writes(), AT_ONCE), "lagging");
+        let (leaves, name) = (after_writes(LAG, self.first_writes(), AT_ONCE), "lagging");
         let kill = draft.add(leaves, build::crash(CrashState::Killed, &target, None))?;
         kill.bind = Some(name.to_string());
         let lagging = Target::bound(name);
@@ -360,7 +363,7 @@ impl Probes<'_, '_> {
                 ..self.stop(pause)
             },
         )?;
-        let ((_, node), (at, _)) = run.effect("lag").zip(run.effect(LAST))?;
+        let ((_, node), (at, _)) = run.effect(LAG).zip(run.effect(LAST))?;
         sites::add(&mut self.values.sites, &run, SiteCause::CatchUp, |it| {
             Some(it.node) == node && it.at >= at
         });

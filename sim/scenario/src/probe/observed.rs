@@ -15,6 +15,12 @@ pub type Runner<'r> = dyn FnMut(&Plan, &Stop) -> Result<Observed, String> + 'r;
 /// The id of the fault whose consequences a probe waits for.
 pub(super) const LAST: &str = "last";
 
+/// The id of the fault that makes a node lag.
+pub(super) const LAG: &str = "lag";
+
+/// The description of a run in which simulated time stops advancing.
+pub(super) const SPINNING: &str = "a thread computes without end";
+
 /// The number of writes that show that a service works again.
 const WRITES_AFTERWARDS: usize = 10;
 
@@ -33,6 +39,14 @@ pub struct Stop {
 }
 
 impl Stop {
+    /// Returns the rule for a run that continues to its end, as that of a seed does.
+    pub(super) fn checked() -> Stop {
+        Stop {
+            is_checked: true,
+            ..Stop::default()
+        }
+    }
+
     /// Returns whether the run must continue after the plan's `duration`, and be checked.
     pub fn is_checked(&self) -> bool {
         self.is_checked
@@ -63,6 +77,15 @@ pub(super) struct Change {
     pub(super) in_recovery: bool,
 }
 
+/// The main violation of a probe run.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct Violation {
+    /// The checker and the kind, such as `liveness/no-writes`.
+    pub(super) kind: String,
+    pub(super) at: Duration,
+    pub(super) is_crash: bool,
+}
+
 /// The facts about one probe run. Times count from the start of the scenario.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Observed {
@@ -83,6 +106,11 @@ pub struct Observed {
     pub failed_checker: Option<String>,
     /// Whether a checker found a crash or wrong data, as opposed to a lack of service.
     pub is_unsafe: bool,
+    #[serde(default)]
+    pub(super) violation: Option<Violation>,
+    /// True if the run was aborted, because a thread computed without end.
+    #[serde(default)]
+    pub(super) is_spinning: bool,
     /// The time and the node of each fault's first effect, by the fault's id.
     effects: BTreeMap<String, (Duration, Option<NodeId>)>,
     system_calls: Vec<(Duration, u64)>,
@@ -144,6 +172,28 @@ impl Observed {
         }
     }
 
+    /// Returns the result of a run in which simulated time stopped advancing.
+    #[doc(hidden)]
+    pub fn spinning() -> Observed {
+        Observed {
+            is_spinning: true,
+            ..Observed::default()
+        }
+    }
+
+    /// Records a violation. A crash replaces an earlier one, since it usually explains the others.
+    #[doc(hidden)]
+    pub fn add_violation(&mut self, checker: &str, kind: &str, at: SimTime) {
+        let is_crash = checker == "no-panic";
+        if is_crash || self.violation.is_none() {
+            self.violation = Some(Violation {
+                kind: format!("{checker}/{kind}"),
+                at: elapsed(at),
+                is_crash,
+            });
+        }
+    }
+
     /// Adds the calls with which nodes changed files.
     pub fn add_calls(&mut self, records: &[CallRecord]) {
         self.changes.extend(records.iter().map(|record| Change {
@@ -161,6 +211,12 @@ impl Observed {
         reports: BTreeMap<(String, Party), Vec<SimTime>>,
     ) {
         self.reached.extend(summarize(history, reports));
+    }
+
+    /// Returns the way in which the run broke the service, if it did.
+    pub(super) fn failure(&self) -> Option<String> {
+        let kind = self.violation.as_ref().map(|it| it.kind.clone());
+        kind.or(self.is_spinning.then(|| SPINNING.to_string()))
     }
 
     pub(super) fn effect(&self, id: &str) -> Option<(Duration, Option<NodeId>)> {

@@ -1,6 +1,12 @@
 //! `squall plan`: resolves a scenario's random choices with a seed, and prints the plan.
 
-use squall_engine::{Error, Exit, Systems, scenario::load};
+use squall_engine::{
+    Error, Exit, Systems,
+    internal::executor::SeedSearch,
+    interrupt,
+    run::SeedsOptions,
+    scenario::{LoadedScenario, load},
+};
 use std::path::PathBuf;
 
 #[derive(clap::Args)]
@@ -16,6 +22,9 @@ pub(crate) struct Args {
     /// Print the scenario's calibration instead of a plan. It can replace `calibration: auto`
     #[arg(long, conflicts_with_all = ["seed", "bug"])]
     calibration: bool,
+    /// Directory in which --calibration saves the run of a probe that breaks the service
+    #[arg(long, default_value = "reports")]
+    reports: PathBuf,
 }
 
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
@@ -27,10 +36,36 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             .calibration()
             .ok_or_else(|| Error::Usage(message.to_string()))?;
         print!("{}", values.to_yaml_text());
-        return Ok(Exit::Ok);
+        return save_failed_probes(&loaded, args, systems);
     }
     crate::system_file::note_omitted_faults(&loaded.scenario);
     let plan = loaded.plan(args.seed);
     print!("{}", plan.to_yaml_text());
     Ok(Exit::Ok)
+}
+
+/// Repeats and saves the probes that broke the service. Known failures do not count.
+fn save_failed_probes(
+    loaded: &LoadedScenario,
+    args: &Args,
+    systems: &Systems,
+) -> Result<Exit, Error> {
+    let options = SeedsOptions {
+        seeds: 0..1,
+        reports: args.reports.clone(),
+        ..SeedsOptions::default()
+    };
+    let mut worst = Exit::Ok;
+    for probe in loaded.failed_probes(systems)? {
+        let (search, cancel) = (SeedSearch::default(), interrupt::flag());
+        let outcome = search.run(&probe, &options, systems, cancel, &|_| {}, &|_| {})?;
+        if let Some(finding) = &outcome.finding {
+            let name = probe.scenario.seed.as_deref().unwrap_or_default();
+            eprintln!("{name}: {}\n  {}", finding.verdict, finding.replay);
+        }
+        if worst != Exit::Violation && outcome.exit != Exit::Ok {
+            worst = outcome.exit;
+        }
+    }
+    Ok(worst)
 }

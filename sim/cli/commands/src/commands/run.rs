@@ -150,11 +150,44 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
                 args.scenario.display()
             )));
         }
-        match single {
+        if single.is_none() && (args.output.history.is_some() || args.output.keep) {
+            let message =
+                "--history and --save apply to a single run: use --seed instead of --seeds";
+            return Err(Error::Usage(message.to_string()));
+        }
+        let seeds = || match single {
             Some(seed) => run_one(&loaded, seed, args, systems),
             None => run_seeds(&loaded, args.seeds.range(DEFAULT_SEED_COUNT)?, args, systems),
+        };
+        let probes = || run_failed_probes(&loaded, args, systems);
+        // One given seed is how a sweep's run is reproduced, so no other failure may hide it.
+        let steps: [&dyn Fn() -> Result<Exit, Error>; 2] =
+            match single.is_some() && args.seeds.is_given() {
+                true => [&seeds, &probes],
+                false => [&probes, &seeds],
+            };
+        match steps[0]()? {
+            Exit::Ok => steps[1](),
+            exit => Ok(exit),
         }
     })
+}
+
+/// Repeats the probes that broke the service, up to the first whose failure is not known.
+fn run_failed_probes(
+    loaded: &LoadedScenario,
+    args: &Args,
+    systems: &Systems,
+) -> Result<Exit, Error> {
+    for probe in loaded.failed_probes(systems)? {
+        let exit = run_seeds(&probe, 0..1, args, systems)?;
+        if exit != Exit::Ok {
+            let about = &probe.scenario.about;
+            args.output.print_note(&format!("note: {about}"));
+            return Ok(exit);
+        }
+    }
+    Ok(Exit::Ok)
 }
 
 fn run_one(
@@ -382,12 +415,13 @@ fn run_seeds(
     args: &Args,
     systems: &Systems,
 ) -> Result<Exit, Error> {
-    if args.output.history.is_some() || args.output.keep {
-        let message = "--history and --save apply to a single run: use --seed instead of --seeds";
-        return Err(Error::Usage(message.to_string()));
-    }
     note_dropped_faults(loaded, &loaded.plan(seeds.start));
-    let writer = args.output.format().runs()?;
+    // Only a probe is a plan here. It must also run if the format is one for a single seed.
+    let probe = loaded.scenario.seed.clone().filter(|_| loaded.is_plan());
+    let writer = match args.output.format().runs() {
+        Err(_) if probe.is_some() => None,
+        writer => Some(writer?),
+    };
     let search = SeedSearch {
         known: args.known.sources(),
         recheck_percent: args.output.recheck.unwrap_or(0),
@@ -414,7 +448,7 @@ fn run_seeds(
     let cancel = interrupt::flag();
     let mut outcome = search.run(loaded, &options, systems, cancel, &on_event, &|result| {
         // Only JSON is written run by run.
-        if let RunsWriter::Each(_) = writer {
+        if let Some(RunsWriter::Each(_)) = writer {
             println!("{}", result.to_line());
         }
     })?;
@@ -423,12 +457,12 @@ fn run_seeds(
     if let Some(finding) = &outcome.finding {
         args.output.print_note(&format!(
             "seed {}: {} after {:.1} CPU-seconds\n  {}",
-            finding.seed, finding.verdict, finding.total_cpu_s, finding.replay
+            probe.unwrap_or_else(|| finding.seed.to_string()), finding.verdict, finding.total_cpu_s, finding.replay
         ));
     }
     args.junit.write_sweep(&outcome.sweep)?;
     outcome.sweep.columns = columns();
-    if let RunsWriter::Together(write) = writer {
+    if let Some(RunsWriter::Together(write)) = writer {
         print!("{}", write(&outcome.sweep));
     }
     for problem in outcome.sweep.untested_scenarios() {

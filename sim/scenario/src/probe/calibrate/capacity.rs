@@ -1,12 +1,16 @@
 //! The probes that find how large values, and how many keys, a service is made for.
 
 use super::{AT_ONCE, Draft, Observed, Probes, SECOND, Stop, after_writes, sites};
-use crate::workloads::SharedArgument::{Clients, Keys, ValueSize};
-use std::time::Duration;
+use crate::{
+    Plan,
+    model::FailedProbe,
+    workloads::SharedArgument::{self, Clients, Keys, ValueSize},
+    yaml::flow,
+};
+use std::{collections::BTreeSet, time::Duration};
 
 /// The sizes of values to try, in bytes.
-const VALUE_SIZES: [u64; 3] = [16 << 10, 2 << 10, SMALLEST_SIZE];
-const SMALLEST_SIZE: u64 = 256;
+const VALUE_SIZES: [u64; 3] = [16 << 10, 2 << 10, 256];
 
 /// A number of keys that only a service with a fixed set of keys cannot hold.
 const MANY_KEYS: u32 = 24;
@@ -14,66 +18,115 @@ const MANY_KEYS: u32 = 24;
 /// The default numbers of keys of the workloads.
 const FEW_KEYS: [u32; 2] = [5, 1];
 
+/// The violations that a load causes by itself if the service rejects it.
+const CLIENTS_UNSERVED: [&str; 2] = ["liveness/not-served", "liveness/lasting-errors"];
+
+/// The system whose workloads a system file can give options to.
+const GENERIC: &str = "generic";
+
 /// The way in which a load did not work.
-#[derive(Clone, PartialEq)]
 enum Unfit {
-    /// The service refused it, with this evidence.
+    /// The service rejected it, with this evidence, and continued to serve.
     Rejected(String),
-    /// The service accepted it, and then failed a check.
-    Mishandled,
-    Crashed,
+    /// It broke the service.
+    Broke(Box<Breakage>),
+}
+
+/// A probe that broke the service.
+struct Breakage {
+    plan: Plan,
+    /// The violation.
+    kind: String,
+    /// True if the service stopped serving, and neither crashed nor returned wrong data.
+    is_outage: bool,
 }
 
 impl Probes<'_, '_> {
-    /// Limits the runs to the values and keys that the service accepts. A load that it accepts and
-    /// then mishandles is a bug, so the runs include it.
+    /// Limits the runs to the values and keys that the service accepts. A load that breaks it is a
+    /// bug, which its probe reports. The runs include that load too, unless it would only stop them.
     pub(super) fn capacity(&mut self) {
         // Commands choose their own keys and values.
         if self.has_commands() && self.base.0.workloads.len() == 1 {
             return;
         }
-        let keys = self.many_keys();
-        if let Some((keys, _)) = keys {
-            self.base = self.base.with(Keys(keys));
-        }
-        let damaged = self.large_values();
-        let has_tiny_values = damaged == Some((SMALLEST_SIZE, Unfit::Mishandled));
-        match keys {
-            Some((keys, Unfit::Mishandled)) if has_tiny_values => {
-                self.values.max_keys = Some(keys);
-                return self.note(format!(
-                    "the service seems to have a few small, fixed slots: it mishandles both \
-                     {MANY_KEYS} keys and values of {SMALLEST_SIZE} bytes. `keys` is limited to {keys}, \
-                     and values are not padded. To see the violations, state the workload's `keys` \
-                     or `value_size`"
-                ));
+        if let Some((keys, unfit)) = self.many_keys() {
+            self.base = self.with_open(&self.base, Keys(keys));
+            match unfit {
+                Unfit::Rejected(reason) => {
+                    self.values.max_keys = Some(keys);
+                    self.note(format!(
+                        "`keys` is limited to {keys}, because with {MANY_KEYS} {reason}"
+                    ));
+                }
+                Unfit::Broke(it) => {
+                    self.values.max_keys = it.is_outage.then_some(keys);
+                    self.report(&format!("{MANY_KEYS} keys"), &it, Keys(keys));
+                }
             }
-            Some((keys, Unfit::Rejected(reason))) => {
-                self.values.max_keys = Some(keys);
-                self.note(format!(
-                    "`keys` is limited to {keys}, because with {MANY_KEYS} {reason}"
-                ));
-            }
-            Some((keys, _)) => self.note(format!(
-                "{MANY_KEYS} keys cause a violation, so runs include them. If the service need not \
-                 support them, state `keys: {keys}` in the system file's `workload_options`"
-            )),
-            None => {}
         }
-        if let Some((size, _)) = damaged {
-            self.values.max_value_size = size;
-            self.note(format!(
-                "values of {size} bytes cause a violation, so runs include them. If the service need \
-                 not support them, state a smaller `value_size` in the system file's `workload_options`"
-            ));
+        if let Some((size, breakage)) = self.large_values() {
+            let limit = ValueSize(0, self.values.max_value_size);
+            self.report(&format!("values of {size} bytes"), &breakage, limit);
+            if !breakage.is_outage {
+                self.values.max_value_size = size;
+            }
         }
     }
 
-    /// Returns whether the scenario or the system file states `key` for every workload.
-    fn is_stated(&self, key: &str) -> bool {
-        let Draft(scenario) = &self.base;
-        let mut kinds = scenario.workloads.iter().map(|it| it.kind());
-        kinds.all(|kind| scenario.stated.has(&format!("workloads.{kind}.{key}")))
+    /// Records that `load` broke the service, which works within `limit`.
+    fn report(&mut self, load: &str, breakage: &Breakage, limit: SharedArgument) {
+        let (Draft(scenario), (key, _)) = (&self.base, limit.entry());
+        let value = match limit {
+            ValueSize(_, 0) => "0".to_string(),
+            ValueSize(_, max) => format!("0..{max}"),
+            _ => flow(&limit.entry().1),
+        };
+        let open = scenario.workloads.iter().filter(|it| {
+            let changed = limit.apply(&***it, &scenario.service, &scenario.profile);
+            changed.is_some() && !self.is_stated(it.kind(), key)
+        });
+        let entries = open.map(|it| format!("{}: {{ {key}: {value} }}", it.kind()));
+        let entries = Vec::from_iter(BTreeSet::from_iter(entries)).join(", ");
+        // `workload_options` applies only to `workloads: all`, and only to the generic workloads.
+        let has_options = !scenario.stated.binds_probes("workloads") && scenario.system == GENERIC;
+        let place = match has_options {
+            true => format!("in the system file: `workload_options: {{ {entries} }}`"),
+            false => format!("in the scenario: `workloads: [{entries}]`"),
+        };
+        let about = format!(
+            "{load} break the service ({}). If it need not support them, declare its limit {place}",
+            breakage.kind
+        );
+        self.record(&key.replace('_', "-"), &breakage.plan, about);
+    }
+
+    fn record(&mut self, name: &str, plan: &Plan, about: String) {
+        match self.expects_violation {
+            true => self.note(about),
+            false => (self.values.failed_probes).push(FailedProbe::new(name, plan, about)),
+        }
+    }
+
+    /// Returns whether the scenario or the system file states `key` for the workloads of this kind.
+    fn is_stated(&self, kind: &str, key: &str) -> bool {
+        (self.base.0.stated).binds_probes(&format!("workloads.{kind}.{key}"))
+    }
+
+    /// Sets an argument of each workload that accepts it and does not state it.
+    fn with_open(&self, draft: &Draft, argument: SharedArgument) -> Draft {
+        let mut changed = draft.with(argument);
+        for (new, old) in changed.0.workloads.iter_mut().zip(&draft.0.workloads) {
+            if self.is_stated(old.kind(), argument.entry().0) {
+                new.clone_from(old);
+            }
+        }
+        changed
+    }
+
+    /// Returns whether the two values of an argument give different loads.
+    fn can_vary(&self, arguments: [SharedArgument; 2]) -> bool {
+        let [one, other] = arguments.map(|it| self.with_open(&self.base, it).0.workloads);
+        one != other
     }
 
     /// Returns a run in which one client of each workload writes, up to this total.
@@ -92,39 +145,37 @@ impl Probes<'_, '_> {
 
     /// Runs `draft`, and fails unless the service accepts its writes and returns them.
     fn run_checked(&mut self, draft: &Draft) -> Result<Observed, Unfit> {
-        let end = draft.0.duration;
+        let (end, plan) = (draft.0.duration, draft.plan());
         let stop = Stop {
             is_checked: true,
             ..self.stop(end)
         };
-        let run = (self.run)(&draft.plan(), &stop).map_err(Unfit::Rejected)?;
-        let violation = run.failed_checker.as_deref().map(|checker| match checker {
-            "no-panic" => Unfit::Crashed,
-            _ => Unfit::Mishandled,
-        });
-        if run.is_unsafe {
-            return violation.map_or(Ok(run), Err);
-        }
+        let run = (self.run)(&plan, &stop).map_err(Unfit::Rejected)?;
+        let rejection = rejection(&run, end);
         // After `end`, the run tests the recovery with a write that has no padding.
-        let first = run.acknowledged(1).filter(|at| *at < end);
-        let first = first.ok_or_else(|| Unfit::Rejected("no write succeeded".to_string()))?;
-        match run
-            .failed_writes
-            .iter()
-            .filter(|start| **start > first)
-            .count()
-        {
-            failed if failed * 20 > run.writes.len() => {
-                Err(Unfit::Rejected(format!("{failed} writes failed")))
+        let serves = run.writes_from(end).next().is_some();
+        let kind = match (run.failure(), rejection) {
+            (Some(kind), Some(reason)) if serves && CLIENTS_UNSERVED.contains(&&*kind) => {
+                return Err(Unfit::Rejected(reason));
             }
+            (Some(kind), _) => kind,
+            (None, Some(reason)) => return Err(Unfit::Rejected(reason)),
             // If no accepted value comes back intact, the verdict is unknown.
-            _ => violation.map_or(Ok(run), Err),
-        }
+            (None, None) => match &run.failed_checker {
+                Some(checker) => format!("unknown/{checker}"),
+                None => return Ok(run),
+            },
+        };
+        Err(Unfit::Broke(Box::new(Breakage {
+            plan,
+            kind,
+            is_outage: run.failure().is_some() && !run.is_unsafe,
+        })))
     }
 
     /// Finds the largest values that the service accepts, and the sites that only they reach.
-    /// Returns the smallest size that it accepts but does not handle, if there is one.
-    fn large_values(&mut self) -> Option<(u64, Unfit)> {
+    /// Returns the smallest size that breaks it, if there is one.
+    fn large_values(&mut self) -> Option<(u64, Box<Breakage>)> {
         let has_rotated =
             self.values.sites.is_empty() || sites::cycle(&self.values.sites).is_some();
         let base = self.sequential(if has_rotated {
@@ -132,14 +183,12 @@ impl Probes<'_, '_> {
         } else {
             self.affordable_writes().min(150)
         });
-        if self.is_stated("value_size")
-            || base.with(ValueSize(1, 1)).0.workloads == base.with(ValueSize(2, 2)).0.workloads
-        {
+        if !self.can_vary([ValueSize(1, 1), ValueSize(2, 2)]) {
             return None;
         }
-        let (mut note, mut damaged) = (None, None);
+        let (mut note, mut broken) = (None, None);
         for size in VALUE_SIZES {
-            match self.run_checked(&base.with(ValueSize(size, size))) {
+            match self.run_checked(&self.with_open(&base, ValueSize(size, size))) {
                 Ok(run) => {
                     self.values.max_value_size = size;
                     sites::add_load(&mut self.values.sites, &run, base.0.duration, size);
@@ -148,22 +197,53 @@ impl Probes<'_, '_> {
                 Err(Unfit::Rejected(reason)) => {
                     note = Some(format!("values of {size} bytes are not used: {reason}"));
                 }
-                Err(unfit) => damaged = Some((size, unfit)),
+                Err(Unfit::Broke(it)) => broken = Some((size, it)),
             }
         }
         self.notes.extend(note);
         // A failure that unpadded values cause too has nothing to do with their size.
-        damaged.filter(|(size, _)| *size > SMALLEST_SIZE || self.run_checked(&base).is_ok())
+        if broken.is_some()
+            && self.values.max_value_size == 0
+            && let Err(Unfit::Broke(it)) = self.run_checked(&base)
+        {
+            self.report_plain_load(&it);
+            return None;
+        }
+        broken
+    }
+
+    /// Records that the workloads break the service with no fault and no special load.
+    fn report_plain_load(&mut self, breakage: &Breakage) {
+        let seed = |it: &FailedProbe| it.seed == "probe-writes";
+        if !breakage.kind.starts_with("unknown/") && !self.values.failed_probes.iter().any(seed) {
+            let about = format!("writes without faults break the service ({})", breakage.kind);
+            self.record("writes", &breakage.plan, about);
+        }
     }
 
     /// If only a few keys work, returns their number and the way in which more fail.
     fn many_keys(&mut self) -> Option<(u32, Unfit)> {
         let base = self.sequential(u64::from(MANY_KEYS) * 2);
-        if !self.has_chains || self.is_stated("keys") {
+        if !self.has_chains || !self.can_vary([Keys(1), Keys(MANY_KEYS)]) {
             return None;
         }
-        let unfit = self.run_checked(&base.with(Keys(MANY_KEYS))).err()?;
-        let works = |keys: &u32| self.run_checked(&base.with(Keys(*keys))).is_ok();
-        Some((FEW_KEYS.into_iter().find(works)?, unfit))
+        let many = self.with_open(&base, Keys(MANY_KEYS));
+        let unfit = self.run_checked(&many).err()?;
+        let works = |keys: &u32| (self.run_checked(&self.with_open(&base, Keys(*keys)))).is_ok();
+        match (FEW_KEYS.into_iter().find(works), unfit) {
+            (Some(keys), unfit) => return Some((keys, unfit)),
+            (None, Unfit::Broke(it)) => self.report_plain_load(&it),
+            (None, Unfit::Rejected(_)) => {}
+        }
+        None
     }
+}
+
+/// Returns the evidence that the service rejected the writes before `end`, if it did.
+fn rejection(run: &Observed, end: Duration) -> Option<String> {
+    let Some(first) = run.acknowledged(1).filter(|at| *at < end) else {
+        return Some("no write succeeded".to_string());
+    };
+    let failed = run.failed_writes.iter().filter(|it| **it > first).count();
+    (failed * 20 > run.writes.len()).then(|| format!("{failed} writes failed"))
 }

@@ -1,0 +1,130 @@
+//! Turns the probes that break the service into plans, which commands run besides the seeds.
+
+use super::observed::{LAG, LAST, Observed, Runner, SPINNING, Stop};
+use crate::{
+    Expect, Plan, Scenario, ScheduledFault, faults::build::whole_micros, model::FailedProbe,
+};
+use std::time::Duration;
+
+/// The time without an acknowledged write after which a service may be stuck.
+const STALL: Duration = Duration::from_secs(30);
+
+/// The time for which the load of a failed probe continues after the failure.
+const MARGIN: Duration = Duration::from_secs(1);
+
+/// The kinds of fault that always lose unsynced data.
+const POWER_LOSSES: [&str; 2] = ["disk-lose-unsynced", "disk-torn-write"];
+
+impl FailedProbe {
+    /// Describes the probe `name`, which has run `plan`. `about` is a note for the user.
+    pub(super) fn new(name: &str, plan: &Plan, about: String) -> FailedProbe {
+        let (mut scenario, seed) = (plan.clone().into_scenario(), format!("probe-{name}"));
+        (scenario.seed, scenario.about) = (Some(seed.clone()), about.clone());
+        let plan = Plan::try_from(scenario).expect("a plan needs no particular name");
+        FailedProbe {
+            seed,
+            about,
+            plan: plan.to_yaml_text(),
+        }
+    }
+}
+
+/// Runs `measure` with a runner that examines each probe that ends early. Returns its result, and
+/// the first probe that shows each kind of violation. Probes that are checked in full are left to
+/// `measure`. `purpose` is part of the names of the runs.
+pub(super) fn watch<T>(
+    scenario: &Scenario,
+    purpose: &str,
+    run: &mut Runner<'_>,
+    measure: impl FnOnce(&mut Runner<'_>) -> T,
+) -> (T, Vec<FailedProbe>) {
+    let (mut failed, mut kinds, mut count) = (Vec::new(), Vec::new(), 0);
+    let result = measure(&mut |plan, stop| {
+        let observed = run(plan, stop)?;
+        count += 1;
+        if stop.is_checked {
+            return Ok(observed);
+        }
+        let is_new = |run: &Observed| run.failure().is_none_or(|it| !kinds.contains(&it));
+        if scenario.expect == Expect::Valid
+            && is_new(&observed)
+            && let Some(short) = suspect_part(scenario, plan, stop, &observed)
+            && let Some(whole) = match observed.is_spinning {
+                true => Some(observed.clone()),
+                false => run(&short, &Stop::checked()).ok().filter(is_new),
+            }
+            && let Some(kind) = whole.failure()
+        {
+            let about = format!("a probe run breaks the service ({kind})");
+            failed.push(FailedProbe::new(&format!("{purpose}-{count}"), &short, about));
+            kinds.push(kind);
+        }
+        match observed.is_spinning {
+            true => Err(SPINNING.to_string()),
+            false => Ok(observed),
+        }
+    });
+    (result, failed)
+}
+
+/// Returns the plan of a probe up to the time at which the service failed or stopped taking writes.
+/// Returns `None` if it did neither, or if only a fault that the scenario does not test explains it.
+fn suspect_part(scenario: &Scenario, plan: &Plan, stop: &Stop, run: &Observed) -> Option<Plan> {
+    if run.is_spinning {
+        // The run has no history, so its time of failure is unknown. It ends there by itself.
+        return Some(plan.clone());
+    }
+    let fired = |fault: &ScheduledFault| Some(run.effect(fault.id.as_ref()?)?.0);
+    let at = match &run.violation {
+        Some(violation) => violation.at,
+        None => {
+            let (start, end) = *run.writes.last()?;
+            let has_failures = run.failed_writes.last().is_some_and(|it| *it >= start);
+            (has_failures && run.end >= end + STALL).then_some(())?;
+            plan.faults.iter().filter_map(fired).fold(end, Duration::max)
+        }
+    };
+    let has_fired = |fault: &ScheduledFault| fired(fault).is_some_and(|it| it <= at);
+    let is_crash = run.violation.as_ref().is_some_and(|it| it.is_crash);
+    let is_fair = |fault: &ScheduledFault| {
+        !matches!(fault.id.as_deref(), Some(LAST | LAG))
+            || is_tested(scenario, fault)
+            || (is_crash && !is_power_loss(fault))
+    };
+    let mut faults = plan.faults.iter().filter(|it| has_fired(it));
+    faults.all(is_fair).then_some(())?;
+    // Only the probes of `crash_points` have the scenario's own faults.
+    if stop.silence.is_none() && scenario.needs_whole_run() {
+        return Some(plan.clone());
+    }
+    let mut short = plan.clone().into_scenario();
+    short.faults.retain(has_fired);
+    let scripts = short.workloads.iter().filter_map(|it| it.last_at());
+    let end = whole_micros(scripts.fold(at, Duration::max) + MARGIN);
+    short.duration = short.duration.min(end);
+    Plan::try_from(short).ok()
+}
+
+fn is_power_loss(entry: &ScheduledFault) -> bool {
+    POWER_LOSSES.contains(&entry.fault.kind()) || entry.fault.to_yaml()["power_loss"] == true
+}
+
+/// Returns whether the scenario requires the service to survive faults like this one of a probe.
+fn is_tested(scenario: &Scenario, entry: &ScheduledFault) -> bool {
+    let mut kinds = scenario.applicable_swarm_kinds();
+    // Only chains and crash points are sure to hit all nodes at once.
+    if scenario.cluster.smallest() == 1 {
+        kinds.extend(scenario.faults.iter().map(|it| it.fault.kind()));
+    } else if scenario.swarm_shape.chains.is_none() {
+        kinds.clear();
+    }
+    if scenario.crash_points.is_some() {
+        let crashes = scenario.crashes(scenario.named_crash_states());
+        let states = scenario.empty_point_list().states as usize;
+        kinds.extend(crashes.iter().take(states).map(|it| it.state.kind()));
+    }
+    match entry.fault.kind() {
+        "kill" if is_power_loss(entry) => kinds.iter().any(|it| POWER_LOSSES.contains(it)),
+        kind => kinds.contains(&kind),
+    }
+}
