@@ -1,5 +1,6 @@
 //! Tests of `calibration` and `crash_points`.
 
+mod failures;
 mod seeds;
 
 use crate::support::{expect_exit, files_below, squall, text};
@@ -94,7 +95,7 @@ fn chains_keep_to_the_keys_that_the_service_has() {
         ("", &["limited to 1"][..]),
         ("workload_options: { register: { keys: 5 } }", &[]),
     ] {
-        let project = Project::new(&format!("args: [tiny]\n{options}"), "");
+        let project = Project::new(&format!("args: [one-key]\n{options}"), "");
         let keys = "format: 1\nname: s\nworkloads: all\nduration: 1s\nswarm: { chains: [soak] }";
         let calibration = if options.is_empty() { AUTO } else { "" };
         project.write("s.yaml", &format!("{keys}\n{calibration}\n"));

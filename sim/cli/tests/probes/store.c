@@ -17,7 +17,7 @@ static void save(int file) {
 int main(int argc, char **argv) {
     if (IS("hangs")) sleep(9999);
     if (IS("slow")) sleep(30);
-    int file = open("value", O_RDWR | O_CREAT, 0644), writes = 0, on = 1;
+    int file = open("value", O_RDWR | O_CREAT, 0644), writes = 0, on = 1, is_jammed = 0;
     if (read(file, value, sizeof value) > 0 && IS("exits-again")) return 1;
     if (IS("recovery-window") && ftruncate(file, 0)) return 1;
     save(file);
@@ -33,6 +33,13 @@ int main(int argc, char **argv) {
         if (fgets(request, sizeof request, in))
             while (!is_complete && fgets(line, sizeof line, in)) is_complete = line[0] == '\r';
         if (strlen(request) > 10000) {
+            fclose(in);
+            continue;
+        }
+        // A large value jams the writes until the next restart.
+        is_jammed |= IS("jams") && strlen(request) > 1000;
+        if ((is_jammed && request[0] == 'P') || (IS("one-key") && !strstr(request, "/k1=") && !strstr(request, "/k1 "))) {
+            dprintf(fileno(in), "HTTP/1.0 503 X\r\nContent-Length: 0\r\n\r\n");
             fclose(in);
             continue;
         }

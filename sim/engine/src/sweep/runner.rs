@@ -11,7 +11,10 @@ use super::{
     usage::Usage,
 };
 use crate::{Error, clock::unix_ms, regression, scenario};
-use squall_report::{TestResult, internal::{RunResult, SweepResults}};
+use squall_report::{
+    TestResult,
+    internal::{RunResult, SweepResults},
+};
 use squall_scenario::{Plan, Regression};
 use std::{fs, path::Path};
 
@@ -135,7 +138,10 @@ impl Runner<'_> {
         let recheck = request.is_rechecked(index == 0, self.settings.recheck_percent);
         let Some((plan, settings)) = self.regression(run) else {
             let mut record = self.launcher.run(&request, recheck)?.record;
-            if let Some(probe) = run.probe.filter(|_| record.test_result() == TestResult::Failed) {
+            if let Some(probe) = run
+                .probe
+                .filter(|_| record.test_result() == TestResult::Failed)
+            {
                 let note = record.notes.entry(NOTE_SOURCE.to_string());
                 note.or_insert_with(|| probe.about.clone());
             }

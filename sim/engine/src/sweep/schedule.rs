@@ -139,7 +139,9 @@ pub(super) fn schedule(
         probe: None,
         shard_key: plan_count + n,
     });
-    let probes = entries.iter().flat_map(|entry| entry.failed_probes().map(move |it| (entry, it)));
+    let probes = entries
+        .iter()
+        .flat_map(|entry| entry.failed_probes().map(move |it| (entry, it)));
     let probe_runs = probes.zip(0..).map(|((entry, probe), i)| ScheduledRun {
         entry,
         seed: None,

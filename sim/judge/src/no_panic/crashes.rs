@@ -145,7 +145,9 @@ fn panics_soon(view: &View<'_>, node: NodeId, from: SimTime) -> bool {
 fn ends_its_process(view: &View<'_>, death: &Unexpected) -> bool {
     use IncidentKind::{ChildCrash, ClientAssertion, ClientCrash};
     let later = || {
-        let entries = view.entries().skip_while(|(index, _)| *index <= death.index);
+        let entries = view
+            .entries()
+            .skip_while(|(index, _)| *index <= death.index);
         let entries = entries.map(|(_, entry)| entry);
         entries.take_while(|it| it.t <= death.at + Incident::THREAD_WINDOW)
     };

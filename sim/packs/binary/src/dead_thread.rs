@@ -145,7 +145,11 @@ fn python(report: &str) -> Option<DeadThread> {
     // The end of a traceback matters most, and the heading names the thread.
     let tail = lines[1..=end].iter().copied();
     let tail = Vec::from_iter(tail.filter(|it| !it.trim_matches([' ', '^', '~']).is_empty()));
-    let shown = [&lines[..1], &tail[tail.len().saturating_sub(LINES_MAX - 1)..]].concat();
+    let shown = [
+        &lines[..1],
+        &tail[tail.len().saturating_sub(LINES_MAX - 1)..],
+    ]
+    .concat();
     Some(DeadThread::new(
         (&found["error"], &found["kind"]),
         (Some(place), Some(site)),

@@ -56,7 +56,11 @@ pub(super) fn watch<T>(
             && let Some(kind) = whole.failure()
         {
             let about = format!("a probe run breaks the service ({kind})");
-            failed.push(FailedProbe::new(&format!("{purpose}-{count}"), &short, about));
+            failed.push(FailedProbe::new(
+                &format!("{purpose}-{count}"),
+                &short,
+                about,
+            ));
             kinds.push(kind);
         }
         match observed.is_spinning {
@@ -81,7 +85,10 @@ fn suspect_part(scenario: &Scenario, plan: &Plan, stop: &Stop, run: &Observed) -
             let (start, end) = *run.writes.last()?;
             let has_failures = run.failed_writes.last().is_some_and(|it| *it >= start);
             (has_failures && run.end >= end + STALL).then_some(())?;
-            plan.faults.iter().filter_map(fired).fold(end, Duration::max)
+            plan.faults
+                .iter()
+                .filter_map(fired)
+                .fold(end, Duration::max)
         }
     };
     let has_fired = |fault: &ScheduledFault| fired(fault).is_some_and(|it| it <= at);

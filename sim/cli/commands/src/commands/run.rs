@@ -457,7 +457,10 @@ fn run_seeds(
     if let Some(finding) = &outcome.finding {
         args.output.print_note(&format!(
             "seed {}: {} after {:.1} CPU-seconds\n  {}",
-            probe.unwrap_or_else(|| finding.seed.to_string()), finding.verdict, finding.total_cpu_s, finding.replay
+            probe.unwrap_or_else(|| finding.seed.to_string()),
+            finding.verdict,
+            finding.total_cpu_s,
+            finding.replay
         ));
     }
     args.junit.write_sweep(&outcome.sweep)?;

@@ -216,7 +216,10 @@ impl Probes<'_, '_> {
     fn report_plain_load(&mut self, breakage: &Breakage) {
         let seed = |it: &FailedProbe| it.seed == "probe-writes";
         if !breakage.kind.starts_with("unknown/") && !self.values.failed_probes.iter().any(seed) {
-            let about = format!("writes without faults break the service ({})", breakage.kind);
+            let about = format!(
+                "writes without faults break the service ({})",
+                breakage.kind
+            );
             self.record("writes", &breakage.plan, about);
         }
     }

@@ -350,7 +350,10 @@ pub(super) fn send(k: &mut Kernel, request: Request) -> Reply {
         k.output.observe_errors(k.pid(), &bytes);
         // Writes to any other object have been searched already.
         if let Ok(id) = k.file_id(libc::STDERR_FILENO)
-            && matches!(k.files.get(id).object, Object::Device(_) | Object::Socket(_))
+            && matches!(
+                k.files.get(id).object,
+                Object::Device(_) | Object::Socket(_)
+            )
         {
             k.find_error_report(id, &bytes);
         }

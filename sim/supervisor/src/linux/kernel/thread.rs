@@ -1,6 +1,8 @@
 //! A thread of the program, its system call in progress, and what it waits for.
 
-use super::{clock::Deadline, sampling::SiteId, settings::Settings, signals::Pending, thread_deaths::Vitals};
+use super::{
+    clock::Deadline, sampling::SiteId, settings::Settings, signals::Pending, thread_deaths::Vitals,
+};
 use crate::linux::{
     abi::Ptr,
     fs::Lock,

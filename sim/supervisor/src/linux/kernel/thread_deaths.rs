@@ -203,7 +203,10 @@ mod tests {
     #[test]
     fn a_report_starts_only_as_its_runtime_writes_it() {
         for (write, expected) in [
-            ("\nthread 'a' (7) panicked at a.rs:1:1:\n", Some(Origin::Rust)),
+            (
+                "\nthread 'a' (7) panicked at a.rs:1:1:\n",
+                Some(Origin::Rust),
+            ),
             ("Exception in thread ", Some(Origin::Thread)),
             ("started\nException in thread a:\n", Some(Origin::Thread)),
             ("Exception in thread \"a\" ", Some(Origin::Thread)),

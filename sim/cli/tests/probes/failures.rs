@@ -1,0 +1,59 @@
+//! Tests of the probes that break a service.
+
+use super::{AUTO, Project};
+use serde_json::Value;
+
+const CHAINS: &str = "format: 1\nname: s\nworkloads: all\nduration: 1s\nswarm: { chains: [soak] }";
+
+fn project(system: &str) -> Project {
+    let project = Project::new(system, "");
+    project.write("s.yaml", &format!("{CHAINS}\n{AUTO}\n"));
+    project
+}
+
+#[test]
+fn a_size_that_stops_later_writes_is_a_finding_until_a_limit_is_declared() {
+    let keys = "workload_options: { register: { keys: 1 } }";
+    let project = project(&format!("args: [jams]\n{keys}"));
+    let advice = "`workload_options: { register: { value_size: 0..256 } }`";
+    let parts = ["2048 bytes break the service", "probe-value-size", advice];
+    project.expect("plan s.yaml --calibration", 1, &parts);
+    let replay = "replay reports/latest/s/probe-value-size";
+    project.expect(replay, 1, &["no-writes"]);
+
+    let limit = "workload_options: { register: { keys: 1, value_size: 0..256 } }";
+    self::project(&format!("args: [jams]\n{limit}")).expect("plan s.yaml --calibration", 0, &[]);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn every_command_reports_a_failed_probe_once() {
+    let project = project("args: [jams]\nworkload_options: { register: { keys: 1 } }");
+    project.expect("run s.yaml", 1, &["seed probe-value-size"]);
+    project.expect(
+        "run s.yaml --seed 0",
+        1,
+        &["VALID", "seed probe-value-size"],
+    );
+    let note = "note:   values of 2048 bytes break the service";
+    project.expect("sweep s.yaml --count 2 --shard 1/2 --reports a", 1, &[note]);
+    project.expect("sweep s.yaml --count 2 --shard 2/2 --reports b", 0, &[]);
+    project.expect("sweep --resume --reports a", 1, &[note]);
+    let json: Value = serde_json::from_str(&project.expect("merge a b --json", 1, &[])).unwrap();
+    assert_eq!(json["runs"], 3);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn a_service_with_a_few_small_slots_must_declare_them() {
+    let parts = ["24 keys break the service", "{ register: { keys: 1 } }"];
+    project("args: [tiny]").expect("sweep s.yaml --count 1", 4, &parts);
+    let limits = "workload_options: { register: { keys: 1, value_size: 0 } }";
+    project(&format!("args: [tiny]\n{limits}")).expect("sweep s.yaml --count 1", 0, &[]);
+}
+
+#[test]
+fn keys_that_the_service_rejects_are_only_avoided() {
+    let project = project("args: [one-key]\nworkload_options: { register: { value_size: 0 } }");
+    project.expect("plan s.yaml --calibration", 0, &["max_keys: 1"]);
+}
