@@ -1,8 +1,9 @@
 //! The `never` checker: the events that a scenario lists under `never` do not occur, or do not
-//! occur more often than it allows in a period of the run.
+//! occur more often than it allows in a period of the run. Nor does a graceful restart drop a request,
+//! if the system file promises that.
 
-use crate::{Checker, Verdict, Witness, sink::Sink};
-use squall_history::{EntryKind, EventLimit, NodeId, SimTime, View};
+use crate::{Checker, Verdict, Witness, dropped_requests, sink::Sink};
+use squall_history::{EntryKind, Event, EventLimit, NodeId, OpId, SimTime, View};
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "never",
@@ -14,6 +15,7 @@ pub(crate) const CHECKER: Checker = Checker {
         view.entries()
             .take_while(|(_, entry)| entry.t == SimTime(0))
             .any(|(_, entry)| matches!(entry.what, EntryKind::Never(_)))
+            || dropped_requests::applies(view)
     },
     check: &check,
 };
@@ -26,8 +28,11 @@ type Occurrence = (SimTime, Option<NodeId>);
 
 fn check(view: &View<'_>) -> Verdict {
     let mut limits: Vec<(&EventLimit, Vec<Occurrence>)> = Vec::new();
+    // The event `outcome-unknown` directly follows the end of its operation.
+    let mut unknown = None;
     for (_, entry) in view.entries() {
         match &entry.what {
+            EntryKind::Info { op, .. } => unknown = Some(*op),
             EntryKind::Never(limit) => limits.push((limit, Vec::new())),
             EntryKind::Event { event, node } => {
                 for (limit, earlier) in &mut limits {
@@ -35,7 +40,9 @@ fn check(view: &View<'_>) -> Verdict {
                         continue;
                     }
                     if earlier.len() == limit.at_most as usize {
-                        match Sink::of(view).offer(violation(limit, earlier, (entry.t, *node))) {
+                        let op = unknown.filter(|_| *event == Event::OutcomeUnknown);
+                        let found = violation(view, limit, earlier, (entry.t, *node), op);
+                        match Sink::of(view).offer(found) {
                             Some(verdict) => return verdict,
                             None => continue,
                         }
@@ -46,7 +53,7 @@ fn check(view: &View<'_>) -> Verdict {
             _ => {}
         }
     }
-    Verdict::Valid
+    dropped_requests::check(view)
 }
 
 fn describe((at, node): Occurrence) -> String {
@@ -54,7 +61,16 @@ fn describe((at, node): Occurrence) -> String {
 }
 
 /// Returns the verdict for the occurrence `last`, which exceeds `limit` after the `earlier` ones.
-fn violation(limit: &EventLimit, earlier: &[Occurrence], last: Occurrence) -> Verdict {
+/// `op` is the operation that it concerns.
+fn violation(
+    view: &View<'_>,
+    limit: &EventLimit,
+    earlier: &[Occurrence],
+    last: Occurrence,
+    op: Option<OpId>,
+) -> Verdict {
+    let request = op.and_then(|op| dropped_requests::describe(view, op));
+    let request = request.map_or(String::new(), |(_, text)| format!(": {text}"));
     let rule = match limit.at_most {
         0 => "forbids it".to_string(),
         1 => "allows it only once".to_string(),
@@ -74,7 +90,7 @@ fn violation(limit: &EventLimit, earlier: &[Occurrence], last: Occurrence) -> Ve
         // The event is the kind, so that shrinking and reports keep different events apart.
         kind: name,
         summary: format!(
-            "`{name}` occurred{again} {}, but `never` {rule}{period}",
+            "`{name}` occurred{again} {}, but `never` {rule}{period}{request}",
             describe(last)
         ),
         details: listed
@@ -82,7 +98,7 @@ fn violation(limit: &EventLimit, earlier: &[Occurrence], last: Occurrence) -> Ve
             .map(|occurrence| format!("it had occurred {}", describe(*occurrence)))
             .collect(),
         at: last.0,
-        ops: vec![],
+        ops: Vec::from_iter(op),
         surviving: vec![],
     }))
 }
@@ -90,7 +106,7 @@ fn violation(limit: &EventLimit, earlier: &[Occurrence], last: Occurrence) -> Ve
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_history::{Entry, Event};
+    use squall_history::{ClientId, Entry, Untyped};
 
     fn seconds(count: u64) -> SimTime {
         SimTime(count * 1_000_000_000)
@@ -143,6 +159,39 @@ mod tests {
             let case = (event, from, until, at_most);
             assert_eq!(found, violated_at.map(seconds), "{case:?}");
         }
+    }
+
+    #[test]
+    fn an_unknown_outcome_names_its_request() {
+        let (event, op) = (Event::OutcomeUnknown, OpId(1));
+        let limit = EventLimit {
+            event,
+            from: SimTime(0),
+            until: None,
+            at_most: 0,
+        };
+        let (client, ask) = (ClientId(2), Untyped("put".into()).into());
+        let history = [
+            EntryKind::Never(limit),
+            EntryKind::Invoke { client, op, ask },
+            EntryKind::Info {
+                op,
+                why: "502".into(),
+            },
+            EntryKind::Event { event, node: None },
+        ]
+        .map(|what| Entry {
+            t: SimTime(0),
+            what,
+        });
+        let Verdict::Invalid(witness) = check(&View::new(&history)) else {
+            panic!("the outcome is unknown");
+        };
+        assert_eq!(witness.ops, [op]);
+        assert!(
+            witness.summary.contains("forbids it: c2's op1 "),
+            "{witness:?}"
+        );
     }
 
     #[test]

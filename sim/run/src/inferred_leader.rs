@@ -1,4 +1,4 @@
-//! Infers the leader of a system that does not report one. The result only aims faults.
+//! Infers the leader of a system that does not report one. The result only aims faults and losses.
 
 mod model;
 #[cfg(test)]
@@ -26,7 +26,8 @@ pub(crate) struct InferredLeader {
     latest: Option<NodeId>,
     /// False if the `never` checker would read the changes.
     records_changes: bool,
-    in_final_reads: bool,
+    /// True if no events are derived, as during the final reads.
+    is_silent: bool,
 }
 
 impl InferredLeader {
@@ -43,7 +44,15 @@ impl InferredLeader {
                 .never
                 .iter()
                 .all(|it| it.limit().event != Event::LeaderChanged),
-            in_final_reads: false,
+            is_silent: false,
+        }
+    }
+
+    /// Like [`InferredLeader::new`], but leaves no trace in the history.
+    pub(crate) fn silent(plan: &Plan) -> InferredLeader {
+        InferredLeader {
+            is_silent: true,
+            ..InferredLeader::new(plan)
         }
     }
 
@@ -76,7 +85,7 @@ impl InferredLeader {
             EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
                 _ = self.open_writes.remove(op)
             }
-            EntryKind::FinalReads | EntryKind::End => self.in_final_reads = true,
+            EntryKind::FinalReads | EntryKind::End => self.is_silent = true,
             _ => {}
         }
         self.take_events()
@@ -109,7 +118,7 @@ impl InferredLeader {
         let before = std::mem::replace(&mut self.current, self.model.leader());
         let Some(leader) = self
             .current
-            .filter(|id| before != Some(*id) && !self.in_final_reads)
+            .filter(|id| before != Some(*id) && !self.is_silent)
         else {
             return vec![];
         };

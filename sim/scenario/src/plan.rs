@@ -21,6 +21,7 @@ use squall_effect::{
     Party,
     budget::{Budget, Voters},
 };
+use squall_history::internal::LossRun;
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
@@ -35,6 +36,8 @@ pub struct Plan {
     world_seed: u64,
     workloads: Vec<Box<dyn PlannedWorkload>>,
     faults: Vec<PlannedFault>,
+    /// Set only in the further runs that conclude a trial. It is never written.
+    loss_run: Option<LossRun>,
 }
 
 impl std::ops::Deref for Plan {
@@ -105,6 +108,23 @@ impl Plan {
         (written.cluster.network, written.cluster.disk) = (default.network, default.disk);
         written.bandwidth = None;
         Some(plan)
+    }
+
+    /// Returns the plan of a further run that concludes a trial. Its period of faults lasts `duration`.
+    #[doc(hidden)]
+    pub fn for_loss_run(&self, run: LossRun, duration: Duration) -> Plan {
+        let mut plan = self.clone();
+        if let LossRun::Control(_) = run {
+            (plan.faults, plan.written.faults) = (vec![], vec![]);
+        }
+        (plan.loss_run, plan.written.duration) = (Some(run), duration);
+        plan
+    }
+
+    /// Returns the argument of [`Plan::for_loss_run`], if that created this plan.
+    #[doc(hidden)]
+    pub fn loss_run(&self) -> Option<&LossRun> {
+        self.loss_run.as_ref()
     }
 
     /// Converts the plan into a scenario, which can be edited.
@@ -199,6 +219,7 @@ impl TryFrom<Scenario> for Plan {
                 world_seed,
                 workloads,
                 faults,
+                loss_run: None,
             }),
             _ => Err(NotAPlan(unresolved)),
         }
@@ -256,6 +277,7 @@ fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
         nodes,
         workloads,
         faults,
+        loss_run: None,
     }
 }
 

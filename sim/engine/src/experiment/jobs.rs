@@ -6,49 +6,18 @@ use crate::{
     executor::{Executor, Job, job_cpu_s},
     history,
     later::{THOROUGH, add_later_violations},
+    overrides_def::OverridesDef,
     run::{CheckedRun, Recording, StopAt, has_violation, run_with_overrides},
     violation::{Failure, Selection, Target, Violation},
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
-use squall_history::{History, Party, SimTime};
+use squall_history::History;
 use squall_judge::{EARLY_FAULTS, check_fault_times, without_minimization};
 use squall_report::internal::RunResult;
-use squall_run::{Exemption, Overrides};
+use squall_run::Overrides;
 use squall_scenario::Plan;
 use std::{fs, io};
-
-#[derive(Serialize, Deserialize)]
-#[serde(remote = "Overrides")]
-struct OverridesDef {
-    drawn_anew: Option<(SimTime, u64)>,
-    #[serde(with = "spared")]
-    spared: Option<Exemption>,
-    clients_leave: Option<SimTime>,
-}
-
-/// Serializes an exemption as one host, or as the two ends of a link.
-mod spared {
-    use super::{Deserialize, Exemption, Party, Serialize};
-
-    pub(super) fn serialize<S: serde::Serializer>(
-        spared: &Option<Exemption>,
-        serializer: S,
-    ) -> Result<S::Ok, S::Error> {
-        let hosts = spared.map(|spared| match spared {
-            Exemption::Link(a, b) => (a, Some(b)),
-            Exemption::Party(host) => (host, None),
-        });
-        hosts.serialize(serializer)
-    }
-
-    pub(super) fn deserialize<'de, D: serde::Deserializer<'de>>(
-        deserializer: D,
-    ) -> Result<Option<Exemption>, D::Error> {
-        let hosts: Option<(Party, Option<Party>)> = Deserialize::deserialize(deserializer)?;
-        Ok(hosts.map(|(a, b)| b.map_or(Exemption::Party(a), |b| Exemption::Link(a, b))))
-    }
-}
 
 /// Runs `experiment`, and returns whether the violation occurred.
 pub(crate) fn occurs(

@@ -6,7 +6,7 @@
 //! There it executes the requested run and exits.
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use squall_engine::{Error, Systems, artifacts, process, run, scenario};
+use squall_engine::{Error, Systems, artifacts, internal::loss, process, run, scenario};
 use squall_report::{Format, Record, TestResult};
 use squall_scenario::Plan;
 use std::{
@@ -31,6 +31,8 @@ const RESULT_FILE: &str = "result.json";
 enum Task {
     Run(Request),
     Probe(String),
+    /// A further run that a worker needs for its verdict.
+    Loss(String),
 }
 
 /// A request to run one plan.
@@ -77,6 +79,7 @@ pub(super) enum WorkerError {
 }
 
 /// Identifies one call of [`Harness::test`](crate::Harness::test) across processes.
+#[derive(Clone)]
 pub(super) struct TestCall {
     /// The name of the current thread, which the test runner sets to the name of the test.
     thread: Option<String>,
@@ -171,7 +174,15 @@ impl TestCall {
         }
         process::die_with_parent();
         squall_host::hide_environment();
+        let call = self.clone();
+        loss::launch_with(Box::new(move |request| {
+            call.perform(&Task::Loss(request))
+                .map_err(|error| error.to_string())
+        }));
         let result = match task {
+            Task::Loss(request) => {
+                serde_json::to_vec(&loss::serve(&request, systems).map_err(|it| it.to_string()))
+            }
             Task::Run(request) => {
                 serde_json::to_vec(&execute(&request, systems).map_err(|error| error.to_string()))
             }

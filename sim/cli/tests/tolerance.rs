@@ -1,0 +1,96 @@
+//! Tests that a cluster must tolerate a loss again after the faults, and that a graceful restart must
+//! keep its promise.
+
+use crate::{empty_runs::Project, support::files_below};
+use std::fs;
+
+const RUN: &str = "run s.yaml --system system.yaml --save";
+const LOAD: &str = "workloads: [register: { clients: 1, keys: 1, think: 300ms }]\n";
+const PARTITION: &str = "faults: [{ at: 1s, partition: { isolate: n3, for: 1s } }]\n";
+
+fn project() -> Project {
+    Project::with_program(include_str!("tolerance/quorum.c"))
+}
+
+fn configure(project: &Project, behavior: &str, nodes: u32, system: &str, scenario: &str) {
+    project.system(&format!(
+        "args: [{behavior}, '{{ip}}', '{nodes}']\n{system}"
+    ));
+    project.scenario(3, &[&format!("cluster: {{ nodes: {nodes} }}\n"), scenario]);
+    _ = fs::remove_dir_all(project.path().join("reports"));
+}
+
+/// Returns the path of the saved history, and the steps of its trials.
+fn trials(project: &Project) -> (String, Vec<String>) {
+    let files = files_below(&project.path().join("reports/runs"));
+    let path = files
+        .iter()
+        .find(|it| it.ends_with("history.jsonl"))
+        .unwrap();
+    let step = |line: &str| {
+        let entry: serde_json::Value = serde_json::from_str(line).unwrap();
+        let loss = entry.pointer("/what/notice/loss")?;
+        let (name, _) = loss["step"].as_object()?.iter().next()?;
+        Some(format!("{} {name}", loss["lost"]))
+    };
+    let history = fs::read_to_string(path).unwrap();
+    (
+        path.display().to_string(),
+        history.lines().filter_map(step).collect(),
+    )
+}
+
+#[test]
+fn a_follower_that_is_left_out_is_a_violation() {
+    let (project, scenario) = (project(), [LOAD, PARTITION].concat());
+    configure(&project, "left-out", 3, "", &scenario);
+    let found = ["no longer survives the loss of n2", "n3 has not rejoined"];
+    project.expect(RUN, 1, &found);
+    let check = format!("check {} --system system.yaml", trials(&project).0);
+    project.expect(&check, 1, &found);
+
+    configure(&project, "correct", 3, "", &scenario);
+    project.expect(RUN, 0, &[]);
+    assert_eq!(trials(&project).1, ["[2] survived", "[3] survived"]);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn only_a_loss_that_a_healthy_cluster_survives_counts() {
+    let project = project();
+    let stated = "liveness: { within: 10s }\n";
+    for (behavior, nodes, system, extra, code, last) in [
+        ("left-out", 5, "", "", 1, Some("stuck")),
+        ("correct", 5, "", "", 0, Some("survived")),
+        ("slow", 3, "", "", 0, Some("late")),
+        ("slow", 3, "", stated, 1, Some("stuck")),
+        ("needs-all", 3, "", "", 0, Some("stalled")),
+        ("needs-all", 3, "tolerates: 0", "", 0, None),
+    ] {
+        configure(
+            &project,
+            behavior,
+            nodes,
+            system,
+            &[LOAD, PARTITION, extra].concat(),
+        );
+        project.expect(RUN, code, &[]);
+        let steps = trials(&project).1;
+        let found = steps.last().and_then(|it| it.split(' ').next_back());
+        assert_eq!(found, last, "{behavior} on {nodes} nodes: {steps:?}");
+    }
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn the_search_finds_a_graceful_restart_that_drops_a_request() {
+    let project = project();
+    let scenario = "workloads: [register: { clients: 1, keys: 1, mix: { write: 1 } }]\n\
+        swarm: { chains: [deploy] }\ncheckers: [never]\n";
+    let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1 --recheck 0%";
+    let promise = "promises: { graceful_restarts: true }";
+    configure(&project, "exits", 1, promise, scenario);
+    project.expect(sweep, 1, &["never/dropped-request"]);
+    configure(&project, "drains", 1, promise, scenario);
+    project.expect(sweep, 0, &[]);
+}

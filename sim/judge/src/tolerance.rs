@@ -1,0 +1,93 @@
+//! Checks that a cluster which survives the loss of nodes without faults also survives it after them.
+
+use crate::{Verdict, Witness};
+use squall_history::{
+    View, format_duration,
+    internal::{Loss, LossStep, Notice, list_nodes},
+};
+use std::time::Duration;
+
+/// The kind of this violation of `liveness`.
+pub const LOST_TOLERANCE: &str = "lost-tolerance";
+
+pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
+    let mut undecided = Vec::new();
+    for (_, entry) in view.entries() {
+        let Some(Notice::Loss { loss, step }) = Notice::of(&entry.what) else {
+            continue;
+        };
+        match step {
+            LossStep::Began | LossStep::Survived(_) => {}
+            LossStep::Stalled(_) => undecided.push(loss),
+            LossStep::NotTolerated | LossStep::NotCaused | LossStep::Late(_) => {
+                undecided.retain(|it| *it != loss);
+            }
+            LossStep::Stuck(wait) => {
+                let summary = summary(&loss, Duration::from_nanos(wait));
+                return Witness::new(LOST_TOLERANCE, entry.t, vec![], summary).into();
+            }
+        }
+    }
+    undecided.first().map_or(Verdict::Valid, |loss| {
+        Verdict::Unknown(format!(
+            "after the faults, no write succeeded without {}, and no further run has shown whether \
+             the cluster survives that loss otherwise. If it does not, declare `tolerates: 0`",
+            list_nodes(&loss.lost)
+        ))
+    })
+}
+
+fn summary(loss: &Loss, wait: Duration) -> String {
+    let mut suspects = loss.needed.clone();
+    suspects.retain(|node| Some(*node) != loss.leader);
+    let cause = match suspects.len() {
+        1 => list_nodes(&suspects),
+        _ => format!("one of {}", list_nodes(&suspects)),
+    };
+    format!(
+        "the cluster no longer survives the loss of {}: no write succeeded in {}, although one does \
+         in a run without faults. Probably {cause} has not rejoined",
+        list_nodes(&loss.lost),
+        format_duration(wait)
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_history::{Entry, NodeId, SimTime};
+
+    #[test]
+    fn a_stalled_trial_is_unknown_until_it_is_concluded() {
+        use LossStep::*;
+        let entry = |(lost, step): &(u32, LossStep)| {
+            let loss = Loss {
+                lost: vec![NodeId(*lost)],
+                needed: vec![NodeId(1)],
+                leader: None,
+            };
+            Entry {
+                t: SimTime(1),
+                what: Notice::Loss { loss, step: *step }.into_entry(),
+            }
+        };
+        for (steps, expected) in [
+            (&[(2, Began), (2, Survived(1))][..], "valid"),
+            (&[(2, Stalled(1))], "unknown"),
+            (&[(2, Stalled(1)), (2, NotTolerated)], "valid"),
+            (&[(2, Stalled(1)), (2, Late(2))], "valid"),
+            (
+                &[(2, Stalled(1)), (3, Stalled(1)), (2, NotCaused)],
+                "unknown",
+            ),
+            (
+                &[(2, Stalled(1)), (3, Stalled(1)), (3, Stuck(2))],
+                "invalid",
+            ),
+        ] {
+            let history = Vec::from_iter(steps.iter().map(entry));
+            let verdict = check_tolerance(&View::new(&history));
+            assert_eq!(verdict.as_str(), expected, "{steps:?}");
+        }
+    }
+}

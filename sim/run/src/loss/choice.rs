@@ -1,0 +1,209 @@
+//! Chooses the nodes that each trial cuts off.
+
+use super::evidence::{exposure, last_writer};
+use crate::interpreter::Interpreter;
+use squall_history::{
+    NodeId,
+    internal::{Loss, LossRun},
+    stream,
+};
+use std::cmp::Reverse;
+
+/// Nodes that can replace each other.
+struct Peers {
+    /// All of them, in order of their ids.
+    all: Vec<NodeId>,
+    /// The number that may be lost.
+    spare: usize,
+    leader: Option<NodeId>,
+    /// Those that a cluster must not count on, such as a node with a damaged disk.
+    absent: Vec<NodeId>,
+    /// The others, starting with the one that the faults hit hardest.
+    followers: Vec<NodeId>,
+}
+
+impl Peers {
+    /// Returns the fewest losses among which each follower is needed at least once.
+    fn losses(&self) -> Vec<Loss> {
+        let count = self.spare.saturating_sub(self.absent.len());
+        let (mut followers, mut losses) = (self.followers.clone(), Vec::new());
+        if self.spare < self.absent.len().max(1) || followers.len() <= count {
+            return losses;
+        }
+        let kept = followers.len() - count;
+        for _ in 0..followers.len().div_ceil(kept) {
+            let is_lost = |id: &NodeId| self.absent.contains(id) || followers[kept..].contains(id);
+            let (lost, needed) = self.all.iter().copied().partition(is_lost);
+            losses.push(Loss {
+                lost,
+                needed,
+                leader: self.leader,
+            });
+            followers.rotate_left(kept);
+        }
+        losses
+    }
+
+    /// Returns the loss that corresponds to one in another run, which may have had another leader.
+    fn equivalent(&self, loss: &Loss) -> Option<Loss> {
+        let mut all = [&loss.lost[..], &loss.needed[..]].concat();
+        all.sort();
+        let rename = |id: NodeId| match (self.leader, loss.leader) {
+            (Some(own), Some(other)) if id == other => own,
+            (Some(own), Some(other)) if id == own => other,
+            _ => id,
+        };
+        let is_lost = |id: &NodeId| loss.lost.contains(&rename(*id));
+        let (lost, needed) = self.all.iter().copied().partition(is_lost);
+        (all == self.all).then_some(Loss {
+            lost,
+            needed,
+            leader: self.leader,
+        })
+    }
+}
+
+/// Returns the nodes of each role, without those that have no vote. Returns nothing if the quorums
+/// are uncertain, because a change of the membership may still be in progress.
+fn replica_sets(interpreter: &Interpreter) -> Vec<Vec<NodeId>> {
+    let (context, membership) = (&interpreter.context, &interpreter.membership);
+    let (plan, voters) = (&context.plan, membership.voters());
+    let founders = membership.founders();
+    let ids = founders.iter().map(|id| u64::from(id.0)).collect();
+    let configurations = Vec::from_iter(context.recorder.configurations(&ids));
+    let is_settled = |id: &NodeId| {
+        let is_leaving = membership.state(*id).is_leaving;
+        context
+            .recorder
+            .members()
+            .is_some_and(|all| all.contains(id) != is_leaving)
+    };
+    let mut requests = plan.workloads.iter().flat_map(|it| it.asks());
+    if !matches!(&configurations[..], [only] if only.len() == 1)
+        || (membership.is_changing() && !membership.started().iter().all(is_settled))
+        || requests.any(|op| op.may_change_members())
+    {
+        return vec![];
+    }
+    let mut sets = Vec::from_iter(plan.roles(plan.nodes()).into_iter().map(|(_, nodes)| nodes));
+    if sets.is_empty() {
+        sets.push(membership.started());
+    }
+    for set in &mut sets {
+        if set.iter().any(|id| voters.contains(id)) {
+            set.retain(|id| voters.contains(id));
+        }
+    }
+    sets.retain(|set| set.len() > 1);
+    sets
+}
+
+/// Returns the losses to try, starting with the one that is likeliest to fail.
+pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
+    let Interpreter {
+        context,
+        membership,
+        damage,
+        ..
+    } = interpreter;
+    let (plan, recorder, machine) = (&context.plan, &context.recorder, &context.machine);
+    let leader = recorder.leader().or_else(|| recorder.inspect(last_writer));
+    let exposure = |id: &NodeId| recorder.inspect(|history| exposure(history, *id));
+    let is_running = |id: &NodeId| machine.is_running(machine.node(*id));
+    let is_absent =
+        |id: &NodeId| !is_running(id) || damage.was_damaged(*id) || membership.is_starting(*id);
+    let label = format!(
+        "nodes to lose in seed {}",
+        plan.seed.as_deref().unwrap_or_default()
+    );
+    let mut rng = stream(0, &label);
+    let peers = |all: Vec<NodeId>| {
+        let leader = leader.filter(|id| all.contains(id));
+        let others = all.iter().copied().filter(|id| Some(*id) != leader);
+        let (absent, mut followers): (Vec<_>, Vec<_>) = others.partition(is_absent);
+        rng.shuffle(&mut followers);
+        followers.sort_by_cached_key(|id| Reverse(exposure(id)));
+        // A larger tolerance only means that the data survives.
+        let most = ((all.len() - 1) / 2).max(1);
+        let spare = plan
+            .tolerance_of(all[0], plan.nodes())
+            .1
+            .of(all.len())
+            .min(most);
+        Peers {
+            all,
+            spare,
+            leader,
+            absent,
+            followers,
+        }
+    };
+    let mut sets = Vec::from_iter(replica_sets(interpreter).into_iter().map(peers));
+    if let Some(LossRun::Control(loss)) = plan.loss_run() {
+        // Without its faults, the plan may have other members.
+        let same = sets.iter().find_map(|set| set.equivalent(loss));
+        return Vec::from_iter(same.or_else(|| sets.iter().flat_map(Peers::losses).next()));
+    }
+    let exposure_of = |set: &Peers| set.all.iter().map(exposure).max();
+    sets.retain(|set| exposure_of(set) > Some(0));
+    sets.sort_by_cached_key(|set| Reverse(exposure_of(set)));
+    let mut losses = Vec::from_iter(sets.iter().flat_map(Peers::losses));
+    // The recovery has already succeeded without the nodes that are down.
+    losses.retain(|loss| loss.lost.iter().any(is_running));
+    losses
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Returns peers whose leader is n1, and whose last nodes are absent.
+    fn peers(size: u32, spare: usize, absent: u32) -> Peers {
+        Peers {
+            all: Vec::from_iter((1..=size).map(NodeId)),
+            spare,
+            leader: Some(NodeId(1)),
+            absent: Vec::from_iter((size - absent + 1..=size).map(NodeId)),
+            followers: Vec::from_iter((2..=size - absent).rev().map(NodeId)),
+        }
+    }
+
+    #[test]
+    fn each_follower_is_needed_once_and_the_first_one_first() {
+        for (size, spare, absent, trials) in [
+            (2, 0, 0, 0),
+            (2, 1, 0, 0),
+            (3, 0, 0, 0),
+            (3, 1, 0, 2),
+            (3, 1, 1, 1),
+            (4, 1, 0, 2),
+            (5, 2, 0, 2),
+            (5, 2, 1, 2),
+            (5, 1, 2, 0),
+            (9, 4, 0, 2),
+        ] {
+            let peers = peers(size, spare, absent);
+            let losses = peers.losses();
+            assert_eq!(losses.len(), trials, "{size} {spare} {absent}");
+            for loss in &losses {
+                assert_eq!((loss.lost.len(), loss.needed[0]), (spare, NodeId(1)));
+                assert!(peers.absent.iter().all(|id| loss.lost.contains(id)));
+                assert!(losses[0].needed.contains(&peers.followers[0]));
+                let is_needed = |id| losses.iter().any(|it| it.needed.contains(id));
+                assert!(peers.followers.iter().all(is_needed));
+            }
+        }
+    }
+
+    #[test]
+    fn a_control_keeps_its_own_leader() {
+        let [n1, n2, n3] = [1, 2, 3].map(NodeId);
+        let loss = Loss {
+            lost: vec![n1],
+            needed: vec![n2, n3],
+            leader: Some(n2),
+        };
+        assert_eq!(peers(3, 1, 0).equivalent(&loss).unwrap().lost, [n2]);
+        assert_eq!(peers(5, 2, 0).equivalent(&loss), None);
+    }
+}
