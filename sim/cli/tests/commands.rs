@@ -61,6 +61,8 @@ mod system_files;
 mod targets;
 mod test_command;
 mod tidy;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod tolerance;
 mod traffic;
 mod user_files;
 mod verdicts;

@@ -2,4 +2,5 @@
 
 pub mod executor;
 pub mod experiment;
+pub mod loss;
 pub mod project;

@@ -9,6 +9,7 @@ pub use crate::{
     },
     identity::{Identity, Subject},
     incident::{concluded, conclusion_of, error_incident, identity_of, named_incident},
+    loss::{Loss, LossRun, LossStep, list_nodes},
     notice::{ExitDetails, Notice, assertions, exit_details, incidents, stalls},
     view::{attach, attachment, exit_details_in, inherit},
 };

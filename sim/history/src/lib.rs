@@ -47,6 +47,7 @@ mod incident;
 #[doc(hidden)]
 pub mod internal;
 mod legacy;
+mod loss;
 mod lost_operation;
 mod notice;
 mod observe;

@@ -4,7 +4,8 @@
 mod tests;
 
 use crate::error_level::ErrorLevel;
-use crate::{Entry, Incident, NodeId, Party, SimTime, Stall, assertions::AssertionSummary};
+use crate::loss::{Loss, LossStep};
+use crate::{Entry, Incident, NodeId, OpId, Party, SimTime, Stall, assertions::AssertionSummary};
 use crate::{execution::ExecutionRecord, identity::Identity};
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -43,6 +44,23 @@ pub enum Notice {
         #[serde(flatten)]
         stall: Stall,
     },
+    /// A trial after the faults has made a step.
+    Loss {
+        /// The nodes that the trial cuts off.
+        #[serde(flatten)]
+        loss: Loss,
+        /// The step.
+        step: LossStep,
+    },
+    /// A restart has tested the promise that it drops no request. This is recorded at the end.
+    GracefulRestart {
+        /// The restarted node.
+        node: NodeId,
+        /// The time at which it received the signal.
+        signalled: SimTime,
+        /// The operations that failed, with no other explanation.
+        dropped: Vec<OpId>,
+    },
     /// The state of all assertions at the end of the run.
     Assertions(AssertionSummary),
     /// An execution of a command failed, or met a fault.
@@ -75,6 +93,8 @@ impl Notice {
             Notice::Errors(_) => None,
             Notice::Incident { host, .. } => Some(*host),
             Notice::Exit { node, .. } | Notice::Stall { node, .. } => Some(Party::Node(*node)),
+            Notice::Loss { loss, .. } => loss.lost.first().copied().map(Party::Node),
+            Notice::GracefulRestart { node, .. } => Some(Party::Node(*node)),
             Notice::Assertions(_) => None,
             Notice::Execution(record) => Some(Party::Client(record.client)),
         }
@@ -95,6 +115,16 @@ impl fmt::Display for Notice {
             }
             Notice::Stall { stall, .. } => stall.fmt(f),
             Notice::Execution(record) => record.fmt(f),
+            Notice::Loss { loss, step } => loss.describe(*step, f),
+            Notice::GracefulRestart {
+                signalled, dropped, ..
+            } => {
+                let count = dropped.len();
+                write!(
+                    f,
+                    "has restarted gracefully at {signalled} (dropped requests: {count})"
+                )
+            }
             Notice::Assertions(_) => f.write_str("is at the end of the run"),
         }
     }

@@ -7,4 +7,5 @@ pub use crate::{
     liveness::{DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE},
     no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of},
     sink::Sink,
+    tolerance::LOST_TOLERANCE,
 };

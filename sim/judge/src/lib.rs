@@ -40,6 +40,7 @@
 mod available;
 mod compat;
 mod disk_errors;
+mod dropped_requests;
 mod early_faults;
 mod empty_run;
 mod failing_writes;
@@ -64,6 +65,7 @@ mod replicas_equal;
 mod results;
 mod sink;
 mod slack;
+mod tolerance;
 mod verdict;
 
 pub use compat::*;

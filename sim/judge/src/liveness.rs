@@ -5,7 +5,7 @@
 use crate::{
     Checker, Verdict, Witness, disk_errors::DiskErrors, lasting_errors::check_errors,
     leaderless::no_leader_hint, leadership::check_leadership, no_workload,
-    readiness::check_readiness, sink::Sink,
+    readiness::check_readiness, sink::Sink, tolerance::check_tolerance,
 };
 use squall_collections::{Lookup, LookupSet};
 use squall_history::{
@@ -159,6 +159,7 @@ fn check_recovery(view: &View<'_>) -> Verdict {
     let replicas = check_replicas(view, nodes, within, deadline);
     // Of equally bad verdicts, this selects the last.
     let all = [
+        check_tolerance(view),
         check_final_reads(view),
         writes,
         check_errors(view, healed),

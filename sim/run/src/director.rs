@@ -15,11 +15,13 @@ use crate::{
     driver::Driver,
     error_level::test_error_level,
     faults::Faults,
+    graceful,
     heal::{Healer, with_background},
     hosting::Hosting,
     interpreter::Interpreter,
     leadership::await_stable_leaders,
     load_factor::LoadFactor,
+    loss,
     membership::Membership,
     no_workload,
     pack::{ClientContext, Connect, NewClient, Pack},
@@ -45,6 +47,8 @@ pub(crate) struct Director {
     pack: Arc<dyn Pack>,
     interpreter: Interpreter,
     calls: Arc<CallTriggers>,
+    /// True if the run only measures the service.
+    is_probe: bool,
 }
 
 impl Director {
@@ -55,6 +59,7 @@ impl Director {
         survey: Option<Arc<CallSurvey>>,
         commands: Option<CommandClients>,
     ) -> Director {
+        let is_probe = survey.is_some();
         let calls = CallTriggers::install(
             &context,
             &membership,
@@ -76,6 +81,7 @@ impl Director {
             pack,
             interpreter,
             calls,
+            is_probe,
         }
     }
 
@@ -102,6 +108,7 @@ impl Director {
             .founders()
             .into_iter()
             .for_each(|id| membership.boot(id));
+        loss::watch_leader(&self.context, &*self.pack);
         let driver = self.start_clients();
         let healer = Healer::new(&self.interpreter);
         let play = async {
@@ -137,6 +144,7 @@ impl Director {
             None => play.await,
             Some(at) => with_background(play, self.clients_leave(at)).await,
         }
+        graceful::record_restarts(context, membership);
         let tracker = self.context.recorder.io.iter();
         tracker
             .filter(|_| Hosting::of(&*self.pack).shares_memory)
@@ -371,6 +379,9 @@ impl Director {
         commands::run_checks(context, membership, driver.has_recovered()).await;
         let times = [healer.recovery_due(healed), deadline];
         test_error_level(&self.interpreter, &self.pack, &driver, times).await;
+        if !self.is_probe {
+            loss::try_losses(&self.interpreter, &self.pack, &driver).await;
+        }
     }
 
     /// Returns whether an operation has ended without success after the time `since`.

@@ -220,6 +220,11 @@ impl<E: Env> Driver<E> {
         first.unwrap_or(ClientId(1))
     }
 
+    /// Returns the pack's write that a healthy service accepts in any state, if it has one.
+    pub(crate) fn write_probe(&self, number: u64) -> Option<Op> {
+        self.shared.lock().final_reads.write_probe(number)
+    }
+
     /// Reserves the ids of `count` operations that others perform, and returns the last one.
     pub(crate) fn reserve_ops(&self, count: u64) -> OpId {
         let mut progress = self.shared.lock();

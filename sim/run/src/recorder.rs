@@ -107,6 +107,8 @@ struct RecorderState {
     /// The message of a panic in the harness itself, if there was one.
     harness_failure: Option<String>,
     overflowed: bool,
+    /// True while entries only update the recorder's state, and are left out of the history.
+    is_muted: bool,
     /// The callback that may stop the run early.
     monitor: Option<Monitor>,
     /// True once the `monitor` callback has stopped the run early.
@@ -218,6 +220,7 @@ impl Recorder {
             damaged: BTreeSet::new(),
             harness_failure: None,
             overflowed: false,
+            is_muted: false,
             monitor: None,
             stopped: false,
             stop_waker: None,
@@ -240,6 +243,11 @@ impl Recorder {
             io.observe(&what);
         }
         self.lock().record(now, what, any_cut);
+    }
+
+    /// Starts or stops to leave all entries out of the history.
+    pub(crate) fn set_muted(&self, is_muted: bool) {
+        self.lock().is_muted = is_muted;
     }
 
     /// Returns whether any entry so far matches. This scans the history.
@@ -470,6 +478,9 @@ impl RecorderState {
         let mut events = self.events.derive(&what, any_cut);
         if let Some(inferred) = &mut self.inferred {
             events.extend(inferred.observe(t, &what));
+        }
+        if self.is_muted {
+            return;
         }
         self.history.push(Entry { t, what });
         self.publish(t, events);

@@ -44,6 +44,13 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
             "Every node must be ready to serve again after the faults end."
         }
         ("liveness", "dead-replica") => "After the faults end, every healthy node must be running.",
+        ("liveness", "lost-tolerance") => {
+            "After the faults end, a cluster must again survive the loss of a node, if it does so \
+             without faults."
+        }
+        ("never", "dropped-request") => {
+            "The system file promises that a graceful restart drops no request."
+        }
         ("available", _) => {
             "The service must not be unavailable for longer than `available.max_gap`."
         }

@@ -19,6 +19,8 @@ const INCIDENT: &str = "squall_incident";
 const EXIT: &str = "squall_exit";
 const EXECUTION: &str = "squall_execution";
 const STALL: &str = "squall_stall";
+/// The key of the notices that no release had, and that travel whole.
+const WHOLE: &str = "squall_notice";
 const ASSERTIONS: &str = "squall_assertions";
 
 /// The node whose observations carry the notices about clients and about the whole run.
@@ -66,6 +68,7 @@ impl Notice {
             .or_else(|| unwrap(STALL, saw).map(|stall| Notice::Stall { node, stall }))
             .or_else(|| unwrap(EXIT, saw).map(|details| Notice::Exit { node, details }))
             .or_else(|| unwrap(EXECUTION, saw).map(Notice::Execution))
+            .or_else(|| unwrap(WHOLE, saw))
             .or_else(|| unwrap(ASSERTIONS, saw).map(Notice::Assertions))
     }
 
@@ -88,6 +91,7 @@ impl Notice {
             Notice::Stall { stall, .. } => stall.into(),
             Notice::Assertions(summary) => summary.into(),
             Notice::Execution(record) => wrap(EXECUTION, &record),
+            Notice::Loss { .. } | Notice::GracefulRestart { .. } => wrap(WHOLE, &self),
         };
         EntryKind::Node { node, saw }
     }
@@ -110,6 +114,9 @@ impl Notice {
         }
         // A rerun is no part of the run.
         if unwrap(ERRORS, saw).is_some_and(|level: ErrorLevel| level.is_control) {
+            return None;
+        }
+        if matches!(unwrap(WHOLE, saw), Some(Notice::Loss { step, .. }) if step.is_conclusion()) {
             return None;
         }
         let mut state = state.clone();

@@ -194,6 +194,19 @@ impl Executor {
         Ending::Passed
     }
 
+    /// Runs `command` without recording it, and returns whether it passed.
+    pub(super) async fn passes(&self, command: &CommandOp) -> bool {
+        let client = ClientId(self.context.plan.command_clients().start);
+        let (command, op) = (command.name.clone(), self.next_op());
+        self.execute(Execution {
+            command,
+            client,
+            op,
+        })
+        .await
+        .is_ok()
+    }
+
     /// Runs a command on its host. Dropping the future kills it.
     async fn execute(&self, execution: Execution) -> Result<(), CommandFailure> {
         let (running, (mut sender, result)) = (self.host.run(execution), oneshot::channel());

@@ -282,6 +282,21 @@ impl CommandClients {
         }
     }
 
+    /// Returns whether the load has commands that can run again.
+    pub(crate) fn has_repeated(&self) -> bool {
+        !self.state().is_unprepared && !self.commands(is_repeated).is_empty()
+    }
+
+    /// Runs each repeated command once more without recording it, and returns whether all passed.
+    pub(crate) async fn repeated_pass(&self) -> bool {
+        for command in self.commands(is_repeated) {
+            if !self.executor.passes(command).await {
+                return false;
+            }
+        }
+        self.has_repeated()
+    }
+
     /// Runs the final commands, and records what keeps the run from being valid.
     pub(crate) async fn finish(&self, deadline: Deadline<'_>) {
         if self.state().is_unprepared {

@@ -14,6 +14,7 @@ pub(crate) use super::{
     pause::Pause,
     reset::ResetConnections,
     restart::{Responses, Restart},
+    stop::Stop,
 };
 
 use super::{
@@ -24,7 +25,6 @@ use super::{
     flap::INTERVAL_MIN,
     links::LinkSelector,
     preempt::Preempt,
-    stop::Stop,
 };
 use crate::{
     effect::{DiskAccess, Errno, Signal},

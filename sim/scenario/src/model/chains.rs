@@ -30,6 +30,7 @@ words! {
         Race = "race",
         Random = "random",
         AtAssertion = "at-assertion",
+        Deploy = "deploy",
     }
 }
 

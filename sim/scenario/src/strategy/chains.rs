@@ -15,6 +15,7 @@ mod allowed;
 mod assertions;
 mod catalog;
 mod concurrency;
+mod deploy;
 mod messages;
 mod replication;
 mod steps;
@@ -77,7 +78,12 @@ fn draw(draft: &mut Draft<'_>, main: Chain) -> Vec<ScheduledFault> {
     let pace = settings::draw_open(draft, main, &mut rng);
     let (plan, nodes, seed) = (&mut draft.plan, draft.nodes, draft.seed);
     let mut others = catalog::turns(plan, nodes);
-    others.retain(|(chain, _)| !matches!(chain, Chain::Random | Chain::Soak | Chain::StaleLeader));
+    others.retain(|(chain, _)| {
+        !matches!(
+            chain,
+            Chain::Random | Chain::Soak | Chain::StaleLeader | Chain::Deploy
+        )
+    });
     if plan.client_options.sticky.is_some() {
         // Most pinned clients may be rejected, which would waste long bursts.
         others.retain(|(chain, _)| !chain.tests_storage() && *chain != Chain::Race);
@@ -86,6 +92,18 @@ fn draw(draft: &mut Draft<'_>, main: Chain) -> Vec<ScheduledFault> {
     let is_full = plan.needs_whole_run() || plan.available.is_some();
     let mut timeline = Timeline::new(plan, pace, nodes, stream(seed, "swarm chains"));
     timeline.work();
+    if main == Chain::Deploy {
+        // Any other fault would excuse a dropped request.
+        main.draw(&mut timeline);
+        let end = if is_full {
+            plan.duration
+        } else {
+            timeline.now.min(plan.duration)
+        };
+        let faults = timeline.finish(end);
+        plan.duration = end;
+        return faults;
+    }
     let start = timeline.now;
     let mut chain = main;
     for _ in 0..CHAINS_MAX {

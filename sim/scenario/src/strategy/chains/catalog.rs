@@ -1,9 +1,9 @@
 //! The kinds of chain, and the systems that each applies to.
 
-use super::{allowed::allows, assertions, timeline::Timeline};
+use super::{allowed::allows, assertions, deploy, timeline::Timeline};
 use crate::{
     Decoder,
-    faults::build::{Delay, IoError, Jump, Kill, Kind, Partition, ResetConnections},
+    faults::build::{Delay, IoError, Jump, Kill, Kind, Partition, ResetConnections, Stop},
     language::default_arguments,
     model::{Chain, Chains, Scenario, Swarm, SwarmShape},
     yaml::{Diagnostic, SourceLocation},
@@ -39,6 +39,7 @@ impl Chain {
             Chain::Clock => entry(2, Some(Jump::NAME), Timeline::clock),
             Chain::Race => entry(5, None, Timeline::race),
             Chain::AtAssertion => entry(5, None, Timeline::at_assertion),
+            Chain::Deploy => entry(3, Some(Stop::NAME), Timeline::deploy),
             // The swarm's picked kinds fill this time.
             Chain::Random => entry(1, None, |it| it.wait(it.pace.failover * 8)),
         }
@@ -65,6 +66,9 @@ impl Chain {
         }
         if scenario.workloads.is_empty() && self != Chain::Random {
             return Some("it needs a workload".to_string());
+        }
+        if self == Chain::Deploy && deploy::promised_nodes(scenario, nodes).is_empty() {
+            return Some("it needs `promises.graceful_restarts` in the system file".to_string());
         }
         let kind = self.entry().needs?;
         if nodes == 1 && kind == Partition::NAME {
