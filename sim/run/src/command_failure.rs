@@ -19,6 +19,7 @@ pub struct CommandFailure {
     /// True if the command may have failed because of wrong data, despite any outage.
     pub may_be_wrong_data: bool,
     /// The lines that may report wrong data, unless the command also prints them when it passes.
+    /// The host of a system file's commands leaves this empty.
     pub unexplained: Vec<String>,
     /// The lines that name possible causes, such as system calls that Squall does not provide.
     /// Reports show them after the output, and fingerprints ignore them.

@@ -1,6 +1,9 @@
 //! The interface through which a run executes the `commands` of a system file.
 
+pub(crate) mod evidence;
+
 use crate::command_failure::CommandFailure;
+use evidence::ExecutionEvidence;
 use futures_util::future::BoxFuture;
 use squall_history::{ClientId, OpId};
 use squall_scenario::Params;
@@ -25,7 +28,14 @@ pub trait CommandHost: Send + Sync {
     fn has_used_files(&self, command: &str) -> bool;
 
     /// Returns whether an execution of the command that passed has printed a line like this one.
+    /// It is only asked about the lines in [`CommandFailure::unexplained`].
     fn is_usual_output(&self, command: &str, line: &str) -> bool;
+
+    /// Takes the evidence about an execution that has ended or been killed, if the host collects any.
+    #[doc(hidden)]
+    fn take_evidence(&self, _op: OpId) -> ExecutionEvidence {
+        ExecutionEvidence::default()
+    }
 }
 
 /// The arguments with which a [`CommandHost`] is created.

@@ -9,7 +9,7 @@ pub(crate) type Headers = Lookup<String, String>;
 
 /// A caching decoder for the header blocks that one end of a connection sends.
 #[derive(Default)]
-pub(crate) struct HeaderDecoder {
+pub struct HeaderDecoder {
     decoder: Decoder<'static>,
     /// The blocks decoded since the dynamic table last changed.
     cache: BTreeMap<Vec<u8>, Arc<Headers>>,
@@ -17,7 +17,7 @@ pub(crate) struct HeaderDecoder {
 
 impl HeaderDecoder {
     /// Decodes a header block. Results are cached, because decoding is slow and most blocks repeat.
-    pub(crate) fn decode(&mut self, block: Vec<u8>) -> Arc<Headers> {
+    pub fn decode(&mut self, block: Vec<u8>) -> Arc<Headers> {
         if let Some(known) = self.cache.get(&block) {
             return known.clone();
         }

@@ -41,6 +41,8 @@ pub use capture::PacketCapture;
 pub use cause::{causal_chain, link_causes};
 pub use compat::*;
 pub use connection::ConnectionDecoder;
+#[doc(hidden)]
+pub use hpack::HeaderDecoder;
 pub use message::{ConnectionEnd, Message, MessageKind};
 pub use protobuf::format_protobuf;
 pub use schema::Schema;

@@ -7,12 +7,14 @@ use crate::{
     programs::{Launch, client_command_program},
     protocol::nodes_variable,
     transcript::Transcript,
-    unexplained::UsualOutput,
 };
 use squall_env::Env;
-use squall_history::{CommandOp, Dependency};
-use squall_machine::{AbortKind, Process};
-use squall_run::{BoxFuture, CommandFailure, CommandHost, CommandHostContext, Execution, SimEnv};
+use squall_history::{CommandOp, Dependency, NodeId, OpId};
+use squall_machine::{AbortKind, Process, host_ipv6};
+use squall_run::{
+    BoxFuture, CommandFailure, CommandHost, CommandHostContext, Execution, SimEnv,
+    internal::ExecutionEvidence,
+};
 use squall_scenario::{
     BinarySystem,
     faults::{Family, REGISTRY},
@@ -20,7 +22,8 @@ use squall_scenario::{
 use squall_supervisor::{CommandRunner, Program, RunOptions, Traffic};
 use std::{
     collections::BTreeMap,
-    sync::{Arc, Mutex},
+    net::IpAddr,
+    sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
 
@@ -132,9 +135,24 @@ impl CommandPrograms {
             nodes: nodes_variable(&topology),
             runner,
             seen: Arc::default(),
+            addresses: addresses(&topology),
+            transcripts: Mutex::default(),
+            process: Process::running().expect("a command runs in a simulated process"),
             monitor,
         })
     }
+}
+
+/// Returns the node at each IPv4 and IPv6 address.
+fn addresses(topology: &Topology) -> BTreeMap<IpAddr, NodeId> {
+    let all = topology.nodes.iter().flat_map(|node| {
+        let other = match node.ip {
+            IpAddr::V4(ip) => host_ipv6(ip).into(),
+            ip => ip,
+        };
+        [(node.ip, node.id), (other, node.id)]
+    });
+    all.collect()
 }
 
 /// Runs the host's main program, which must outlive all commands.
@@ -169,7 +187,6 @@ struct Seen {
     /// Whether it has ever reached a service, if it has tried to.
     has_connected: Option<bool>,
     traffic: Traffic,
-    output: UsualOutput,
 }
 
 struct Running {
@@ -178,10 +195,20 @@ struct Running {
     nodes: String,
     runner: CommandRunner,
     seen: Arc<Mutex<BTreeMap<String, Seen>>>,
+    /// The executions whose evidence has not been taken.
+    transcripts: Mutex<BTreeMap<OpId, Transcript>>,
+    process: Arc<Process>,
+    addresses: BTreeMap<IpAddr, NodeId>,
     monitor: Arc<Monitor>,
 }
 
 impl Running {
+    fn transcripts(&self) -> MutexGuard<'_, BTreeMap<OpId, Transcript>> {
+        self.transcripts
+            .lock()
+            .expect("this mutex is never poisoned")
+    }
+
     fn seen<T>(&self, command: &str, read: impl FnOnce(&Seen) -> T) -> T {
         let mut all = self.seen.lock().expect("this mutex is never poisoned");
         read(all.entry(command.to_string()).or_default())
@@ -201,12 +228,12 @@ impl CommandHost for Running {
         let (runner, monitor) = (self.runner.clone(), self.monitor.clone());
         let seen = self.seen.clone();
         let traffic = self.seen(&execution.command, |it| it.traffic.clone());
+        let transcript = Transcript::new(command.options.outages.0, monitor.observer(), traffic);
+        self.transcripts().insert(execution.op, transcript.clone());
         Box::pin(async move {
             while !monitor.ready.is_set() {
                 SimEnv::sleep(READY_POLL).await;
             }
-            let transcript =
-                Transcript::new(command.options.outages.0, monitor.observer(), traffic);
             let invocation = invocation?.for_execution(execution.op, env, transcript.clone());
             let result = invocation.run(&runner).await;
             let mut all = seen.lock().expect("this mutex is never poisoned");
@@ -214,7 +241,6 @@ impl CommandHost for Running {
             seen.has_connected = seen.has_connected.max(transcript.has_connected());
             result
                 .and_then(|()| transcript.require_tests(command.strict))
-                .map(|()| transcript.add_output_to(&mut seen.output))
                 .map_err(|failure| transcript.explain(failure))
         })
     }
@@ -233,8 +259,14 @@ impl CommandHost for Running {
         self.seen(command, |it| it.traffic.has_used_files())
     }
 
-    fn is_usual_output(&self, command: &str, line: &str) -> bool {
-        self.seen(command, |it| it.output.contains(line))
+    fn is_usual_output(&self, _command: &str, _line: &str) -> bool {
+        false
+    }
+
+    fn take_evidence(&self, op: OpId) -> ExecutionEvidence {
+        let transcript = self.transcripts().remove(&op);
+        let evidence = transcript.map(|it| it.evidence(self.process.run_time(), &self.addresses));
+        evidence.unwrap_or_default()
     }
 
     fn is_strict(&self, command: &str) -> bool {

@@ -2,7 +2,7 @@
 
 use crate::output::{Cause, OutputSummary, generalize, shorten};
 use regex_lite::Regex;
-use squall_history::internal::Identity;
+use squall_history::internal::{Identity, Subject};
 use squall_supervisor::{Exit, ProcessEnd};
 use std::{collections::VecDeque, sync::LazyLock};
 
@@ -49,6 +49,22 @@ static NATURES: LazyLock<[(Nature, Regex); 3]> = LazyLock::new(|| {
     ]
 });
 
+/// The starts of the errors whose type, or whose text from the runtime, shows a bug in a client.
+/// `TypeError` is missing, because JavaScript's `fetch` throws it during an outage.
+static CLIENT_NATURES: LazyLock<[(Nature, Regex); 2]> = LazyLock::new(|| {
+    let assertion =
+        r"^([\w.]*Assertion(Failed)?Error\b|assertion (`.*` )?failed|Assertion .*failed)";
+    let bug = concat!(
+        r"^([\w.]*(Attribute|Index|Key|Name|NotImplemented|Reference|UnboundLocal|ZeroDivision)Error\b|",
+        r"[\w.]*(NullPointer|OutOfBounds)Exception\b|runtime error: |index out of bounds: |",
+        r"attempt to .* with overflow|concurrent map |SIG(ILL|TRAP|ABRT|BUS|FPE|SEGV)$)",
+    );
+    [
+        (Nature::Assertion, pattern(assertion)),
+        (Nature::Bug, pattern(bug)),
+    ]
+});
+
 /// The line that C's `assert` or a C++ exception prints before an abort.
 static ABORT_REASON: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"Assertion .*failed|what\(\): .*"));
@@ -89,6 +105,19 @@ pub(crate) struct Crash {
     /// The error, with its cause and function.
     pub(crate) identity: Identity,
     pub(crate) output: Vec<String>,
+}
+
+impl Crash {
+    /// Returns the nature of a client's crash. Its traffic shows an outage, and its words do not.
+    pub(crate) fn client_nature(&self) -> Nature {
+        match &self.identity.subject {
+            Subject::Error(message) if self.nature != Nature::ErrorExit => {
+                let known = CLIENT_NATURES.iter().find(|(_, it)| it.is_match(message));
+                known.map_or(Nature::Unhandled, |(nature, _)| *nature)
+            }
+            _ => self.nature,
+        }
+    }
 }
 
 /// The standard error of one process.
@@ -166,5 +195,31 @@ impl ErrorLog {
             (_, Cause::Exception(message)) => (Nature::Unhandled, message),
             (_, Cause::Panic(message) | Cause::Error(message)) => (Nature::ErrorExit, message),
         })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Crash, Identity, Nature::*};
+
+    #[test]
+    fn only_the_type_of_an_error_classifies_the_crash_of_a_client() {
+        for (kind, expected) in [
+            ("AssertionError", Assertion),
+            ("assertion `left == right` failed", Assertion),
+            ("KeyError", Bug),
+            ("java.lang.NullPointerException", Bug),
+            ("ConnectionResetError", Unhandled),
+            ("ValueError", Unhandled),
+        ] {
+            for words in ["timeout", "assertion failed", "KeyError", "out of bounds"] {
+                let crash = Crash {
+                    nature: Network,
+                    identity: Identity::error(format!("{kind}: {words}"), None, None),
+                    output: vec![],
+                };
+                assert_eq!(crash.client_nature(), expected);
+            }
+        }
     }
 }

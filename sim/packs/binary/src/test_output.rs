@@ -1,26 +1,14 @@
-//! Finds the line in a failed test's output that states the failure.
+//! Finds the line in a failed test's output that states the failure. It is only a title for people.
 
 mod go;
 
-pub(crate) use go::starts_message as starts_go_message;
-
-use crate::{complaint::Complaint, crash::pattern, output::shorten};
+use crate::{crash::pattern, output::shorten};
 use regex_lite::Regex;
 use std::{fmt, sync::LazyLock};
 
 /// The line of a Python, Java or Node exception that has its type and its message.
 static EXCEPTION: LazyLock<Regex> = LazyLock::new(|| {
     pattern(r#"^(Exception in thread ".*" |Caused by: )?[\w.$]*(Error|Exception)( \[\w+\])?(:|$)"#)
-});
-
-/// A message of Go's `t.Error` or `t.Log`.
-pub(crate) static GO_MESSAGE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[\w.-]+\.go:\d+: "));
-
-static TRACE: LazyLock<Regex> = LazyLock::new(|| {
-    pattern(concat!(
-        r"^(Traceback \(|During handling of|The above exception|node:\S+:\d+$|Node\.js v\d|",
-        r"[.sE]+$|ERROR: \w+ \(|Ran \d+ tests? in|FAILED \(errors=)| \.\.\. ERROR$",
-    ))
 });
 
 /// The first line of a Rust panic, with the name of its thread.
@@ -35,7 +23,7 @@ const MESSAGE_LINES_MAX: usize = 4;
 
 /// One failure in a test's output.
 pub(crate) struct Failure {
-    pub(crate) test: Option<String>,
+    test: Option<String>,
     /// Empty if the test failed without a message.
     message: String,
 }
@@ -46,15 +34,6 @@ impl Failure {
             test: test.map(shorten),
             message: shorten(message),
         }
-    }
-
-    pub(crate) fn message(&self) -> &str {
-        &self.message
-    }
-
-    /// Classifies only the message, because a test's name may mention timeouts or connections.
-    pub(crate) fn complaint(&self) -> Complaint {
-        Complaint::of(&self.message)
     }
 }
 
@@ -71,50 +50,14 @@ impl fmt::Display for Failure {
 /// Returns the first failure that a test runner or an uncaught exception reports in `lines`. For
 /// any other output, returns the last line that is not blank.
 pub(crate) fn summarize(lines: &[String]) -> Option<Failure> {
-    let lines = trimmed(lines);
+    let (indented, lines) = (lines, trimmed(lines));
     pytest(&lines)
         .or_else(|| rust(&lines))
         .or_else(|| go::first_failure(&lines))
-        .or_else(|| node(&lines).next())
+        .or_else(|| node(&lines))
         .or_else(|| exception(&lines))
+        .or_else(|| unittest(indented))
         .or_else(|| Some(Failure::new(None, lines.last()?)))
-}
-
-/// Returns every failure that pytest, Rust, Go or Node reports in `lines`, with each chained
-/// exception.
-pub(crate) fn test_failures(lines: &[String]) -> Vec<Failure> {
-    let lines = trimmed(lines);
-    let errors = lines.split(|it| !is_pytest_error(it));
-    let panics = (0..lines.len()).filter(|at| RUST_PANIC.is_match(lines[*at]));
-    errors
-        .filter_map(|it| Some(Failure::new(None, &it.first()?[1..])))
-        .chain(panics.filter_map(|at| rust(&lines[at..])))
-        .chain(go::failures(&lines))
-        .chain(node(&lines))
-        .collect()
-}
-
-/// Returns the lines that have the type and the message of an exception.
-pub(crate) fn exceptions(lines: &[String]) -> Vec<Failure> {
-    let mut is_in_traceback = false;
-    let all = lines
-        .iter()
-        .filter(|it| !it.starts_with(' '))
-        .filter(|line| {
-            std::mem::replace(&mut is_in_traceback, line.starts_with("Traceback ("))
-                || EXCEPTION.is_match(line)
-        });
-    all.map(|it| Failure::new(None, it)).collect()
-}
-
-/// Returns whether `line` is a heading in the report of an exception, or of unittest.
-pub(crate) fn is_trace_heading(line: &str) -> bool {
-    TRACE.is_match(line) || EXCEPTION.is_match(line)
-}
-
-/// Returns whether a Go test reports a failed request, after which `t.Error` lets it continue.
-pub(crate) fn reports_failed_request(line: &str) -> bool {
-    GO_MESSAGE.is_match(line.trim_start()) && Complaint::of(line).is_about_request()
 }
 
 fn trimmed(lines: &[String]) -> Vec<&str> {
@@ -127,7 +70,7 @@ fn is_pytest_error(line: &&str) -> bool {
 
 /// Returns the last of the chained exceptions of the first test that failed.
 fn pytest(lines: &[&str]) -> Option<Failure> {
-    let rest = &lines[lines.iter().position(is_pytest_error)?..];
+    let rest = &lines[lines.iter().position(|it| it.starts_with("E  "))?..];
     let test = rest
         .split(|it| it.starts_with("__") && it.ends_with("__"))
         .next()?;
@@ -150,9 +93,9 @@ fn rust(lines: &[&str]) -> Option<Failure> {
     Some(Failure::new(test, &message))
 }
 
-/// Returns the failures in the TAP output of Node's test runner, which has a YAML block for each.
-fn node(lines: &[&str]) -> impl Iterator<Item = Failure> {
-    (0..lines.len()).filter_map(|at| {
+/// Returns the first failure in the TAP output of Node's test runner, which has a YAML block for each.
+fn node(lines: &[&str]) -> Option<Failure> {
+    (0..lines.len()).find_map(|at| {
         let test = TAP_FAILURE.captures(lines[at])?.get(1)?.as_str();
         let block = lines[at + 1..].strip_prefix(&["---"])?;
         let block = block.split(|it| *it == "...").next()?;
@@ -178,6 +121,14 @@ fn exception(lines: &[&str]) -> Option<Failure> {
         .any(|it| it.starts_with("Traceback (") || it.starts_with("at "));
     let last = lines.iter().rfind(|it| has_trace && EXCEPTION.is_match(it));
     last.map(|it| Failure::new(None, it))
+}
+
+/// Returns the exception that ends unittest's last traceback, whatever the name of its type.
+fn unittest(lines: &[String]) -> Option<Failure> {
+    lines.last().filter(|it| it.starts_with("FAILED ("))?;
+    let start = lines.iter().rposition(|it| it.starts_with("Traceback ("))?;
+    let line = lines[start + 1..].iter().find(|it| !it.starts_with(' '))?;
+    Some(Failure::new(None, line))
 }
 
 #[cfg(test)]
@@ -227,6 +178,10 @@ mod tests {
             (
                 "not ok 1 - a # TODO|---|error: 'x'|...|not ok 2 - b|---|error: 'fetch failed'|...|# duration_ms 3",
                 "b: 'fetch failed'",
+            ),
+            (
+                "E|ERROR: a (T.a)|Traceback (|  File a.py|http.IncompleteRead: 3|FAILED (errors=1)",
+                "http.IncompleteRead: 3",
             ),
             ("first|last| ", "last"),
         ] {

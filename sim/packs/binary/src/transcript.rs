@@ -1,20 +1,28 @@
-//! Records the output and the traffic of a client's command, and explains its failure.
+//! Records the output and the traffic of a client's command, and describes its failure.
 
 use crate::{
-    complaint::{Complaint, reports_failed_test},
     crash::pattern,
     file::Pattern,
     output::shorten,
     test_counts::TestCounts,
-    test_output::{Failure, reports_failed_request, starts_go_message, summarize, test_failures},
-    unexplained::{Moment, Remark, Remarks, UsualOutput},
+    test_output::summarize,
+    test_results::{Report, Test, TestStatus, go_event},
 };
 use regex_lite::Regex;
-use squall_run::CommandFailure;
-use squall_supervisor::{Exit, Outage, OutputStream, ProcessEvent, ProcessObserver, Traffic};
+use squall_history::{NodeId, SimTime};
+use squall_machine::Process;
+use squall_run::{
+    CommandFailure,
+    internal::{ExecutionEvidence, Reply, Request, TestResult},
+};
+use squall_supervisor::{
+    Exit, Outage, OutputStream, ProcessEvent, ProcessObserver, Traffic, internal as wire,
+};
 use std::{
-    collections::VecDeque,
+    collections::{BTreeMap, VecDeque},
+    net::IpAddr,
     sync::{Arc, LazyLock, Mutex, MutexGuard},
+    time::Duration,
 };
 
 /// The number of last lines that are searched for the failure.
@@ -28,9 +36,6 @@ const INDENT_MAX: usize = 40;
 /// `EX_TEMPFAIL`, with which a command reports an outage.
 const TEMPORARY_FAILURE: Exit = Exit::Code(75);
 
-/// The code with which `test`, `grep` and `cmp` reject a value, possibly in silence.
-const MISMATCH: Exit = Exit::Code(1);
-
 const MAY_HAVE_SKIPPED: &str = "printed `PASS` without contacting the service, as a Go test does if \
     it skips everything. Give that test `-test.v`, or print another word";
 
@@ -41,15 +46,11 @@ struct Attempt {
     lines: VecDeque<String>,
     traffic: Traffic,
     counts: TestCounts,
-    remarks: Remarks,
-    /// The number of responses that preceded the last line that matches `outages`.
-    outage_line: Option<u64>,
-    /// Likewise for the last line that reports an outage in any way.
-    outage_report: Option<u64>,
-    /// True if a test failed before the first sign of an outage.
-    has_failed_early: bool,
-    /// The last messages of Go tests before that sign. They precede the tests' results.
-    early_messages: VecDeque<String>,
+    report: Report,
+    /// The results of the tests, once the attempt has ended.
+    tests: Vec<Test>,
+    /// True if a line has matched `outages`.
+    has_outage_line: bool,
     exit: Option<Exit>,
 }
 
@@ -59,6 +60,8 @@ struct State {
     observer: ProcessObserver,
     /// The traffic of all of the command's executions.
     traffic: Traffic,
+    /// The traffic of each attempt.
+    attempts: Vec<Traffic>,
     current: Attempt,
     ended: Option<Attempt>,
 }
@@ -77,6 +80,7 @@ impl Transcript {
             outages,
             observer,
             traffic,
+            attempts: Vec::new(),
             current: Attempt::default(),
             ended: None,
         })))
@@ -89,8 +93,10 @@ impl Transcript {
     /// Returns the record for the traffic of the attempt that is about to start.
     pub(crate) fn begin(&self) -> Traffic {
         let mut state = self.state();
-        state.current.traffic = state.traffic.for_execution();
-        state.current.traffic.clone()
+        let traffic = state.traffic.for_execution();
+        state.attempts.push(traffic.clone());
+        state.current.traffic = traffic.clone();
+        traffic
     }
 
     pub(crate) fn push(&self, stream: OutputStream, line: &str) {
@@ -103,31 +109,21 @@ impl Transcript {
         if stream == OutputStream::Stderr {
             observer(0, ProcessEvent::ErrorLine(line));
         }
-        let indent = (line.len() - line.trim_start().len()).min(INDENT_MAX);
-        let responses = Some(current.traffic.responses());
-        let has_met_outage = current.traffic.last_outage().is_some();
-        if outages.iter().any(|it| it.0.is_match(line)) {
-            (current.outage_line, current.outage_report) = (responses, responses);
-        } else if has_met_outage && Complaint::of(line).is_about_request() {
-            current.outage_report = responses;
-        }
-        if !current.has_outage_line() && !has_met_outage {
-            current.note_early_line(line);
-        }
+        current.has_outage_line |= outages.iter().any(|it| it.0.is_match(line));
+        let now = Process::running().map(|it| it.run_time());
+        let event = go_event(line);
+        let line = match &event {
+            Some(event) => {
+                current.report.push_go_event(event, now);
+                event["Output"].as_str().unwrap_or_default().trim_end()
+            }
+            None => {
+                current.report.push(line, now);
+                line
+            }
+        };
         current.counts.push(line);
-        if current.traffic.has_data() {
-            current.remarks.push(Remark {
-                line: shorten(line),
-                is_indented: indent > 0,
-                moment: match current.traffic.last_outage() {
-                    _ if current.outage_line == responses => Moment::During,
-                    None if current.has_outage_line() => Moment::After,
-                    None => Moment::Before,
-                    Some((_, false)) => Moment::During,
-                    Some((_, true)) => Moment::After,
-                },
-            });
-        }
+        let indent = (line.len() - line.trim_start().len()).min(INDENT_MAX);
         current.lines.extend(
             Some(shorten(line))
                 .filter(|it| !it.is_empty())
@@ -140,8 +136,10 @@ impl Transcript {
 
     pub(crate) fn end(&self, exit: Exit) {
         let mut state = self.state();
-        state.current.exit = Some(exit);
-        state.ended = Some(std::mem::take(&mut state.current));
+        let mut attempt = std::mem::take(&mut state.current);
+        attempt.exit = Some(exit);
+        attempt.tests = attempt.results();
+        state.ended = Some(attempt);
     }
 
     /// Returns whether the last attempt reached a service, or `None` if it did not try to.
@@ -157,7 +155,8 @@ impl Transcript {
         let Some(attempt) = &state.ended else {
             return Ok(());
         };
-        if attempt.counts.has_failed {
+        let statuses = || attempt.tests.iter().map(|it| it.status);
+        if attempt.counts.has_failed || statuses().any(|it| it == TestStatus::Failed) {
             if is_strict && attempt.traffic.last_outage().is_some() {
                 return Ok(());
             }
@@ -165,22 +164,56 @@ impl Transcript {
             failure.is_conclusive = true;
             return Err(failure);
         }
-        let mut failure = CommandFailure::new(if attempt.counts.ran_no_tests() {
-            "ran no tests"
-        } else if attempt.counts.may_hide_skips() && !attempt.traffic.has_requests() {
-            MAY_HAVE_SKIPPED
-        } else {
-            return Ok(());
-        });
+        let has_skipped_all = !attempt.tests.is_empty()
+            && statuses().all(|it| it == TestStatus::Skipped)
+            && !attempt.traffic.has_data();
+        let mut failure =
+            CommandFailure::new(if attempt.counts.ran_no_tests() || has_skipped_all {
+                "ran no tests"
+            } else if attempt.counts.may_hide_skips() && !attempt.traffic.has_requests() {
+                MAY_HAVE_SKIPPED
+            } else {
+                return Ok(());
+            });
         // Some tests skip themselves while the service is down, which a fault can excuse.
         failure.is_conclusive = attempt.traffic.last_outage().is_some();
         Err(failure)
     }
 
-    /// Adds the output of an execution that has passed to `usual`.
-    pub(crate) fn add_output_to(&self, usual: &mut UsualOutput) {
-        if let Some(attempt) = &self.state().ended {
-            usual.add(&attempt.remarks);
+    /// Returns the evidence about an execution that has ended by `now`.
+    pub(crate) fn evidence(
+        &self,
+        now: SimTime,
+        nodes: &BTreeMap<IpAddr, NodeId>,
+    ) -> ExecutionEvidence {
+        let state = self.state();
+        let exchanges = state.attempts.iter().zip(1..).flat_map(|(traffic, count)| {
+            // An earlier attempt has closed its sockets, and waits for nothing.
+            let end = if count == state.attempts.len() {
+                now.0
+            } else {
+                0
+            };
+            traffic.exchanges(Duration::from_nanos(end))
+        });
+        let attempt = state.ended.as_ref().unwrap_or(&state.current);
+        let tests = match attempt.exit {
+            Some(_) => attempt.tests.clone(),
+            None => attempt.results(),
+        };
+        let ran = tests
+            .into_iter()
+            .filter(|it| it.status != TestStatus::Skipped);
+        let tests = ran.map(|it| TestResult {
+            name: it.id,
+            has_failed: it.status == TestStatus::Failed,
+            ended: it.ended,
+        });
+        ExecutionEvidence {
+            requests: exchanges.flat_map(|it| requests(it, nodes)).collect(),
+            tests: tests.collect(),
+            is_temporary: attempt.exit == Some(TEMPORARY_FAILURE),
+            matches_outages: attempt.has_outage_line,
         }
     }
 
@@ -194,27 +227,15 @@ impl Transcript {
                 .iter()
                 .map(|it| ADDRESS.replace_all(it, "_").into_owned()),
         );
-        let summary = summarize(&lines);
-        let complaint = summary
-            .as_ref()
-            .map_or(Complaint::Unclear, Failure::complaint);
-        failure.outage = attempt.outage(
-            complaint,
-            summary.as_ref().is_some_and(|it| attempt.is_early(it)),
-        );
-        failure.may_be_wrong_data =
-            attempt.may_be_wrong_data(complaint) || attempt.has_outlived_its_report(&lines);
-        let is_temporary = attempt.exit == Some(TEMPORARY_FAILURE);
-        // Without an outage in the traffic, any line may be the reason for that exit code.
-        let is_explained = is_temporary && attempt.traffic.last_outage().is_none();
-        let has_failed = attempt.exit != Some(Exit::Code(0)) || attempt.counts.has_failed;
-        if attempt.traffic.has_data() && !is_explained && has_failed {
-            let is_declared = is_temporary || attempt.has_outage_line();
-            failure.unexplained = attempt
-                .remarks
-                .unexplained(&lines, &state.outages, is_declared);
-        }
-        failure.reason.extend(summary.map(|it| format!(": {it}")));
+        failure.outage = attempt.outage();
+        failure.may_be_wrong_data = attempt.traffic.has_data() && !attempt.has_declared_outage();
+        let failed = attempt
+            .tests
+            .iter()
+            .find(|it| it.status == TestStatus::Failed);
+        let title = summarize(&lines).map(|it| it.to_string());
+        let title = title.or_else(|| failed.map(|it| format!("{} failed", shorten(&it.id))));
+        failure.reason.extend(title.map(|it| format!(": {it}")));
         if lines.len() > LINES_SHOWN {
             lines.splice(..lines.len() - LINES_SHOWN, ["[...]".to_string()]);
         }
@@ -224,78 +245,58 @@ impl Transcript {
 }
 
 impl Attempt {
-    fn is_in_outage(&self) -> bool {
-        matches!(self.traffic.last_outage(), Some((_, false)))
+    fn results(&self) -> Vec<Test> {
+        let has_passed = self.exit == Some(Exit::Code(0));
+        self.report
+            .results(&self.traffic.take_documents(), has_passed)
     }
 
-    fn note_early_line(&mut self, line: &str) {
-        self.has_failed_early |= reports_failed_test(line);
-        if starts_go_message(line.trim()) {
-            self.early_messages.push_back(shorten(line));
-        }
-        if self.early_messages.len() > LINES_MAX {
-            self.early_messages.pop_front();
-        }
+    fn has_declared_outage(&self) -> bool {
+        self.exit == Some(TEMPORARY_FAILURE) || self.has_outage_line
     }
 
-    /// Returns whether `failure` was reported before the first sign of an outage.
-    fn is_early(&self, failure: &Failure) -> bool {
-        // Without a test's result, the message may only be a log.
-        let is_reported = |it: &String| failure.test.is_some() && failure.message().starts_with(it);
-        self.has_failed_early || self.early_messages.iter().any(is_reported)
-    }
-
-    fn has_outage_line(&self) -> bool {
-        self.outage_line.is_some()
-    }
-
-    /// Returns whether the service responded after the attempt last reported an outage, so that the
-    /// exit may have another cause. A test runner reports each cause, and curl names its exit code.
-    fn has_outlived_its_report(&self, lines: &[String]) -> bool {
-        let Some(exit @ Exit::Code(code @ 1..)) = self.exit else {
-            return false;
-        };
-        self.outage_report
-            .is_some_and(|it| it < self.traffic.responses())
-            && !self.is_in_outage()
-            && exit != TEMPORARY_FAILURE
-            && !lines
-                .last()
-                .is_some_and(|it| it.contains(&format!("({code})")))
-            && test_failures(lines).is_empty()
-    }
-
-    fn may_be_wrong_data(&self, complaint: Complaint) -> bool {
-        let is_declared = self.exit == Some(TEMPORARY_FAILURE) || self.has_outage_line();
-        match complaint {
-            _ if is_declared => false,
-            Complaint::Outage | Complaint::Request => false,
-            Complaint::Data => true,
-            Complaint::Unclear if self.exit == Some(MISMATCH) && self.traffic.has_data() => true,
-            Complaint::Unclear => self.exit.is_some() && !self.is_in_outage(),
+    fn outage(&self) -> Option<&'static str> {
+        match self.exit {
+            None => Some("waiting during a fault"),
+            Some(TEMPORARY_FAILURE) => Some("a temporary failure"),
+            _ if self.has_outage_line => Some("output that matches `outages`"),
+            _ => Some(match self.traffic.last_outage()?.0 {
+                Outage::ServerError => "a server error",
+                Outage::Refused => "a refused connection",
+                Outage::Unanswered => "an unanswered request",
+                _ => "a broken connection",
+            }),
         }
     }
+}
 
-    fn outage(&self, complaint: Complaint, is_early: bool) -> Option<&'static str> {
-        let is_about_data = complaint == Complaint::Data;
-        Some(match self.traffic.last_outage() {
-            _ if is_early && is_about_data && !self.has_outage_line() => return None,
-            _ if self.exit.is_none() => "waiting during a fault",
-            _ if self.exit == Some(TEMPORARY_FAILURE) => "a temporary failure",
-            _ if self.has_outage_line() => "output that matches `outages`",
-            // Many libraries return this as an ordinary response, which a test may ignore.
-            Some((Outage::ServerError, _)) => "an HTTP 5xx response",
-            // The command handled the error, reached the service, and rejected its response.
-            Some((_, true))
-                if is_about_data && !self.lines.iter().any(|it| reports_failed_request(it)) =>
-            {
-                return None;
-            }
-            Some((Outage::Refused, _)) => "a refused connection",
-            Some((Outage::Unanswered, _)) => "an unanswered request",
-            Some(_) => "a broken connection",
-            None if complaint == Complaint::Outage => "a failed request",
-            None => return None,
+/// Returns an entry for the data of an exchange, and one for its outage, as far as it has them.
+fn requests(
+    exchange: wire::Exchange,
+    nodes: &BTreeMap<IpAddr, NodeId>,
+) -> impl Iterator<Item = Request> {
+    let time = |time: Duration| SimTime(time.as_nanos() as u64);
+    let has_outage = matches!(exchange.reply, wire::Reply::Outage(_));
+    let outage = has_outage.then_some((exchange.reply, exchange.end));
+    exchange
+        .data
+        .into_iter()
+        .chain(outage)
+        .filter_map(move |(reply, end)| {
+            Some(Request {
+                sent: time(exchange.start),
+                ended: time(end),
+                node: nodes.get(&exchange.peer.to_canonical()).copied(),
+                port: exchange.port,
+                reply: match reply {
+                    wire::Reply::None => return None,
+                    wire::Reply::Normal => Reply::Normal,
+                    wire::Reply::Unclassified => Reply::Unclassified,
+                    wire::Reply::Outage(Outage::ServerError) => Reply::Error,
+                    wire::Reply::Outage(Outage::Refused) => Reply::Refused,
+                    wire::Reply::Outage(Outage::Unanswered) => Reply::Unanswered,
+                    wire::Reply::Outage(_) => Reply::Lost,
+                },
+            })
         })
-    }
 }

@@ -1,7 +1,7 @@
 //! Attributes the messages of a Go test binary to its tests. With `-test.v` they precede the
 //! results, and parallel tests interleave theirs.
 
-use super::{Failure, GO_MESSAGE, MESSAGE_LINES_MAX};
+use super::{Failure, MESSAGE_LINES_MAX};
 use crate::crash::pattern;
 use regex_lite::Regex;
 use std::sync::LazyLock;
@@ -9,6 +9,9 @@ use std::sync::LazyLock;
 /// A line that names the test to which the next messages belong.
 static HEADING: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"^(?:=== (RUN|CONT|NAME)|--- (FAIL|PASS|SKIP):) +(\S+)"));
+
+/// A message of `t.Error` or `t.Log`.
+static GO_MESSAGE: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[\w.-]+\.go:\d+: "));
 
 /// The position of a message whose text is on the next lines, as testify prints it.
 static POSITION: LazyLock<Regex> = LazyLock::new(|| pattern(r"^[\w.-]+\.go:\d+:$"));
@@ -26,10 +29,6 @@ struct Test<'l> {
     assertions: Vec<String>,
     /// Its last message. Earlier ones may only be logs.
     last: Option<String>,
-}
-
-pub(crate) fn starts_message(line: &str) -> bool {
-    GO_MESSAGE.is_match(line) || POSITION.is_match(line)
 }
 
 /// Returns the message of several lines that starts with the first of `lines`.
@@ -99,20 +98,4 @@ pub(super) fn first_failure(lines: &[&str]) -> Option<Failure> {
             Some(Failure::new(Some(test.name), message.map_or("", |it| it)))
         }
     }
-}
-
-/// Returns the failed assertions and the last message of each test that failed.
-pub(super) fn failures(lines: &[&str]) -> Vec<Failure> {
-    let mut tests = failed_tests(lines);
-    if let Some((test, panic)) = tests.last_mut().zip(abort(lines)) {
-        test.last = Some(panic.to_string());
-    }
-    let all = tests.into_iter().flat_map(|test| {
-        let messages = test
-            .assertions
-            .into_iter()
-            .chain([test.last.unwrap_or_default()]);
-        messages.map(move |it| Failure::new(Some(test.name), &it))
-    });
-    all.collect()
 }

@@ -36,6 +36,9 @@ impl Kernel {
     /// Reports the messages among the other lines that are written to the open file `id`. A process
     /// can redirect its SDK to any file without a system call.
     pub(crate) fn find_messages(&mut self, id: FileId, bytes: &[u8]) {
+        if let Some(traffic) = self.commands.traffic() {
+            traffic.note_write(id, bytes);
+        }
         let joined = self
             .sdk_prefixes
             .remove(&id)

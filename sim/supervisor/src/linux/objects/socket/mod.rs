@@ -3,6 +3,7 @@
 mod address;
 mod dns;
 mod exchanges;
+mod framing;
 mod interfaces;
 mod netlink;
 mod network;

@@ -14,7 +14,7 @@ use crate::linux::objects::{
         flags::{ERR, HUP, IN, OUT, RDHUP, when},
     },
 };
-use crate::traffic::{Outage, Traffic};
+use crate::traffic::Traffic;
 use futures_util::{FutureExt, future::BoxFuture};
 use nix::errno::Errno;
 use squall_machine::{SimStream, TcpInfo, TcpOptions, TcpState};
@@ -128,7 +128,8 @@ impl TcpSocket {
             _ => {}
         }
         let (local, attempt) = self.ports.net.start_connect(bound, remote, self.settings());
-        self.exchanges.on_request();
+        let peer = Some(remote.ip()).filter(|it| !self.ports.net.is_local(*it));
+        self.exchanges.on_connect(peer, local.map(|it| it.port()));
         let local = local.unwrap_or(self.family.wildcard());
         self.state = State::Connecting(attempt.boxed(), [local, remote]);
         (self.is_connect_pending, self.is_read_shut_down) = (true, false);
@@ -168,10 +169,10 @@ impl TcpSocket {
         }
         let len = buffer.filled().len();
         bytes.truncate(len);
-        if available == 0 && self.exchanges.traffic.is_some() && stream.has_peer_ended() {
-            self.exchanges.note(Outage::Broken);
-        } else if available == 0 || len > 0 {
-            self.exchanges.on_response(&bytes);
+        if len > 0 {
+            self.exchanges.on_data(&bytes);
+        } else if available == 0 && self.exchanges.traffic.is_some() {
+            self.exchanges.on_end(stream.has_peer_ended());
         }
         Ok(bytes)
     }
@@ -189,6 +190,14 @@ impl TcpSocket {
             State::Connected(stream) => self.options.apply_to(stream, self.family),
             State::Listening(queue) => queue.listener.set_options(self.settings()),
             State::Unconnected | State::Connecting(..) | State::Failed(_) => {}
+        }
+    }
+}
+
+impl Drop for TcpSocket {
+    fn drop(&mut self) {
+        if self.exchanges.is_in_response() && self.available() > 0 {
+            self.exchanges.on_unread_rest();
         }
     }
 }
@@ -415,7 +424,7 @@ impl Transport for TcpSocket {
         stream.set_has_more(message.has_more);
         let written = ready(Pin::new(&mut *stream).poll_write(context, message.bytes));
         let written = written.map_err(|errno| self.exchanges.on_error(errno))?;
-        self.exchanges.on_request();
+        self.exchanges.on_send(&message.bytes[..written]);
         // If the send buffer is full now, this requests an event for when it has space again.
         stream.status(self.edges.waker());
         Ok(written)

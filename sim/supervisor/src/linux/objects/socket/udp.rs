@@ -219,10 +219,11 @@ impl Transport for UdpSocket {
         let received = received
             .transpose()
             .map_err(|it| self.exchanges.on_error(errno_of(it)));
-        match received?
-            .flatten()
-            .inspect(|it| self.exchanges.on_response(&it.bytes))
-        {
+        let received = received?.flatten();
+        if let Some(datagram) = received.as_ref().filter(|it| it.from != NAME_SERVER) {
+            self.exchanges.on_data(&datagram.bytes);
+        }
+        match received {
             Some(datagram) => Ok(Incoming {
                 bytes: datagram.bytes,
                 from: Some(self.family.present(datagram.from)),
@@ -266,7 +267,8 @@ impl Transport for UdpSocket {
             };
             let sent = socket.send_with_header(bytes, to, hops, class.unwrap_or(0));
             sent.map_err(|it| self.exchanges.on_error(errno_of(it)))?;
-            self.exchanges.on_request();
+            self.exchanges
+                .on_datagram(Some(to.ip()).filter(|it| !self.net.is_local(*it)));
         } else if let Some(response) = self.name_server.respond(bytes) {
             socket.inject(NAME_SERVER, response);
         }

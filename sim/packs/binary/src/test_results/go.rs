@@ -1,0 +1,62 @@
+//! The output of a Go test binary, and that of `go test -json`.
+
+use super::{Results, TestStatus, indentation};
+use serde_json::Value as Json;
+
+/// The indentation of a subtest's result, and of a message, relative to the test's result.
+const INDENT: usize = 4;
+
+#[derive(Default)]
+pub(super) struct Reader {
+    /// The test of the last result, after its ancestors. Only their subtests can follow.
+    path: Vec<String>,
+}
+
+impl Reader {
+    pub(super) fn push(&mut self, line: &str, results: &mut Results) {
+        if let Some(name) = line.strip_prefix("=== RUN ") {
+            results.running.insert(name.trim().to_string());
+        }
+        // The further lines of a message are indented twice, and so have no parent in the path.
+        let (indent, text) = indentation(line);
+        let depth = indent / INDENT;
+        self.path.truncate(depth);
+        let Some((status, rest)) = text.split_once(": ") else {
+            return;
+        };
+        let status = match status {
+            "--- PASS" => TestStatus::Passed,
+            "--- FAIL" => TestStatus::Failed,
+            "--- SKIP" => TestStatus::Skipped,
+            _ => return,
+        };
+        let name = rest.split(' ').next().unwrap_or_default();
+        let has_parent = self.path.last().is_none_or(|it| name.starts_with(it));
+        if indent == self.path.len() * INDENT && has_parent {
+            results.add(name, status);
+            self.path.push(format!("{name}/"));
+        }
+    }
+}
+
+/// Parses a line of `go test -json`.
+pub(crate) fn event(line: &str) -> Option<Json> {
+    let is_candidate = line.starts_with("{\"Time\":") || line.starts_with("{\"Action\":");
+    let event: Json = serde_json::from_str(is_candidate.then_some(line)?).ok()?;
+    event["Action"].is_string().then_some(event)
+}
+
+pub(super) fn push_event(event: &Json, results: &mut Results) {
+    let id = match (event["Package"].as_str(), event["Test"].as_str()) {
+        (Some(package), Some(test)) => format!("{package}.{test}"),
+        (None, Some(test)) => test.to_string(),
+        (_, None) => return,
+    };
+    match event["Action"].as_str() {
+        Some("run") => drop(results.running.insert(id)),
+        Some("pass") => results.add(&id, TestStatus::Passed),
+        Some("fail") => results.add(&id, TestStatus::Failed),
+        Some("skip") => results.add(&id, TestStatus::Skipped),
+        _ => {}
+    }
+}
