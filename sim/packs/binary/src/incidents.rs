@@ -272,13 +272,20 @@ impl Monitor {
         }
     }
 
+    fn nature(&self, crash: &Crash) -> Nature {
+        match self.host {
+            Host::Node(..) => crash.nature,
+            Host::Client => crash.client_nature(),
+        }
+    }
+
     /// Returns whether the crash may only be a reaction to a peer that is down or still starting.
     fn may_follow_outage(&self, crash: &Crash) -> bool {
         let is_starting = !self.ready.is_set();
-        match (crash.nature, &self.host) {
+        match (self.nature(crash), &self.host) {
             (Nature::Assertion | Nature::Bug, _) => false,
             (Nature::Unhandled, Host::Node(..)) => is_starting || self.disruption().has_occurred,
-            (_, Host::Client) => is_starting || self.period().explains(&process(), crash),
+            (_, Host::Client) => is_starting || self.period().has_met_outage(&process()),
             (Nature::Network | Nature::ErrorExit, Host::Node(..)) => {
                 // A node that has yet to start refuses connections even without faults.
                 is_starting
@@ -326,7 +333,7 @@ impl Monitor {
     }
 
     fn on_crash(self: &Arc<Self>, crash: Crash, end: &ProcessEnd<'_>) {
-        let kind = match (&self.host, crash.nature) {
+        let kind = match (&self.host, self.nature(&crash)) {
             // `exit::conclude` classifies the end of a node.
             (Host::Node(..), _) if end.ends_program => return,
             (_, Nature::ErrorExit) if !end.ends_program => return,

@@ -16,7 +16,6 @@
 mod command;
 mod command_host;
 mod compat;
-mod complaint;
 mod crash;
 mod dead_thread;
 mod disruption;
@@ -30,7 +29,6 @@ mod incidents;
 #[doc(hidden)]
 pub mod internal;
 mod interpreter;
-mod line_shape;
 mod needs;
 mod node;
 mod nodes;
@@ -47,10 +45,10 @@ mod template;
 mod test_counts;
 mod test_output;
 mod test_program;
+mod test_results;
 #[cfg(test)]
 mod tests;
 mod transcript;
-mod unexplained;
 
 pub use error::Error;
 pub use file::SystemFile;

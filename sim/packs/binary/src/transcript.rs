@@ -9,11 +9,11 @@ use crate::{
     test_results::{Report, Test, TestStatus, go_event},
 };
 use regex_lite::Regex;
-use squall_history::{NodeId, SimTime};
+use squall_history::{NodeId, SimTime, internal::Reply};
 use squall_machine::Process;
 use squall_run::{
     CommandFailure,
-    internal::{ExecutionEvidence, Reply, Request, TestResult},
+    internal::{ExecutionEvidence, Request, TestResult},
 };
 use squall_supervisor::{
     Exit, Outage, OutputStream, ProcessEvent, ProcessObserver, Traffic, internal as wire,

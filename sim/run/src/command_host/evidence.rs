@@ -1,6 +1,6 @@
 //! The facts about one execution of a command, from its traffic and its runner's structured report.
 
-use squall_history::{NodeId, SimTime};
+use squall_history::{NodeId, SimTime, internal::Reply};
 
 /// The evidence about one execution, whether it passed, failed or was killed.
 #[derive(Clone, Debug, Default)]
@@ -40,21 +40,4 @@ pub struct TestResult {
     pub has_failed: bool,
     /// The time at which the runner printed the result, unless it only reports at its end.
     pub ended: Option<SimTime>,
-}
-
-/// The way in which a request ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Reply {
-    /// A response that its protocol does not mark as an error of the service.
-    Normal,
-    /// A response in a protocol that Squall does not recognize.
-    Unclassified,
-    /// A response that its protocol marks as an error, such as HTTP's 503.
-    Error,
-    /// The connection was refused.
-    Refused,
-    /// The connection was reset, or closed early.
-    Lost,
-    /// The command stopped waiting.
-    Unanswered,
 }
