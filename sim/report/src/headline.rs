@@ -1,9 +1,10 @@
-//! States the result of a sweep: its one-line summary and its warnings.
+//! States the result of a sweep: its one-line summary, what it rests on, and its warnings.
 
 use crate::{
     Sweep,
     coverage::assessment::Standing,
     plain::{count, flat},
+    remarks::Remark,
     tally::Tally,
 };
 
@@ -85,6 +86,19 @@ impl Sweep {
             if self.passed() { "PASS" } else { "FAIL" },
             self.summary()
         )
+    }
+
+    /// Returns the remarks on the valid runs of each scenario, with its name.
+    pub(crate) fn remarks(&self) -> Vec<(&str, Remark)> {
+        let mut all = Vec::<(&str, Remark)>::new();
+        for name in self.ordinary_scenarios() {
+            // Several plans can share a name.
+            if all.iter().all(|(listed, _)| *listed != name) {
+                let remarks = self.tally(name).basis.sweep_remarks();
+                all.extend(remarks.into_iter().map(|it| (name, it)));
+            }
+        }
+        all
     }
 
     /// Returns the warnings that are shown whether or not the sweep passed, each with the number of

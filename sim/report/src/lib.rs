@@ -28,6 +28,7 @@
 //! ```
 
 mod bands;
+mod basis;
 mod binaries;
 mod cause;
 mod chart;
@@ -59,9 +60,11 @@ mod problems;
 mod program;
 mod record;
 mod recovery;
+mod remarks;
 mod renamed;
 mod reproduce;
 mod result;
+mod seed;
 mod stacks;
 mod stalls;
 mod states;

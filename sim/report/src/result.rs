@@ -2,6 +2,7 @@
 
 use crate::{
     BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
+    basis::{Late, TestCounts, late_of, tests_of},
     binaries::system_label,
     cause,
     coverage::{Coverage, GoalKind},
@@ -17,6 +18,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// The label of a finding or a note that comes from Squall instead of a checker.
 pub(crate) const HARNESS: &str = "harness";
+
+/// The kind of fault that a phase without load is planned as.
+pub(crate) const IDLE_PHASE: &str = "load-idle";
 
 /// The source of the note that explains why a run is not a known failure.
 pub(crate) const KNOWN_FAILURES: &str = "known-failures";
@@ -181,6 +185,12 @@ pub struct RunResult {
     /// Human-readable remarks, by their source.
     #[serde(default)]
     pub notes: BTreeMap<String, String>,
+    /// The results of each command's tests, if a fault took effect.
+    #[serde(default)]
+    pub(crate) tests: BTreeMap<String, TestCounts>,
+    /// The seconds from the heal to each thing that happened late.
+    #[serde(default)]
+    pub(crate) late_s: BTreeMap<Late, f64>,
     #[serde(default, with = "renamed")]
     pub fingerprint: Option<String>,
     pub events: BTreeMap<String, u64>,
@@ -223,6 +233,8 @@ impl RunResult {
             coverage: vec![],
             unexamined: vec![],
             notes: BTreeMap::new(),
+            tests: BTreeMap::new(),
+            late_s: BTreeMap::new(),
             events: BTreeMap::new(),
             faults: BTreeMap::new(),
             named: BTreeMap::new(),
@@ -291,6 +303,8 @@ impl RunResult {
                 .map(|(name, it)| (name.to_string(), RunStatus::of_verdict(it.kind())))
                 .collect(),
             events: events.map(|(it, n)| (it.name().to_string(), *n)).collect(),
+            tests: tests_of(result.has_faults(), history),
+            late_s: late_of(report, history),
             missed: missed.into_iter().map(String::from).collect(),
             digest: report.digest.clone(),
             nodes: report.nodes,
@@ -458,6 +472,11 @@ impl RunResult {
         let verdict = self.checkers.get(checker);
         verdict.is_some_and(|it| *it != RunStatus::Unknown)
             && self.unexamined.iter().all(|name| name != checker)
+    }
+
+    /// Returns whether a fault other than an idle phase took effect.
+    pub(crate) fn has_faults(&self) -> bool {
+        self.faults.keys().any(|kind| kind != IDLE_PHASE)
     }
 
     /// Returns whether a fault of this kind or with this id took effect.

@@ -3,6 +3,7 @@
 use crate::{
     AddResult, BinaryDetails, FailureSummary, KnownFailure, KnownFailures, Record, RunReport,
     RunStatus, TestResult, VerdictCounts,
+    binaries::system_label,
     cause::NOT_CAUGHT,
     coverage::{Coverage, GoalKind},
     known::Match,
@@ -116,6 +117,9 @@ pub trait SweepResults {
     /// Returns whether `result` has only known failures, each of which already has a saved run.
     fn repeats_known(&self, result: &RunResult) -> bool;
 
+    /// Names the system of a scenario, even if it has no runs. See [`RunResult::set_system`].
+    fn set_system(&mut self, scenario: &str, system: &str, system_file: Option<&str>);
+
     /// Returns a run that fails the sweep, filed under its first new finding.
     fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult>;
 }
@@ -141,6 +145,12 @@ impl SweepResults for Sweep {
             example.is_some_and(|it| it.kept.is_some() && it.seed != result.seed)
         };
         !matches.is_empty() && matches.into_iter().all(is_saved)
+    }
+
+    fn set_system(&mut self, scenario: &str, system: &str, system_file: Option<&str>) {
+        let name = system_file.unwrap_or(system).to_string();
+        let systems = &mut slot(&mut self.tallies, scenario).systems;
+        systems.insert((name, system_label(system, system_file)));
     }
 
     fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult> {

@@ -3,33 +3,10 @@
 
 use crate::{
     Record, RunStatus, TestResult, coverage::GoalKind, known::Match, recovery::RecoveryTimes,
-    result::RunResult,
+    remarks::Basis, result::{IDLE_PHASE, RunResult}, seed::Seed,
 };
 use squall_history::{Event, OpCounts};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The kind of fault that a phase without load is planned as.
-const IDLE_PHASE: &str = "load-idle";
-
-/// A seed in sortable form: its numeric value if it is a number, and otherwise its text.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Seed(Option<u64>, Box<str>);
-
-impl Seed {
-    fn of(text: &str) -> Seed {
-        match text.parse::<u64>() {
-            Ok(number) if number.to_string() == text => Seed(Some(number), "".into()),
-            _ => Seed(None, text.into()),
-        }
-    }
-}
-
-impl std::fmt::Display for Seed {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.0
-            .map_or(f.write_str(&self.1), |number| write!(f, "{number}"))
-    }
-}
 
 /// The few fields of a run's record that are kept in memory for every run, even a passing one.
 #[derive(Clone, Debug)]
@@ -164,6 +141,8 @@ pub(crate) struct Tally {
     /// different ones.
     pub(crate) systems: BTreeSet<(String, String)>,
     pub(crate) reach: Reach,
+    /// What the valid runs rest on.
+    pub(crate) basis: Basis,
     pub(crate) ok: u64,
     /// The total virtual time of all runs, in milliseconds. This and the following sums are
     /// integers, so that they do not depend on the order of runs.
@@ -310,7 +289,7 @@ impl Tally {
         let is_empty = record.is_empty_run() && record.canary.is_none();
         if is_empty {
             offer_example(&mut self.empty_example, record);
-        } else if record.faults.keys().any(|kind| kind != IDLE_PHASE) {
+        } else if record.has_faults() {
             self.runs_with_tested_faults += 1;
         }
         if record.missed_goal(GoalKind::Writes).is_some() {
@@ -331,6 +310,9 @@ impl Tally {
         self.non_canary_runs += u64::from(record.canary.is_none());
         if has_verdict(verdict) {
             self.reach.add(&record);
+        }
+        if verdict == RunStatus::Valid {
+            self.basis.add(&seed, &record);
         }
         self.ok += record.ops.ok;
         self.sim_ms += thousandths(record.sim_s);

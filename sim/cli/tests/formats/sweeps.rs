@@ -138,6 +138,77 @@ fn a_sweep_of_several_systems_names_them_all() {
     );
 }
 
+/// Returns a stored result whose command `orders` has these counts.
+fn result_with_tests(seed: u64, passed: u64, explained: u64, late_s: Value) -> RunResult {
+    let mut line: Value = serde_json::from_str(&released_result(seed).to_line()).unwrap();
+    let example = (explained > 0).then(|| format!("exited with code 1: <refused> {seed}\n::x"));
+    line["tests"] = json!({
+        "orders":
+            { "passed_across_fault": passed, "explained_by_outage": explained, "example": example },
+        "total": { "passed_across_fault": 0, "explained_by_outage": 0 },
+    });
+    line["late_s"] = late_s;
+    let result = RunResult::from_line(line.to_string().as_bytes()).unwrap();
+    RunResult::from_line(result.to_line().as_bytes()).unwrap()
+}
+
+/// Returns the lines of each format that state what the sweep rests on.
+fn basis_of(sweep: &Sweep) -> String {
+    let mut out = String::new();
+    for format in ["text", "markdown", "junit", "github", "html"] {
+        let report = render(format, sweep).replace("<p>", "\n<p>");
+        let lines = report.replace("<section>", "\n");
+        let is_wanted = |line: &&str| line.contains(" in search: ") || line.contains("orders: ");
+        let lines = Vec::from_iter(lines.lines().filter(is_wanted).map(str::trim_end));
+        out += &format!("{format}:\n{}\n\n", lines.join("\n"));
+    }
+    let json: Value = serde_json::from_str(&render("json", sweep)).unwrap();
+    let scenario = &json["scenarios"][0];
+    out + &format!("json:\n{}\n{}", scenario["tests"], scenario["late"])
+}
+
+#[test]
+fn every_format_states_what_the_valid_runs_rest_on() {
+    let mut results = vec![
+        // This run is invalid, so it does not count.
+        result_with_tests(0, 100, 100, json!({ "recovery": 99.0 })),
+        result_with_tests(13, 2, 0, json!({ "recovery": 12.0 })),
+        result_with_tests(14, 1, 3, json!({ "recovery": 15.5, "delivery": 90.0 })),
+        result_with_tests(100, 0, 4, json!({ "recovery": 15.5 })),
+        released_result(15),
+    ];
+    let basis = basis_of(&sweep_of(results.clone()));
+    insta::assert_snapshot!(basis);
+    // Shards arrive in any order, and may overlap.
+    results.reverse();
+    assert_eq!(basis_of(&sweep_of([results.clone(), results].concat())), basis);
+}
+
+#[test]
+fn a_sweep_without_a_pass_across_a_fault_has_checked_only_recovery() {
+    let sweep = sweep_of([result_with_tests(13, 0, 1, json!({}))]);
+    insta::assert_snapshot!(basis_of(&sweep));
+}
+
+#[test]
+fn a_sweep_without_runs_names_its_system() {
+    let mut sweep = sweep_of([]);
+    sweep.set_system("search", "binary", Some("store"));
+    assert!(sweep.summary().ends_with(" on store."), "{}", sweep.summary());
+}
+
+#[test]
+fn check_shows_the_rows_of_a_run() {
+    let dir = tempfile::tempdir().unwrap();
+    let dir = dir.path();
+    fs::write(dir.join("s.yaml"), quick("s", "")).unwrap();
+    stdout(dir, "run s.yaml --history h.jsonl", 0);
+    let text = stdout(dir, "check h.jsonl --system primary-backup", 0);
+    assert!(text.contains(" crashes ") && !text.contains("no-panic"), "{text}");
+    let json = stdout(dir, "check h.jsonl --system primary-backup --json", 0);
+    assert!(json.contains("\"no-panic\""), "{json}");
+}
+
 fn stdout(dir: &Path, line: &str, code: i32) -> String {
     expect_exit(&squall(dir, &Vec::from_iter(line.split(' '))), code)
 }

@@ -3,7 +3,7 @@
 
 use super::{
     error::CheckError,
-    outcome::{CheckOutcome, InputInfo},
+    outcome::{CheckOutcome, InputInfo, Results},
     session::{Session, State},
     source::to_calls,
 };
@@ -123,7 +123,11 @@ fn all_checkers(
         *session.state() = State::Checkers(verdicts.clone());
     }
     verdicts.extend(squall_judge::check_empty_run(history, &verdicts));
-    session.checkers_outcome(verdicts, None)
+    let mut outcome = session.checkers_outcome(verdicts, None);
+    if let Results::Checkers { verdicts, rows, .. } = &mut outcome.results {
+        *rows = squall_judge::internal::rows(verdicts, history);
+    }
+    outcome
 }
 
 fn system_model(

@@ -27,6 +27,8 @@ pub(super) enum Results {
         /// The reason why the check stopped before all checkers had finished, if it did.
         stopped: Option<String>,
         cpu: Duration,
+        /// `verdicts` divided into the rows that people see.
+        rows: Vec<(&'static str, Verdict)>,
     },
 }
 
@@ -57,6 +59,12 @@ pub(super) struct InputInfo {
 impl CheckOutcome {
     /// Returns the verdicts in the form that a [`squall_report::Format`] renders.
     pub fn report(&self) -> CheckReport<'_> {
+        self.report_with(false)
+    }
+
+    /// Like [`CheckOutcome::report`]. With `uses_rows`, `no-panic` is divided as in a run's text.
+    #[doc(hidden)]
+    pub fn report_with(&self, uses_rows: bool) -> CheckReport<'_> {
         let by = match &self.results {
             Results::Model(model) => CheckedBy::Model(ModelCheck {
                 model: &model.model,
@@ -72,8 +80,9 @@ impl CheckOutcome {
                 verdicts,
                 stopped,
                 cpu,
+                rows,
             } => CheckedBy::Checkers {
-                verdicts,
+                verdicts: if uses_rows { rows } else { verdicts },
                 stopped: stopped.as_deref(),
                 cpu: *cpu,
             },

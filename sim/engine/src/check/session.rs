@@ -172,6 +172,7 @@ impl Session<'_> {
         stopped: Option<String>,
     ) -> CheckOutcome {
         self.outcome(Results::Checkers {
+            rows: verdicts.clone(),
             verdicts,
             stopped,
             cpu: self.limits.cpu(),

@@ -24,7 +24,7 @@ use crate::{
     known::KnownSources,
     scenario,
 };
-use squall_report::{SelectedScenario, Sweep};
+use squall_report::{SelectedScenario, Sweep, internal::SweepResults};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -204,6 +204,14 @@ impl PreparedSweep {
         let Execution { log, stop, error } =
             self.execute(log, &dir, deadline, systems, cancel, on_event);
         let mut sweep = log.sweep;
+        for entry in &self.manifest.scenarios {
+            let name = &entry.expected.scenario;
+            if sweep.runs() == 0 && selected.iter().any(|it| it.scenario == *name) {
+                let pack = systems.get(&entry.system)?;
+                let file = pack.binary_system();
+                sweep.set_system(name, pack.name(), file.as_ref().map(|it| &*it.name));
+            }
+        }
         sweep.selected = selected;
         sweep.cut_short = stop.map(|reason| reason.describe(&log.usage));
         sweep.context = self.manifest.context();

@@ -6,6 +6,7 @@
 use super::record::{GOALS, Record};
 use crate::{
     RunStatus, TestResult,
+    basis::{Late, TestCounts},
     cause::{NO_PANIC, covers, of_summary},
     coverage::{Coverage, GoalKind},
     result::{HARNESS, RunFinding, RunResult, UNEXAMINED},
@@ -97,6 +98,10 @@ impl RunResult {
             unexamined: &'r [String],
             #[serde(skip_serializing_if = "BTreeMap::is_empty")]
             notes: &'r BTreeMap<String, String>,
+            #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+            tests: &'r BTreeMap<String, TestCounts>,
+            #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+            late_s: &'r BTreeMap<Late, f64>,
         }
         Line {
             released: record.with_standard_names(),
@@ -106,6 +111,8 @@ impl RunResult {
             coverage: &self.coverage,
             unexamined: &self.unexamined,
             notes: &self.notes,
+            tests: &self.tests,
+            late_s: &self.late_s,
         }
     }
 }
@@ -132,6 +139,8 @@ impl From<&Record> for RunResult {
         convert!(record => RunResult {
             system: None,
             builtin: false,
+            tests: BTreeMap::new(),
+            late_s: BTreeMap::new(),
             checkers: checkers.map(|(name, word)| (name.clone(), status(word))).collect(),
             coverage: coverage.chain(writes).collect(),
             unexamined: unexamined.into_iter().flatten().map(String::from).collect(),

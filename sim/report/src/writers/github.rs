@@ -43,7 +43,7 @@ fn property(text: &str) -> String {
 
 /// Formats a sweep as GitHub annotations. Each group of failed runs, and any other reason why the
 /// sweep fails, becomes an error. The sweep's warnings and gaps in test coverage become warnings,
-/// and its systems, known failures and reach become notices.
+/// and its systems, known failures, remarks and reach become notices.
 fn sweep(sweep: &Sweep) -> String {
     let failures = sweep.groups().into_iter().map(|group| {
         let r = group.cheapest;
@@ -117,7 +117,12 @@ fn sweep(sweep: &Sweep) -> String {
             let runs = count(sweep.runs() as u64, "run");
             format!("::notice title=system::{runs}{}\n", data(&on))
         });
-    let notices = systems.into_iter().chain(known).chain(unreached);
+    let remarks = sweep.remarks().into_iter().map(|(scenario, it)| {
+        let text = data(it.to_text(scenario).trim_end());
+        format!("::notice title={}::{text}\n", property(it.label))
+    });
+    let notices = systems.into_iter().chain(known);
+    let notices = notices.chain(remarks).chain(unreached);
     failures
         .chain(problems)
         .take(ANNOTATIONS_MAX)

@@ -83,3 +83,11 @@ fn page(title: &str, scripts: &str, body: &Markup) -> String {
     };
     crate::plain::reveal(&page.into_string()) + "\n"
 }
+
+/// Renders a statement about what a pass rests on.
+fn remark(heading: &str, details: &[String]) -> Markup {
+    html! {
+        p { (heading) }
+        @if !details.is_empty() { ul { @for line in details { li { (line) } } } }
+    }
+}

@@ -110,6 +110,7 @@ fn scenario(sweep: &Sweep, selected: &SelectedScenario) -> Value {
         "sim_s": tally.sim_ms as f64 / 1e3,
         "cpu_s": tally.cpu_s(),
     });
+    tally.basis.write_json(&mut all);
     if let Some(coverage) = sweep.crash_coverage(&selected.scenario) {
         all["crash_points"] = json!(coverage);
     }

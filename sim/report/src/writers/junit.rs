@@ -197,13 +197,17 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
             names.push(name);
         }
     }
-    let unreached = Vec::from_iter(sweep.unreached());
+    let (unreached, remarks) = (Vec::from_iter(sweep.unreached()), sweep.remarks());
     for name in names {
         let mut suite = TestSuite::new(name.to_string());
         let systems = sweep.tally(name).systems.iter();
         suite.add_properties(systems.map(|(_, label)| ("system", label.as_str())));
-        if let Some(it) = unreached.iter().find(|it| it.scenario == name) {
-            suite.set_system_out(it.lines().join("\n"));
+        let own = remarks.iter().filter(|(scenario, _)| *scenario == name);
+        let mut output = String::from_iter(own.map(|(_, it)| it.to_text(name)));
+        let reach = unreached.iter().find(|it| it.scenario == name);
+        output.extend(reach.map(|it| it.lines().join("\n")));
+        if !output.is_empty() {
+            suite.set_system_out(output);
         }
         if sweep.is_caught(name) {
             suite.add_test_case(case(name, "canary", TestCaseStatus::success()));

@@ -89,6 +89,15 @@ fn sweep(sweep: &Sweep) -> String {
             .iter()
             .map(|warning| format!("\nWarning: {}\n", cell(warning))),
     );
+    for (scenario, it) in sweep.remarks() {
+        if out.len() > SUMMARY_MAX {
+            break;
+        }
+        let gap = if out.ends_with("\n\n") { "" } else { "\n" };
+        out += &format!("{gap}* {}\n", cell(&it.heading(scenario)));
+        let details = it.details.iter();
+        out.extend(details.map(|line| format!("  * {}\n", cell(line))));
+    }
     for (heading, missed) in sweep.crash_sections() {
         out.push_str(&format!("\n{}\n\n", cell(&heading)));
         out.extend(missed.iter().map(|line| format!("* {}\n", cell(line))));

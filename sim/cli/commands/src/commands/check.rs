@@ -249,7 +249,7 @@ impl Printer {
     fn report<'a>(&self, outcome: &'a CheckOutcome) -> CheckReport<'a> {
         CheckReport {
             file: self.name.clone(),
-            ..outcome.report()
+            ..outcome.report_with(self.format.name == Format::TEXT.name)
         }
     }
 

@@ -8,7 +8,7 @@ use super::{
     failure::{lost_operations, story},
     hash,
     orders::orders,
-    page, svg,
+    page, remark, svg,
 };
 use crate::{
     BinaryDetails, FailureSummary, RunReport,
@@ -16,6 +16,8 @@ use crate::{
     failure::Violation,
     moment::node_table,
     plain::{flat, one_line, reveal_with},
+    remarks::Basis,
+    result::RunResult,
     writers::replay_field,
 };
 use maud::{Markup, PreEscaped, html};
@@ -278,6 +280,9 @@ pub(in super::super) fn run_page_detailed(
                             }
                         }
                     }
+                }
+                @for it in Basis::remarks_on(&RunResult::of(report, history)) {
+                    (remark(&format!("{}: {}", it.label, it.text), &it.details))
                 }
                 @if let Some(roles) = details.role_list() {
                     p class="note" { "Roles: " (roles) }

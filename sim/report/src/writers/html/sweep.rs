@@ -3,7 +3,7 @@
 use super::{
     binaries,
     failure::{ending, failure, link},
-    format_date, page,
+    format_date, page, remark,
 };
 use crate::{
     FailureGroup, RunStatus, Sweep, TestResult, VerdictCounts,
@@ -332,6 +332,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
             }
             (problems(sweep))
             @for warning in sweep.warnings() { p { b { "Warning: " } (warning) } }
+            @for (scenario, it) in sweep.remarks() { (remark(&it.heading(scenario), &it.details)) }
             @if !gaps.is_empty() {
                 section {
                     h2 { "Coverage gaps" }

@@ -15,6 +15,8 @@ use crate::{
     lost_operations::LostOperations,
     picture::picture,
     plain::{count, flat, printable},
+    remarks::Basis,
+    result::RunResult,
     stacks::{StackLimits, format_stacks},
     stalls::suspect_stalls,
     sweep::SEEDS_FOR_SOMETIMES,
@@ -78,6 +80,16 @@ fn stall_lines(report: &RunReport, history: &[Entry]) -> String {
         format!("{label:12}at {at}: {node} {}\n", flat(&stall.to_string()))
     });
     lines.collect()
+}
+
+/// Returns the lines that state what the result rests on.
+fn remark_lines(report: &RunReport, history: &[Entry]) -> String {
+    let mut out = String::new();
+    for it in Basis::remarks_on(&RunResult::of(report, history)) {
+        out += &format!("{:12}{}\n", it.label, it.text);
+        out.extend(it.details.iter().map(|line| format!("{:12}{line}\n", "")));
+    }
+    out
 }
 
 /// Returns a line for each of the first distinct failures of programs that are not violations.
@@ -242,6 +254,7 @@ pub(super) fn run_detailed(
     writeln!(out, "faults      {} fired{idle}", r.facts.faults.len()).expect(infallible);
     out += &reasons_for_no_effect(history, &missed);
     out += &assertions::assertion_lines(r, history);
+    out += &remark_lines(r, history);
     out += &accepted_failures(history);
     out += &stall_lines(r, history);
     let events: Vec<String> = r

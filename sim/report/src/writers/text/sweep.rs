@@ -48,6 +48,7 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
     sections.push(known_failures(sweep));
     sections.push(unreached(sweep));
     sections.extend(sweep.describe_assertions());
+    sections.push(remarks(sweep));
     let gaps: String = sweep
         .coverage_gaps()
         .iter()
@@ -89,6 +90,11 @@ fn unreached(sweep: &Sweep) -> String {
         );
     }
     out
+}
+
+fn remarks(sweep: &Sweep) -> String {
+    let all = sweep.remarks().into_iter();
+    all.map(|(scenario, it)| it.to_text(scenario)).collect()
 }
 
 fn crash_points(sweep: &Sweep) -> String {
@@ -247,9 +253,10 @@ pub(super) fn runs(sweep: &Sweep) -> String {
         .map(|warning| format!("warning: {warning}\n"))
         .collect();
     let points = crash_points(sweep) + &sweep.describe_assertions().unwrap_or_default();
+    let remarks = remarks(sweep);
     let executables = executable_lines(&sweep.context.environment);
     format!(
-        "{warnings}{executables}{points}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds{}; {}\n",
+        "{warnings}{executables}{points}{remarks}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds{}; {}\n",
         flat(&names.join(", ")),
         count(sweep.runs() as u64, "run"),
         sum(&|tally| tally.ok as f64),

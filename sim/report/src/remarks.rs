@@ -1,0 +1,173 @@
+//! Sums up the basis of one run or of many, and words it for every format.
+
+use crate::{
+    RunStatus,
+    basis::{EXAMPLE_MAX, Late, TestCounts},
+    plain::{count, one_line},
+    result::RunResult,
+    seed::Seed,
+};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";
+
+/// One statement about what a pass rests on. Its text has no control characters.
+pub(crate) struct Remark {
+    /// The subject, such as `tests`.
+    pub(crate) label: &'static str,
+    pub(crate) text: String,
+    pub(crate) details: Vec<String>,
+}
+
+/// The runs in which one thing was late.
+#[derive(Clone, Debug)]
+struct LateRuns {
+    runs: u64,
+    longest_s: f64,
+    /// The lowest seed that took `longest_s`.
+    seed: Seed,
+}
+
+/// The sum of several runs. It does not depend on the order in which they were added.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Basis {
+    /// The number of runs that had both tests and faults.
+    runs: u64,
+    /// Each command's totals, and the seed of its example.
+    tests: BTreeMap<String, (TestCounts, Option<Seed>)>,
+    late: BTreeMap<Late, LateRuns>,
+}
+
+impl Basis {
+    /// Returns the remarks on a single run. A violation needs none.
+    pub(crate) fn remarks_on(result: &RunResult) -> Vec<Remark> {
+        let mut basis = Basis::default();
+        if result.verdict != RunStatus::Invalid {
+            basis.add(&Seed::of(&result.seed), result);
+        }
+        basis.remarks(true)
+    }
+
+    pub(crate) fn add(&mut self, seed: &Seed, result: &RunResult) {
+        self.runs += u64::from(!result.tests.is_empty());
+        for (command, counts) in &result.tests {
+            let (sum, example_seed) = self.tests.entry(command.clone()).or_default();
+            sum.passed_across_fault += counts.passed_across_fault;
+            sum.explained_by_outage += counts.explained_by_outage;
+            if counts.example.is_some() && example_seed.as_ref().is_none_or(|it| seed < it) {
+                (sum.example, *example_seed) = (counts.example.clone(), Some(seed.clone()));
+            }
+        }
+        for (&late, &seconds) in &result.late_s {
+            let all = self.late.entry(late).or_insert_with(|| LateRuns {
+                runs: 0,
+                longest_s: seconds,
+                seed: seed.clone(),
+            });
+            all.runs += 1;
+            if (seconds, &all.seed) > (all.longest_s, seed) {
+                (all.longest_s, all.seed) = (seconds, seed.clone());
+            }
+        }
+    }
+
+    /// Returns the number of tests that passed across a fault, and of explained failures.
+    fn totals(&self) -> (u64, u64) {
+        let sum = |of: fn(&TestCounts) -> u64| self.tests.values().map(|it| of(&it.0)).sum();
+        (
+            sum(|it| it.passed_across_fault),
+            sum(|it| it.explained_by_outage),
+        )
+    }
+
+    fn test_remark(&self, is_single_run: bool) -> Option<Remark> {
+        let (passed, explained) = self.totals();
+        let mut text = match passed {
+            0 => "none passed across a fault, so only recovery was checked".to_string(),
+            _ => format!("{passed} passed across a fault"),
+        };
+        text += &format!("; an outage explained {}", count(explained, "failure"));
+        if !is_single_run {
+            text += &format!(" ({})", count(self.runs, "valid run"));
+        }
+        let example = |(command, (counts, seed)): (&String, &(TestCounts, Option<Seed>))| {
+            let (example, explained) = (counts.example.as_ref()?, counts.explained_by_outage);
+            let seed = seed.as_ref().filter(|_| !is_single_run);
+            let seed = seed.map_or(String::new(), |seed| format!(" in seed {seed}"));
+            let line = format!("{command}: {explained} explained, such as{seed}: {example}");
+            Some(one_line(&line, 2 * EXAMPLE_MAX))
+        };
+        (self.runs > 0).then(|| Remark {
+            label: "tests",
+            text,
+            details: self.tests.iter().filter_map(example).collect(),
+        })
+    }
+
+    fn remarks(&self, is_single_run: bool) -> Vec<Remark> {
+        let late = self.late.iter().map(|(late, all)| {
+            let slowest = late.describe(all.longest_s);
+            let (runs, seed) = (count(all.runs, "valid run"), &all.seed);
+            let text = match is_single_run {
+                true => slowest,
+                false => format!("{runs}; at worst, in seed {seed}, {slowest}"),
+            };
+            Remark {
+                label: if is_single_run { "late" } else { late.label() },
+                text: one_line(&format!("{text} ({DEADLINE_ADVICE})"), 2 * EXAMPLE_MAX),
+                details: vec![],
+            }
+        });
+        let tests = self.test_remark(is_single_run);
+        tests.into_iter().chain(late).collect()
+    }
+
+    /// Returns the remarks on the runs of one scenario of a sweep.
+    pub(crate) fn sweep_remarks(&self) -> Vec<Remark> {
+        self.remarks(false)
+    }
+
+    /// Adds the keys `tests` and `late` to a scenario's object, if they apply.
+    pub(crate) fn write_json(&self, scenario: &mut Value) {
+        if self.runs > 0 {
+            let (passed, explained) = self.totals();
+            let commands = self.tests.iter().map(|(command, (counts, seed))| {
+                let mut object = json!(counts);
+                if let Some(seed) = seed {
+                    object["seed"] = seed.to_string().into();
+                }
+                (command.as_str(), object)
+            });
+            scenario["tests"] = json!({
+                "runs": self.runs,
+                "passed_across_fault": passed,
+                "explained_by_outage": explained,
+                "only_recovery_checked": passed == 0,
+                "commands": Value::from_iter(commands),
+            });
+        }
+        if !self.late.is_empty() {
+            let late = self.late.iter().map(|(late, all)| {
+                let seed = all.seed.to_string();
+                let all = json!({ "runs": all.runs, "max_s": all.longest_s, "seed": seed });
+                (late, all)
+            });
+            scenario["late"] = json!(BTreeMap::from_iter(late));
+        }
+    }
+}
+
+impl Remark {
+    /// Returns the first line of a remark on `scenario`.
+    pub(crate) fn heading(&self, scenario: &str) -> String {
+        let scenario = one_line(scenario, EXAMPLE_MAX);
+        format!("{} in {scenario}: {}", self.label, self.text)
+    }
+
+    /// Returns the heading and the indented details, each with a line break.
+    pub(crate) fn to_text(&self, scenario: &str) -> String {
+        let details = self.details.iter().map(|line| format!("  {line}\n"));
+        format!("{}\n{}", self.heading(scenario), String::from_iter(details))
+    }
+}
