@@ -2,7 +2,10 @@
 
 use crate::{RunReport, plain::one_line};
 use serde::{Deserialize, Serialize};
-use squall_history::{Entry, EntryKind, Event, internal::command_results};
+use squall_history::{
+    Entry, EntryKind, Event, NodeId,
+    internal::{Loss, LossStep, Notice, command_results},
+};
 use squall_judge::internal::{DELIVERED_LATE, RECOVERED_LATE};
 use std::collections::BTreeMap;
 
@@ -27,6 +30,8 @@ pub(crate) struct TestCounts {
 pub(crate) enum Late {
     Recovery,
     Delivery,
+    /// The first write after the loss of a node that follows the heal.
+    Loss,
 }
 
 impl Late {
@@ -36,16 +41,20 @@ impl Late {
     ];
 
     pub(crate) fn describe(self, seconds: f64) -> String {
-        let what = match self {
-            Late::Recovery => "the service recovered",
-            Late::Delivery => "the last data arrived",
+        let (what, since) = match self {
+            Late::Recovery => ("the service recovered", "the faults ended"),
+            Late::Delivery => ("the last data arrived", "the faults ended"),
+            Late::Loss => (
+                "writes resumed",
+                "a node was cut off from the healed cluster",
+            ),
         };
-        format!("{what} {seconds:.1} s after the faults ended")
+        format!("{what} {seconds:.1} s after {since}")
     }
 
     pub(crate) fn label(self) -> &'static str {
         match self {
-            Late::Recovery => "late recovery",
+            Late::Recovery | Late::Loss => "late recovery",
             Late::Delivery => "late delivery",
         }
     }
@@ -65,7 +74,27 @@ pub(crate) fn tests_of(has_faults: bool, history: &[Entry]) -> BTreeMap<String, 
     counts.collect()
 }
 
-/// Returns the seconds from the heal to each thing that happened late.
+/// Returns the steps of the trials in which the healed cluster lost nodes.
+fn losses(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
+    let is_unhealed = |entry: &&Entry| !matches!(entry.what, EntryKind::Healed { .. });
+    let healed = history.iter().rev().take_while(is_unhealed);
+    healed.filter_map(|entry| match Notice::of(&entry.what)? {
+        Notice::Loss { loss, step } => Some((loss, step)),
+        _ => None,
+    })
+}
+
+/// Returns the nodes whose loss the cluster does not survive even without faults.
+pub(crate) fn untolerated_loss(history: &[Entry]) -> Vec<NodeId> {
+    let found = losses(history).find(|(_, step)| *step == LossStep::NotTolerated);
+    found.map_or(vec![], |(loss, _)| loss.lost)
+}
+
+fn seconds(nanos: u64) -> f64 {
+    (nanos / 1_000_000) as f64 / 1e3
+}
+
+/// Returns the seconds that each late thing took.
 pub(crate) fn late_of(report: &RunReport, history: &[Entry]) -> BTreeMap<Late, f64> {
     let last = |is_wanted: &dyn Fn(&EntryKind) -> bool| {
         Some(history.iter().rfind(|entry| is_wanted(&entry.what))?.t)
@@ -74,7 +103,13 @@ pub(crate) fn late_of(report: &RunReport, history: &[Entry]) -> BTreeMap<Late, f
         report.facts.events.get(&wanted)?;
         let at = last(&|what| matches!(what, EntryKind::Event { event, .. } if *event == wanted))?;
         let healed = last(&|what| matches!(what, EntryKind::Healed { .. }))?;
-        Some((late, (at.0.saturating_sub(healed.0) / 1_000_000) as f64 / 1e3))
+        Some((late, seconds(at.0.saturating_sub(healed.0))))
     };
-    Late::EVENTS.into_iter().filter_map(delay).collect()
+    let after_loss = losses(history).filter_map(|(_, step)| match step {
+        LossStep::Late(nanos) => Some(nanos),
+        _ => None,
+    });
+    let after_loss = after_loss.max().map(|nanos| (Late::Loss, seconds(nanos)));
+    let all = Late::EVENTS.into_iter().filter_map(delay);
+    all.chain(after_loss).collect()
 }

@@ -120,8 +120,14 @@ impl<'h> Subject<'h> {
 fn is_failure(observation: &Observation) -> bool {
     matches!(
         Notice::of_observation(NodeId::NONE, observation),
-        Some(Notice::Incident { .. } | Notice::Exit { .. })
+        Some(Notice::Incident { .. } | Notice::Exit { .. } | Notice::Loss { .. })
     )
+}
+
+/// Returns whether an observation holds the evidence from a command, whose operation has a line.
+fn is_evidence(observation: &Observation) -> bool {
+    let notice = Notice::of_observation(NodeId::NONE, observation);
+    matches!(notice, Some(Notice::Execution(_)))
 }
 
 fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
@@ -247,7 +253,9 @@ fn node_candidates<'h>(
     involved: &BTreeSet<NodeId>,
 ) -> Vec<Candidate<'h>> {
     let candidate = |(index, entry): (usize, &'h Entry)| match &entry.what {
-        EntryKind::Node { node, saw } if !is_initial(saw) && host_of(*node, saw).is_some() => {
+        EntryKind::Node { node, saw }
+            if !is_initial(saw) && !is_evidence(saw) && host_of(*node, saw).is_some() =>
+        {
             let is_involved = involved.is_empty() || involved.contains(node);
             // If operations show the violation, a node's routine work does not explain it.
             let reason = if !witness.ops.is_empty() {

@@ -8,6 +8,7 @@ use crate::{
     seed::Seed,
 };
 use serde_json::{Value, json};
+use squall_history::{NodeId, internal::list_nodes};
 use std::collections::BTreeMap;
 
 const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";
@@ -37,6 +38,8 @@ pub(crate) struct Basis {
     /// Each command's totals, and the seed of its example.
     tests: BTreeMap<String, (TestCounts, Option<Seed>)>,
     late: BTreeMap<Late, LateRuns>,
+    /// The first of the sets of nodes whose loss the cluster does not survive even without faults.
+    untolerated_loss: Option<Vec<NodeId>>,
 }
 
 impl Basis {
@@ -58,6 +61,10 @@ impl Basis {
             if counts.example.is_some() && example_seed.as_ref().is_none_or(|it| seed < it) {
                 (sum.example, *example_seed) = (counts.example.clone(), Some(seed.clone()));
             }
+        }
+        let lost = &result.untolerated_loss;
+        if !lost.is_empty() && self.untolerated_loss.as_ref().is_none_or(|it| lost < it) {
+            self.untolerated_loss = Some(lost.clone());
         }
         for (&late, &seconds) in &result.late_s {
             let all = self.late.entry(late).or_insert_with(|| LateRuns {
@@ -120,7 +127,16 @@ impl Basis {
             }
         });
         let tests = self.test_remark(is_single_run);
-        tests.into_iter().chain(late).collect()
+        let tolerance = self.untolerated_loss.as_ref().map(|lost| Remark {
+            label: "tolerance",
+            text: format!(
+                "the cluster does not survive the loss of {} even without faults (if that is by \
+                 design, state `tolerates` to skip this test)",
+                list_nodes(lost)
+            ),
+            details: vec![],
+        });
+        tests.into_iter().chain(late).chain(tolerance).collect()
     }
 
     /// Returns the remarks on the runs of one scenario of a sweep.
@@ -128,7 +144,7 @@ impl Basis {
         self.remarks(false)
     }
 
-    /// Adds the keys `tests` and `late` to a scenario's object, if they apply.
+    /// Adds the keys `tests`, `late` and `untolerated_loss` to a scenario's object, if they apply.
     pub(crate) fn write_json(&self, scenario: &mut Value) {
         if self.runs > 0 {
             let (passed, explained) = self.totals();
@@ -146,6 +162,9 @@ impl Basis {
                 "only_recovery_checked": passed == 0,
                 "commands": Value::from_iter(commands),
             });
+        }
+        if let Some(lost) = &self.untolerated_loss {
+            scenario["untolerated_loss"] = json!(lost);
         }
         if !self.late.is_empty() {
             let late = self.late.iter().map(|(late, all)| {

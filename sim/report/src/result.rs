@@ -2,14 +2,14 @@
 
 use crate::{
     BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
-    basis::{Late, TestCounts, late_of, tests_of},
+    basis::{Late, TestCounts, late_of, tests_of, untolerated_loss},
     binaries::system_label,
     cause,
     coverage::{Coverage, GoalKind},
     fingerprint, renamed,
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{Entry, Latency, OpCounts, Recovery, internal::Subject};
+use squall_history::{Entry, Latency, NodeId, OpCounts, Recovery, internal::Subject};
 use squall_judge::{
     EARLY_FAULTS, EMPTY_RUN, Verdict,
     internal::{Finding, finding_of, row_of},
@@ -188,9 +188,12 @@ pub struct RunResult {
     /// The results of each command's tests, if a fault took effect.
     #[serde(default)]
     pub(crate) tests: BTreeMap<String, TestCounts>,
-    /// The seconds from the heal to each thing that happened late.
+    /// The seconds that each late thing took.
     #[serde(default)]
     pub(crate) late_s: BTreeMap<Late, f64>,
+    /// The nodes whose loss the cluster does not survive even without faults.
+    #[serde(default)]
+    pub(crate) untolerated_loss: Vec<NodeId>,
     #[serde(default, with = "renamed")]
     pub fingerprint: Option<String>,
     pub events: BTreeMap<String, u64>,
@@ -235,6 +238,7 @@ impl RunResult {
             notes: BTreeMap::new(),
             tests: BTreeMap::new(),
             late_s: BTreeMap::new(),
+            untolerated_loss: vec![],
             events: BTreeMap::new(),
             faults: BTreeMap::new(),
             named: BTreeMap::new(),
@@ -305,6 +309,7 @@ impl RunResult {
             events: events.map(|(it, n)| (it.name().to_string(), *n)).collect(),
             tests: tests_of(result.has_faults(), history),
             late_s: late_of(report, history),
+            untolerated_loss: untolerated_loss(history),
             missed: missed.into_iter().map(String::from).collect(),
             digest: report.digest.clone(),
             nodes: report.nodes,

@@ -2,8 +2,13 @@
 //! run that failed or found a canary's planted bug.
 
 use crate::{
-    Record, RunStatus, TestResult, coverage::GoalKind, known::Match, recovery::RecoveryTimes,
-    remarks::Basis, result::{IDLE_PHASE, RunResult}, seed::Seed,
+    Record, RunStatus, TestResult,
+    coverage::GoalKind,
+    known::Match,
+    recovery::RecoveryTimes,
+    remarks::Basis,
+    result::{IDLE_PHASE, RunResult},
+    seed::Seed,
 };
 use squall_history::{Event, OpCounts};
 use std::collections::{BTreeMap, BTreeSet};

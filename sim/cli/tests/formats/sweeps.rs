@@ -181,7 +181,10 @@ fn every_format_states_what_the_valid_runs_rest_on() {
     insta::assert_snapshot!(basis);
     // Shards arrive in any order, and may overlap.
     results.reverse();
-    assert_eq!(basis_of(&sweep_of([results.clone(), results].concat())), basis);
+    assert_eq!(
+        basis_of(&sweep_of([results.clone(), results].concat())),
+        basis
+    );
 }
 
 #[test]
@@ -191,10 +194,23 @@ fn a_sweep_without_a_pass_across_a_fault_has_checked_only_recovery() {
 }
 
 #[test]
+fn a_sweep_notes_a_loss_that_the_cluster_never_survives() {
+    let mut line: Value = serde_json::from_str(&released_result(13).to_line()).unwrap();
+    line["untolerated_loss"] = json!([2, 3]);
+    line["late_s"] = json!({ "loss": 41.0 });
+    let sweep = sweep_of(RunResult::from_line(line.to_string().as_bytes()));
+    insta::assert_snapshot!(basis_of(&sweep));
+}
+
+#[test]
 fn a_sweep_without_runs_names_its_system() {
     let mut sweep = sweep_of([]);
     sweep.set_system("search", "binary", Some("store"));
-    assert!(sweep.summary().ends_with(" on store."), "{}", sweep.summary());
+    assert!(
+        sweep.summary().ends_with(" on store."),
+        "{}",
+        sweep.summary()
+    );
 }
 
 #[test]
@@ -204,7 +220,10 @@ fn check_shows_the_rows_of_a_run() {
     fs::write(dir.join("s.yaml"), quick("s", "")).unwrap();
     stdout(dir, "run s.yaml --history h.jsonl", 0);
     let text = stdout(dir, "check h.jsonl --system primary-backup", 0);
-    assert!(text.contains(" crashes ") && !text.contains("no-panic"), "{text}");
+    assert!(
+        text.contains(" crashes ") && !text.contains("no-panic"),
+        "{text}"
+    );
     let json = stdout(dir, "check h.jsonl --system primary-backup --json", 0);
     assert!(json.contains("\"no-panic\""), "{json}");
 }

@@ -12,7 +12,10 @@ use crate::{
     result::{HARNESS, RunFinding, RunResult, UNEXAMINED},
 };
 use serde::Serialize;
-use squall_history::assertions::{Facts, Property, quote, unquote};
+use squall_history::{
+    NodeId,
+    assertions::{Facts, Property, quote, unquote},
+};
 use squall_judge::{VerdictKind, current_kind};
 use std::collections::BTreeMap;
 
@@ -102,6 +105,8 @@ impl RunResult {
             tests: &'r BTreeMap<String, TestCounts>,
             #[serde(skip_serializing_if = "BTreeMap::is_empty")]
             late_s: &'r BTreeMap<Late, f64>,
+            #[serde(skip_serializing_if = "<[_]>::is_empty")]
+            untolerated_loss: &'r [NodeId],
         }
         Line {
             released: record.with_standard_names(),
@@ -113,6 +118,7 @@ impl RunResult {
             notes: &self.notes,
             tests: &self.tests,
             late_s: &self.late_s,
+            untolerated_loss: &self.untolerated_loss,
         }
     }
 }
@@ -141,6 +147,7 @@ impl From<&Record> for RunResult {
             builtin: false,
             tests: BTreeMap::new(),
             late_s: BTreeMap::new(),
+            untolerated_loss: vec![],
             checkers: checkers.map(|(name, word)| (name.clone(), status(word))).collect(),
             coverage: coverage.chain(writes).collect(),
             unexamined: unexamined.into_iter().flatten().map(String::from).collect(),
