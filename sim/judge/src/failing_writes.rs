@@ -1,5 +1,6 @@
 //! Finds runs in which nearly all writes fail, although clients reach the service.
 
+use crate::unwritable::unwritable_part;
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -13,7 +14,7 @@ const FAILURES_PER_SUCCESS: usize = 5;
 const ERRORS_SHOWN: usize = 3;
 
 /// Describes the writes of a run and their most frequent errors, if nearly all of them failed or had
-/// an unknown outcome.
+/// an unknown outcome, or if the last ones to one object or node did.
 ///
 /// A failure counts only if its client has been served since a fault last changed anything, and no
 /// disk fault is active.
@@ -53,10 +54,18 @@ pub fn failing_writes(history: &[Entry]) -> Option<String> {
             _ => {}
         }
     }
-    (errors.len() >= UNEXPLAINED_MIN.max(successes * FAILURES_PER_SUCCESS)).then(|| {
+    if errors.len() >= UNEXPLAINED_MIN.max(successes * FAILURES_PER_SUCCESS) {
         let errors = frequent_errors(errors);
-        format!("{successes} of {attempts} writes succeeded. The errors were: {errors}")
-    })
+        return Some(format!(
+            "{successes} of {attempts} writes succeeded. The errors were: {errors}"
+        ));
+    }
+    let (part, errors) = unwritable_part(history)?;
+    let (count, errors) = (errors.len(), frequent_errors(errors));
+    Some(format!(
+        "{successes} of {attempts} writes succeeded, and none of the last {count} to {part}. Their \
+         errors were: {errors}"
+    ))
 }
 
 /// Lists the most frequent of `errors`, with their counts. Errors that differ only in their digits,

@@ -66,6 +66,7 @@ mod results;
 mod sink;
 mod slack;
 mod tolerance;
+mod unwritable;
 mod verdict;
 
 pub use compat::*;

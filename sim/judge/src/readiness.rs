@@ -37,7 +37,7 @@ pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
     if let Some((at, nodes)) = nodes_with(view, NOT_REJOINED) {
         let summary = format!(
             "{nodes} worked earlier, but did not become ready to serve after the faults ended. If recovery \
-             is only slow, raise `liveness.within`"
+             is only slow, raise `liveness.overtime`"
         );
         return Verdict::invalid("not-rejoined", at, summary);
     }
@@ -52,7 +52,7 @@ pub(crate) fn check_readiness(view: &View<'_>) -> Verdict {
             "{nodes} never became ready to serve, so only part of the cluster was tested. Check the node \
              logs and, in a system file, `ready` and `ports`; a role that serves no requests needs \
              `clients: false`. Leave unused nodes out of the cluster, and use enough keys for \
-             every shard. If startup is only slow, raise `liveness.within`"
+             every shard. If startup is only slow, raise `liveness.overtime`"
         ))
     })
 }

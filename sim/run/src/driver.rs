@@ -248,7 +248,7 @@ impl<E: Env> Driver<E> {
     }
 
     /// Returns a write whose value differs from those of the recorded probes.
-    pub(crate) fn write_probe(&self, serial: u64) -> Option<Op> {
+    pub(crate) fn repeated_write(&self, serial: u64) -> Option<Op> {
         let progress = self.shared.lock();
         let probe = progress
             .final_reads

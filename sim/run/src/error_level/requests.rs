@@ -86,7 +86,7 @@ fn generic(context: &RunContext, driver: &Driver<SimEnv>) -> Vec<Ranked> {
     }
     ops.retain(|op| !op.may_write() && op.max_duration().is_zero());
     if !context.recorder.inspect(Servers::of).report_state {
-        ops.extend(driver.write_probe(0));
+        ops.extend(driver.repeated_write(0));
     }
     let failed = context.recorder.inspect(|history| {
         let (mut last, mut failed) = (None, Vec::new());

@@ -102,7 +102,10 @@ impl Sampler {
         let renewed = self.driver.repetitions(op, self.serial).pop();
         let op = match renewed {
             Some(renewed) => renewed.op,
-            None if op.may_write() => self.driver.write_probe(self.serial).unwrap_or(op.clone()),
+            None if op.may_write() => self
+                .driver
+                .repeated_write(self.serial)
+                .unwrap_or(op.clone()),
             None => op.clone(),
         };
         self.sink.attempts().steer(node);
