@@ -1,0 +1,65 @@
+//! Restarts the nodes that have had disk errors, for services that need this to resume.
+
+use crate::{driver::Driver, interpreter::Interpreter};
+use squall_effect::Effect;
+use squall_history::{EntryKind, FaultRef, NodeId};
+use squall_judge::internal::{RESTART_DID_NOT_HELP, RESTART_HELPED, nodes_with_disk_errors};
+use squall_machine::SimEnv;
+use std::time::Duration;
+
+/// The interval at which the result of a trial restart is checked.
+const POLL: Duration = Duration::from_millis(100);
+
+/// Returns the nodes whose running process has had disk errors.
+fn affected_nodes(interpreter: &Interpreter) -> Vec<NodeId> {
+    let (context, machine) = (&interpreter.context, &interpreter.context.machine);
+    let mut nodes = context.recorder.inspect(|it| nodes_with_disk_errors(it));
+    nodes.retain(|id| machine.is_running(machine.node(*id)));
+    nodes.retain(|id| interpreter.membership.may_boot(*id));
+    nodes
+}
+
+/// Returns the nodes that must be restarted before the service has to make progress.
+pub(crate) fn nodes_needing_restart(interpreter: &Interpreter) -> Vec<NodeId> {
+    match interpreter.context.plan.profile().promises.recovers_from_disk_errors {
+        true => Vec::new(),
+        false => affected_nodes(interpreter),
+    }
+}
+
+/// Kills and starts the processes of `nodes`. Their hosts keep running, so no data is lost.
+pub(crate) fn restart(interpreter: &Interpreter, nodes: &[NodeId]) {
+    let power_loss = None;
+    for &node in nodes {
+        interpreter.perform(&FaultRef::heal(), Effect::Kill { node, power_loss });
+        interpreter.perform(&FaultRef::heal(), Effect::Boot { node });
+    }
+}
+
+/// If the service of a system file has missed the recovery deadline after disk errors, records
+/// whether a restart cures it.
+pub(crate) async fn try_restart(interpreter: &Interpreter, driver: &Driver<SimEnv>) {
+    let context = &interpreter.context;
+    let profile = context.plan.profile();
+    let may_kill = profile.unsupported_faults.iter().all(|it| it.0 != "kill");
+    let applies = || !driver.has_recovered() && !affected_nodes(interpreter).is_empty();
+    if profile.binary.is_none() || !may_kill || !applies() {
+        return;
+    }
+    // An operation from before the deadline must not succeed because of the restart.
+    context.sleep(driver.abandon_timeout()).await;
+    if !applies() {
+        return;
+    }
+    restart(interpreter, &affected_nodes(interpreter));
+    driver.thin_after(None);
+    let end = context.now() + context.plan.liveness.within;
+    while !driver.has_recovered() && context.now() < end {
+        context.sleep(POLL).await;
+    }
+    let event = match driver.has_recovered() {
+        true => RESTART_HELPED,
+        false => RESTART_DID_NOT_HELP,
+    };
+    context.record(EntryKind::Event { event, node: None });
+}
