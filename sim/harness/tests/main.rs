@@ -8,6 +8,7 @@ mod generic;
 mod hazards;
 mod init;
 mod ledger;
+mod stalls;
 mod test_support;
 mod values;
 mod verdicts;

@@ -4,8 +4,11 @@ pub use crate::{
     compat::hosts::named_hosts,
     early_faults::{EarlyFaults, find_early_faults},
     finding::Finding,
-    liveness::{DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE},
+    liveness::{DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE, is_rejection},
     no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of},
     sink::Sink,
+    stall::{
+        FAULTS_ABANDONED, FAULTS_HELD, RESTART_DID_NOT_HELP, RESTART_HELPED, nodes_with_disk_errors,
+    },
     tolerance::LOST_TOLERANCE,
 };

@@ -65,6 +65,7 @@ mod replicas_equal;
 mod results;
 mod sink;
 mod slack;
+mod stall;
 mod tolerance;
 mod unwritable;
 mod verdict;

@@ -61,7 +61,7 @@ pub(crate) const CHECKER: Checker = Checker {
             catches up",
     // A recording of a real cluster has no observations, no faults and no heal.
     applies: &|view| view.observations().next().is_some(),
-    check: &check,
+    check: &|view| crate::stall::complete(view, check(view)),
 };
 
 fn check(view: &View<'_>) -> Verdict {
@@ -307,6 +307,12 @@ const OUTAGES: [&str; 7] = [
 /// its code is in neither `REJECTIONS` nor `OUTAGES`.
 const REJECTED_WITHIN: Duration = Duration::from_millis(200);
 
+/// Returns whether a failure with this code, which arrived after the time `took`, concerns only its
+/// own request.
+pub fn is_rejection(code: &str, took: Duration) -> bool {
+    REJECTIONS.contains(&code) || (!OUTAGES.contains(&code) && took < REJECTED_WITHIN)
+}
+
 /// Checks that the service accepts writes again after `last`. That is the time at which the faults
 /// were healed, or the time of a later node exit caused by a disk fault.
 fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duration) -> Verdict {
@@ -317,10 +323,7 @@ fn check_writes(view: &View<'_>, healed: SimTime, last: SimTime, within: Duratio
         }
     }
     let is_rejected = |op: &CompletedOp| match (&op.end, codes.get(&op.id)) {
-        (OpEnd::Fail(at), Some(code)) => {
-            REJECTIONS.contains(code)
-                || (!OUTAGES.contains(code) && at.since(op.invoked) < REJECTED_WITHIN)
-        }
+        (OpEnd::Fail(at), Some(code)) => is_rejection(code, at.since(op.invoked)),
         _ => false,
     };
     let deadline = last + within;

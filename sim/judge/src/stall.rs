@@ -54,7 +54,8 @@ pub fn nodes_with_disk_errors<'h>(history: impl IntoIterator<Item = &'h Entry>) 
 
 /// Returns the time of the last occurrence of `wanted`.
 fn time_of(view: &View<'_>, wanted: Event) -> Option<SimTime> {
-    let is_match = |it: &&Entry| matches!(it.what, EntryKind::Event { event, .. } if event == wanted);
+    let is_match =
+        |it: &&Entry| matches!(it.what, EntryKind::Event { event, .. } if event == wanted);
     let entries = view.entries().map(|(_, entry)| entry);
     entries.filter(is_match).last().map(|entry| entry.t)
 }
@@ -150,7 +151,10 @@ mod tests {
             let result = result.map(|event| EntryKind::Event { event, node: None });
             let all = [&ready, &failing, &sound, &boot].into_iter().cloned();
             let entries = all.chain(result).zip(0..);
-            let history = Vec::from_iter(entries.map(|(what, t)| Entry { t: SimTime(t), what }));
+            let history = Vec::from_iter(entries.map(|(what, t)| Entry {
+                t: SimTime(t),
+                what,
+            }));
             disk_error_advice(&View::new(&history), SimTime(violated))
         };
         assert_eq!((advice(0, None), advice(3, None)), (None, None));

@@ -81,6 +81,25 @@ impl Agenda {
         (first.key().0 <= now).then(|| first.remove())
     }
 
+    /// Returns the fault that the first action starts, if that is due.
+    pub(crate) fn due_fault(&self, now: SimTime) -> Option<&PlannedFault> {
+        match self.actions.first_key_value()? {
+            ((at, _), Action::Fire(fault, _)) if *at <= now => Some(fault),
+            _ => None,
+        }
+    }
+
+    /// Returns whether a fault that has started, other than a change of load, has further effects.
+    pub(crate) fn has_follow_ups(&self) -> bool {
+        self.actions.values().any(|action| {
+            !matches!(
+                action,
+                Action::Fire(..)
+                    | Action::FollowUp(_, _, Effect::Load { .. } | Effect::RestoreLoad { .. })
+            )
+        })
+    }
+
     /// Returns whether `firing`, one occurrence of a fault, is scheduled to start the process of
     /// `party` (a node or client) later.
     pub(crate) fn will_start(&self, firing: Firing, party: Party) -> bool {

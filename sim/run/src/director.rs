@@ -12,6 +12,7 @@ use crate::{
     commands,
     context::RunContext,
     damage::Damage,
+    disk_error_restarts::try_restart,
     driver::Driver,
     error_level::test_error_level,
     faults::Faults,
@@ -309,6 +310,7 @@ impl Director {
             true => healer.note_if_late(healed, healed),
             false => context.note_stuck(),
         }
+        try_restart(&self.interpreter, &driver).await;
         driver.thin_after(None);
         commands::await_commands(context, &self.interpreter.membership).await;
         if !driver.has_recovered() {

@@ -21,7 +21,13 @@ fn affected_nodes(interpreter: &Interpreter) -> Vec<NodeId> {
 
 /// Returns the nodes that must be restarted before the service has to make progress.
 pub(crate) fn nodes_needing_restart(interpreter: &Interpreter) -> Vec<NodeId> {
-    match interpreter.context.plan.profile().promises.recovers_from_disk_errors {
+    match interpreter
+        .context
+        .plan
+        .profile()
+        .promises
+        .recovers_from_disk_errors
+    {
         true => Vec::new(),
         false => affected_nodes(interpreter),
     }

@@ -16,6 +16,7 @@ use crate::{
     overlap::{FaultHolds, Firing, stopped_party},
     preemptions::PreemptedNode,
     process_faults::ProcessFaults,
+    progress_gate::{Admission, HOLD_STEP, ProgressGate},
     test_program::TEST_ENDED,
     unseen::{RESPONSES_ARRIVED, UnseenRestart, UnseenRestarts},
 };
@@ -47,6 +48,7 @@ pub(crate) struct Faults<'r> {
     holds: FaultHolds,
     lasting: LastingFaults,
     processes: ProcessFaults,
+    gate: ProgressGate<'r>,
     /// The unseen restarts, if the run has commands.
     unseen: Option<UnseenRestarts<'r>>,
     firings: u64,
@@ -71,6 +73,7 @@ impl<'r> Faults<'r> {
             holds: FaultHolds::default(),
             lasting: LastingFaults::default(),
             processes: ProcessFaults::default(),
+            gate: ProgressGate::new(interpreter),
             firings: 0,
             rolling: BTreeMap::new(),
             fired: Vec::new(),
@@ -105,7 +108,8 @@ impl<'r> Faults<'r> {
         }
     }
 
-    /// Fires faults until the period of faults ends. Returns false if a test program ends first.
+    /// Fires faults until the period of faults ends. Returns false if a test program ends first, or
+    /// if the service is stuck.
     async fn fire_until_end(&mut self, calls: &CallTriggers) -> bool {
         let context = &self.interpreter.context;
         loop {
@@ -135,6 +139,19 @@ impl<'r> Faults<'r> {
                 }
                 self.continue_unseen();
                 continue;
+            }
+            let due = self.agenda.due_fault(context.now());
+            match due.map(|it| self.gate.admit(it, self.agenda.has_follow_ups())) {
+                Some(Admission::Hold) => {
+                    context.suspend_schedule(HOLD_STEP);
+                    self.agenda.suspend(HOLD_STEP);
+                    continue;
+                }
+                Some(Admission::Abandon) => {
+                    context.extend_faults(Duration::ZERO);
+                    return false;
+                }
+                Some(Admission::Fire) | None => {}
             }
             match self.agenda.pop_due(context.now()) {
                 Some(Action::Fire(fault, subject)) => self.fire(&fault, subject),
@@ -364,7 +381,7 @@ impl<'r> Faults<'r> {
             let subject = Some(call.host);
             for &(index, after) in &call.faults {
                 let fault = &context.plan.planned_faults()[index];
-                if after.is_zero() {
+                if after.is_zero() && !self.gate.objects(fault, self.agenda.has_follow_ups()) {
                     self.fire(fault, subject);
                 } else {
                     let action = Action::Fire(fault.clone(), subject);

@@ -4,6 +4,7 @@
 //! A node that exits after the heal because of an injected error is restarted too.
 
 use crate::{
+    disk_error_restarts::{nodes_needing_restart, restart},
     interpreter::Interpreter,
     load_meter::{LoadMeter, were_clients_congested},
     timeouts,
@@ -106,6 +107,7 @@ impl<'r> Healer<'r> {
         if failed.iter().any(|id| membership.started().contains(id)) {
             context.sleep(EXIT_WAIT).await;
         }
+        restart(self.interpreter, &nodes_needing_restart(self.interpreter));
         let (mut running, mut down) = (Vec::new(), Vec::new());
         for id in membership.members() {
             let is_dead = !machine.is_running(machine.node(id));

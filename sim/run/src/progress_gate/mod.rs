@@ -80,10 +80,12 @@ impl<'r> ProgressGate<'r> {
         // The operations of a script are timed to meet its faults.
         let has_script = plan.workloads.iter().any(|it| it.last_at().is_some());
         // A replica may reject all writes by design.
-        let is_pinned = plan.nodes() > 1 && matches!(plan.client_options.sticky, Some(Sticky::To(_)));
-        let steps = plan.planned_faults().iter().filter(|fault| {
-            matches!(family(fault), Some(Family::Admin | Family::Membership))
-        });
+        let is_pinned =
+            plan.nodes() > 1 && matches!(plan.client_options.sticky, Some(Sticky::To(_)));
+        let steps = plan
+            .planned_faults()
+            .iter()
+            .filter(|fault| matches!(family(fault), Some(Family::Admin | Family::Membership)));
         ProgressGate {
             interpreter,
             evidence: Evidence::new(counts_reads, plan.nodes() > 1, plan.slowest_failover()),
