@@ -24,3 +24,4 @@ mod sdk;
 mod simulation;
 mod spinning;
 mod tcp;
+mod traffic;

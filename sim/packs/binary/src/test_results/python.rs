@@ -33,18 +33,24 @@ enum Section {
 }
 
 #[derive(Default)]
-pub(super) struct Pytest(Section);
+pub(super) struct Pytest {
+    section: Section,
+    /// True if the tests are listed as they run. The summary may then have whole messages.
+    is_verbose: bool,
+}
 
 impl Pytest {
     pub(super) fn push(&mut self, line: &str, results: &mut Results) {
         let heading = line.starts_with('=').then(|| line.trim_matches(['=', ' ']));
-        match (&self.0, heading) {
+        match (&self.section, heading) {
             (_, Some("FAILURES" | "ERRORS")) => {
-                (self.0, results.has_failed) = (Section::Messages, true);
+                (self.section, results.has_failed) = (Section::Messages, true);
             }
-            (_, Some("short test summary info")) => self.0 = Section::Summary,
-            (Section::Summary, _) if PYTEST_TOTALS.is_match(line) => self.0 = Section::Progress,
-            (Section::Summary, _) => {
+            (_, Some("short test summary info")) => self.section = Section::Summary,
+            (Section::Summary, _) if PYTEST_TOTALS.is_match(line) => {
+                self.section = Section::Progress
+            }
+            (Section::Summary, _) if !self.is_verbose => {
                 if let Some(failure) = PYTEST_FAILURE.captures(line) {
                     results.add_late_failure(&failure[1]);
                 }
@@ -53,6 +59,7 @@ impl Pytest {
                 let Some(parts) = PYTEST_RESULT.captures(line) else {
                     return;
                 };
+                self.is_verbose = true;
                 let (id, status) = match parts.get(1) {
                     Some(id) => (id.as_str(), &parts[2]),
                     None => (&parts[4], &parts[3]),

@@ -404,3 +404,16 @@ fn the_program_must_exist_and_is_part_of_the_fingerprint() {
             .contains("needs a client program")
     );
 }
+
+#[test]
+fn a_wrapper_cannot_hide_a_failure_in_junit_xml() {
+    let xml = r#"<testsuite><testcase name=\"t\"><failure/></testcase></testsuite>"#;
+    let system =
+        format!("commands: {{ a: {{ phase: after, run: [sh, -c, 'echo \"{xml}\" >r'] }} }}");
+    let finished = Programs::build().run("plain", &system, &[ONE_NODE, "workloads: []"]);
+    let history = format!("{:?}", finished.unwrap().run.history);
+    assert!(
+        history.contains("but reported a failed test: t failed"),
+        "{history}"
+    );
+}
