@@ -37,6 +37,7 @@ fn time_of(project: &Project, event: &str) -> Option<u64> {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn one_request_in_ten_must_not_fail_for_good() {
     let parts = ["lasting-errors", "0 of 800 in a rerun without faults"];
     project(&["tenth"], "n1", &[REGISTER, STATED]).expect(RUN, 1, &parts);
@@ -49,6 +50,7 @@ fn an_old_key_must_accept_writes() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn an_old_key_must_not_hang() {
     let parts = ["`read` of k1 still failed 48 of 48 times"];
     project(&["old-hangs"], "n1", &[ROTATING, STATED]).expect(RUN, 1, &parts);
@@ -67,8 +69,13 @@ fn followers_may_reject_writes_after_the_leader_has_moved() {
 }
 
 #[test]
-fn errors_that_need_no_fault_are_no_violation() {
+#[ignore = "slow; CI runs it"]
+fn a_service_may_always_fail_one_request_in_ten() {
     project(&["always-tenth"], "n1", &[REGISTER, STATED]).expect(RUN, 0, &[]);
+}
+
+#[test]
+fn errors_that_need_no_fault_are_no_violation() {
     project(&["always-read-only"], "n1", &[ROTATING, STATED]).expect(RUN, 0, &[]);
 }
 
@@ -83,6 +90,7 @@ fn a_slow_recovery_is_valid_unless_a_deadline_is_stated() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn errors_that_end_late_are_noted() {
     let project = project(&["warms-up"], "n1", &[REGISTER]);
     assert!(matches!(time_of(&project, "recovered-late"), Some(40..=65)));
@@ -103,11 +111,12 @@ fn a_late_delivery_is_valid_unless_a_deadline_is_stated() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn only_a_plan_that_states_its_overtime_has_one() {
     let project = project(&["slow"], "n1", &[REGISTER]);
-    let plan = project.expect("plan s.yaml --system system.yaml", 0, &["overtime: 3m"]);
+    let plan = project.expect("plan s.yaml --system system.yaml", 0, &["overtime: 180s"]);
     project.write("s.yaml", &plan);
     project.expect(RUN, 0, &[]);
-    project.write("s.yaml", &plan.replace("overtime: 3m", ""));
+    project.write("s.yaml", &plan.replace("overtime: 180s", ""));
     project.expect(RUN, 1, &["not-served"]);
 }

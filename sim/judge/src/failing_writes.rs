@@ -14,7 +14,7 @@ const FAILURES_PER_SUCCESS: usize = 5;
 const ERRORS_SHOWN: usize = 3;
 
 /// Describes the writes of a run and their most frequent errors, if nearly all of them failed or had
-/// an unknown outcome, or if the last ones to one object or node did.
+/// an unknown outcome, or if the last ones to one object did.
 ///
 /// A failure counts only if its client has been served since a fault last changed anything, and no
 /// disk fault is active.
