@@ -37,7 +37,7 @@ pub const RESTART_DID_NOT_HELP: Event = Event::custom(&EventKind {
 });
 
 const ADVICE: &str = "If the service needs a restart after a disk error by design, add \
-                      `promises: { recovers_from_disk_errors: false }` to the system file.";
+                      `promises: { recovers_from_disk_errors: false }` to the system file";
 
 /// Returns the nodes whose latest process has run while its disk returned errors.
 pub fn nodes_with_disk_errors<'h>(history: impl IntoIterator<Item = &'h Entry>) -> Vec<NodeId> {
@@ -87,7 +87,7 @@ fn disk_error_advice(view: &View<'_>, at: SimTime) -> Option<String> {
     Some(if time_of(view, RESTART_HELPED).is_some() {
         format!("A restart of {nodes}, which had disk errors, cured this. {ADVICE}")
     } else if time_of(view, RESTART_DID_NOT_HELP).is_some() {
-        format!("A restart of {nodes}, which had disk errors, did not cure this.")
+        format!("A restart of {nodes}, which had disk errors, did not cure this")
     } else {
         format!("Disk errors were injected on {nodes}, and no restart followed. {ADVICE}")
     })
@@ -113,8 +113,11 @@ pub(crate) fn complete(view: &View<'_>, mut verdict: Verdict) -> Verdict {
     match (&mut verdict, describe_stall(view)) {
         (Verdict::Invalid(witness), stall) => {
             let stall = stall.map(|text| format!("The heal came early: {text}."));
-            let advice = disk_error_advice(view, witness.at);
-            witness.details.extend(stall.into_iter().chain(advice));
+            witness.details.extend(stall);
+            // The summary of a sweep shows no details.
+            if let Some(advice) = disk_error_advice(view, witness.at) {
+                witness.summary = format!("{}. {advice}", witness.summary.trim_end_matches('.'));
+            }
         }
         // Without `has_resumed`, a violation that a sweep has set aside would become unknown.
         (Verdict::Valid, Some(stall)) if has_resumed(view) => {
