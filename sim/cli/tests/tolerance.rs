@@ -44,7 +44,7 @@ fn trials(project: &Project) -> (String, Vec<String>) {
 fn a_follower_that_is_left_out_is_a_violation() {
     let (project, scenario) = (project(), [LOAD, PARTITION].concat());
     configure(&project, "left-out", 3, "", &scenario);
-    let found = ["no longer survives the loss of n2", "n3 has not rejoined"];
+    let found = ["no longer survives the loss of n2", "n3 seems not to have"];
     project.expect(RUN, 1, &found);
     let check = format!("check {} --system system.yaml", trials(&project).0);
     project.expect(&check, 1, &found);
@@ -89,8 +89,10 @@ fn the_search_finds_a_graceful_restart_that_drops_a_request() {
         swarm: { chains: [deploy] }\ncheckers: [never]\n";
     let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1 --recheck 0%";
     let promise = "promises: { graceful_restarts: true }";
-    configure(&project, "exits", 1, promise, scenario);
+    configure(&project, "exits", 1, promise, "");
+    project.scenario(30, &["cluster: { nodes: 1 }\n", scenario]);
     project.expect(sweep, 1, &["never/dropped-request"]);
-    configure(&project, "drains", 1, promise, scenario);
+    configure(&project, "drains", 1, promise, "");
+    project.scenario(30, &["cluster: { nodes: 1 }\n", scenario]);
     project.expect(sweep, 0, &[]);
 }

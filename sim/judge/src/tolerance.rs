@@ -45,8 +45,8 @@ fn summary(loss: &Loss, wait: Duration) -> String {
         _ => format!("one of {}", list_nodes(&suspects)),
     };
     format!(
-        "the cluster no longer survives the loss of {}: no write succeeded in {}, although one does \
-         in a run without faults. Probably {cause} has not rejoined",
+        "{cause} seems not to have rejoined, since the cluster no longer survives the loss of {}: no \
+         write succeeded in {}, although one does in a run without faults",
         list_nodes(&loss.lost),
         format_duration(wait)
     )

@@ -45,7 +45,7 @@ int main(int argc, char **argv) {
         if (nodes == 1) usleep(200000);
         if (is_first) status = (IS("needs-all") ? votes == nodes : votes * 2 > nodes) ? 200 : 503;
         if (status == 200) sscanf(request, "PUT /%*[^=]=%31s", value);
-        dprintf(fileno(in), "HTTP/1.0 %d X\r\nConnection: close\r\n\r\n%s", status == 200 && !*value ? 404 : status, value);
+        dprintf(fileno(in), "HTTP/1.0 %d X\r\nContent-Length: %zu\r\n\r\n%s", status == 200 && !*value ? 404 : status, strlen(value), value);
         fclose(in);
     }
 }

@@ -73,6 +73,7 @@ fn vocabulary() -> Vocabulary {
 const CASES: &[(&str, &str)] = &[
     // Chains.
     ("swarm: { pick", "swarm: { chains: [clock], pick"),
+    ("swarm: { pick", "swarm: { chains: [deploy, random], pick"),
     // Clients.
     ("duration: 10s", "clients: { timeout: 0s }\nduration: 10s"),
     (
