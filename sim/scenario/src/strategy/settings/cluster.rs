@@ -178,7 +178,7 @@ pub(super) fn chain_client_timeout(focus: &mut Focus<'_>) {
     let short = (operation * 10).max(failover / 4);
     let (medium, long) = (short.max(failover), short.max(failover * 5));
     let timeout = match focus.chain {
-        Chain::Race | Chain::LateMessages | Chain::LostReply => long,
+        Chain::Race | Chain::LateMessages | Chain::LostReply | Chain::Deploy => long,
         Chain::StaleLeader => short,
         Chain::Failover | Chain::NextLeader => *focus.rng.pick(&[short, short, long]),
         _ => *focus.rng.pick(&[short, short, medium]),
