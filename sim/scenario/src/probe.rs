@@ -114,7 +114,12 @@ pub(crate) fn measure_with_notes(
         let measure = |run: &mut Runner<'_>| calibrate::calibrate(scenario, run);
         let (mut values, failed);
         ((values, notes), failed) = failures::watch(scenario, "calibration", run, measure);
-        values.failed_probes.extend(failed);
+        // The probes of values and keys explain a failure better.
+        for probe in failed {
+            if values.failed_probes.iter().all(|it| it.kind != probe.kind) {
+                values.failed_probes.push(probe);
+            }
+        }
         lines.extend(summary::describe(&values));
         if values.assertions.is_empty()
             && matches!(&scenario.swarm_shape.chains, Some(Chains::Named(it)) if it.0.contains(&Chain::AtAssertion))

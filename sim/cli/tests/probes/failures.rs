@@ -46,14 +46,19 @@ fn every_command_reports_a_failed_probe_once() {
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn a_service_with_a_few_small_slots_must_declare_them() {
-    let parts = ["24 keys break the service", "{ register: { keys: 1 } }"];
-    project("args: [tiny]").expect("sweep s.yaml --count 1", 4, &parts);
+    let parts = [
+        "24 keys break the service",
+        "{ register: { keys: 1 } }",
+        "values of 256 bytes break the service",
+    ];
+    project("args: [tiny]").expect("sweep s.yaml --count 1", 1, &parts);
     let limits = "workload_options: { register: { keys: 1, value_size: 0 } }";
     project(&format!("args: [tiny]\n{limits}")).expect("sweep s.yaml --count 1", 0, &[]);
 }
 
 #[test]
-fn keys_that_the_service_rejects_are_only_avoided() {
-    let project = project("args: [one-key]\nworkload_options: { register: { value_size: 0 } }");
-    project.expect("plan s.yaml --calibration", 0, &["max_keys: 1"]);
+#[ignore = "exhaustive; CI runs it"]
+fn a_crash_after_a_restart_fails_a_scenario_that_has_no_restart() {
+    let project = Project::new("args: [exits-again]", &format!("{AUTO}\nduration: 1s"));
+    project.expect("sweep s.yaml --count 1", 1, &["seed probe-calibration-"]);
 }

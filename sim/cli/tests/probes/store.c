@@ -32,12 +32,12 @@ int main(int argc, char **argv) {
         int is_complete = 0;
         if (fgets(request, sizeof request, in))
             while (!is_complete && fgets(line, sizeof line, in)) is_complete = line[0] == '\r';
-        if (strlen(request) > 10000) {
+        // A large value jams the writes until the next restart.
+        is_jammed |= IS("jams") && strlen(request) > 1000;
+        if (strlen(request) > sizeof value) {
             fclose(in);
             continue;
         }
-        // A large value jams the writes until the next restart.
-        is_jammed |= IS("jams") && strlen(request) > 1000;
         if ((is_jammed && request[0] == 'P') || (IS("one-key") && !strstr(request, "/k1=") && !strstr(request, "/k1 "))) {
             dprintf(fileno(in), "HTTP/1.0 503 X\r\nContent-Length: 0\r\n\r\n");
             fclose(in);

@@ -116,7 +116,11 @@ fn java(report: &str) -> Option<DeadThread> {
     // The JVM omits the stack of an exception that it throws often.
     let frame = frame.or(frames.first());
     let site = frame.map(|it| (it["place"].to_string(), it["function"].to_string()));
-    let kind = found["kind"].rsplit('.').next()?;
+    // A fingerprint shows only short words.
+    let letters = found["kind"].rsplit('.').next()?.chars();
+    let spaced = letters.flat_map(|it| it.is_uppercase().then_some(' ').into_iter().chain([it]));
+    let kind = String::from_iter(spaced);
+    let kind = kind.trim_start();
     Some(DeadThread::new(
         (&found["error"], kind),
         site.unzip(),
@@ -132,8 +136,15 @@ fn python(report: &str) -> Option<DeadThread> {
     let is_start = |line: &&str| line.ends_with("Traceback (most recent call last):");
     let start = lines.iter().rposition(is_start).unwrap_or(0);
     let last_frame = lines.iter().rposition(|it| PYTHON_FRAME.is_match(it))?;
-    let mut rest = lines.iter().enumerate().skip(last_frame);
-    let (end, found) = rest.find_map(|(at, it)| Some((at, PYTHON_ERROR.captures(it)?)))?;
+    let rest = lines.iter().enumerate().skip(last_frame);
+    let errors = rest.filter_map(|(at, it)| Some((at, PYTHON_ERROR.captures(it)?)));
+    let is_class = |name: &str| {
+        name.contains('.')
+            || (name.starts_with(char::is_uppercase) && name.contains(char::is_lowercase))
+    };
+    let is_usual = |name: &str| name.ends_with("Error") || name.ends_with("Exception");
+    let (end, found) =
+        errors.min_by_key(|(_, it)| (!is_usual(&it["kind"]), !is_class(&it["kind"])))?;
     let frames = lines.get(start..end)?.iter().rev();
     let frames = Vec::from_iter(frames.filter_map(|it| PYTHON_FRAME.captures(it)));
     let is_own = |file: &str| file.contains("-packages/") || !PYTHON_LIBRARY.is_match(file);
@@ -166,7 +177,7 @@ mod tests {
         let python = "Exception in thread a:\nTraceback (most recent call last):\n  \
             File \"/s.py\", line 2, in old\nKeyError: 1\n\nDuring handling:\n\n\
             Traceback (most recent call last):\n  File \"/s.py\", line 4, in flush\n    f()\n  \
-            File \"/usr/lib/python3.11/os.py\", line 9, in f\nGET / 200\nOSError: [Errno 5] x\n";
+            File \"/usr/lib/python3.11/os.py\", line 9, in f\nbusy\nOSError: [Errno 5] x\n";
         let java = "Exception in thread \"a\" java.lang.IllegalStateException: 7\n\
             \tat java.base/java.util.A.b(A.java:1)\n\tat s.S.flush(S.java:4)\n";
         for (report, expected) in [
@@ -184,7 +195,7 @@ mod tests {
             ),
             (
                 java,
-                "java.lang.IllegalStateException: 7 at S.java:4 | IllegalStateException; failing \
+                "java.lang.IllegalStateException: 7 at S.java:4 | Illegal State Exception; failing \
                  function: s.S.flush",
             ),
             ("thread 'a' has started\n", ""),

@@ -58,6 +58,8 @@ pub struct Calibration {
 pub struct FailedProbe {
     /// The name that its run has in place of a seed, such as `probe-values`.
     pub seed: String,
+    /// The violation, such as `liveness/no-writes`.
+    pub(crate) kind: String,
     /// The load that broke the service, and the way to declare a limit if there is one.
     pub about: String,
     /// The plan, in YAML.

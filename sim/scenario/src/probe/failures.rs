@@ -16,13 +16,14 @@ const MARGIN: Duration = Duration::from_secs(1);
 const POWER_LOSSES: [&str; 2] = ["disk-lose-unsynced", "disk-torn-write"];
 
 impl FailedProbe {
-    /// Describes the probe `name`, which has run `plan`. `about` is a note for the user.
-    pub(super) fn new(name: &str, plan: &Plan, about: String) -> FailedProbe {
+    /// Describes the probe `name`, in which `plan` had a violation of this `kind`.
+    pub(super) fn new(name: &str, plan: &Plan, kind: &str, about: String) -> FailedProbe {
         let (mut scenario, seed) = (plan.clone().into_scenario(), format!("probe-{name}"));
         (scenario.seed, scenario.about) = (Some(seed.clone()), about.clone());
         let plan = Plan::try_from(scenario).expect("a plan needs no particular name");
         FailedProbe {
             seed,
+            kind: kind.to_string(),
             about,
             plan: plan.to_yaml_text(),
         }
@@ -59,6 +60,7 @@ pub(super) fn watch<T>(
             failed.push(FailedProbe::new(
                 &format!("{purpose}-{count}"),
                 &short,
+                &kind,
                 about,
             ));
             kinds.push(kind);

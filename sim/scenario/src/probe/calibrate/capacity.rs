@@ -39,6 +39,8 @@ struct Breakage {
     kind: String,
     /// True if the service stopped serving, and neither crashed nor returned wrong data.
     is_outage: bool,
+    /// True if the verdict is unknown.
+    is_undecided: bool,
 }
 
 impl Probes<'_, '_> {
@@ -97,13 +99,14 @@ impl Probes<'_, '_> {
             "{load} break the service ({}). If it need not support them, declare its limit {place}",
             breakage.kind
         );
-        self.record(&key.replace('_', "-"), &breakage.plan, about);
+        self.record(&key.replace('_', "-"), breakage, about);
     }
 
-    fn record(&mut self, name: &str, plan: &Plan, about: String) {
+    fn record(&mut self, name: &str, breakage: &Breakage, about: String) {
+        let Breakage { plan, kind, .. } = breakage;
         match self.expects_violation {
             true => self.note(about),
-            false => (self.values.failed_probes).push(FailedProbe::new(name, plan, about)),
+            false => (self.values.failed_probes).push(FailedProbe::new(name, plan, kind, about)),
         }
     }
 
@@ -170,6 +173,7 @@ impl Probes<'_, '_> {
             plan,
             kind,
             is_outage: run.failure().is_some() && !run.is_unsafe,
+            is_undecided: run.failure().is_none(),
         })))
     }
 
@@ -209,18 +213,27 @@ impl Probes<'_, '_> {
             self.report_plain_load(&it);
             return None;
         }
-        broken
+        let (size, breakage) = broken?;
+        // Damage is certain once some smaller values come back intact.
+        if breakage.is_undecided
+            && let Err(Unfit::Broke(mixed)) =
+                self.run_checked(&self.with_open(&base, ValueSize(0, size)))
+            && !mixed.is_undecided
+        {
+            return Some((size, mixed));
+        }
+        Some((size, breakage))
     }
 
     /// Records that the workloads break the service with no fault and no special load.
     fn report_plain_load(&mut self, breakage: &Breakage) {
         let seed = |it: &FailedProbe| it.seed == "probe-writes";
-        if !breakage.kind.starts_with("unknown/") && !self.values.failed_probes.iter().any(seed) {
+        if !breakage.is_undecided && !self.values.failed_probes.iter().any(seed) {
             let about = format!(
                 "writes without faults break the service ({})",
                 breakage.kind
             );
-            self.record("writes", &breakage.plan, about);
+            self.record("writes", breakage, about);
         }
     }
 

@@ -13,6 +13,7 @@ use crate::{
     },
     program::ProcessEvent,
 };
+use memchr::memmem;
 
 /// The most bytes of a report that are kept.
 const REPORT_MAX: usize = 256 << 10;
@@ -20,12 +21,19 @@ const REPORT_MAX: usize = 256 << 10;
 /// The longest time from a report to the end of its thread, in nanoseconds, if no stack decides.
 const EXIT_WITHIN: u64 = 30 * NANOS_PER_SECOND;
 
+const HEADING: &[u8] = b"Exception in thread ";
+const TRACEBACK: &[u8] = b"Traceback (most recent call last):\n";
+const PYTHON_FRAME: &[u8] = b"  File \"";
+
 /// The kind of a report.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Origin {
-    Rust,
-    /// A thread of Python or Java that exits after its report.
+    /// A panic. The flag is true if the write starts as only the runtime's do.
+    Rust(bool),
+    /// A thread of Java, or of Python with unbuffered output.
     Thread,
+    /// A thread of Python with buffered output, where any thread may flush the lines of another.
+    BufferedThread,
     /// The main threads, which do not exit but wait for the others.
     PythonMain,
     JavaMain,
@@ -37,23 +45,34 @@ impl Origin {
     fn of(bytes: &[u8]) -> Option<(Origin, &[u8])> {
         let text = bytes.strip_prefix(b"\n").unwrap_or(bytes);
         if text.starts_with(b"thread '") {
-            return Some((Origin::Rust, text));
+            let is_own_start = text.len() < bytes.len() || text == b"thread '";
+            return Some((Origin::Rust(is_own_start), text));
         }
-        let body = bytes.strip_suffix(b"\n").unwrap_or(bytes);
-        let line = &bytes[memchr::memrchr(b'\n', body).map_or(0, |at| at + 1)..];
-        let origin = match line.strip_prefix(b"Exception in thread ") {
-            Some(b"\"main\" ") => Origin::JavaMain,
-            Some([] | [b'"', .., b'"', b' '] | [.., b':', b'\n']) => Origin::Thread,
-            Some(_) => return None,
-            None if line.starts_with(b"Exception ignored in thread started by") => Origin::Thread,
-            None if line == b"Traceback (most recent call last):\n" => Origin::PythonMain,
-            None => return None,
+        if bytes.starts_with(b"Exception ignored in thread started by") {
+            return Some((Origin::Thread, bytes));
+        }
+        let Some(at) = memmem::find(bytes, HEADING) else {
+            return (bytes == TRACEBACK).then_some((Origin::PythonMain, bytes));
         };
-        Some((origin, line))
+        let (before, text) = bytes.split_at(at);
+        let rest = &text[HEADING.len()..];
+        let origin = match rest.split_inclusive(|it| *it == b'\n').next() {
+            _ if before.last().is_some_and(|it| *it != b'\n') => return None,
+            Some(b"\"main\" ") => Origin::JavaMain,
+            None | Some([b'"', .., b'"', b' ']) => Origin::Thread,
+            Some([.., b':', b'\n']) if !contains(rest, PYTHON_FRAME) => Origin::BufferedThread,
+            Some(_) => return None,
+        };
+        Some((origin, text))
     }
 }
 
+fn contains(text: &[u8], part: &[u8]) -> bool {
+    memmem::find(text, part).is_some()
+}
+
 /// The text that a thread has written since the start of a report.
+#[derive(Clone)]
 struct Report {
     origin: Origin,
     file: FileId,
@@ -105,17 +124,11 @@ impl Kernel {
         let is_main = self.thread().id == self.pid();
         let start = Origin::of(bytes).filter(|it| it.0 != Origin::PythonMain || is_main);
         let Some((origin, text)) = start.filter(|_| self.output.observer.is_some()) else {
-            if let Some(report) = &mut self.thread().vitals.report
-                && report.file == file
-            {
-                let free = REPORT_MAX.saturating_sub(report.text.len());
-                report.text.extend(bytes.iter().take(free));
-            }
-            return;
+            return self.continue_reports(file, bytes);
         };
         let stack = match origin {
-            Origin::Rust | Origin::PythonMain => self.whole_stack(),
-            Origin::Thread | Origin::JavaMain => Backtrace::default(),
+            Origin::Rust(_) | Origin::PythonMain => self.whole_stack(),
+            Origin::Thread | Origin::BufferedThread | Origin::JavaMain => Backtrace::default(),
         };
         let at = self.clock.now();
         let vitals = &mut self.thread().vitals;
@@ -128,6 +141,39 @@ impl Kernel {
             has_continued: false,
             has_lost_caller: vitals.has_lost_caller,
         }));
+    }
+
+    /// Adds a write to the thread's own report, and to those whose lines it may be flushing.
+    fn continue_reports(&mut self, file: FileId, bytes: &[u8]) {
+        let (pid, now) = (self.pid, self.clock.now());
+        let own = self.thread().vitals.report.as_mut();
+        let own = own.filter(|it| it.file == file && it.is_recent(now));
+        let own_start = own.map(|it| {
+            it.extend(bytes);
+            it.at
+        });
+        let mut shared = None;
+        for (index, thread) in self.threads.iter_mut().enumerate() {
+            if let Some(report) = &mut thread.vitals.report
+                && (thread.pid, report.file, report.origin) == (pid, file, Origin::BufferedThread)
+                && index != self.current
+                && report.is_recent(now)
+                && own_start.is_none_or(|at| at == report.at)
+                // The runtime flushes each line, so this is a traceback that the program logs.
+                && !(contains(bytes, TRACEBACK) && contains(bytes, PYTHON_FRAME))
+            {
+                report.extend(bytes);
+                shared = Some(index);
+            }
+        }
+        // Another thread may have flushed this one's heading.
+        if let Some(index) = shared.filter(|_| own_start.is_none() && contains(bytes, PYTHON_FRAME))
+            && let Some(mut copy) = self.threads[index].vitals.report.clone()
+        {
+            let vitals = &mut self.thread().vitals;
+            (copy.has_continued, copy.has_lost_caller) = (false, vitals.has_lost_caller);
+            vitals.report = Some(copy);
+        }
     }
 
     fn whole_stack(&self) -> Backtrace {
@@ -143,16 +189,22 @@ impl Kernel {
         };
         let is_last_act = self.is_last_act(&report);
         let has_died = match report.origin {
-            Origin::Rust => {
-                let found = self.process.unwatched(|| report.stack.is_in_fatal_panic());
-                // Without unwind tables, the thread must at least have named itself.
-                let heading = format!("' ({}) panicked at ", thread.id);
-                found.unwrap_or_else(|| is_last_act && report.contains(heading.as_bytes()))
+            Origin::Rust(is_own_start) => {
+                // Since Rust 1.91, a report has the id of its thread.
+                let has_own_id = report.contains(format!("' ({}) panicked", thread.id).as_bytes());
+                let is_own = has_own_id || (is_own_start && report.contains(b"' panicked at "));
+                let is_fatal = || report.stack.is_in_fatal_panic(is_own);
+                (self.process.unwatched(is_fatal)).unwrap_or(is_last_act && has_own_id)
             }
             Origin::Thread | Origin::JavaMain => is_last_act,
+            Origin::BufferedThread => is_last_act && report.has_python_error(),
             Origin::PythonMain => false,
         };
         if has_died {
+            let is_copy = |it: &mut Box<Report>| (it.file, it.at) == (report.file, report.at);
+            for other in self.threads.iter_mut().filter(|it| it.pid == thread.pid) {
+                other.vitals.report.take_if(is_copy);
+            }
             self.report_death(&report);
         }
     }
@@ -162,8 +214,8 @@ impl Kernel {
     pub(crate) fn examine_endless_wait(&mut self) {
         let is_due = |it: &mut Box<Report>| match it.origin {
             Origin::JavaMain => it.contains(b"\n\tat "),
-            Origin::PythonMain => it.contains(b"\n  File \""),
-            Origin::Rust | Origin::Thread => false,
+            Origin::PythonMain => it.contains(PYTHON_FRAME),
+            Origin::Rust(_) | Origin::Thread | Origin::BufferedThread => false,
         };
         if let Some(report) = self.thread().vitals.report.take_if(is_due)
             && self.is_last_act(&report)
@@ -175,7 +227,7 @@ impl Kernel {
     }
 
     fn is_last_act(&self, report: &Report) -> bool {
-        !report.has_continued && self.clock.now().saturating_sub(report.at) <= EXIT_WITHIN
+        !report.has_continued && report.is_recent(self.clock.now())
     }
 
     fn report_death(&mut self, report: &Report) {
@@ -192,7 +244,23 @@ impl Kernel {
 
 impl Report {
     fn contains(&self, text: &[u8]) -> bool {
-        memchr::memmem::find(&self.text, text).is_some()
+        contains(&self.text, text)
+    }
+
+    fn is_recent(&self, now: u64) -> bool {
+        now.saturating_sub(self.at) <= EXIT_WITHIN
+    }
+
+    fn extend(&mut self, bytes: &[u8]) {
+        let free = REPORT_MAX.saturating_sub(self.text.len());
+        self.text.extend(bytes.iter().take(free));
+    }
+
+    /// Returns whether a line that is no part of a frame follows the last frame.
+    fn has_python_error(&self) -> bool {
+        let end = memmem::rfind(&self.text, b"File \"").map_or(&[][..], |at| &self.text[at..]);
+        let mut lines = end.split(|it| *it == b'\n').skip(1);
+        lines.any(|it| !it.is_empty() && !it.starts_with(b"   "))
     }
 }
 
@@ -205,14 +273,17 @@ mod tests {
         for (write, expected) in [
             (
                 "\nthread 'a' (7) panicked at a.rs:1:1:\n",
-                Some(Origin::Rust),
+                Some(Origin::Rust(true)),
             ),
             ("Exception in thread ", Some(Origin::Thread)),
-            ("started\nException in thread a:\n", Some(Origin::Thread)),
+            (
+                "started\nException in thread a:\n",
+                Some(Origin::BufferedThread),
+            ),
             ("Exception in thread \"a\" ", Some(Origin::Thread)),
             ("Exception in thread \"main\" ", Some(Origin::JavaMain)),
             ("Exception in thread \"a\" java.lang.Error\n", None),
-            ("Exception in thread a:\nKeyError: 1\n", None),
+            ("Exception in thread a:\n  File \"a.py\"\n", None),
             ("GET Exception in thread a:\n", None),
             ("", None),
         ] {

@@ -17,15 +17,15 @@ impl Code {
 
 impl Backtrace {
     /// Returns whether the thread is in a Rust panic that ends it, or `None` if its stack does not
-    /// lead to the start of a Rust thread.
-    pub(crate) fn is_in_fatal_panic(&self) -> Option<bool> {
+    /// lead to the start of a Rust thread. Without symbols, `seems_to_panic` decides whether it panics.
+    pub(crate) fn is_in_fatal_panic(&self, seems_to_panic: bool) -> Option<bool> {
         let handlers = self.frames.iter().filter(|it| it.catches()).count();
         if handlers == 0 {
             return None;
         }
         let symbols = Vec::from_iter(self.frames.iter().filter_map(Code::symbol));
         let count = |part: &str| symbols.iter().filter(|it| it.contains(part)).count();
-        let is_panicking = count("panic_with_hook") > 0 || count("3std") == 0;
+        let is_panicking = count("panic_with_hook") > 0 || (count("3std") == 0 && seems_to_panic);
         // The outermost handler passes the panic to `join`. A scope resumes the one that it catches.
         let scopes = symbols.iter().filter(|it| is_scope(it)).count();
         Some(is_panicking && !self.is_truncated && handlers <= 1 + scopes)

@@ -1,0 +1,103 @@
+//! Threads that die of an uncaught error, and errors that only look the same.
+
+use crate::support::{expect_exit, root, squall, text};
+use serde_json::Value;
+use std::{fs, process::Command};
+use tempfile::TempDir;
+
+const SCENARIO: &str = "format: 1\nname: x\ncluster: { nodes: 1 }\nworkloads: []\nduration: 3s\n";
+
+struct Node(TempDir);
+
+impl Node {
+    fn build(command: &str) -> Node {
+        let node = Node(tempfile::tempdir().unwrap());
+        fs::write(node.0.path().join("x.yaml"), SCENARIO).unwrap();
+        let mut shell = Command::new("sh");
+        shell.args(["-ec", &format!("cp \"$SOURCES\"/* . && {command}")]);
+        shell.env("SOURCES", root().join("sim/cli/tests/dead_threads"));
+        expect_exit(&shell.current_dir(&node.0).output().unwrap(), 0);
+        node
+    }
+
+    /// Runs a shell command as the node. Returns the run's fingerprint, or else its verdict.
+    fn result(&self, command: &str, keys: &str) -> String {
+        let system = format!(
+            "format: 1\nname: node\nbinary: sh\nargs: [-c, '{command}']\nready: ready\n\
+             checks: {{ alive: {{ run: ['true'] }} }}\n{keys}\n"
+        );
+        fs::write(self.0.path().join("system.yaml"), system).unwrap();
+        let args = ["run", "x.yaml", "--system", "system.yaml", "--json"];
+        let output = squall(self.0.path(), &args);
+        let report: Value = serde_json::from_slice(&output.stdout)
+            .unwrap_or_else(|_| panic!("{}", text(&output.stderr)));
+        let result = report["fingerprint"].as_str();
+        result.or(report["verdict"].as_str()).unwrap().to_string()
+    }
+
+    /// Lists the results of `program` with each of `modes` as its arguments.
+    fn results(&self, program: &str, modes: &[&str]) -> String {
+        let result = |mode| self.result(&format!("exec {program} {mode}"), "");
+        String::from_iter(modes.iter().map(|it| format!("{it}: {}\n", result(it))))
+    }
+}
+
+#[test]
+fn a_rust_thread_fails_only_if_nothing_catches_its_panic() {
+    let (node, program) = (
+        Node::build("rustc --edition 2021 node.rs"),
+        "{system_dir}/node",
+    );
+    let modes = [
+        "dies",
+        "dies 2>log",
+        "scoped",
+        "exits",
+        "catches",
+        "echoes",
+        "caller",
+    ];
+    insta::assert_snapshot!(node.results(program, &modes), @r"
+    dies: no-panic/thread-crash/panic-885e/in-node.rs.6
+    dies 2>log: no-panic/thread-crash/panic-885e/in-node.rs.6
+    scoped: no-panic/thread-crash/panic-885e/in-node.rs.6
+    exits: no-panic/panic/lost-count-of-systemtime-at-f976
+    catches: valid
+    echoes: valid
+    caller: valid
+    ");
+    let expected = "expected_failures: [{ kind: thread-crash, matches: lost count }]";
+    assert_eq!(
+        node.result("{system_dir}/node dies; exit", expected),
+        "valid"
+    );
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn a_stripped_rust_program_needs_no_symbols() {
+    let node = Node::build("rustc --edition 2021 -O -C strip=symbols node.rs");
+    let modes = ["dies", "dies 2>/dev/null", "catches", "echoes", "caller"];
+    insta::assert_snapshot!(node.results("{system_dir}/node", &modes), @r"
+    dies: no-panic/thread-crash/panic-885e/in-node.rs.6
+    dies 2>/dev/null: no-panic/thread-crash/panic-885e/in-node.rs.6
+    catches: valid
+    echoes: valid
+    caller: valid
+    ");
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn a_python_thread_fails_unless_it_logs_its_exception_itself() {
+    let (node, modes) = (Node::build("true"), ["dies", "noisy", "main", "catches"]);
+    let results = node.results("/usr/bin/python3 {system_dir}/node.py", &modes);
+    let unbuffered = node.results("/usr/bin/python3 -u {system_dir}/node.py", &modes);
+    assert_eq!(results, unbuffered);
+    insta::assert_snapshot!(results, @r"
+    dies: no-panic/thread-crash/keyerror-d79b/in-node.fail
+    noisy: no-panic/thread-crash/keyerror-d79b/in-node.fail
+    main: no-panic/thread-crash/keyerror-d79b/in-node.fail
+    catches: valid
+    ");
+}
