@@ -198,8 +198,9 @@ impl<'r> UnseenRestarts<'r> {
         }
         self.count += 1;
         self.stage = Stage::Draining(context.now());
-        let text = "freeze the commands and their clocks, so that they do not see the restart";
-        self.describe(text, EffectResult::Started);
+        let targets = Vec::from_iter(self.queue[0].targets.iter().map(Party::to_string)).join(" ");
+        let text = format!("unseen restart of {targets}: freeze the commands and their clocks");
+        self.describe(&text, EffectResult::Started);
         let event = COMMANDS_FROZEN;
         context.record(EntryKind::Event { event, node: None });
         Step::wait(DRAIN_POLL)

@@ -14,7 +14,7 @@ use crate::{
     values::{Span, span},
 };
 use squall_history::{
-    Event, SeededStream,
+    CommandOp, Event, Schedule, SeededStream,
     calls::{CallFilter, CallPoint, FileCall, Side},
 };
 use std::time::Duration;
@@ -78,12 +78,15 @@ fn draw(
     let restart_cost = pace.restart_cost * u64::from(nodes) + pace.second_cost * warm_up.as_secs();
     // Restarts and executions each get a part of the budget, which a single execution may exceed.
     let budget = pace.budget(nodes).max(pace.operation_cost) / 3;
-    let restarts = (budget / restart_cost.max(1)).clamp(2, 5);
+    let restarts = (budget / restart_cost.max(1)).clamp(2, 4);
     let executions = (budget / pace.operation_cost.max(1)).clamp(restarts + 1, restarts * 3);
-    let rounds = executions
-        .div_ceil(plan.command_clients().len() as u64)
-        .max(3);
-    let round = (pace.operation + pace.think).max(Duration::from_millis(1));
+    let is_parallel = |it: &&CommandOp| it.phase == Schedule::During;
+    let clients = plan.command_clients().len() as u32;
+    let cycle = (pace.operation + pace.think).max(Duration::from_millis(1));
+    let (rounds, round) = match plan.chosen_commands().iter().any(is_parallel) {
+        true => (executions.div_ceil(clients.into()).max(3), cycle),
+        false => (executions, (cycle / clients).max(pace.operation)),
+    };
     let end = build::whole_micros(pace.startup + round * rounds as u32).min(plan.duration);
     // The last restart needs time to receive its responses.
     let (first, last) = (
