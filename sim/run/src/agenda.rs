@@ -95,6 +95,7 @@ impl Agenda {
             !matches!(
                 action,
                 Action::Fire(..)
+                    | Action::EndFaults
                     | Action::FollowUp(_, _, Effect::Load { .. } | Effect::RestoreLoad { .. })
             )
         })

@@ -118,6 +118,11 @@ impl RunContext {
         self.trial.get().expect("the setup phase has ended")
     }
 
+    /// Returns whether the trial is freezing the commands or disrupting their traffic.
+    pub(crate) fn is_trial_active(&self) -> bool {
+        Arc::strong_count(&self.trial_steps) > 1
+    }
+
     /// Ends the run now. Its history then has no `End` entry.
     pub(crate) fn stop_run(&self) {
         self.recorder.stop();

@@ -28,7 +28,6 @@ use squall_judge::internal::find_early_faults;
 use squall_scenario::{ClusterView, PlannedFault, faults::Family, internal::FAULTS_EXTENDED};
 use std::{
     collections::{BTreeMap, BTreeSet},
-    sync::Arc,
     time::Duration,
 };
 
@@ -92,6 +91,7 @@ impl<'r> Faults<'r> {
             self.repeat_early_faults(calls).await;
         }
         context.recorder.await_events(BTreeSet::new());
+        self.unseen.iter_mut().for_each(UnseenRestarts::cancel);
         self.finish_process_faults();
         self.await_trial().await;
     }
@@ -99,11 +99,10 @@ impl<'r> Faults<'r> {
     /// Delays the heal while a trial freezes the commands or disrupts their traffic.
     async fn await_trial(&mut self) {
         let context = &self.interpreter.context;
-        let is_active = || Arc::strong_count(&context.trial_steps) > 1;
-        if is_active() {
+        if context.is_trial_active() {
             self.stop_faults();
         }
-        while is_active() {
+        while context.is_trial_active() {
             context.sleep(READY_POLL).await;
         }
     }
@@ -140,8 +139,8 @@ impl<'r> Faults<'r> {
                 self.continue_unseen();
                 continue;
             }
-            let due = self.agenda.due_fault(context.now());
-            match due.map(|it| self.gate.admit(it, self.agenda.has_follow_ups())) {
+            let (due, is_disturbed) = (self.agenda.due_fault(context.now()), self.is_disturbed());
+            match due.map(|it| self.gate.admit(it, is_disturbed)) {
                 Some(Admission::Hold) => {
                     context.suspend_schedule(HOLD_STEP);
                     self.agenda.suspend(HOLD_STEP);
@@ -165,6 +164,14 @@ impl<'r> Faults<'r> {
                 None => {}
             }
         }
+    }
+
+    /// Returns whether a fault or a trial may explain a lack of progress.
+    fn is_disturbed(&self) -> bool {
+        let context = &self.interpreter.context;
+        self.agenda.has_follow_ups()
+            || context.is_trial_active()
+            || context.trial().skips_faults_at(context.now())
     }
 
     /// Returns whether a command has requested a period without faults, which has not passed yet.
@@ -381,7 +388,8 @@ impl<'r> Faults<'r> {
             let subject = Some(call.host);
             for &(index, after) in &call.faults {
                 let fault = &context.plan.planned_faults()[index];
-                if after.is_zero() && !self.gate.objects(fault, self.agenda.has_follow_ups()) {
+                let is_disturbed = self.is_disturbed();
+                if after.is_zero() && !self.gate.objects(fault, is_disturbed) {
                     self.fire(fault, subject);
                 } else {
                     let action = Action::Fire(fault.clone(), subject);

@@ -142,6 +142,14 @@ impl<'r> UnseenRestarts<'r> {
         continues
     }
 
+    /// Drops the remaining restarts, because the faults have ended early.
+    pub(crate) fn cancel(&mut self) {
+        if !self.queue.is_empty() && !self.context.machine.cancel_freeze() {
+            freezer::thaw(self.context, self.host);
+        }
+        self.queue.clear();
+    }
+
     /// Returns whether the first restart has not reacted to a freeze yet.
     pub(crate) fn is_awaiting_responses(&self) -> bool {
         !self.queue.is_empty() && matches!(self.stage, Stage::AwaitingResponses)
