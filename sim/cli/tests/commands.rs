@@ -16,6 +16,8 @@ mod clones;
 mod command_workloads;
 mod compat;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod dead_threads;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod debugger;
 mod determinism;
 mod docs;
