@@ -358,7 +358,7 @@ impl Director {
         let since = usual_end();
         await_stable_leaders(context, healer.recovery_deadline(healed)).await;
         // Waiting for data to expire may have outlasted the recovery deadline.
-        settle(
+        let has_settled = settle(
             context,
             &self.interpreter.membership,
             healer
@@ -366,7 +366,9 @@ impl Director {
                 .max(context.now() + timeouts::settling(&context.plan)),
         )
         .await;
-        healer.note_if_late(healed, since);
+        if has_settled {
+            healer.note_if_late(healed, since);
+        }
         self.interpreter.membership.require_readiness().await;
         note_unnoticed_faults(context, &self.interpreter.membership);
         let membership = &self.interpreter.membership;

@@ -1,9 +1,12 @@
 //! The last phase of a run, in which replicas converge and report their final state.
 
 use crate::{
-    context::RunContext, membership::Membership, timeouts::thinned, unready::unready_nodes,
+    context::RunContext,
+    membership::Membership,
+    timeouts::{settling, thinned},
+    unready::unready_nodes,
 };
-use squall_history::{EffectChange as Change, Entry, EntryKind, SimTime};
+use squall_history::{EffectChange as Change, Entry, EntryKind, NodeId, SimTime};
 use squall_judge::{FAULTS_UNNOTICED, FINAL_STATE_MISSING};
 use std::time::Duration;
 
@@ -65,10 +68,19 @@ pub(crate) fn note_unnoticed_faults(context: &RunContext, membership: &Membershi
 }
 
 /// Waits until all running replicas are ready and have the same state, or the deadline passes. Then
-/// records the state of each.
-pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadline: SimTime) {
-    await_stable_processes(context, membership, deadline).await;
-    let due = context.now() + context.plan.liveness.within;
+/// records the state of each, and returns whether they have settled.
+///
+/// `deadline` includes the overtime, which is spent only if the run would otherwise not be valid.
+pub(crate) async fn settle(
+    context: &RunContext,
+    membership: &Membership,
+    deadline: SimTime,
+) -> bool {
+    let usual = deadline
+        .since(context.now())
+        .saturating_sub(context.plan.overtime());
+    let due = deadline.min(context.now() + usual.max(settling(&context.plan)));
+    await_stable_processes(context, membership, due).await;
     loop {
         membership.query_final_states(deadline).await;
         let finals = membership.final_states();
@@ -78,8 +90,20 @@ pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadli
         let reporting = finals.iter().filter(|(_, saw)| saw.is_some());
         let reporting = Vec::from_iter(reporting.map(|(node, _)| *node));
         let unready = unready_nodes(context, membership, &reporting);
-        if (settled && unready.is_empty()) || context.now() >= deadline {
-            if !settled || !unready.is_empty() {
+        let is_done = settled && unready.is_empty();
+        // Some services report no state, and a node with a damaged disk need not report one.
+        let is_excused = |(node, saw): &&(NodeId, Option<_>)| {
+            saw.is_none()
+                && (context.recorder.is_damaged(*node)
+                    || (reporting.is_empty() && !membership.has_queries()))
+        };
+        let states = Vec::from_iter(finals.iter().filter(|it| !is_excused(it)));
+        let is_valid = unready.is_empty()
+            && states
+                .iter()
+                .all(|(_, saw)| saw.is_some() && *saw == states[0].1);
+        if is_done || context.now() >= if is_valid { due } else { deadline } {
+            if !is_done {
                 context.note_stuck();
             }
             unready.into_iter().for_each(|event| context.record(event));
@@ -94,7 +118,7 @@ pub(crate) async fn settle(context: &RunContext, membership: &Membership, deadli
                     context.record(EntryKind::Node { node, saw });
                 }
             }
-            return;
+            return is_done;
         }
         // The last query must start before the deadline.
         let (now, last) = (context.now(), deadline.since(context.now()));
