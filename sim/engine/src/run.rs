@@ -21,6 +21,7 @@
 //! ```
 
 mod monitor;
+mod pairs;
 pub(crate) mod recording;
 mod rerun;
 mod rules;
@@ -29,6 +30,7 @@ mod single;
 mod stacks;
 
 pub use monitor::StopAt;
+pub(crate) use pairs::TrialJob;
 pub use recording::Recording;
 pub(crate) use rerun::RerunJob;
 pub use rerun::{isolated_history, recheck};

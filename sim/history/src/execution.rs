@@ -116,7 +116,7 @@ pub enum ExecutionStatus {
     Undecided,
 }
 
-/// The evidence from an execution. One that passed has a record only if it met a fault.
+/// The evidence from an execution.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ExecutionRecord {
     /// The execution's operation.
@@ -139,6 +139,8 @@ pub struct ExecutionRecord {
     pub periods: Vec<Period>,
     /// True if it exited with 75, or printed a line that matches `outages`.
     pub declares_outage: bool,
+    /// True if it reached its `timeout`.
+    pub has_hung: bool,
     /// The tests that failed.
     pub failed: Vec<FailedTest>,
     /// The tests that passed, if others failed and the runner names them.
@@ -147,8 +149,23 @@ pub struct ExecutionRecord {
     pub passed_across_fault: u64,
     /// The title of its failure. It is for people, and decides nothing.
     pub message: String,
-    /// The end of its output, if it is undecided. It decides nothing either.
+    /// The end of its output, if it failed. It decides nothing either.
     pub output: Vec<String>,
+}
+
+impl ExecutionRecord {
+    /// Returns the words that name its first sign of an outage after the title of its failure.
+    pub fn outage_note(&self) -> &'static str {
+        let first = self.periods.iter().find_map(|it| it.signs.first());
+        match first.map(|it| it.reply) {
+            _ if self.declares_outage => " (after an outage that it declared)",
+            Some(Reply::Refused) => " (after a refused connection)",
+            Some(Reply::Lost) => " (after a broken connection)",
+            Some(Reply::Unanswered) => " (after an unanswered request)",
+            Some(Reply::Error) => " (after an error response)",
+            Some(Reply::Normal | Reply::Unclassified) | None => " (after a fault)",
+        }
+    }
 }
 
 /// Writes a phrase that follows the client's name.

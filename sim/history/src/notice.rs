@@ -63,7 +63,7 @@ pub enum Notice {
     },
     /// The state of all assertions at the end of the run.
     Assertions(AssertionSummary),
-    /// An execution of a command failed, or met a fault.
+    /// An execution of a command has ended.
     Execution(Box<ExecutionRecord>),
 }
 

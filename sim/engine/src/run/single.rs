@@ -2,12 +2,13 @@
 
 use super::{
     monitor::{Monitor, StopAt},
+    pairs,
     recording::Recording,
     rules::rule,
 };
 use crate::{Error, Exit, Systems, loss_control, process::peak_rss_mb};
 use squall_history::{
-    Entry, EntryKind, Event, SimTime, View,
+    Entry, EntryKind, Event, IncidentKind, SimTime, View,
     assertions::{ASSERTION_EVALUATED, Facts},
     internal::assertions,
 };
@@ -141,6 +142,7 @@ pub(crate) fn run_in_clone(
     let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
     crate::error_control::decide(plan, &mut run, systems).ok()?;
     loss_control::decide(plan, overrides, &mut run, systems).ok()?;
+    pairs::decide(plan, overrides, &mut run, systems).ok()?;
     catch_unwind(AssertUnwindSafe(|| {
         check(plan, run, monitor_cpu, memory, pack)
     }))
@@ -194,6 +196,7 @@ fn run_with(
         let memory = squall_machine::take_program_memory();
         loss_control::decide(plan, overrides, &mut run, systems)?;
         crate::error_control::decide(plan, &mut run, systems)?;
+        pairs::decide(plan, overrides, &mut run, systems)?;
         let mut checked = check(plan, run, monitor_cpu, memory, pack);
         checked.report.told = trace;
         Ok(checked)
@@ -243,6 +246,9 @@ pub(crate) fn has_violation(
     crate::error_control::decide(plan, &mut run, systems)?;
     if kind == LOST_TOLERANCE {
         loss_control::decide(plan, Overrides::default(), &mut run, systems)?;
+    }
+    if kind == IncidentKind::FailedCommand.name() {
+        pairs::decide(plan, Overrides::default(), &mut run, systems)?;
     }
     let check =
         || without_minimization(|| check_all(&View::new(&run.history), &selected, pack_checkers));

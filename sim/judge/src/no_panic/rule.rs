@@ -3,8 +3,9 @@
 use crate::{Witness, finding::Finding};
 use squall_history::{
     Incident, IncidentKind, Party, SimTime, View,
-    internal::{Identity, Notice, identity_of},
+    internal::{ExecutionStatus, Identity, Notice, conclusion_of, identity_of},
 };
+use std::collections::BTreeMap;
 
 /// The name of the checker that applies the rules.
 pub const NO_PANIC: &str = "no-panic";
@@ -72,19 +73,32 @@ pub(super) struct Evidence<'v> {
 impl<'v> Evidence<'v> {
     pub(super) fn of(view: &'v View<'v>) -> Evidence<'v> {
         let (mut incidents, mut has_assertions) = (Vec::new(), false);
+        let mut undecided = BTreeMap::new();
         for (index, entry) in view.entries() {
             match Notice::of(&entry.what) {
-                Some(Notice::Incident { host, incident }) if !incident.is_expected => incidents
-                    .push(Unexpected {
+                Some(Notice::Incident { host, incident }) => {
+                    // A conclusion is recorded long after the failure that it is about.
+                    let failure = conclusion_of(&incident).and_then(|it| undecided.remove(&it.op));
+                    let (index, at) = failure.map_or((index, entry.t), |it: Unexpected| (it.index, it.at));
+                    if !incident.is_expected {
+                        incidents.push(Unexpected { index, at, host, incident });
+                    }
+                }
+                Some(Notice::Execution(record)) if record.status == ExecutionStatus::Undecided => {
+                    let message = format!("{}: {}. No experiment has examined it", record.op, record.message);
+                    let failure = Unexpected {
                         index,
                         at: entry.t,
-                        host,
-                        incident,
-                    }),
+                        host: Party::Client(record.client),
+                        incident: Incident::new(IncidentKind::UnclearFailure, message, Vec::new()),
+                    };
+                    undecided.insert(record.op, failure);
+                }
                 Some(Notice::Assertions(_)) => has_assertions = true,
                 _ => {}
             }
         }
+        incidents.extend(undecided.into_values());
         Evidence {
             view,
             incidents,

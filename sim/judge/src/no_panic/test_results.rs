@@ -2,7 +2,7 @@
 
 use super::rule::{Evidence, Found, Rule};
 use crate::no_workload::{CHECK_PASSED, TEST_PASSED};
-use squall_history::{EntryKind, IncidentKind, OpEnd, Party};
+use squall_history::{EntryKind, IncidentKind, OpEnd, Party, internal::conclusion_of};
 
 const KINDS: &[(&str, &str)] = &[
     ("failed-test", "A test program must exit with code 0."),
@@ -16,7 +16,7 @@ const KINDS: &[(&str, &str)] = &[
     ),
     (
         "failed-command",
-        "A command must exit with 0, unless it meets an outage that a fault caused.",
+        "A command must exit with 0, unless an outage alone is enough to make it fail.",
     ),
 ];
 
@@ -42,7 +42,9 @@ fn applies(evidence: &Evidence<'_>) -> bool {
 fn find(evidence: &Evidence<'_>, found: &mut Vec<Found>) {
     for failure in evidence.among(KINDS) {
         let mut finding = failure.finding();
-        if failure.incident.kind == IncidentKind::FailedCommand {
+        if let Some(conclusion) = conclusion_of(&failure.incident) {
+            finding.witness.ops = vec![conclusion.op];
+        } else if failure.incident.kind == IncidentKind::FailedCommand {
             let ops = evidence.view.ops().iter();
             let failed = ops.filter(|op| {
                 Party::Client(op.client) == failure.host && op.end == OpEnd::Fail(failure.at)

@@ -4,7 +4,10 @@ use squall_history::{
     Effect, EffectChange as Change, EffectResult, Entry, EntryKind, FaultRef, NodeId, Observation,
     Party, SimTime,
 };
-use std::{collections::BTreeSet, ops::Range};
+use std::{collections::BTreeSet, ops::Range, time::Duration};
+
+/// The time within which effects count as parts of one fault.
+const SAME_FAULT: Duration = Duration::from_micros(10);
 
 #[derive(Default)]
 pub(super) struct Disturbances {
@@ -13,6 +16,8 @@ pub(super) struct Disturbances {
     active: Vec<FaultRef>,
     down: BTreeSet<NodeId>,
     changed: Option<SimTime>,
+    /// The times at which faults started, or nodes stopped without one.
+    starts: Vec<SimTime>,
     /// The last time at which a fault paused or resumed the commands' host, or changed its clock.
     pub(super) host_hit: Option<SimTime>,
     is_host_paused: bool,
@@ -26,6 +31,17 @@ impl Disturbances {
             .map(|at| if is_over { at } else { SimTime::MAX })
     }
 
+    /// Returns the times at which faults have started since `time`.
+    pub(super) fn starts_since(&self, time: SimTime) -> Vec<SimTime> {
+        self.starts[self.starts.partition_point(|it| *it < time)..].to_vec()
+    }
+
+    fn note_start(&mut self, at: SimTime) {
+        if self.starts.last().is_none_or(|last| *last + SAME_FAULT < at) {
+            self.starts.push(at);
+        }
+    }
+
     /// Reads the new entries. `clients` are those that run commands.
     pub(super) fn follow(&mut self, history: &[Entry], clients: &Range<u32>) {
         for Entry { t, what } in &history[std::mem::replace(&mut self.seen, history.len())..] {
@@ -35,6 +51,9 @@ impl Disturbances {
                     node,
                     saw: Observation::Stopped,
                 } => {
+                    if self.active.is_empty() {
+                        self.note_start(*t);
+                    }
                     self.down.insert(*node);
                     self.changed = Some(*t);
                 }
@@ -73,6 +92,9 @@ impl Disturbances {
             _ => {}
         }
         self.changed = Some(at);
+        if !matches!(effect.result, EffectResult::Stopped | EffectResult::NotHit) {
+            self.note_start(at);
+        }
         let is_own = |it: &Party| matches!(it, Party::Client(id) if clients.contains(&id.0));
         if matches!(effect.change, Change::Pause | Change::Clock { .. })
             && effect.on.iter().any(is_own)

@@ -1,17 +1,23 @@
-//! Runs one command as an operation, and decides whether its failure is a violation.
+//! Runs one command as an operation, and records the evidence about it.
+//!
+//! A failure that only experiments can decide is recorded as undecided.
 
-use super::disturbance::Disturbances;
+use super::{
+    disturbance::Disturbances,
+    traffic::{failed_tests, passed_across, periods},
+};
 use crate::{
     command_failure::CommandFailure,
-    command_host::{CommandHost, CommandHostContext, Execution},
+    command_host::{CommandHost, CommandHostContext, Execution, evidence::ExecutionEvidence},
     context::RunContext,
     driver::Driver,
     pack::Pack,
+    trial::Stop,
 };
 use squall_history::{
     ClientId, CommandExit, CommandOp, EntryKind, Event, EventKind, Incident, IncidentKind, Op,
     OpId, Output, Party, Schedule, SimTime,
-    internal::{Notice, Subject, named_incident},
+    internal::{ExecutionRecord, ExecutionStatus, Notice, Period, Subject, named_incident},
 };
 use squall_machine::{AbortKind, Process, SimEnv};
 use std::{
@@ -32,8 +38,8 @@ pub(crate) const STOP_FAULTS: Event = Event::custom(&EventKind {
 /// The number of one command's violations, and of its excused failures, that keep their output.
 const INCIDENTS_MAX: u32 = 16;
 
-const AMBIGUOUS: &str = "That may be a bug. If it only reports the outage, add a pattern to the \
-    command's `outages`, or handle outages in the command and set `strict`";
+/// The number of one command's undecided failures that keep their output.
+const UNDECIDED_OUTPUTS_MAX: u32 = 64;
 
 const NO_REQUESTS: &str = "never tried to reach the service";
 const MAY_SKIP: &str = "Check that it does not skip its tests";
@@ -42,8 +48,10 @@ const MAY_SKIP: &str = "Check that it does not skip its tests";
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Ending {
     Passed,
-    /// A fault explains the failure.
-    Excused,
+    /// It failed, and the service may still be unavailable.
+    Unserved,
+    /// It failed although it was served, but experiments may excuse that.
+    Doubtful,
     Killed,
     Failed,
 }
@@ -55,8 +63,10 @@ struct Results {
     last_error: Option<String>,
     /// The number of violations, and of excused failures.
     incidents: [u32; 2],
-    /// The lines of excused failures that may report wrong data.
-    unexplained: Vec<(OpId, String)>,
+    undecided: u32,
+    started: u32,
+    /// The number of requests of the last execution.
+    requests: usize,
 }
 
 #[derive(Default)]
@@ -66,6 +76,10 @@ struct State {
     early_ops: u64,
     disturbances: Disturbances,
     results: BTreeMap<String, Results>,
+    /// The start of each execution that is running.
+    running: BTreeMap<OpId, SimTime>,
+    /// The number of executions that count towards the end of a trial.
+    counted: u32,
 }
 
 pub(super) struct Executor {
@@ -158,7 +172,19 @@ impl Executor {
         kill: impl Future<Output = ()>,
     ) -> Ending {
         let (context, op, start) = (&self.context, self.next_op(), self.context.now());
-        let passed = self.results(command, |it| it.passed);
+        let passed = self.results(command, |it| {
+            it.started += 1;
+            it.passed
+        });
+        let attempt = Attempt {
+            client,
+            op,
+            command,
+            start,
+            starts_disturbed: !command.phase.is_initial() && self.may_be_unavailable(passed),
+            is_last,
+        };
+        lock(&self.state).running.insert(op, start);
         context.record(EntryKind::Invoke {
             client,
             op,
@@ -166,45 +192,71 @@ impl Executor {
         });
         let result = tokio::select! {
             biased;
-            result = self.execute(Execution { command: command.name.clone(), client, op }) => result,
-            () = kill => {
-                context.record(EntryKind::Info { op, why: "the command was killed".to_string() });
-                return Ending::Killed;
+            result = self.execute(Execution { command: command.name.clone(), client, op }) => Some(result),
+            () = kill => None,
+        };
+        let evidence = self.host.take_evidence(op);
+        self.results(command, |it| it.requests = evidence.requests.len());
+        let mut record = self.describe(&attempt, &evidence, matches!(result, Some(Ok(()))));
+        let ending = match result {
+            None => {
+                let why = "the command was killed".to_string();
+                context.record(EntryKind::Info { op, why });
+                record.status = ExecutionStatus::Killed;
+                Ending::Killed
+            }
+            Some(Err(failure)) => self.conclude(&attempt, failure, &evidence, &mut record),
+            Some(Ok(())) => {
+                self.results(command, |it| it.passed = it.passed.max(Some(start)));
+                context.record(EntryKind::Ok {
+                    op,
+                    output: Output::new(CommandExit::default()),
+                    position: None,
+                });
+                Ending::Passed
             }
         };
-        if let Err(failure) = result {
-            return self.conclude(
-                &Attempt {
-                    client,
-                    op,
-                    command,
-                    start,
-                    passed,
-                    is_last,
-                },
-                failure,
-            );
+        context.record(Notice::Execution(Box::new(record)).into_entry());
+        if self.ends_trial(&attempt) {
+            context.stop_run();
         }
-        self.results(command, |it| it.passed = it.passed.max(Some(start)));
-        context.record(EntryKind::Ok {
-            op,
-            output: Output::new(CommandExit::default()),
-            position: None,
-        });
-        Ending::Passed
+        ending
+    }
+
+    /// Notes the end of an execution, and returns whether the run's trial has seen enough.
+    fn ends_trial(&self, attempt: &Attempt<'_>) -> bool {
+        let mut state = lock(&self.state);
+        state.running.remove(&attempt.op);
+        match self.context.trial().stop {
+            _ if attempt.command.phase.is_initial() => false,
+            None => false,
+            Some(Stop::After(op)) => op == attempt.op,
+            Some(Stop::AfterExecutions { from, count }) => {
+                state.counted += u32::from(attempt.start >= from);
+                self.context.now() >= from
+                    && state.counted >= count
+                    && state.running.values().all(|start| *start >= from)
+            }
+        }
+    }
+
+    /// Returns whether any fault has started.
+    pub(super) fn has_seen_fault(&self) -> bool {
+        self.disturbances(|it| it.last().is_some())
+    }
+
+    /// Returns the number of requests of the last execution of `command`.
+    pub(super) fn last_requests(&self, command: &CommandOp) -> usize {
+        self.results(command, |it| it.requests)
     }
 
     /// Runs `command` without recording it, and returns whether it passed.
     pub(super) async fn passes(&self, command: &CommandOp) -> bool {
         let client = ClientId(self.context.plan.command_clients().start);
         let (command, op) = (command.name.clone(), self.next_op());
-        self.execute(Execution {
-            command,
-            client,
-            op,
-        })
-        .await
-        .is_ok()
+        let result = self.execute(Execution { command, client, op }).await;
+        drop(self.host.take_evidence(op));
+        result.is_ok()
     }
 
     /// Runs a command on its host. Dropping the future kills it.
@@ -222,82 +274,169 @@ impl Executor {
             .unwrap_or_else(|_| Err(CommandFailure::new("lost its host")))
     }
 
-    /// Returns whether the service may have been unavailable during the attempt, and whether a fault
-    /// paused the command or changed its clock.
-    fn circumstances(&self, attempt: &Attempt<'_>) -> (bool, bool) {
+    fn disturbances<T>(&self, read: impl FnOnce(&Disturbances) -> T) -> T {
         let (plan, disturbances) = (&self.context.plan, &mut lock(&self.state).disturbances);
         self.context
             .recorder
             .inspect(|history| disturbances.follow(history, &plan.command_clients()));
-        let is_disturbed = disturbances.last().is_some_and(|end| {
-            attempt.start <= end
-                || attempt.start.since(end) <= plan.liveness.within
-                || attempt.passed.is_none_or(|start| start <= end)
-        });
-        (
-            is_disturbed && !attempt.command.phase.is_initial(),
-            disturbances.host_hit >= Some(attempt.start),
-        )
+        read(disturbances)
     }
 
-    /// Records the outcome of an execution that did not pass.
-    fn conclude(&self, attempt: &Attempt<'_>, mut failure: CommandFailure) -> Ending {
+    /// Returns whether a fault is active, or the service may still be recovering. `passed` is the
+    /// start of the command's last execution that passed.
+    fn may_be_unavailable(&self, passed: Option<SimTime>) -> bool {
+        let (now, within) = (self.context.now(), self.context.plan.liveness.within);
+        self.disturbances(Disturbances::last).is_some_and(|end| {
+            now <= end || now.since(end) <= within || passed.is_none_or(|start| start <= end)
+        })
+    }
+
+    /// Returns the record of an execution that has ended, as if it had passed.
+    fn describe(
+        &self,
+        attempt: &Attempt<'_>,
+        evidence: &ExecutionEvidence,
+        has_passed: bool,
+    ) -> ExecutionRecord {
+        let faults = match attempt.command.phase.is_initial() {
+            true => Vec::new(),
+            false => self.disturbances(|it| it.starts_since(attempt.start)),
+        };
+        let trial = self.context.trial();
+        let disturbed = (attempt.starts_disturbed.then_some(attempt.start).into_iter())
+            .chain(faults.first().copied())
+            .chain(trial.cuts.iter().map(|it| it.from))
+            .chain(trial.freeze.map(|it| it.at));
+        ExecutionRecord {
+            op: attempt.op,
+            client: attempt.client,
+            command: attempt.command.clone(),
+            start: attempt.start,
+            end: self.context.now(),
+            status: ExecutionStatus::Passed,
+            starts_disturbed: attempt.starts_disturbed,
+            periods: periods(&evidence.requests, disturbed.min()),
+            declares_outage: false,
+            has_hung: false,
+            failed: Vec::new(),
+            passed: Vec::new(),
+            passed_across_fault: passed_across(evidence, &faults, has_passed),
+            faults,
+            message: String::new(),
+            output: Vec::new(),
+        }
+    }
+
+    /// Records the outcome of an execution that did not pass, and completes its record.
+    fn conclude(
+        &self,
+        attempt: &Attempt<'_>,
+        mut failure: CommandFailure,
+        evidence: &ExecutionEvidence,
+        record: &mut ExecutionRecord,
+    ) -> Ending {
         let Attempt { op, command, .. } = *attempt;
-        let ((is_disturbed, was_hit), is_strict) = (
-            self.circumstances(attempt),
-            self.host.is_strict(&command.name),
-        );
-        let excuse = failure
-            .outage
-            .filter(|_| is_disturbed)
-            .or(was_hit.then_some("a fault on its host"));
-        let excuse = excuse.filter(|_| !is_strict);
-        let note = excuse.map_or(String::new(), |it| format!(" (after {it})"));
-        let why = format!("{} {}{note}", command.name, failure.reason);
+        let is_strict = self.host.is_strict(&command.name);
+        let is_disturbed = record.starts_disturbed || !record.faults.is_empty();
+        let was_hit = self.disturbances(|it| it.host_hit >= Some(attempt.start));
+        record.declares_outage = is_disturbed && (evidence.is_temporary || evidence.matches_outages);
+        record.has_hung = failure.has_hung;
+        record.failed = failed_tests(evidence, failure.has_hung);
+        let passed = evidence.tests.iter().filter(|it| !it.has_failed);
+        record.passed = passed.map(|it| it.name.clone()).collect();
+        record.message = format!("{} {}", command.name, failure.reason);
+        record.status = ExecutionStatus::Failed;
         self.results(command, |it| it.last_error = Some(failure.reason.clone()));
+
+        let has_met_outage = record.periods.iter().any(Period::is_outage);
+        let may_be_outage =
+            has_met_outage || record.declares_outage || was_hit || (failure.has_hung && is_disturbed);
+        let note = match was_hit {
+            _ if is_strict || !may_be_outage => "",
+            true => " (after a fault on its host)",
+            false => record.outage_note(),
+        };
+        let why = format!("{}{note}", record.message);
         let fail = |code: &str| {
-            self.context.record(EntryKind::Fail {
-                op,
-                code: code.into(),
-                why: why.clone(),
-            })
+            let (code, why) = (code.into(), why.clone());
+            self.context.record(EntryKind::Fail { op, code, why });
         };
         let unknown = || {
-            self.context.record(EntryKind::Info {
-                op,
-                why: why.clone(),
-            })
+            let why = why.clone();
+            self.context.record(EntryKind::Info { op, why });
         };
         if failure.has_hung && is_strict && command.phase.is_load() {
             unknown();
+            record.status = ExecutionStatus::Killed;
             return Ending::Killed;
         } else if !failure.has_hung && !failure.is_conclusive {
             fail("cannot-run");
             self.note_unfinished(command, &failure.reason);
-        } else if excuse.is_none() {
+            return Ending::Failed;
+        }
+        failure.output.append(&mut failure.notes);
+        if is_strict || !(may_be_outage || self.needs_experiments(command)) {
             fail("command-failed");
-            failure.output.append(&mut failure.notes);
-            failure.output.extend(
-                hint(&failure, is_disturbed && command.phase.is_load(), is_strict)
-                    .map(String::from),
-            );
+            let has_sign = evidence.requests.iter().any(|it| it.reply.is_outage());
+            let hint = hint(failure.has_hung, has_sign, is_disturbed, is_strict);
+            failure.output.extend(hint.map(String::from));
             self.note_failure(attempt, why, failure.output, false);
-        } else if attempt.is_last {
+            return Ending::Failed;
+        }
+        // Errors followed by ordinary responses may be those that the tests provoke.
+        let is_unserved = may_be_outage
+            && (!has_met_outage
+                || record.declares_outage
+                || record.periods.last().is_some_and(Period::is_outage)
+                || record.periods.iter().any(Period::is_cut_off));
+        if is_unserved && attempt.is_last {
             fail(CommandOp::NOT_SERVED);
             self.context.note_stuck();
             self.note_unfinished(command, "was not served after the faults");
-        } else {
-            unknown();
-            if failure.may_be_wrong_data {
-                self.note_unclear(&format!("{op}: {why}"));
-            } else {
-                let lines = failure.unexplained.into_iter().map(|line| (op, line));
-                self.results(command, |it| it.unexplained.extend(lines));
-                self.note_failure(attempt, why, failure.output, true);
-            }
-            return Ending::Excused;
+            return Ending::Failed;
         }
-        Ending::Failed
+        match may_be_outage {
+            true => unknown(),
+            false => fail("command-failed"),
+        }
+        // Without any response, both runs of a pair would be the same.
+        let is_explained = was_hit
+            || (is_disturbed && evidence.is_temporary)
+            || ((has_met_outage || record.declares_outage)
+                && record.periods.iter().all(Period::is_outage));
+        if is_explained {
+            record.status = ExecutionStatus::Explained;
+            self.note_failure(attempt, why, failure.output, true);
+        } else {
+            record.status = ExecutionStatus::Undecided;
+            let count = self.results(command, |it| {
+                it.undecided += 1;
+                it.undecided
+            });
+            if count <= UNDECIDED_OUTPUTS_MAX {
+                record.output = failure.output;
+            }
+        }
+        match is_unserved {
+            true => Ending::Unserved,
+            false if may_be_outage || command.phase.is_load() => Ending::Doubtful,
+            false => Ending::Failed,
+        }
+    }
+
+    /// Returns whether a failure that met no outage may still have a cause that is no violation.
+    fn needs_experiments(&self, command: &CommandOp) -> bool {
+        let follows_fault = self.has_seen_fault();
+        match command.phase {
+            phase if phase.is_initial() => false,
+            phase if phase.is_final() => {
+                follows_fault && !self.context.plan.profile().promises.durable
+            }
+            _ => {
+                let started = self.results(command, |it| it.started);
+                follows_fault || started > 1 || lock(&self.state).running.len() > 1
+            }
+        }
     }
 
     fn note_failure(
@@ -352,27 +491,6 @@ impl Executor {
         }
     }
 
-    /// Keeps the run from being valid if an excused failure of `command` may have reported wrong data.
-    pub(super) fn require_usual_output(&self, command: &CommandOp) {
-        let mut lines = self
-            .results(command, |it| std::mem::take(&mut it.unexplained))
-            .into_iter();
-        if let Some((op, line)) = lines.find(|it| !self.host.is_usual_output(&command.name, &it.1))
-        {
-            self.note_unclear(&format!(
-                "{} failed during a fault ({op}), with a line that it never prints when it passes: {line}", command.name
-            ));
-        }
-    }
-
-    fn note_unclear(&self, failure: &str) {
-        let message = format!("{failure}. {AMBIGUOUS}");
-        self.record(
-            self.id,
-            Incident::new(IncidentKind::UnclearFailure, message, vec![]),
-        );
-    }
-
     /// Keeps the run from being valid if none of `commands` has even tried to reach the service.
     pub(super) fn require_requests(&self, commands: &[&CommandOp]) {
         if let Some(first) = commands.first()
@@ -406,30 +524,27 @@ impl Executor {
     }
 }
 
-/// An execution that has failed.
+/// An execution that has started.
 struct Attempt<'c> {
     client: ClientId,
     op: OpId,
     command: &'c CommandOp,
     start: SimTime,
-    /// The start of the last execution of the command that had passed by then.
-    passed: Option<SimTime>,
+    starts_disturbed: bool,
     is_last: bool,
 }
 
 /// Returns advice for a violation that may stem from the system file.
-fn hint(failure: &CommandFailure, is_disturbed: bool, is_strict: bool) -> Option<&'static str> {
-    Some(match (failure.outage.is_some(), is_disturbed, is_strict) {
-        _ if failure.has_hung => "If the command needs more time, raise its `timeout`.",
+fn hint(has_hung: bool, has_sign: bool, is_disturbed: bool, is_strict: bool) -> Option<&'static str> {
+    Some(match (has_sign, is_disturbed, is_strict) {
+        _ if has_hung => "If the command needs more time, raise its `timeout`.",
         (true, true, true) => {
             "The command also met an outage, but its exit counts because it is `strict`."
         }
         (true, false, false) => {
             "No fault explains this outage. Check that the command uses a node's address and port, not localhost."
         }
-        (false, true, false) => {
-            "If this output only reports an outage, add a pattern to the command's `outages`, or exit with 75."
-        }
+        (false, true, false) => "The command met no outage, so it needs no experiment.",
         _ => return None,
     })
 }

@@ -6,6 +6,7 @@
 
 mod disturbance;
 mod executor;
+mod traffic;
 
 use crate::{
     context::RunContext, driver::Driver, due_time::faster, load_factor::LoadFactor, pack::Pack,
@@ -25,11 +26,18 @@ use tokio::sync::{Notify, RwLock};
 
 pub(crate) use executor::STOP_FAULTS;
 
-/// The first pause before a command that met an outage is repeated. It doubles four times.
+/// The first pause before a command that met an outage is repeated. It doubles six times.
 const RETRY_PAUSE: Duration = Duration::from_millis(250);
 
 /// The attempts that a command gets even after the deadline. The first may find a stale connection.
 const ATTEMPTS_MIN: u32 = 3;
+
+/// After faults, a repeated command must pass until it has sent this many requests, so that errors
+/// which remain only on some nodes, or only now and then, are noticed.
+const REQUESTS_MIN: usize = 12;
+
+/// The most passes that this requires, and the number once the command has failed again after one.
+const PASSES: [u32; 2] = [4, 12];
 
 /// Returns the time by which the service must have recovered.
 type Deadline<'d> = &'d (dyn Fn() -> SimTime + Sync);
@@ -234,6 +242,7 @@ impl CommandClients {
         let may_start = |it: &State| !it.is_stopped && !it.has_left && !it.down.contains(&id);
         self.wait(may_start).await;
         let _permit = match command.phase {
+            _ if self.context.trial().is_serial => (Some(self.drivers.write().await), None),
             Schedule::Serial => (Some(self.drivers.write().await), None),
             Schedule::During => (None, Some(self.drivers.read().await)),
             _ => (None, None),
@@ -251,7 +260,7 @@ impl CommandClients {
         Some(ending)
     }
 
-    /// Waits for the running commands. Each repeated command must then pass once more.
+    /// Waits for the running commands. Each repeated command must then pass again.
     pub(crate) async fn recover(&self, deadline: Deadline<'_>) {
         self.wait(|it| it.running.is_empty()).await;
         let client = ClientId(self.context.plan.command_clients().start);
@@ -268,17 +277,32 @@ impl CommandClients {
         command: &CommandOp,
         deadline: Deadline<'_>,
     ) {
-        for attempt in 1.. {
-            let is_last = attempt >= ATTEMPTS_MIN && self.context.now() >= deadline();
+        let must_repeat = is_repeated(command.phase) && self.executor.has_seen_fault();
+        let (mut failures, mut doubts) = (0, 0);
+        let (mut passes, mut requests, mut has_relapsed) = (0, 0, false);
+        loop {
+            let is_last = failures + 1 >= ATTEMPTS_MIN && self.context.now() >= deadline();
             match self.executor.run(client, command, is_last, pending()).await {
-                Ending::Excused => {
-                    self.context
-                        .sleep(RETRY_PAUSE * (1 << (attempt - 1).min(4)))
-                        .await
+                Ending::Passed => {
+                    let sent = self.executor.last_requests(command);
+                    (passes, requests) = (passes + 1, requests + sent);
+                    let is_enough = passes >= PASSES[usize::from(has_relapsed)]
+                        || (!has_relapsed && (sent == 0 || requests >= REQUESTS_MIN));
+                    if !must_repeat || is_enough {
+                        return;
+                    }
+                    continue;
+                }
+                Ending::Unserved => has_relapsed |= passes > 0,
+                Ending::Doubtful if doubts + 1 < ATTEMPTS_MIN && self.executor.has_seen_fault() => {
+                    doubts += 1;
                 }
                 Ending::Killed => return self.update(|it| it.was_any_killed = true),
-                Ending::Passed | Ending::Failed => return,
+                Ending::Doubtful | Ending::Failed => return,
             }
+            let pause = RETRY_PAUSE * (1 << failures.min(6));
+            (failures, passes, requests) = (failures + 1, 0, 0);
+            self.context.sleep(pause).await;
         }
     }
 
@@ -326,9 +350,6 @@ impl CommandClients {
         });
         for command in self.commands(|it| !it.is_initial()) {
             self.executor.require_work(command);
-        }
-        for command in &self.chosen {
-            self.executor.require_usual_output(command);
         }
     }
 }

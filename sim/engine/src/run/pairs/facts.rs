@@ -1,0 +1,90 @@
+//! What the experiments need to know about the original run.
+
+use squall_history::{
+    ClientId, CommandOp, Entry, EntryKind, Observation, SimTime,
+    internal::{ExecutionRecord, ExecutionStatus, executions},
+};
+use squall_run::internal::{CLOCK_RESTORED, frozen_periods};
+use squall_scenario::Plan;
+use std::ops::Range;
+
+pub(super) struct Facts {
+    /// The executions after time 0, in the order of their ends.
+    pub(super) executions: Vec<ExecutionRecord>,
+    /// The periods in which unseen restarts froze the commands.
+    pub(super) frozen: Vec<Range<SimTime>>,
+    /// The times at which the commands' wall clock caught up after those.
+    pub(super) clock_restored: Vec<SimTime>,
+    /// The times at which nodes stopped, unless the service promises that its data survives that.
+    pub(super) data_losses: Vec<SimTime>,
+    pub(super) first_fault: Option<SimTime>,
+    healed: Option<SimTime>,
+    /// True if some command still met an outage when the time for the recovery had passed.
+    pub(super) is_unserved: bool,
+    /// The host of the commands.
+    pub(super) host: Option<ClientId>,
+}
+
+impl Facts {
+    pub(super) fn of(plan: &Plan, history: &[Entry]) -> Facts {
+        let all = executions(history).filter(|it| !it.command.phase.is_initial());
+        let mut facts = Facts {
+            executions: all.collect(),
+            frozen: frozen_periods(history),
+            clock_restored: Vec::new(),
+            data_losses: Vec::new(),
+            first_fault: None,
+            healed: None,
+            is_unserved: false,
+            host: plan.command_host(),
+        };
+        for Entry { t, what } in history {
+            match what {
+                EntryKind::Node {
+                    saw: Observation::Stopped,
+                    ..
+                } if !plan.profile().promises.durable => facts.data_losses.push(*t),
+                EntryKind::Event { event, .. } if *event == CLOCK_RESTORED => {
+                    facts.clock_restored.push(*t);
+                }
+                EntryKind::Healed { .. } => facts.healed = Some(*t),
+                EntryKind::Fail { code, .. } => {
+                    facts.is_unserved |= **code == *CommandOp::NOT_SERVED;
+                }
+                _ => {}
+            }
+        }
+        let disturbed = |it: &ExecutionRecord| match it.starts_disturbed {
+            true => Some(it.start),
+            false => it.faults.first().copied(),
+        };
+        facts.first_fault = facts.executions.iter().filter_map(disturbed).min();
+        facts
+    }
+
+    /// Returns all executions of the command of `execution`, including itself.
+    pub(super) fn alike<'f>(
+        &'f self,
+        execution: &'f ExecutionRecord,
+    ) -> impl DoubleEndedIterator<Item = &'f ExecutionRecord> {
+        (self.executions.iter()).filter(|it| it.command == execution.command)
+    }
+
+    /// Returns the start of the last execution of the same command that had passed before this one.
+    pub(super) fn last_pass(&self, execution: &ExecutionRecord) -> SimTime {
+        let all = self.alike(execution);
+        let passed =
+            all.filter(|it| it.status == ExecutionStatus::Passed && it.end <= execution.start);
+        passed.map(|it| it.start).max().unwrap_or(SimTime(0))
+    }
+
+    /// Returns whether this was the last execution of a command that never passed after the heal.
+    pub(super) fn is_last_chance(&self, execution: &ExecutionRecord) -> bool {
+        let is_late = |it: &ExecutionRecord| self.healed.is_some_and(|at| it.start >= at);
+        let has_recovered =
+            |it: &ExecutionRecord| is_late(it) && it.status == ExecutionStatus::Passed;
+        is_late(execution)
+            && self.alike(execution).next_back() == Some(execution)
+            && !self.alike(execution).any(has_recovered)
+    }
+}

@@ -1,0 +1,405 @@
+//! Finds the cause of the failure of one test in one execution.
+//!
+//! A freeze at a moment hides everything that the service did to the test from then on. If the test
+//! passes when it is frozen at one moment, and fails when it is frozen at the next, the stretch between
+//! them made it fail. That is either an outage, or responses that it rejected.
+
+use super::{
+    case::Case,
+    facts::Facts,
+    lab::{Halt, Lab, Outcome},
+    moments::{LEAD, Moment, Next, cuts, moments},
+};
+use crate::Error;
+use squall_history::{
+    SimTime,
+    internal::{ExecutionRecord, ExperimentResult, FailedTest, Period, Reply, Ruling, Variation},
+};
+use squall_run::internal::{Cut, CutKind, Freeze, Stop, Trial};
+use std::{rc::Rc, time::Duration};
+
+
+
+/// The extra time of the freeze when a pair is repeated under another timing.
+const OTHER_TIMING: Duration = Duration::from_millis(1_137);
+
+/// Likewise, if the service may not have recovered by the end of the first freeze.
+const LONG_RECOVERY: Duration = Duration::from_secs(60);
+
+/// The extra time of a cut when it is repeated under another timing.
+const LONGER_CUT: Duration = Duration::from_millis(3);
+
+/// The conclusion about one test.
+pub(super) struct Finding {
+    pub(super) ruling: Ruling,
+    pub(super) test: Option<String>,
+    pub(super) experiments: Vec<ExperimentResult>,
+    /// The reason why the ruling is [`Ruling::Unclear`].
+    pub(super) doubt: Option<Doubt>,
+    /// The execution as it failed behind a freeze, if that showed the violation.
+    pub(super) hidden: Option<ExecutionRecord>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Doubt {
+    TimingsDisagree,
+    UnknownProtocol,
+    NeverPassedAgain,
+    TooManyExperiments,
+    ExperimentAborted,
+}
+
+/// The result of the test in a trial.
+struct Observed {
+    /// `None` if the execution did not end, or if it is not known whether the test ran.
+    has_failed: Option<bool>,
+    record: Option<ExecutionRecord>,
+    outcome: Rc<Outcome>,
+}
+
+impl Observed {
+    fn passes(&self) -> bool {
+        self.has_failed == Some(false)
+    }
+
+    fn outages(&self) -> impl Iterator<Item = &Period> {
+        let periods = self.record.iter().flat_map(|it| &it.periods);
+        periods.filter(|it| it.is_outage())
+    }
+
+    fn has_outage_after_thaw(&self) -> bool {
+        (self.outcome.thawed).is_some_and(|thawed| self.outages().any(|it| it.until >= thawed))
+    }
+}
+
+/// The reason why a test fails although it is frozen at a moment.
+enum Cause {
+    /// The freeze itself, with the loss of connections and time.
+    Freeze,
+    /// Something that precedes the moment.
+    Earlier,
+    Decided(Ruling),
+}
+
+pub(super) struct Inquiry<'i, 'l> {
+    case: Case<'i, 'l>,
+    doubt: Option<Doubt>,
+    hidden: Option<ExecutionRecord>,
+}
+
+impl<'i, 'l> Inquiry<'i, 'l> {
+    pub(super) fn new(
+        lab: &'i mut Lab<'l>,
+        facts: &'i Facts,
+        execution: &'i ExecutionRecord,
+        test: &'i FailedTest,
+    ) -> Self {
+        Inquiry {
+            case: Case {
+                lab,
+                facts,
+                execution,
+                test,
+                experiments: Vec::new(),
+            },
+            doubt: None,
+            hidden: None,
+        }
+    }
+
+    pub(super) fn conclude(mut self) -> Result<Finding, Error> {
+        let (facts, execution) = (self.case.facts, self.case.execution);
+        let ruling = match self.locate() {
+            Ok(Ruling::Outage | Ruling::Leftovers) if facts.is_last_chance(execution) => {
+                self.unclear(Doubt::NeverPassedAgain)
+            }
+            Ok(ruling) => ruling,
+            Err(Halt::Exhausted) => self.unclear(Doubt::TooManyExperiments),
+            Err(Halt::Aborted) => self.unclear(Doubt::ExperimentAborted),
+            Err(Halt::Interrupted) => return Err(Error::Interrupted),
+        };
+        Ok(Finding {
+            ruling,
+            test: self.case.test.name.clone(),
+            experiments: self.case.experiments,
+            doubt: self.doubt,
+            hidden: self.hidden.filter(|_| ruling == Ruling::Fault),
+        })
+    }
+
+    fn unclear(&mut self, doubt: Doubt) -> Ruling {
+        self.doubt = Some(doubt);
+        Ruling::Unclear
+    }
+
+    /// Searches for the stretch that made the test fail, and judges it.
+    fn locate(&mut self) -> Result<Ruling, Halt> {
+        let (execution, ended) = (self.case.execution, self.case.test.ended);
+        let mut all = moments(execution, &self.case.facts.frozen);
+        all.retain(|it| ended.is_none_or(|end| it.at < end));
+        if let Some(last) = all.last().filter(|it| it.next == Next::Outage)
+            && self.case.lab.fragile.contains(&execution.command.name)
+            && self.without_fault(last)?.passes()
+        {
+            return Ok(Ruling::Outage);
+        }
+        // The test passes if it is frozen before `from`, and fails if it is frozen at `to`.
+        let (mut from, mut to) = (0, all.len());
+        loop {
+            let before = from.checked_sub(1).map(|index| &all[index]);
+            let is_cut_off = |it: &usize| all[*it].next == Next::Outage && all[*it].period.is_cut_off();
+            let outages = Vec::from_iter((from..to).filter(is_cut_off));
+            if let Some(moment) = before.filter(|it| it.next == Next::Outage)
+                && outages.is_empty()
+                && (from == all.len()
+                    || self.cut_off(moment, false, Duration::ZERO)?.has_failed == Some(true))
+            {
+                return Ok(Ruling::Outage);
+            }
+            if from < to {
+                // Most tests end with their last outage.
+                let probe = match (from, to == all.len()) {
+                    (0, true) => outages.last(),
+                    _ => outages.get(outages.len() / 2),
+                };
+                let probe = probe.copied().unwrap_or((from + to) / 2);
+                match self.hide(&all[probe])?.passes() {
+                    true => from = probe + 1,
+                    false => to = probe,
+                }
+                continue;
+            }
+            if let Some(moment) = before.filter(|it| it.next == Next::Outage) {
+                return self.judge_outage(moment);
+            }
+            match all.get(to).map(|it| self.compare(it)).transpose()? {
+                Some(Cause::Decided(ruling)) => return Ok(ruling),
+                Some(Cause::Freeze) if all[to].next == Next::UnseenRestart => {
+                    return Ok(Ruling::Outage);
+                }
+                Some(Cause::Freeze) => (from, to) = (to + 1, all.len()),
+                Some(Cause::Earlier) | None => {
+                    return match before {
+                        Some(moment) => self.judge_responses(moment),
+                        None => self.case.judge_lasting_failure(),
+                    };
+                }
+            }
+        }
+    }
+
+    fn observe(&mut self, variation: Variation, mut trial: Trial) -> Result<Observed, Halt> {
+        (trial.stop).get_or_insert(Stop::After(self.case.execution.op));
+        let outcome = self.case.lab.run(&trial)?;
+        let observed = self.read(outcome);
+        let from = trial.freeze.map(|it| it.at).or(trial.faults_end);
+        self.case.note(variation, from, !observed.passes());
+        Ok(observed)
+    }
+
+    fn read(&self, outcome: Rc<Outcome>) -> Observed {
+        let mut all = outcome.executions.iter();
+        let record = all.find(|it| it.op == self.case.execution.op).cloned();
+        Observed {
+            has_failed: record.as_ref().and_then(|it| self.case.has_failed(it)),
+            record,
+            outcome,
+        }
+    }
+
+    /// Lets the faults of the stretch happen while the test is frozen.
+    fn hide(&mut self, moment: &Moment<'_>) -> Result<Observed, Halt> {
+        let freeze = Freeze {
+            at: moment.at,
+            until: None,
+            resets: false,
+        };
+        let trial = Trial {
+            faults_end: Some(moment.until),
+            freeze: Some(freeze).filter(|_| moment.next != Next::UnseenRestart),
+            // The other executions that the same faults hit can share this trial.
+            stop: Some(Stop::AfterExecutions {
+                from: moment.at + Duration::from_nanos(1),
+                count: 0,
+            }),
+            ..Trial::default()
+        };
+        let is_alike = |it: &Trial| {
+            it.freeze == Some(freeze) && trial.freeze.is_some() && it.faults_end > Some(moment.spared)
+        };
+        let shared = (self.case.lab.known())
+            .filter(|(other, _)| is_alike(other))
+            .map(|(_, outcome)| self.read(outcome.clone()))
+            .find(Observed::passes);
+        match shared {
+            Some(observed) => {
+                (self.case).note(Variation::HiddenFault, Some(moment.at), false);
+                Ok(observed)
+            }
+            None => self.observe(Variation::HiddenFault, trial),
+        }
+    }
+
+    /// Freezes the test until `thaw` and closes its connections, with or without the faults.
+    fn freeze(
+        &mut self,
+        moment: &Moment<'_>,
+        thaw: SimTime,
+        has_fault: bool,
+    ) -> Result<Observed, Halt> {
+        let (variation, faults_end) = match has_fault {
+            true => (Variation::HiddenFault, moment.until),
+            false => (Variation::FreezeAlone, moment.spared),
+        };
+        // An unseen restart begins its own freeze, which this one only extends.
+        let at = match has_fault && moment.next == Next::UnseenRestart {
+            true => moment.at + Duration::from_millis(1),
+            false => moment.at,
+        };
+        let trial = Trial {
+            faults_end: Some(faults_end),
+            freeze: Some(Freeze {
+                at,
+                until: Some(thaw),
+                resets: true,
+            }),
+            ..Trial::default()
+        };
+        self.observe(variation, trial)
+    }
+
+    fn without_fault(&mut self, moment: &Moment<'_>) -> Result<Observed, Halt> {
+        self.without_fault_but(Variation::NoFault, moment, Vec::new())
+    }
+
+    fn without_fault_but(
+        &mut self,
+        variation: Variation,
+        moment: &Moment<'_>,
+        cuts: Vec<Cut>,
+    ) -> Result<Observed, Halt> {
+        let trial = Trial {
+            faults_end: Some(moment.spared),
+            cuts,
+            ..Trial::default()
+        };
+        self.observe(variation, trial)
+    }
+
+    /// Gives the test the outage that follows `moment`, without its fault.
+    fn cut_off(
+        &mut self,
+        moment: &Moment<'_>,
+        loses_reply: bool,
+        extra: Duration,
+    ) -> Result<Observed, Halt> {
+        let variation = match loses_reply {
+            true => Variation::LostReply,
+            false => Variation::LostRequest,
+        };
+        self.without_fault_but(variation, moment, cuts(moment, loses_reply, extra))
+    }
+
+    /// Finds out why the test fails although it is frozen at `moment`.
+    fn compare(&mut self, moment: &Moment<'_>) -> Result<Cause, Halt> {
+        let hidden = self.hide(moment)?;
+        let is_unserved = hidden.has_outage_after_thaw();
+        if is_unserved && self.case.facts.is_unserved {
+            // The `liveness` checker reports an outage that never ends.
+            return Ok(Cause::Decided(Ruling::Outage));
+        }
+        let Some(thaw) = hidden.outcome.thawed.filter(|_| moment.next != Next::Start) else {
+            return Ok(Cause::Earlier);
+        };
+        let twin = self.freeze(moment, thaw, false)?;
+        if !twin.passes() {
+            let spared = self.without_fault(moment)?;
+            // A fault that had begun before the last response cannot be removed.
+            let is_inseparable = twin.has_outage_after_thaw()
+                && (spared.outages()).any(|it| {
+                    it.is_cut_off() && it.until >= moment.spared && it.from <= moment.until
+                });
+            if !spared.passes() && !is_inseparable {
+                return Ok(Cause::Earlier);
+            }
+            let name = &self.case.execution.command.name;
+            self.case.lab.fragile.insert(name.clone());
+            return Ok(Cause::Freeze);
+        } else if hidden.has_failed.is_none() {
+            // Another test has ended the execution, so this one passes as far as is known.
+            return Ok(Cause::Freeze);
+        } else if self.case.is_due_to_restart()? {
+            return Ok(Cause::Decided(Ruling::Restart));
+        }
+        let thaw = thaw + if is_unserved { LONG_RECOVERY } else { OTHER_TIMING };
+        let again = self.freeze(moment, thaw, true)?;
+        if again.passes() && is_unserved {
+            return Ok(Cause::Freeze);
+        } else if again.passes() || !self.freeze(moment, thaw, false)?.passes() {
+            return Ok(Cause::Decided(self.unclear(Doubt::TimingsDisagree)));
+        }
+        self.hidden = hidden.record;
+        Ok(Cause::Decided(Ruling::Fault))
+    }
+
+    /// Judges a failure that an outage caused, although the test went on afterwards and survives the
+    /// loss of the request.
+    fn judge_outage(&mut self, moment: &Moment<'_>) -> Result<Ruling, Halt> {
+        let (period, hidden) = (moment.period, self.hide(moment)?.record);
+        let lost = self.cut_off(moment, false, Duration::ZERO)?;
+        let known = hidden.map_or(Vec::new(), |it| it.failed);
+        let is_new = |it: &FailedTest| known.iter().all(|other| other.name != it.name);
+        // A suite that gives up on a request cannot know whether it has taken effect.
+        let gives_up = (lost.record.iter()).any(|it| it.failed.iter().any(is_new));
+        if gives_up || !lost.passes() || self.case.execution.declares_outage {
+            return Ok(Ruling::Outage);
+        }
+        let (first, has_error) = (period.signs[0].reply, period.has(Reply::Error));
+        let may_have_arrived = first == Reply::Error || (first != Reply::Refused && !has_error);
+        if may_have_arrived && self.cut_off(moment, true, Duration::ZERO)?.has_failed == Some(true) {
+            let is_confirmed = self.cut_off(moment, true, LONGER_CUT)?.has_failed == Some(true)
+                || self.cut_off(moment, true, LONGER_CUT / 1000)?.has_failed == Some(true);
+            return Ok(match is_confirmed {
+                true => Ruling::LostReply,
+                false => self.unclear(Doubt::TimingsDisagree),
+            });
+        } else if has_error {
+            // The service reported its outage, and the test does not accept that report.
+            return Ok(Ruling::Outage);
+        } else if let Some(ruling) = self.case.other_excuse()? {
+            return Ok(ruling);
+        }
+        Ok(match self.cut_off(moment, false, LONGER_CUT)?.passes() {
+            true => Ruling::Fault,
+            false => self.unclear(Doubt::TimingsDisagree),
+        })
+    }
+
+    /// Judges a failure that the responses after `moment` caused, and that a recovered service avoids.
+    fn judge_responses(&mut self, moment: &Moment<'_>) -> Result<Ruling, Halt> {
+        let execution = self.case.execution;
+        if execution.declares_outage || execution.has_hung {
+            return Ok(Ruling::Outage);
+        }
+        if let Some(slow) = moment.period.slow.filter(|it| it.last + it.delay > moment.at) {
+            let from = slow.from.max(moment.at) - LEAD;
+            let cut = Cut {
+                node: None,
+                from,
+                until: slow.last.max(from) + slow.delay,
+                kind: CutKind::Delay(slow.delay),
+                loses_reply: false,
+                port: None,
+            };
+            let delayed = self.without_fault_but(Variation::Delay, moment, vec![cut])?;
+            if delayed.has_failed == Some(true) && self.without_fault(moment)?.passes() {
+                return Ok(Ruling::Outage);
+            }
+        }
+        Ok(match self.case.other_excuse()? {
+            Some(ruling) => ruling,
+            None if moment.period.is_unclassified => self.unclear(Doubt::UnknownProtocol),
+            None => Ruling::WrongResponse,
+        })
+    }
+}

@@ -1,0 +1,143 @@
+//! Finds the moments of an execution from which an experiment can differ, and the cuts that
+//! reproduce an outage without its fault.
+
+use squall_history::{
+    SimTime,
+    internal::{ExecutionRecord, Period, Reply},
+};
+use squall_run::internal::{Cut, CutKind};
+use std::{ops::Range, time::Duration};
+
+/// The time by which a change precedes an event, so that the scheduler cannot reorder them.
+pub(super) const LEAD: Duration = Duration::from_micros(2);
+
+/// The length of a cut that only resets connections.
+const RESET: Duration = Duration::from_micros(10);
+
+/// What follows a [`Moment`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Next {
+    /// The first responses, from a service that may not have recovered.
+    Start,
+    /// Responses, after an outage or during a fault.
+    Responses,
+    Outage,
+    /// A restart that the commands do not see.
+    UnseenRestart,
+}
+
+/// The start of a stretch of an execution that a freeze can hide.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Moment<'e> {
+    pub(super) next: Next,
+    /// The time of the freeze.
+    pub(super) at: SimTime,
+    /// The time from which faults must be removed to spare the stretch. Earlier responses stay the same.
+    pub(super) spared: SimTime,
+    /// The time by which all faults that affect the stretch have started.
+    pub(super) until: SimTime,
+    /// The period to which the stretch belongs.
+    pub(super) period: &'e Period,
+}
+
+/// Returns the moments of `execution` in order. `frozen` holds the run's unseen restarts.
+pub(super) fn moments<'e>(
+    execution: &'e ExecutionRecord,
+    frozen: &[Range<SimTime>],
+) -> Vec<Moment<'e>> {
+    let is_seen = |at: &SimTime| !(frozen.iter()).any(|it| (it.start - LEAD..=it.end).contains(at));
+    let faults = Vec::from_iter(execution.faults.iter().copied().filter(is_seen));
+    let (mut all, mut previous) = (Vec::new(), None::<&Period>);
+    for period in &execution.periods {
+        let since = previous.map_or(execution.start, |it| it.last);
+        let end = match period.is_outage() {
+            true => period.until,
+            false => period.last.max(period.until),
+        };
+        let within = |at: &SimTime| since < *at && *at <= end;
+        let own = Vec::from_iter(faults.iter().copied().filter(within));
+        let restarts = frozen.iter().filter(|it| within(&it.start));
+        let moment = |next, at: SimTime, spared: SimTime, until: SimTime| Moment {
+            next,
+            at: (at - LEAD).max(execution.start),
+            spared: (spared - LEAD).max(execution.start),
+            until: until + LEAD,
+            period,
+        };
+        let first = all.len();
+        all.extend(restarts.map(|it| Moment {
+            at: SimTime(it.start.0 - 1),
+            spared: SimTime(it.start.0 - 1),
+            ..moment(Next::UnseenRestart, it.start, it.start, it.end)
+        }));
+        if period.is_outage() {
+            // A connection that an unseen restart has closed is part of that restart.
+            if all.len() == first || !own.is_empty() {
+                let (fault, read) = (own.first().copied(), previous.map(|it| it.until));
+                // A pool checks its connections before a request, so the freeze must precede that.
+                let idle = fault.max(read).unwrap_or(period.from).min(period.from);
+                let spared = fault.or(read).unwrap_or(period.from);
+                all.push(moment(Next::Outage, idle, spared, end));
+            }
+        } else {
+            let later = Vec::from_iter(own.into_iter().filter(|it| {
+                // A fault just before an outage belongs to that outage.
+                (previous.is_none() || *it > period.from)
+                    && (*it <= period.last || execution.periods.last() == Some(period))
+            }));
+            let ends = |index: usize| later.get(index).map_or(end, |it| *it - 2 * LEAD);
+            if let Some(outage) = previous {
+                // A timeout must fire before the freeze, even if the next request follows at once.
+                let is_close = outage.has(Reply::Unanswered) && period.from < outage.until + RESET;
+                let at = period.from + if is_close { 2 * LEAD } else { Duration::ZERO };
+                all.push(moment(Next::Responses, at, at, ends(0).max(at)));
+            } else if execution.starts_disturbed && later.first().is_none_or(|it| *it > period.from)
+            {
+                all.push(moment(Next::Start, period.from, period.from, ends(0)));
+            }
+            let faults = later.iter().enumerate();
+            all.extend(faults.map(|(n, at)| moment(Next::Responses, *at, *at, ends(n + 1))));
+        }
+        previous = Some(period);
+    }
+    all.sort_by_key(|it| it.at);
+    all.dedup_by_key(|it| (it.at, it.next));
+    all
+}
+
+/// Returns the cuts that give the commands the outage that follows `moment`, for `extra` time longer.
+/// The first request either never arrives, or loses its reply.
+pub(super) fn cuts(moment: &Moment<'_>, loses_reply: bool, extra: Duration) -> Vec<Cut> {
+    let (period, mut cuts) = (moment.period, Vec::<Cut>::new());
+    let is_one_reset =
+        period.from == period.last && period.signs.iter().all(|it| it.reply == Reply::Lost);
+    for (index, sign) in period.signs.iter().enumerate() {
+        let kind = match sign.reply {
+            Reply::Unanswered => CutKind::Silence,
+            _ => CutKind::Refuse,
+        };
+        let (loses_reply, until) = (loses_reply && index == 0, sign.until + extra);
+        if let Some(cut) = (cuts.iter_mut()).find(|it| (it.node, it.kind) == (sign.node, kind)) {
+            cut.until = cut.until.max(until);
+            continue;
+        }
+        // Without the fault, the request may be sent a little earlier.
+        let from = match index == 0 && !loses_reply && sign.reply == Reply::Refused {
+            true => (sign.from - LEAD).min(moment.spared.max(moment.at + LEAD)),
+            false => sign.from - LEAD,
+        };
+        cuts.push(Cut {
+            node: sign.node,
+            from,
+            until: if is_one_reset {
+                from + RESET + extra
+            } else {
+                until
+            },
+            kind,
+            loses_reply,
+            port: sign.port.filter(|_| loses_reply),
+        });
+    }
+    cuts
+}
