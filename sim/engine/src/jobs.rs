@@ -7,7 +7,7 @@ use crate::{
     explain::TraceResponseJob,
     loss_control::LossJob,
     replay::FilesJob,
-    run::RerunJob,
+    run::{RerunJob, TrialJob},
     shrink::SaveTracedJob,
 };
 
@@ -21,4 +21,5 @@ pub(crate) const JOBS: &[Handler] = &[
     handler::<ResultJob>(),
     handler::<SaveTracedJob>(),
     handler::<TraceResponseJob>(),
+    handler::<TrialJob>(),
 ];
