@@ -79,13 +79,22 @@ impl<'v> Evidence<'v> {
                 Some(Notice::Incident { host, incident }) => {
                     // A conclusion is recorded long after the failure that it is about.
                     let failure = conclusion_of(&incident).and_then(|it| undecided.remove(&it.op));
-                    let (index, at) = failure.map_or((index, entry.t), |it: Unexpected| (it.index, it.at));
+                    let (index, at) =
+                        failure.map_or((index, entry.t), |it: Unexpected| (it.index, it.at));
                     if !incident.is_expected {
-                        incidents.push(Unexpected { index, at, host, incident });
+                        incidents.push(Unexpected {
+                            index,
+                            at,
+                            host,
+                            incident,
+                        });
                     }
                 }
                 Some(Notice::Execution(record)) if record.status == ExecutionStatus::Undecided => {
-                    let message = format!("{}: {}. No experiment has examined it", record.op, record.message);
+                    let message = format!(
+                        "{}: {}. No experiment has examined it",
+                        record.op, record.message
+                    );
                     let failure = Unexpected {
                         index,
                         at: entry.t,

@@ -37,7 +37,11 @@ impl Disturbances {
     }
 
     fn note_start(&mut self, at: SimTime) {
-        if self.starts.last().is_none_or(|last| *last + SAME_FAULT < at) {
+        if self
+            .starts
+            .last()
+            .is_none_or(|last| *last + SAME_FAULT < at)
+        {
             self.starts.push(at);
         }
     }

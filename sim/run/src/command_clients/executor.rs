@@ -254,7 +254,13 @@ impl Executor {
     pub(super) async fn passes(&self, command: &CommandOp) -> bool {
         let client = ClientId(self.context.plan.command_clients().start);
         let (command, op) = (command.name.clone(), self.next_op());
-        let result = self.execute(Execution { command, client, op }).await;
+        let result = self
+            .execute(Execution {
+                command,
+                client,
+                op,
+            })
+            .await;
         drop(self.host.take_evidence(op));
         result.is_ok()
     }
@@ -303,10 +309,13 @@ impl Executor {
             false => self.disturbances(|it| it.starts_since(attempt.start)),
         };
         let trial = self.context.trial();
-        let disturbed = (attempt.starts_disturbed.then_some(attempt.start).into_iter())
-            .chain(faults.first().copied())
-            .chain(trial.cuts.iter().map(|it| it.from))
-            .chain(trial.freeze.map(|it| it.at));
+        let disturbed = (attempt
+            .starts_disturbed
+            .then_some(attempt.start)
+            .into_iter())
+        .chain(faults.first().copied())
+        .chain(trial.cuts.iter().map(|it| it.from))
+        .chain(trial.freeze.map(|it| it.at));
         ExecutionRecord {
             op: attempt.op,
             client: attempt.client,
@@ -339,7 +348,8 @@ impl Executor {
         let is_strict = self.host.is_strict(&command.name);
         let is_disturbed = record.starts_disturbed || !record.faults.is_empty();
         let was_hit = self.disturbances(|it| it.host_hit >= Some(attempt.start));
-        record.declares_outage = is_disturbed && (evidence.is_temporary || evidence.matches_outages);
+        record.declares_outage =
+            is_disturbed && (evidence.is_temporary || evidence.matches_outages);
         record.has_hung = failure.has_hung;
         record.failed = failed_tests(evidence, failure.has_hung);
         let passed = evidence.tests.iter().filter(|it| !it.has_failed);
@@ -349,8 +359,10 @@ impl Executor {
         self.results(command, |it| it.last_error = Some(failure.reason.clone()));
 
         let has_met_outage = record.periods.iter().any(Period::is_outage);
-        let may_be_outage =
-            has_met_outage || record.declares_outage || was_hit || (failure.has_hung && is_disturbed);
+        let may_be_outage = has_met_outage
+            || record.declares_outage
+            || was_hit
+            || (failure.has_hung && is_disturbed);
         let note = match was_hit {
             _ if is_strict || !may_be_outage => "",
             true => " (after a fault on its host)",
@@ -535,7 +547,12 @@ struct Attempt<'c> {
 }
 
 /// Returns advice for a violation that may stem from the system file.
-fn hint(has_hung: bool, has_sign: bool, is_disturbed: bool, is_strict: bool) -> Option<&'static str> {
+fn hint(
+    has_hung: bool,
+    has_sign: bool,
+    is_disturbed: bool,
+    is_strict: bool,
+) -> Option<&'static str> {
     Some(match (has_sign, is_disturbed, is_strict) {
         _ if has_hung => "If the command needs more time, raise its `timeout`.",
         (true, true, true) => {

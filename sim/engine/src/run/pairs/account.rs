@@ -64,11 +64,16 @@ pub(super) fn incident(execution: &ExecutionRecord, finding: &Finding, facts: &F
 fn reason(finding: &Finding, execution: &ExecutionRecord) -> &'static str {
     let mut experiments = finding.experiments.iter();
     let has_twin = experiments.any(|it| {
-        matches!(it.variation, Variation::FreezeAlone | Variation::LostRequest) && !it.has_failed
+        matches!(
+            it.variation,
+            Variation::FreezeAlone | Variation::LostRequest
+        ) && !it.has_failed
     });
     match (finding.ruling, finding.doubt) {
         (Ruling::Outage, _) => "The outage alone makes the test fail",
-        (Ruling::Leftovers, _) => "The test fails whenever an outage interrupts an earlier execution",
+        (Ruling::Leftovers, _) => {
+            "The test fails whenever an outage interrupts an earlier execution"
+        }
         (Ruling::Restart, _) => {
             "The test fails only after a restart, and the system file has `durable: false`"
         }
@@ -123,17 +128,27 @@ fn describe(experiment: &ExperimentResult) -> String {
         Variation::HiddenFault => {
             format!("With the fault, and frozen from {from} until the service has recovered")
         }
-        Variation::FreezeAlone => format!("Without the fault, and frozen and disconnected from {from}"),
+        Variation::FreezeAlone => {
+            format!("Without the fault, and frozen and disconnected from {from}")
+        }
         Variation::NoFault if from == SimTime(0) => "Without faults".to_string(),
         Variation::NoFault => format!("Without the faults from {from} on"),
-        Variation::LostRequest => format!("Without the fault, and with a lost request after {from}"),
+        Variation::LostRequest => {
+            format!("Without the fault, and with a lost request after {from}")
+        }
         Variation::LostReply => format!("Without the fault, and with a lost reply after {from}"),
-        Variation::Delay => format!("Without the fault, and with equally slow responses after {from}"),
+        Variation::Delay => {
+            format!("Without the fault, and with equally slow responses after {from}")
+        }
         Variation::EarlierInterrupted => {
             format!("Without the fault, and with an earlier execution interrupted after {from}")
         }
         Variation::Serial => "Without faults, and with one execution at a time".to_string(),
     };
-    let result = if experiment.has_failed { "fails" } else { "passes" };
+    let result = if experiment.has_failed {
+        "fails"
+    } else {
+        "passes"
+    };
     format!("  {change}, it {result}.")
 }

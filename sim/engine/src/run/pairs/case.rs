@@ -93,7 +93,8 @@ impl Case<'_, '_> {
         let changed = trial.faults_end;
         let results = self.results(from, trial)?;
         // Without any result, nothing shows that the test passes, or that the change makes it fail.
-        let recurs = results.contains(&true) || (results.is_empty() && variation == Variation::NoFault);
+        let recurs =
+            results.contains(&true) || (results.is_empty() && variation == Variation::NoFault);
         self.note(variation, changed, recurs);
         Ok(recurs)
     }
@@ -127,20 +128,29 @@ impl Case<'_, '_> {
             let mut all = facts.executions.iter();
             all.any(|b| a.op != b.op && a.start < b.end && b.start < a.end)
         };
-        let mut earlier = facts.executions.iter().filter(|it| it.start <= execution.end);
+        let mut earlier = facts
+            .executions
+            .iter()
+            .filter(|it| it.start <= execution.end);
         let may_race = passes_alone && earlier.any(overlaps);
         if !follows_fault {
-            return Ok(if may_race { Ruling::Race } else { Ruling::NoExcuse });
+            return Ok(if may_race {
+                Ruling::Race
+            } else {
+                Ruling::NoExcuse
+            });
         } else if let Some(ruling) = self.other_excuse()? {
             return Ok(ruling);
         }
-        Ok(if passes_alone && !may_race || self.passes_without_faults(start, start)? {
-            Ruling::Fault
-        } else if may_race {
-            Ruling::Race
-        } else {
-            Ruling::NoExcuse
-        })
+        Ok(
+            if passes_alone && !may_race || self.passes_without_faults(start, start)? {
+                Ruling::Fault
+            } else if may_race {
+                Ruling::Race
+            } else {
+                Ruling::NoExcuse
+            },
+        )
     }
 
     /// Looks for an excuse in what happened before the execution.
@@ -188,7 +198,8 @@ impl Case<'_, '_> {
             it.op != execution.op
                 && it.start < execution.end
                 && it.end > since
-                && (it.status == ExecutionStatus::Killed || it.periods.iter().any(Period::is_outage))
+                && (it.status == ExecutionStatus::Killed
+                    || it.periods.iter().any(Period::is_outage))
                 && has_reached_service(it)
         });
         for earlier in interrupted.take(INTERRUPTED_MAX) {
@@ -227,7 +238,10 @@ impl Case<'_, '_> {
             }),
             ..no_faults_from(at)
         };
-        Ok(self.recurs(Variation::FreezeAlone, at, trial)? && self.passes_without_faults(at, at)?)
+        Ok(
+            self.recurs(Variation::FreezeAlone, at, trial)?
+                && self.passes_without_faults(at, at)?,
+        )
     }
 }
 

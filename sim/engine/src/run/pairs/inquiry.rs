@@ -18,8 +18,6 @@ use squall_history::{
 use squall_run::internal::{Cut, CutKind, Freeze, Stop, Trial};
 use std::{rc::Rc, time::Duration};
 
-
-
 /// The extra time of the freeze when a pair is repeated under another timing.
 const OTHER_TIMING: Duration = Duration::from_millis(1_137);
 
@@ -144,10 +142,11 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             return Ok(Ruling::Outage);
         }
         // The test passes if it is frozen before `from`, and fails if it is frozen at `to`.
-        let (mut from, mut to) = (0, all.len());
+        let (mut from, mut to) = (0_usize, all.len());
         loop {
             let before = from.checked_sub(1).map(|index| &all[index]);
-            let is_cut_off = |it: &usize| all[*it].next == Next::Outage && all[*it].period.is_cut_off();
+            let is_cut_off =
+                |it: &usize| all[*it].next == Next::Outage && all[*it].period.is_cut_off();
             let outages = Vec::from_iter((from..to).filter(is_cut_off));
             if let Some(moment) = before.filter(|it| it.next == Next::Outage)
                 && outages.is_empty()
@@ -225,7 +224,9 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             ..Trial::default()
         };
         let is_alike = |it: &Trial| {
-            it.freeze == Some(freeze) && trial.freeze.is_some() && it.faults_end > Some(moment.spared)
+            it.freeze == Some(freeze)
+                && trial.freeze.is_some()
+                && it.faults_end > Some(moment.spared)
         };
         let shared = (self.case.lab.known())
             .filter(|(other, _)| is_alike(other))
@@ -331,7 +332,12 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         } else if self.case.is_due_to_restart()? {
             return Ok(Cause::Decided(Ruling::Restart));
         }
-        let thaw = thaw + if is_unserved { LONG_RECOVERY } else { OTHER_TIMING };
+        let thaw = thaw
+            + if is_unserved {
+                LONG_RECOVERY
+            } else {
+                OTHER_TIMING
+            };
         let again = self.freeze(moment, thaw, true)?;
         if again.passes() && is_unserved {
             return Ok(Cause::Freeze);
@@ -356,7 +362,8 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         }
         let (first, has_error) = (period.signs[0].reply, period.has(Reply::Error));
         let may_have_arrived = first == Reply::Error || (first != Reply::Refused && !has_error);
-        if may_have_arrived && self.cut_off(moment, true, Duration::ZERO)?.has_failed == Some(true) {
+        if may_have_arrived && self.cut_off(moment, true, Duration::ZERO)?.has_failed == Some(true)
+        {
             let is_confirmed = self.cut_off(moment, true, LONGER_CUT)?.has_failed == Some(true)
                 || self.cut_off(moment, true, LONGER_CUT / 1000)?.has_failed == Some(true);
             return Ok(match is_confirmed {
@@ -381,7 +388,11 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         if execution.declares_outage || execution.has_hung {
             return Ok(Ruling::Outage);
         }
-        if let Some(slow) = moment.period.slow.filter(|it| it.last + it.delay > moment.at) {
+        if let Some(slow) = moment
+            .period
+            .slow
+            .filter(|it| it.last + it.delay > moment.at)
+        {
             let from = slow.from.max(moment.at) - LEAD;
             let cut = Cut {
                 node: None,
