@@ -1,5 +1,7 @@
 //! Tests of a system file's `commands` and `templates`.
 
+mod pairs;
+
 use crate::support::{expect_exit, files_below, squall, text};
 use std::{fs, os::unix::fs::PermissionsExt, process::Command};
 use tempfile::TempDir;
@@ -108,16 +110,9 @@ fn a_final_command_reads_the_files_of_earlier_ones() {
 fn only_evidence_of_an_outage_excuses_a_failure() {
     let project = Project::new("");
     let pause = "faults: [{ at: 1s, pause: { target: n1, for: 1s } }]";
-    let cleans_up = format!("echo AssertionError: stale; {COUNT} 2>/dev/null");
-    let continues = format!("echo --- FAIL: TestA; echo a.go:1: want 2; {COUNT}");
-    let subtests = format!(
-        "echo === RUN A/a; echo a.go:1: want 2; echo === RUN A/b; {COUNT} || echo a.go:2: EOF; \
-         echo --- FAIL: A/a; echo --- FAIL: A/b; false"
-    );
     let swallows = format!("{COUNT} || (echo --- FAIL: A; echo a.go:1: EOF)");
     let in_fault =
         |script: &str| format!("if [ $(date +%S) = 01 ]; then {script}; else {COUNT}; fi");
-    let retries = format!("{COUNT} && exit; sleep 2; {COUNT}; echo AssertionError: stale; false");
     for (faults, keys, script, code, part) in [
         (KILL, "", COUNT, 0, "a refused connection"),
         (pause, "", COUNT, 0, "an unanswered request"),
@@ -128,7 +123,7 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
             "",
             &in_fault("echo LOADING; false"),
             INVALID,
-            "`outages`",
+            "code 1: LOADING",
         ),
         (
             KILL,
@@ -140,38 +135,14 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
         (KILL, "", &in_fault("exit 75"), 0, "accepted"),
         ("", "", &in_fault("exit 75"), INVALID, "code 75"),
         (
-            KILL,
-            "",
-            &retries.replace("AssertionError:", ""),
-            UNKNOWN,
-            "may be a bug",
-        ),
-        (KILL, "", &in_fault(&cleans_up), UNKNOWN, "may be a bug"),
-        (KILL, "", &in_fault(&continues), INVALID, "want 2"),
-        (
-            KILL,
-            "",
-            &in_fault(&subtests),
-            INVALID,
-            "A/a: a.go:1: want 2",
-        ),
-        (
             "",
             "",
             &format!("{COUNT}; echo 1 failed in 1s"),
             INVALID,
             "but reported a failed test",
         ),
-        (
-            KILL,
-            "",
-            &in_fault(&format!("echo a.go:1: want 2; {COUNT}")),
-            UNKNOWN,
-            "may be a bug",
-        ),
         (KILL, "", &swallows, 0, "accepted"),
         (KILL, "strict: true", &swallows, 0, "VALID"),
-        (KILL, "", &retries, INVALID, "AssertionError: stale"),
         (
             KILL,
             "",
@@ -232,120 +203,6 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
         ("phase: singleton", "sleep 2; false"),
     ]);
     project.expect(RUN, INVALID, &["command: b exited"]);
-}
-
-#[test]
-#[ignore = "exhaustive; CI runs it"]
-fn an_outage_does_not_hide_an_earlier_complaint() {
-    let project = Project::new(KILL);
-    let complains = "[ $SQUALL_EXECUTION != 1 ] || echo seat $n is booked twice";
-    let refused = "echo connection refused; exit 7";
-    for (keys, first, on_outage, code, part) in [
-        ("", complains, refused, UNKNOWN, "is booked twice. That may"),
-        (
-            "outages: [refused]",
-            complains,
-            refused,
-            UNKNOWN,
-            "is booked twice. That may",
-        ),
-        (
-            "timeout: 2s",
-            complains,
-            "sleep 9",
-            UNKNOWN,
-            "is booked twice. That may",
-        ),
-        (
-            "",
-            ":",
-            "echo booked twice; exit 2",
-            UNKNOWN,
-            "booked twice. That may",
-        ),
-        (
-            "",
-            complains,
-            "exit 75",
-            UNKNOWN,
-            "is booked twice. That may",
-        ),
-        (
-            "",
-            &complains.replace("seat", "timeout"),
-            refused,
-            UNKNOWN,
-            "is booked twice. That may",
-        ),
-        (
-            "",
-            "echo expected 0, got $((SQUALL_EXECUTION == 1))",
-            refused,
-            UNKNOWN,
-            "got 1. That may",
-        ),
-        (
-            "",
-            "echo violations: 0; echo violations: $((2 * (SQUALL_EXECUTION == 1)))",
-            refused,
-            UNKNOWN,
-            "violations: 2. That may",
-        ),
-        ("", "echo seat $n, violations: 0", refused, 0, "accepted"),
-        ("", ":", "echo no luck; exit 75", 0, "accepted"),
-        ("", ":", "exit 1", UNKNOWN, "may be a bug"),
-        ("", "echo booked seat $n", refused, 0, "accepted"),
-        ("", "echo booked seat $n", "exit 7", 0, "accepted"),
-        (
-            "outages: [no luck]",
-            ":",
-            "echo no luck; exit 1",
-            0,
-            "accepted",
-        ),
-    ] {
-        let script = format!("n=$({COUNT}); {first}; sleep 1; {COUNT} || ({on_outage})");
-        project.commands(&[(keys, &script)]);
-        project.expect(RUN, code, &[part]);
-    }
-    // The service responds again after the command has reported the outage.
-    for (keys, report, then, code, part) in [
-        ("", "connection refused", "exit 1", UNKNOWN, "may be a bug"),
-        (
-            "outages: [no luck]",
-            "no luck",
-            "exit 2",
-            UNKNOWN,
-            "may be a bug",
-        ),
-        (
-            "outages: [no luck]",
-            "no luck",
-            "echo twice; exit 75",
-            UNKNOWN,
-            "twice. That may",
-        ),
-        (
-            "",
-            "curl: \\(7\\) Failed to connect",
-            "exit 7",
-            0,
-            "accepted",
-        ),
-    ] {
-        let script = format!("n=$({COUNT}) && exit; echo {report}; sleep 2; n=$({COUNT}); {then}");
-        project.commands(&[(keys, &script)]);
-        project.expect(RUN, code, &[part]);
-    }
-    // Valid runs do not outweigh an unclear one.
-    project
-        .scenario("faults: [{ between: 500ms..2900ms, kill: { target: n1, restart_after: 1s } }]");
-    project.commands(&[(
-        "",
-        &format!("n=$({COUNT}); {complains}; sleep 1; {COUNT} || exit 7"),
-    )]);
-    let report = project.expect("sweep s.yaml --count 8", UNKNOWN, &["unclear failure"]);
-    assert!(!report.contains(" 0 passed"), "{report}");
 }
 
 #[test]

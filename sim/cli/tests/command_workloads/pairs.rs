@@ -1,0 +1,182 @@
+//! Tests of the experiments that decide whether a failed command is a violation.
+
+use super::{INVALID, Project, RUN, UNKNOWN};
+use squall_history::stream;
+
+const RESTART: &str = "{ at: 1s, kill: { target: n1, restart_after: 500ms } }";
+const RESET: &str = "{ at: 1s, reset-connections: { target: n1, links: all } }";
+const PAUSE: &str = "{ at: 1s, pause: { target: n1, for: 400ms } }";
+
+/// Writes a key before the fault at 1 s, and reads it during the outage.
+const READ_BACK: &str = "sleep 0.6; s PUT $k; sleep 0.5; s GET $k";
+
+/// Creates a key with a fixed name, and removes it afterwards.
+const CREATE: &str = "trap \"s DELETE fixed\" EXIT; s POST fixed; sleep 0.4; s GET fixed";
+
+const SAME_OUTAGE: &str = "fails with the fault, and passes with the same outage alone";
+
+fn project() -> Project {
+    let project = Project::new("");
+    project.compile(include_str!("store.c"));
+    project
+}
+
+/// Describes the store in `mode` with one command, in which `s` is the client and `$k` a new key.
+fn set_up(project: &Project, mode: &str, fault: &str, script: &str, (top, own): (&str, &str)) {
+    let clients = 1 + usize::from(script.contains("together"));
+    project.scenario(&format!(
+        "workloads: [commands: {{ clients: {clients}, think: 100ms }}]\nfaults: [{fault}]"
+    ));
+    let start = "k=$SQUALL_EXECUTION; s() ({system_dir}/service {first.ip} $1 $2)";
+    project.system(&format!(
+        "env: {{ MODE: {mode} }}\n{top}\n\
+         commands: {{ a: {{ run: [sh, -ec, '{start}; {script}'], {own} }} }}"
+    ));
+}
+
+fn retrying(script: &str) -> String {
+    format!("export RETRY=1; {script}")
+}
+
+#[test]
+fn a_lost_write_is_reported_with_its_experiments() {
+    let project = project();
+    let script = retrying(&format!("{READ_BACK} || ! echo timeout"));
+    set_up(&project, "forget", RESTART, &script, ("", ""));
+    let report = project.expect(RUN, INVALID, &[]);
+    let account = report.lines().skip_while(|it| !it.contains("This was"));
+    let account = Vec::from_iter(account.take(6).map(str::trim));
+    insta::assert_snapshot!(account.join("\n"));
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn experiments_find_the_cause_of_a_failure() {
+    let project = project();
+    let (patient, none) = (&*retrying(READ_BACK), ("", ""));
+    let cleans_up = &*retrying(&format!("trap \"s DELETE $k || :\" EXIT; {READ_BACK}"));
+    let charges = &*retrying("sleep 0.8; s PATCH $k; [ $(s GET $k) = 1 ]");
+    let reads_wrong =
+        "s PUT $k; [ $k != 1 ] || s GET absent || bad=1; sleep 1.1; s GET $k; [ ! $bad ]";
+    let hurries = "sleep 1.1; t=$(date +%s%N); s PUT $k; [ $(($(date +%s%N) - t)) -lt 200000000 ]";
+    let suite = "echo 1..2; sleep 0.6; s PUT $k; sleep 0.5; \
+                 s PUT other && echo ok 1 || echo not ok 1; sleep 0.6; \
+                 s GET $k && echo ok 2 || echo not ok 2";
+    let unseen = "{ at: 500ms, restart: { target: all, power_loss: true, unseen: true } }";
+    let cache = ("promises: { durable: false }", "");
+    let declared = ("", "outages: [later]");
+    let complains = &*retrying(&format!("{READ_BACK} || ! echo later"));
+    for (mode, fault, script, keys, code, part) in [
+        ("good", RESTART, READ_BACK, none, 0, "a refused connection"),
+        ("good", RESTART, patient, none, 0, "VALID"),
+        ("forget", RESTART, READ_BACK, none, INVALID, SAME_OUTAGE),
+        ("forget", unseen, READ_BACK, none, INVALID, SAME_OUTAGE),
+        ("forget", RESTART, patient, cache, 0, "after a restart"),
+        ("error", RESTART, patient, none, INVALID, SAME_OUTAGE),
+        ("warmup", RESTART, patient, none, 0, "accepted"),
+        ("warmup", RESTART, cleans_up, none, 0, "accepted"),
+        (
+            "stale",
+            RESTART,
+            patient,
+            none,
+            INVALID,
+            "ordinary response",
+        ),
+        (
+            "stale",
+            RESTART,
+            patient,
+            cache,
+            INVALID,
+            "ordinary response",
+        ),
+        ("stale", RESTART, complains, declared, 0, "declared"),
+        ("good", RESTART, suite, none, 0, "accepted"),
+        ("stale", RESTART, suite, none, INVALID, "its test 2"),
+        ("good", RESET, charges, none, INVALID, "not a lost reply"),
+        (
+            "good",
+            RESTART,
+            reads_wrong,
+            none,
+            INVALID,
+            "No outage explains",
+        ),
+        ("good", PAUSE, hurries, none, 0, "accepted"),
+        ("good", RESTART, CREATE, none, 0, "an earlier execution"),
+        (
+            "good",
+            "",
+            "s POST fixed",
+            none,
+            UNKNOWN,
+            "cannot run twice",
+        ),
+        (
+            "good",
+            "",
+            &format!(": together; {CREATE}"),
+            none,
+            INVALID,
+            "This is a race",
+        ),
+    ] {
+        set_up(&project, mode, fault, script, keys);
+        eprintln!("{mode}: {script}");
+        project.expect(RUN, code, &[part]);
+    }
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn the_words_of_a_failure_never_change_the_verdict() {
+    const OUTAGE_WORDS: [&str; 4] = ["timeout", "connection refused", "EOF", "expected"];
+    const WORDS: [&str; 12] = [
+        "timed out",
+        "reset by peer",
+        "503",
+        "unavailable",
+        "got",
+        "want",
+        "AssertionError:",
+        "assert 2 == 1",
+        "broken pipe",
+        "colour",
+        "deadline exceeded",
+        "Error:",
+    ];
+    let (project, mut rng) = (project(), stream(1, "words"));
+    for (mode, start, code) in [
+        ("good", "", 0),
+        ("warmup", "export RETRY=1; ", 0),
+        ("forget", "export RETRY=1; ", INVALID),
+        ("stale", "export RETRY=1; ", INVALID),
+    ] {
+        for word in OUTAGE_WORDS {
+            let message = [*rng.pick(&WORDS), word, *rng.pick(&WORDS)].join(" ");
+            let script =
+                format!("{start}trap \"[ \\$? = 0 ] || echo {message}\" EXIT; {READ_BACK}");
+            set_up(&project, mode, RESTART, &script, ("", ""));
+            project.expect(RUN, code, &[&message]);
+        }
+    }
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn every_command_reaches_the_same_verdict() {
+    let project = project();
+    set_up(&project, "forget", RESTART, &retrying(READ_BACK), ("", ""));
+    project.expect(
+        "sweep s.yaml --count 2 --recheck 100%",
+        INVALID,
+        &["no-panic/failed-command/a"],
+    );
+    let files = crate::support::files_below(&project.0.path().join("reports"));
+    let plan = files.iter().find(|it| it.ends_with("plan.yaml")).unwrap();
+    let run = plan.parent().unwrap().display();
+    project.expect(&format!("replay {run}"), INVALID, &[SAME_OUTAGE]);
+    project.expect(&format!("check {run}"), INVALID, &[SAME_OUTAGE]);
+    project.expect(&format!("verify {run} --timings 2"), INVALID, &[]);
+}
