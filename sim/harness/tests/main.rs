@@ -10,5 +10,6 @@ mod init;
 mod ledger;
 mod stalls;
 mod test_support;
+mod tolerance;
 mod values;
 mod verdicts;
