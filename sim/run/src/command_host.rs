@@ -31,6 +31,12 @@ pub trait CommandHost: Send + Sync {
     /// It is only asked about the lines in [`CommandFailure::unexplained`].
     fn is_usual_output(&self, command: &str, line: &str) -> bool;
 
+    /// Returns whether [`Self::take_evidence`] replaces the outage that a [`CommandFailure`] states.
+    #[doc(hidden)]
+    fn collects_evidence(&self) -> bool {
+        false
+    }
+
     /// Takes the evidence about an execution that has ended or been killed, if the host collects any.
     #[doc(hidden)]
     fn take_evidence(&self, _op: OpId) -> ExecutionEvidence {

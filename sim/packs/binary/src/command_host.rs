@@ -263,6 +263,10 @@ impl CommandHost for Running {
         false
     }
 
+    fn collects_evidence(&self) -> bool {
+        true
+    }
+
     fn take_evidence(&self, op: OpId) -> ExecutionEvidence {
         let transcript = self.transcripts().remove(&op);
         let evidence = transcript.map(|it| it.evidence(self.process.run_time(), &self.addresses));

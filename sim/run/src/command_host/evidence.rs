@@ -1,5 +1,6 @@
 //! The facts about one execution of a command, from its traffic and its runner's structured report.
 
+use crate::command_failure::CommandFailure;
 use squall_history::{NodeId, SimTime, internal::Reply};
 
 /// The evidence about one execution, whether it passed, failed or was killed.
@@ -14,6 +15,34 @@ pub struct ExecutionEvidence {
     pub is_temporary: bool,
     /// True if the command printed a line that matches its `outages`.
     pub matches_outages: bool,
+}
+
+impl ExecutionEvidence {
+    /// Derives the evidence from the failure that a custom host states, for an execution from `sent`
+    /// to `ended`. An outage that may hide wrong data is left to the experiments.
+    pub(crate) fn stated(
+        failure: &CommandFailure,
+        is_usual: impl Fn(&str) -> bool,
+        sent: SimTime,
+        ended: SimTime,
+    ) -> ExecutionEvidence {
+        let mut evidence = ExecutionEvidence::default();
+        let is_clear =
+            !failure.may_be_wrong_data && failure.unexplained.iter().all(|it| is_usual(it));
+        let request = |reply| Request {
+            sent,
+            ended,
+            node: None,
+            port: None,
+            reply,
+        };
+        match failure.outage {
+            None => {}
+            Some(_) if is_clear => evidence.is_temporary = true,
+            Some(_) => evidence.requests = vec![request(Reply::Unclassified), request(Reply::Lost)],
+        }
+        evidence
+    }
 }
 
 /// A request and its result. Data or a close that no request preceded also counts as one.
@@ -40,4 +69,26 @@ pub struct TestResult {
     pub has_failed: bool,
     /// The time at which the runner printed the result, unless it only reports at its end.
     pub ended: Option<SimTime>,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_stated_outage_excuses_only_a_failure_with_usual_output() {
+        for (outage, may_be_wrong_data, line, expected) in [
+            (None, false, "usual", (false, 0)),
+            (Some("a reset"), false, "usual", (true, 0)),
+            (Some("a reset"), true, "usual", (false, 2)),
+            (Some("a reset"), false, "new", (false, 2)),
+        ] {
+            let mut failure = CommandFailure::new("failed");
+            (failure.outage, failure.may_be_wrong_data) = (outage, may_be_wrong_data);
+            failure.unexplained.push(line.to_string());
+            let it =
+                ExecutionEvidence::stated(&failure, |it| it == "usual", SimTime(0), SimTime(1));
+            assert_eq!((it.is_temporary, it.requests.len()), expected);
+        }
+    }
 }
