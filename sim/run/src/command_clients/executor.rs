@@ -195,7 +195,13 @@ impl Executor {
             result = self.execute(Execution { command: command.name.clone(), client, op }) => Some(result),
             () = kill => None,
         };
-        let evidence = self.host.take_evidence(op);
+        let evidence = match &result {
+            Some(Err(failure)) if !self.host.collects_evidence() => {
+                let is_usual = |line: &str| self.host.is_usual_output(&command.name, line);
+                ExecutionEvidence::stated(failure, is_usual, start, context.now())
+            }
+            _ => self.host.take_evidence(op),
+        };
         self.results(command, |it| it.requests = evidence.requests.len());
         let mut record = self.describe(&attempt, &evidence, matches!(result, Some(Ok(()))));
         let ending = match result {
