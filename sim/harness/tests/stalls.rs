@@ -9,7 +9,7 @@ use squall_harness::{
         net::{TcpListener, TcpStream},
     },
 };
-use squall_history::{EffectChange, EntryKind, History, SimTime};
+use squall_history::{EffectChange, Entry, EntryKind, History, SimTime};
 use std::{io, net::SocketAddr, time::Duration};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
@@ -65,7 +65,7 @@ fn run(harness: Harness<Op, u8>, then: &str) -> (Verdict, History) {
     let body = format!(
         "cluster: {{ nodes: 1 }}
 workloads: [mixed: {{ clients: 1, think: 20ms }}]
-faults: [{{ at: 200ms, disk: {{ io-error: {{ target: n1, for: 100ms }} }} }}, {then}]"
+faults: [{DISK_ERROR}, {then}]"
     );
     let pack = harness.pack();
     let history = simulate(&pack, &body).unwrap();
@@ -73,6 +73,8 @@ faults: [{{ at: 200ms, disk: {{ io-error: {{ target: n1, for: 100ms }} }} }}, {t
     (checked.verdicts.remove(0).1, history)
 }
 
+const DISK_ERROR: &str =
+    "{ at: 200ms, disk: { io-error: { target: n1, operations: [write], for: 100ms } } }";
 const RESTART: &str = "{ at: 600ms, restart: { target: n1 } }";
 
 /// Returns the time at which a fault of the plan killed the node.
@@ -114,6 +116,9 @@ fn a_declared_need_for_a_restart_is_met_between_faults_and_at_the_heal() {
     let reset = "{ at: 600ms, reset-connections: { target: n1, links: clients } }";
     for then in [RESTART, reset, ""] {
         let harness = service(u32::MAX).recovers_from_disk_errors(false);
-        assert_eq!(run(harness, then).0, Verdict::Valid, "{then}");
+        let (verdict, history) = run(harness, then);
+        assert_eq!(verdict, Verdict::Valid, "{then}");
+        let has_failed = |it: &Entry| matches!(it.what, EntryKind::Info { .. });
+        assert!(history.iter().any(has_failed), "{then}");
     }
 }
