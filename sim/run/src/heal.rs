@@ -270,17 +270,21 @@ impl<'r> Healer<'r> {
 
 /// Runs both futures concurrently until `main` completes. `background` is dropped if it is still
 /// running then.
-pub(crate) async fn with_background(
+pub(crate) fn with_background(
     main: impl Future<Output = ()>,
     background: impl Future<Output = ()>,
-) {
-    let background = async {
-        background.await;
-        std::future::pending().await
-    };
-    tokio::select! {
-        biased;
-        () = main => {}
-        () = background => {}
+) -> impl Future<Output = ()> {
+    // Unboxed, each nested call doubles the size, which overflows an unoptimised build's stack.
+    let (main, background) = (Box::pin(main), Box::pin(background));
+    async move {
+        let background = async {
+            background.await;
+            std::future::pending().await
+        };
+        tokio::select! {
+            biased;
+            () = main => {}
+            () = background => {}
+        }
     }
 }
