@@ -109,7 +109,11 @@ impl<E: Env> Session<E> {
             // Probes are extra operations: the workload does not see them, and `op` remains its
             // next one.
             if let Some(probe) = self.write_probe(&op, last_failed) {
-                self.perform(&mut *client, &probe).await;
+                let answer = self.perform(&mut *client, &probe).await;
+                // `op` keeps its pace, which may be no pause at all, for every further probe.
+                if answer.is_none() {
+                    self.pause(started + PROBE_INTERVAL).await;
+                }
                 self.shared.lock().writes.probe_ended();
                 ended = E::now();
                 continue;
