@@ -93,6 +93,7 @@ fn a_slow_service_gets_longer_deadlines_whether_measured_or_pinned() {
 }
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
 fn chains_keep_to_the_keys_that_the_service_has() {
     for (options, notes) in [
         ("", &["limited to 1"][..]),
@@ -137,7 +138,11 @@ fn the_runs_report_a_bug_that_disturbs_the_probes() {
     project.expect(
         "sweep s.yaml --count 1",
         1,
-        &["`restart` is the startup time", "has no effect"],
+        &[
+            "`restart` is the startup time",
+            "has no effect",
+            "a probe run breaks the service",
+        ],
     );
     assert!(project.saved("scenario.yaml").contains("# calibration:"));
     Project::new("args: [hangs]", &scenario).expect("plan s.yaml", 0, &["all values are defaults"]);

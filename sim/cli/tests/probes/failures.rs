@@ -12,6 +12,7 @@ fn project(system: &str) -> Project {
 }
 
 #[test]
+#[ignore = "exhaustive; CI runs it"]
 fn a_size_that_stops_later_writes_is_a_finding_until_a_limit_is_declared() {
     let keys = "workload_options: { register: { keys: 1 } }";
     let project = project(&format!("args: [jams]\n{keys}"));

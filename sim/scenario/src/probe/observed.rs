@@ -54,6 +54,10 @@ impl Stop {
 
     /// Returns whether the probe has its result, or has exceeded a limit.
     pub fn is_reached(&self, run: &Observed) -> bool {
+        // Only a complete run can show that the service is stuck, and its deadlines bound it.
+        if self.is_checked {
+            return false;
+        }
         let has_result = run
             .effect(LAST)
             .is_some_and(|(at, _)| run.writes_from(at + self.delay).count() >= WRITES_AFTERWARDS);

@@ -149,11 +149,7 @@ impl Probes<'_, '_> {
     /// Runs `draft`, and fails unless the service accepts its writes and returns them.
     fn run_checked(&mut self, draft: &Draft) -> Result<Observed, Unfit> {
         let (end, plan) = (draft.0.duration, draft.plan());
-        let stop = Stop {
-            is_checked: true,
-            ..self.stop(end)
-        };
-        let run = (self.run)(&plan, &stop).map_err(Unfit::Rejected)?;
+        let run = (self.run)(&plan, &Stop::checked()).map_err(Unfit::Rejected)?;
         let rejection = rejection(&run, end);
         // After `end`, the run tests the recovery with a write that has no padding.
         let serves = run.writes_from(end).next().is_some();
