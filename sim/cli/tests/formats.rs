@@ -1,6 +1,7 @@
 //! Tests of `--format NAME`. The commands `run`, `replay`, `check` and `sweep` all look the name up
 //! in the same registry of formats.
 
+mod basis;
 mod sweeps;
 
 use crate::support::{binary, broken_store, expect_exit, quick, squall, text, write_short_first};

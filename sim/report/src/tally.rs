@@ -146,7 +146,7 @@ pub(crate) struct Tally {
     /// different ones.
     pub(crate) systems: BTreeSet<(String, String)>,
     pub(crate) reach: Reach,
-    /// What the valid runs rest on.
+    /// The sum of the evidence in the valid runs.
     pub(crate) basis: Basis,
     pub(crate) ok: u64,
     /// The total virtual time of all runs, in milliseconds. This and the following sums are
