@@ -17,7 +17,8 @@ const TIMEOUT: Duration = Duration::from_millis(50);
 const SCENARIO: &str = "
     format: 1
     name: partition
-    workloads: [get-put: { clients: 1, think: 100ms }]
+    cluster: { nodes: 3 }
+    workloads: [get-put: { clients: 1, think: 20ms }]
     duration: 2s
     liveness: { within: 3s }
     faults: [{ at: 500ms, partition: { isolate: n3, for: 1s } }]
