@@ -11,7 +11,12 @@ use squall_harness::{
 };
 use squall_history::{EffectChange, Entry, EntryKind, History, SimTime};
 use std::{io, net::SocketAddr, time::Duration};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    time::Instant,
+};
+
+const FOREVER: Duration = Duration::from_secs(3_600);
 
 #[derive(Clone, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -32,24 +37,23 @@ async fn call(node: SocketAddr, op: Op) -> Result<u8, CallError> {
     Ok(stream.read_u8().await?)
 }
 
-/// Serves all reads, but drops the next `outage` writes after a disk error.
-async fn serve(node: Node, outage: u32) -> io::Result<()> {
-    let (listener, mut to_drop) = (TcpListener::bind(node.addr()).await?, 0);
+/// Serves all reads, but drops all writes for the time `outage` after a disk error.
+async fn serve(node: Node, outage: Duration) -> io::Result<()> {
+    let (listener, mut until) = (TcpListener::bind(node.addr()).await?, Instant::now());
     loop {
         let mut stream = listener.accept().await?.0;
         let is_write = stream.read_u8().await.is_ok_and(|it| it == 1);
-        if is_write && to_drop == 0 && fs::write("log", "x").is_err() {
-            to_drop = outage;
+        let now = Instant::now();
+        if is_write && now >= until && fs::write("log", "x").is_err() {
+            until = now + outage;
         }
-        if is_write && to_drop > 0 {
-            to_drop -= 1;
-        } else {
+        if !is_write || now >= until {
             stream.write_u8(0).await.ok();
         }
     }
 }
 
-fn service(outage: u32) -> Harness<Op, u8> {
+fn service(outage: Duration) -> Harness<Op, u8> {
     Harness::new("x")
         .client_fn(call)
         .workload("mixed", "gets and puts", |rng| match rng.below(4) {
@@ -89,9 +93,9 @@ fn killed_at(history: &History) -> Option<SimTime> {
 
 #[test]
 fn a_later_restart_does_not_hide_stuck_writes() {
-    let at_reply = "{ when: before-reply, within: 600ms..1s, restart: { target: n1 } }";
+    let at_reply = "{ when: { event: before-reply }, within: 600ms..1s, restart: { target: n1 } }";
     for then in [RESTART, at_reply] {
-        let (verdict, history) = run(service(u32::MAX), then);
+        let (verdict, history) = run(service(FOREVER), then);
         assert!(
             matches!(&verdict, Verdict::Invalid(it) if it.kind == "no-writes"),
             "{verdict:?}"
@@ -102,20 +106,27 @@ fn a_later_restart_does_not_hide_stuck_writes() {
 
 #[test]
 fn only_a_slow_service_delays_the_next_fault() {
-    let delay = |outage| {
-        let (verdict, history) = run(service(outage), RESTART);
+    let delay = |millis| {
+        let (verdict, history) = run(service(Duration::from_millis(millis)), RESTART);
         assert_eq!(verdict, Verdict::Valid);
         killed_at(&history).unwrap().since(SimTime(600_000_000))
     };
     assert!(delay(1) < Duration::from_millis(1));
-    assert!(delay(30) > Duration::from_millis(100));
+    assert!(delay(700) > Duration::from_millis(100));
+}
+
+#[test]
+fn a_run_that_recovers_only_after_its_faults_were_abandoned_is_unknown() {
+    let (verdict, history) = run(service(Duration::from_secs(3)), RESTART);
+    assert!(matches!(verdict, Verdict::Unknown(_)), "{verdict:?}");
+    assert_eq!(killed_at(&history), None);
 }
 
 #[test]
 fn a_declared_need_for_a_restart_is_met_between_faults_and_at_the_heal() {
     let reset = "{ at: 600ms, reset-connections: { target: n1, links: clients } }";
     for then in [RESTART, reset, ""] {
-        let harness = service(u32::MAX).recovers_from_disk_errors(false);
+        let harness = service(FOREVER).recovers_from_disk_errors(false);
         let (verdict, history) = run(harness, then);
         assert_eq!(verdict, Verdict::Valid, "{then}");
         let has_failed = |it: &Entry| matches!(it.what, EntryKind::Info { .. });

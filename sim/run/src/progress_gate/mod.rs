@@ -34,9 +34,6 @@ pub(crate) const HOLD_STEP: Duration = Duration::from_millis(20);
 /// with a fixed time gets one.
 const AIMED_FAILOVERS: u32 = 3;
 
-/// The part of a hold that has the full load. After it, the clients pause for longer and longer.
-const FULL_LOAD: Duration = Duration::from_secs(1);
-
 /// The time without a failed write after which a hold ends, because the clients have stopped writing.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 
@@ -168,14 +165,16 @@ impl<'r> ProgressGate<'r> {
             self.record(FAULTS_ABANDONED);
             return self.end_hold(&hold, Admission::Abandon);
         }
-        // These checkers would take a pause for an outage.
+        // In the overtime, the clients pause for longer and longer, unless a checker would take that
+        // for an outage.
+        let overdue = held.saturating_sub(plan.liveness.within);
         let may_pause = plan.available.is_none() && plan.quorum_writes.is_none();
         if hold.is_load_paused && now >= hold.resumed {
             load_factor.remove(0);
             (hold.is_load_paused, hold.resumed) = (false, now);
-        } else if may_pause && held > FULL_LOAD && last_failure > hold.resumed {
+        } else if may_pause && !overdue.is_zero() && last_failure > hold.resumed {
             load_factor.push(0);
-            (hold.is_load_paused, hold.resumed) = (true, now + thinned(held));
+            (hold.is_load_paused, hold.resumed) = (true, now + thinned(overdue));
         }
         self.hold = Some(hold);
         Admission::Hold
