@@ -2,9 +2,10 @@
 
 use super::{AT_ONCE, Draft, Observed, Probes, SECOND, Stop, after_writes, sites};
 use crate::{
-    Plan,
+    Plan, Span,
     model::FailedProbe,
-    workloads::SharedArgument::{self, Clients, Keys, ValueSize},
+    plan,
+    workloads::SharedArgument::{self, Clients, Keys, Think, ValueSize},
     yaml::flow,
 };
 use std::{collections::BTreeSet, time::Duration};
@@ -17,6 +18,9 @@ const MANY_KEYS: u32 = 24;
 
 /// The default numbers of keys of the workloads.
 const FEW_KEYS: [u32; 2] = [5, 1];
+
+/// The most attempts to have a small write succeed before a large one.
+const HEAD_STARTS: u64 = 6;
 
 /// The violations that a load causes by itself if the service rejects it.
 const CLIENTS_UNSERVED: [&str; 2] = ["liveness/not-served", "liveness/lasting-errors"];
@@ -148,8 +152,43 @@ impl Probes<'_, '_> {
 
     /// Runs `draft`, and fails unless the service accepts its writes and returns them.
     fn run_checked(&mut self, draft: &Draft) -> Result<Observed, Unfit> {
-        let (end, plan) = (draft.0.duration, draft.plan());
-        let run = (self.run)(&plan, &Stop::checked()).map_err(Unfit::Rejected)?;
+        self.check(draft.plan()).0
+    }
+
+    /// Like [`Self::run_checked`], for a `load` that is larger than the `plain` one.
+    fn try_load(&mut self, plain: &Draft, load: &Draft) -> Result<Observed, Unfit> {
+        let (result, has_written) = self.check(load.plan());
+        if has_written || !matches!(result, Err(Unfit::Rejected(_))) {
+            return result;
+        }
+        // Not even a small write succeeded afterwards, so the first large one may have jammed the
+        // service. That is a violation only in a run in which writes have worked before.
+        let pause = Span::fixed(self.values.latency * 2);
+        let mut both = load.with(Think(pause));
+        both.0.workloads.splice(..0, plain.0.workloads.clone());
+        for seed in 0..HEAD_STARTS {
+            match self.check(plan(&both.0, seed)) {
+                (Err(Unfit::Broke(it)), _) if !it.is_undecided => return Err(Unfit::Broke(it)),
+                (_, true) => break,
+                (_, false) => {}
+            }
+        }
+        result
+    }
+
+    /// Runs `plan`. The flag is false if the run ended without any acknowledged write.
+    fn check(&mut self, plan: Plan) -> (Result<Observed, Unfit>, bool) {
+        match (self.run)(&plan, &Stop::checked()) {
+            Ok(run) => {
+                let has_written = !run.writes.is_empty();
+                (Probes::assess(plan, run), has_written)
+            }
+            Err(reason) => (Err(Unfit::Rejected(reason)), true),
+        }
+    }
+
+    fn assess(plan: Plan, run: Observed) -> Result<Observed, Unfit> {
+        let end = plan.duration;
         let rejection = rejection(&run, end);
         // After `end`, the run tests the recovery with a write that has no padding.
         let serves = run.writes_from(end).next().is_some();
@@ -188,7 +227,7 @@ impl Probes<'_, '_> {
         }
         let (mut note, mut broken) = (None, None);
         for size in VALUE_SIZES {
-            match self.run_checked(&self.with_open(&base, ValueSize(size, size))) {
+            match self.try_load(&base, &self.with_open(&base, ValueSize(size, size))) {
                 Ok(run) => {
                     self.values.max_value_size = size;
                     sites::add_load(&mut self.values.sites, &run, base.0.duration, size);
@@ -240,7 +279,9 @@ impl Probes<'_, '_> {
             return None;
         }
         let many = self.with_open(&base, Keys(MANY_KEYS));
-        let unfit = self.run_checked(&many).err()?;
+        let unfit = self
+            .try_load(&self.with_open(&base, Keys(1)), &many)
+            .err()?;
         let works = |keys: &u32| (self.run_checked(&self.with_open(&base, Keys(*keys)))).is_ok();
         match (FEW_KEYS.into_iter().find(works), unfit) {
             (Some(keys), unfit) => return Some((keys, unfit)),
