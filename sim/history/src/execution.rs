@@ -256,6 +256,8 @@ impl Ruling {
 pub struct Conclusion {
     /// The execution.
     pub op: OpId,
+    /// The time of its end.
+    pub at: SimTime,
     /// The cause of its failure.
     pub ruling: Ruling,
     /// The test that the experiments are about, if the runner names its tests.

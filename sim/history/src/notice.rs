@@ -6,7 +6,7 @@ mod tests;
 use crate::error_level::ErrorLevel;
 use crate::loss::{Loss, LossStep};
 use crate::{Entry, Incident, NodeId, OpId, Party, SimTime, Stall, assertions::AssertionSummary};
-use crate::{execution::ExecutionRecord, identity::Identity};
+use crate::{execution::ExecutionRecord, identity::Identity, incident::conclusion_of};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -137,7 +137,10 @@ pub fn incidents<'h>(
     entries
         .into_iter()
         .filter_map(|entry| match Notice::of(&entry.what)? {
-            Notice::Incident { host, incident } => Some((entry.t, host, incident)),
+            Notice::Incident { host, incident } => {
+                let at = conclusion_of(&incident).map_or(entry.t, |it| it.at);
+                Some((at, host, incident))
+            }
             _ => None,
         })
 }

@@ -45,7 +45,7 @@ fn a_lost_write_is_reported_with_its_experiments() {
     set_up(&project, "forget", RESTART, &script, ("", ""));
     let report = project.expect(RUN, INVALID, &[]);
     let account = report.lines().skip_while(|it| !it.contains("This was"));
-    let account = Vec::from_iter(account.take(6).map(str::trim));
+    let account = Vec::from_iter(account.take(4).map(str::trim));
     insta::assert_snapshot!(account.join("\n"));
 }
 

@@ -53,6 +53,7 @@ pub(super) fn incident(execution: &ExecutionRecord, finding: &Finding, facts: &F
     };
     let conclusion = Conclusion {
         op,
+        at: execution.end,
         ruling,
         test: finding.test.clone(),
         experiments: finding.experiments.clone(),

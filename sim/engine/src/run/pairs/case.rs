@@ -155,12 +155,18 @@ impl Case<'_, '_> {
 
     /// Looks for an excuse in what happened before the execution.
     pub(super) fn other_excuse(&mut self) -> Result<Option<Ruling>, Halt> {
+        Ok(match self.earlier_outage()? {
+            None => self.is_due_to_restart()?.then_some(Ruling::Restart),
+            found => found,
+        })
+    }
+
+    /// Looks for an excuse in the outages and the freezes of earlier executions.
+    pub(super) fn earlier_outage(&mut self) -> Result<Option<Ruling>, Halt> {
         Ok(if self.is_due_to_leftovers()? {
             Some(Ruling::Leftovers)
-        } else if self.is_due_to_freeze()? {
-            Some(Ruling::Outage)
         } else {
-            self.is_due_to_restart()?.then_some(Ruling::Restart)
+            self.is_due_to_freeze()?.then_some(Ruling::Outage)
         })
     }
 

@@ -141,6 +141,14 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         {
             return Ok(Ruling::Outage);
         }
+        // A freeze could only show whether ordinary responses were wrong for a while or for good.
+        if let [only] = all[..]
+            && only.next == Next::Start
+            && !(only.period.is_unclassified || only.period.slow.is_some())
+            && !(execution.declares_outage || execution.has_hung)
+        {
+            all.clear();
+        }
         // The test passes if it is frozen before `from`, and fails if it is frozen at `to`.
         let (mut from, mut to) = (0_usize, all.len());
         loop {
@@ -187,12 +195,17 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         }
     }
 
-    fn observe(&mut self, variation: Variation, mut trial: Trial) -> Result<Observed, Halt> {
+    fn observe(
+        &mut self,
+        variation: Variation,
+        moment: &Moment<'_>,
+        mut trial: Trial,
+    ) -> Result<Observed, Halt> {
         (trial.stop).get_or_insert(Stop::After(self.case.execution.op));
         let outcome = self.case.lab.run(&trial)?;
         let observed = self.read(outcome);
-        let from = trial.freeze.map(|it| it.at).or(trial.faults_end);
-        self.case.note(variation, from, !observed.passes());
+        self.case
+            .note(variation, Some(moment.at), !observed.passes());
         Ok(observed)
     }
 
@@ -237,7 +250,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                 (self.case).note(Variation::HiddenFault, Some(moment.at), false);
                 Ok(observed)
             }
-            None => self.observe(Variation::HiddenFault, trial),
+            None => self.observe(Variation::HiddenFault, moment, trial),
         }
     }
 
@@ -266,7 +279,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             }),
             ..Trial::default()
         };
-        self.observe(variation, trial)
+        self.observe(variation, moment, trial)
     }
 
     fn without_fault(&mut self, moment: &Moment<'_>) -> Result<Observed, Halt> {
@@ -284,7 +297,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             cuts,
             ..Trial::default()
         };
-        self.observe(variation, trial)
+        self.observe(variation, moment, trial)
     }
 
     /// Gives the test the outage that follows `moment`, without its fault.
@@ -407,7 +420,8 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                 return Ok(Ruling::Outage);
             }
         }
-        Ok(match self.case.other_excuse()? {
+        // The test passes behind a freeze, so no restart has cost it its data.
+        Ok(match self.case.earlier_outage()? {
             Some(ruling) => ruling,
             None if moment.period.is_unclassified => self.unclear(Doubt::UnknownProtocol),
             None => Ruling::WrongResponse,

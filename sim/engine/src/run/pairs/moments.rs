@@ -56,7 +56,7 @@ pub(super) fn moments<'e>(
         };
         let within = |at: &SimTime| since < *at && *at <= end;
         let own = Vec::from_iter(faults.iter().copied().filter(within));
-        let restarts = frozen.iter().filter(|it| within(&it.start));
+        let restarts = (frozen.iter()).filter(|it| within(&it.start) && !interrupts(execution, it));
         let moment = |next, at: SimTime, spared: SimTime, until: SimTime| Moment {
             next,
             at: (at - LEAD).max(execution.start),
@@ -103,6 +103,13 @@ pub(super) fn moments<'e>(
     all.sort_by_key(|it| it.at);
     all.dedup_by_key(|it| (it.at, it.next));
     all
+}
+
+/// Returns whether an unseen restart has cut off a request in flight, such as a stream. It is then an
+/// ordinary outage.
+fn interrupts(execution: &ExecutionRecord, frozen: &Range<SimTime>) -> bool {
+    let mut signs = execution.periods.iter().flat_map(|it| &it.signs);
+    signs.any(|it| it.reply != Reply::Error && it.from < frozen.start && it.until >= frozen.end)
 }
 
 /// Returns the cuts that give the commands the outage that follows `moment`, for `extra` time longer.
