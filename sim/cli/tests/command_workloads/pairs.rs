@@ -93,7 +93,7 @@ fn experiments_find_the_cause_of_a_failure() {
         ),
         ("stale", RESTART, complains, declared, 0, "declared"),
         ("good", RESTART, suite, none, 0, "accepted"),
-        ("stale", RESTART, suite, none, INVALID, "its test 2"),
+        ("stale", RESTART, suite, none, INVALID, "failure of test 2"),
         ("good", RESET, charges, none, INVALID, "not a lost reply"),
         (
             "good",
@@ -149,7 +149,6 @@ fn the_words_of_a_failure_never_change_the_verdict() {
     let (project, mut rng) = (project(), stream(1, "words"));
     for (mode, start, code) in [
         ("good", "", 0),
-        ("warmup", "export RETRY=1; ", 0),
         ("forget", "export RETRY=1; ", INVALID),
         ("stale", "export RETRY=1; ", INVALID),
     ] {

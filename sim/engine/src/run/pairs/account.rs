@@ -25,7 +25,7 @@ pub(super) fn incident(execution: &ExecutionRecord, finding: &Finding, facts: &F
     let shown = hidden.unwrap_or(execution);
     let title = match &finding.test {
         Some(test) if shown.failed.len() > 1 && !ruling.is_explained() => {
-            format!("{name} failed its test {test}")
+            format!("{name} reported a failure of {test}")
         }
         _ => shown.message.clone(),
     };
