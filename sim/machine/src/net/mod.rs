@@ -24,6 +24,7 @@ mod cork;
 mod datagrams;
 mod delivery;
 mod gate;
+mod gating;
 mod handshake;
 mod held;
 mod inspect;
