@@ -98,6 +98,16 @@ fn replica_sets(interpreter: &Interpreter) -> Vec<Vec<NodeId>> {
     sets
 }
 
+/// Returns the most nodes that a trial cuts off among `size` peers, which were `initial` at the start.
+/// A larger tolerance only means that the data survives.
+fn most_lost(size: usize, initial: usize) -> usize {
+    match (size, initial) {
+        // A control run has the initial nodes, so it cannot show what a remaining pair tolerates.
+        (2, 2) => 1,
+        _ => (size - 1) / 2,
+    }
+}
+
 /// Returns the losses to try, starting with the one that is likeliest to fail.
 pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
     let Interpreter {
@@ -107,11 +117,13 @@ pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
         ..
     } = interpreter;
     let (plan, recorder, machine) = (&context.plan, &context.recorder, &context.machine);
-    let leader = recorder.leader().or_else(|| recorder.inspect(last_writer));
     let exposure = |id: &NodeId| recorder.inspect(|history| exposure(history, *id));
     let is_running = |id: &NodeId| machine.is_running(machine.node(*id));
     let is_absent =
         |id: &NodeId| !is_running(id) || damage.was_damaged(*id) || membership.is_starting(*id);
+    // The last known leader may be down since, or may only have forwarded the writes.
+    let leader = recorder.leader().or_else(|| recorder.inspect(last_writer));
+    let leader = leader.filter(|id| !is_absent(id));
     let label = format!(
         "nodes to lose in seed {}",
         plan.seed.as_deref().unwrap_or_default()
@@ -123,13 +135,9 @@ pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
         let (absent, mut followers): (Vec<_>, Vec<_>) = others.partition(is_absent);
         rng.shuffle(&mut followers);
         followers.sort_by_cached_key(|id| Reverse(exposure(id)));
-        // A larger tolerance only means that the data survives.
-        let most = ((all.len() - 1) / 2).max(1);
-        let spare = plan
-            .tolerance_of(all[0], plan.nodes())
-            .1
-            .of(all.len())
-            .min(most);
+        let (role, tolerance) = plan.tolerance_of(all[0], plan.nodes());
+        let initial = role.map_or(plan.nodes() as usize, |it| it.len());
+        let spare = tolerance.of(all.len()).min(most_lost(all.len(), initial));
         Peers {
             all,
             spare,
@@ -146,6 +154,12 @@ pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
     }
     let exposure_of = |set: &Peers| set.all.iter().map(exposure).max();
     sets.retain(|set| exposure_of(set) > Some(0));
+    // Roles may share a quorum or depend on each other, and a control run lacks no node of another.
+    if !plan.roles(plan.nodes()).is_empty() {
+        let mut missing = membership.members();
+        missing.retain(|id| is_absent(id) && exposure(id) > 0);
+        sets.retain(|set| missing.iter().all(|id| set.all.contains(id)));
+    }
     sets.sort_by_cached_key(|set| Reverse(exposure_of(set)));
     let mut losses = Vec::from_iter(sets.iter().flat_map(Peers::losses));
     // The recovery has already succeeded without the nodes that are down.
@@ -193,6 +207,13 @@ mod tests {
                 assert!(peers.followers.iter().all(is_needed));
             }
         }
+    }
+
+    #[test]
+    fn only_an_initial_pair_loses_half_of_its_nodes() {
+        let sizes = [(2, 2), (2, 3), (3, 3), (4, 5), (5, 3)];
+        let lost = sizes.map(|(size, initial)| most_lost(size, initial));
+        assert_eq!(lost, [1, 0, 1, 1, 2]);
     }
 
     #[test]
