@@ -23,21 +23,24 @@ pub(super) fn section(root: &Path, working_dir: &Path, line: &str) -> Result<Str
         ))
     })?;
     let mut run = vec![quote(&command.binary)];
-    let mut has_path = false;
+    let is_pytest = |word: &str| word.ends_with("pytest");
+    let (mut in_pytest, mut has_path) = (is_pytest(program), false);
     for arg in args {
         // pytest selects a test with `FILE::NAME`.
         let (file, rest) = arg.split_at(arg.find("::").unwrap_or(arg.len()));
         let path = working_dir.join(file);
-        let is_path = !file.is_empty() && path.exists() && !path.starts_with("/usr");
-        has_path |= is_path;
-        run.push(quote(&if is_path {
+        let exists = !file.is_empty() && path.exists();
+        has_path |= in_pytest && (exists || arg == "--pyargs");
+        in_pytest |= is_pytest(arg);
+        // Commands see `/usr` without a mount.
+        run.push(quote(&if exists && !path.starts_with("/usr") {
             command.expose(&path)? + rest
         } else {
             remote(arg)
         }));
     }
     // Without a path, pytest searches its working directory.
-    if !has_path && words.iter().any(|it| it.ends_with("pytest")) {
+    if in_pytest && !has_path {
         run.push(quote(&command.expose(working_dir)?));
     }
     let address = [

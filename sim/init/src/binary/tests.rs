@@ -102,3 +102,21 @@ env: { PYTHONPATH: "/mnt/1" }
 "#;
     assert!(file.contains(expected), "{file}");
 }
+
+#[test]
+fn pytest_gets_the_working_directory_only_without_a_path() {
+    let (dir, service) = service();
+    let app = &service.working_dir;
+    fs::copy(app.join("bin/My_Server"), app.join("pytest")).unwrap();
+    let outside = dir.path().join("test_x.py");
+    fs::write(&outside, "").unwrap();
+    for (args, expected) in [
+        ("-q", r#""-q", "{system_dir}"]"#),
+        ("/usr/bin", r#"pytest", "/usr/bin"]"#),
+        ("--pyargs app", r#""--pyargs", "app"]"#),
+        (outside.to_str().unwrap(), r#"pytest", "/mnt/1/test_x.py"]"#),
+    ] {
+        let section = existing_test::section(app, app, &format!("./pytest {args}")).unwrap();
+        assert!(section.contains(expected), "{section}");
+    }
+}
