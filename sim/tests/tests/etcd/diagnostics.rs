@@ -1105,6 +1105,15 @@ fn corpus() -> String {
     text.push_str(&format!(
         "## keys that need a system file\n{for_binaries}\n"
     ));
+    for keys in [
+        "unseen: true",
+        "after_responses: 2, warm_up: 1s",
+        "after_responses: 0",
+    ] {
+        let restart = format!("restart: {{ target: one, {keys} }}");
+        let source = VALID.replacen("kill: { target: one, power_loss: true }", &restart, 1);
+        text.push_str(&format!("## {restart}\n{}\n", render_diagnostics(&source)));
+    }
     write_case_files();
     let deep = format!("format: {}1{}", "[".repeat(60), "]".repeat(60));
     let long = format!("format: 1 # {}", "x".repeat(17 << 20));
