@@ -74,7 +74,7 @@ async fn serve(addr: SocketAddr, is_primary: bool) -> io::Result<()> {
     }
 }
 
-async fn call(node: SocketAddr, op: Op) -> Result<Reply, CallError> {
+pub(crate) async fn call(node: SocketAddr, op: Op) -> Result<Reply, CallError> {
     let mut stream = TcpStream::connect(node).await?;
     stream.write_all(&serde_json::to_vec(&op).unwrap()).await?;
     stream.shutdown().await?;

@@ -1,7 +1,8 @@
 //! Tests that an in-process cluster must tolerate a loss again, in a test without ordinary workers.
 
+use crate::test_support::call;
 use squall_harness::{
-    CallError, Harness, Node, Scenario,
+    Harness, Node, Scenario,
     host::net::{TcpListener, TcpStream},
     kv::{Op, Reply},
 };
@@ -59,15 +60,6 @@ async fn serve(node: Node, needed: usize, forgets_peers: bool) -> io::Result<()>
         };
         drop(stream.write_all(&serde_json::to_vec(&reply)?).await);
     }
-}
-
-async fn call(node: SocketAddr, op: Op) -> Result<Reply, CallError> {
-    let mut stream = TcpStream::connect(node).await?;
-    stream.write_all(&serde_json::to_vec(&op).unwrap()).await?;
-    stream.shutdown().await?;
-    let mut reply = Vec::new();
-    stream.read_to_end(&mut reply).await?;
-    serde_json::from_slice(&reply).map_err(CallError::unknown)
 }
 
 fn test_store(needed: usize, forgets_peers: bool) {
