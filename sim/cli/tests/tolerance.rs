@@ -1,5 +1,5 @@
 //! Tests that a cluster must tolerate a loss again after the faults, and that a graceful restart must
-//! keep its promise.
+//! drop no request.
 
 use crate::{empty_runs::Project, support::files_below};
 use std::fs;

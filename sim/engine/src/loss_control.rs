@@ -1,7 +1,7 @@
 //! Concludes the trials in which no write succeeded after the loss of some nodes.
 //!
 //! A short control run without faults shows whether the cluster ever survives that loss. Only if it
-//! does, the plan runs again with a long wait, which tells a slow node from a stuck one.
+//! does, the plan runs again with a long wait, which distinguishes a slow node from a stuck one.
 
 use crate::{Error, Systems, executor::Job, overrides_def::OverridesDef};
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! Checks the promise that a graceful restart drops no request.
+//! Checks the guarantee that a graceful restart drops no request.
 
 use crate::{Verdict, Witness, sink::Sink};
 use squall_history::{EntryKind, NodeId, OpId, SimTime, View, abbreviate, internal::Notice};
@@ -6,7 +6,7 @@ use squall_history::{EntryKind, NodeId, OpId, SimTime, View, abbreviate, interna
 /// The number of further dropped requests that a witness lists.
 const LISTED_MAX: usize = 4;
 
-/// Returns the restarts that tested the promise, each with its node, its time and the dropped requests.
+/// Returns the restarts that tested the guarantee, each with its node, its time and the dropped requests.
 fn restarts<'v>(view: &'v View<'_>) -> impl Iterator<Item = (NodeId, SimTime, Vec<OpId>)> + 'v {
     view.entries()
         .filter_map(|(_, entry)| match Notice::of(&entry.what)? {

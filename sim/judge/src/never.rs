@@ -1,6 +1,6 @@
 //! The `never` checker: the events that a scenario lists under `never` do not occur, or do not
 //! occur more often than it allows in a period of the run. Nor does a graceful restart drop a request,
-//! if the system file promises that.
+//! if the system file guarantees that.
 
 use crate::{Checker, Verdict, Witness, dropped_requests, sink::Sink};
 use squall_history::{EntryKind, Event, EventLimit, NodeId, OpId, SimTime, View};

@@ -28,7 +28,7 @@ pub trait CommandHost: Send + Sync {
     fn has_used_files(&self, command: &str) -> bool;
 
     /// Returns whether an execution of the command that passed has printed a line like this one.
-    /// It is only asked about the lines in [`CommandFailure::unexplained`].
+    /// It is only called with the lines in [`CommandFailure::unexplained`].
     fn is_usual_output(&self, command: &str, line: &str) -> bool;
 
     /// Returns whether [`Self::take_evidence`] replaces the outage that a [`CommandFailure`] states.

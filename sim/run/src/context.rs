@@ -40,7 +40,7 @@ pub(crate) struct RunContext {
     pub(crate) trial_steps: Arc<()>,
     /// True while the wall clock of the commands' host is behind because of a freeze.
     pub(crate) is_command_clock_behind: AtomicBool,
-    /// The time for which the plan's schedule has stood still.
+    /// The time for which the plan's schedule has been suspended.
     pub(crate) suspended: Mutex<Duration>,
     /// The end of the period of faults, if that has been extended beyond the plan's duration.
     pub(crate) extended_end: Mutex<Option<SimTime>>,
@@ -102,7 +102,7 @@ impl RunContext {
         self.suspended.lock().expect("this mutex is never poisoned")
     }
 
-    /// Lets the plan's schedule stand still for `time` from now, which extends the period of faults.
+    /// Suspends the plan's schedule for `time` from now, which extends the period of faults.
     pub(crate) fn suspend_schedule(&self, time: Duration) {
         let end = self.faults_end().max(self.now() + Duration::from_millis(1));
         *self.extended_end() = Some(end + time);

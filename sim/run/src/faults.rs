@@ -183,7 +183,7 @@ impl<'r> Faults<'r> {
         commands.as_ref().is_some_and(|it| now < it.quiet_until())
     }
 
-    /// Advances the unseen restart. The schedule stands still for as long as the commands do.
+    /// Advances the unseen restart. The schedule is suspended while the commands are frozen.
     fn continue_unseen(&mut self) {
         let (context, are_stopped) = (&self.interpreter.context, self.are_faults_stopped());
         let Some(unseen) = &mut self.unseen else {

@@ -1,4 +1,4 @@
-//! Finds the requests that graceful restarts have dropped, if the system file promises that they
+//! Finds the requests that graceful restarts have dropped, if the system file guarantees that they
 //! drop none.
 //!
 //! A restart affects the requests that end from its signal until `liveness.within` after its boot. A
@@ -55,7 +55,7 @@ struct Failure {
     is_unknown: bool,
 }
 
-/// Records each graceful restart that has tested the promise, with the requests that it dropped.
+/// Records each graceful restart that has tested the guarantee, with the requests that it dropped.
 pub(crate) fn record_restarts(context: &RunContext, membership: &Membership) {
     let (plan, nodes) = (&context.plan, membership.founders());
     let select = |is_wanted: &dyn Fn(NodeId) -> bool| -> BTreeSet<NodeId> {

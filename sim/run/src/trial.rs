@@ -50,7 +50,7 @@ impl Trial {
     }
 }
 
-/// A period in which the commands, their clocks and their timeouts stand still.
+/// A period in which the commands, their clocks and their timeouts are stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Freeze {
     /// The start.

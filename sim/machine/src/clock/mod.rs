@@ -29,9 +29,9 @@ pub(crate) struct Clock {
     base_local: i64,
     rate_ppm: u64,
     wall_offset: i64,
-    /// True while the clocks stand still.
+    /// True while the clocks are stopped.
     is_stopped: bool,
-    /// The nanoseconds for which they have stood still until `base_time`, and by which the wall
+    /// The nanoseconds for which they have been stopped until `base_time`, and by which the wall
     /// clock is behind.
     lag: i64,
 }
@@ -110,7 +110,7 @@ impl Clock {
         self.is_stopped = is_stopped;
     }
 
-    /// Removes the wall clock's lag. Returns false, and does nothing, while the clocks stand still.
+    /// Removes the wall clock's lag. Returns false, and does nothing, while the clocks are stopped.
     pub(crate) fn catch_up(&mut self) -> bool {
         if !self.is_stopped {
             self.wall_offset += std::mem::take(&mut self.lag);

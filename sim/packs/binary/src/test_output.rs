@@ -1,4 +1,4 @@
-//! Finds the line in a failed test's output that states the failure. It is only a title for people.
+//! Finds the line in a failed test's output that states the failure. It only serves as a title.
 
 mod go;
 

@@ -1,4 +1,4 @@
-//! The chain that tests the promise of graceful restarts.
+//! The chain that tests the guarantee of graceful restarts.
 
 use super::timeline::Timeline;
 use crate::{faults::build, model::Scenario, target::Target};

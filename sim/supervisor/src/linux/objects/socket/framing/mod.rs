@@ -162,7 +162,7 @@ impl Framing {
     }
 }
 
-/// Classifies an HTTP status. Besides 5xx, three codes ask the client to try again.
+/// Classifies an HTTP status. Besides 5xx, three codes mean that the client should retry.
 fn http_reply(status: u16) -> Reply {
     match status {
         408 | 421 | 429 | 500..=599 => SERVER_ERROR,

@@ -10,7 +10,7 @@ const FAILURES: [&[u8]; 7] = [b"08", b"25006", b"40003", b"53", b"57", b"58", b"
 
 #[derive(Default)]
 pub(super) struct Responses {
-    /// True if the client has asked for encryption, to which the server responds with one byte.
+    /// True if the client has requested encryption, to which the server responds with one byte.
     is_negotiating: bool,
 }
 
