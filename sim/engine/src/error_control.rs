@@ -1,12 +1,12 @@
 //! Measures the level of errors without faults, for a run whose errors outlasted its recovery.
 
-use crate::{Error, Systems, executor::Job};
+use crate::{Error, Systems, executor::Job, further_runs};
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry,
     internal::{ErrorLevel, Notice},
 };
-use squall_run::{Branch, Run};
+use squall_run::{Overrides, Run, internal::Trial};
 use squall_scenario::Plan;
 use std::time::Duration;
 
@@ -22,11 +22,7 @@ impl Job for ErrorControlJob {
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let control = plan.clone().into_scenario().into_control(self.0);
         let plan = Plan::try_from(control).expect("a plan without its faults is a plan");
-        let pack = systems.get(&plan.system)?;
-        let run = match systems.clones().run(Branch::new(plan.clone()), &pack) {
-            Some((run, _)) => run,
-            None => squall_run::run(&plan, pack)?,
-        };
+        let run = further_runs::simulate(&plan, Overrides::default(), Trial::default(), systems)?;
         Ok((level_of(&run.history).map(|(_, level)| level), run.cpu))
     }
 }
@@ -46,11 +42,7 @@ pub(crate) fn decide(plan: &Plan, run: &mut Run, systems: &Systems) -> Result<()
     let Some((index, level)) = level_of(&run.history) else {
         return Ok(());
     };
-    let job = ErrorControlJob(level);
-    let result = match systems.get(&plan.system)?.may_share_process() {
-        true => job.execute(plan, systems),
-        false => job.run(plan, systems),
-    };
+    let result = further_runs::launch(ErrorControlJob(level), plan, systems);
     if let Err(Error::Interrupted) = result {
         return Err(Error::Interrupted);
     }

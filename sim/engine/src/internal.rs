@@ -2,5 +2,5 @@
 
 pub mod executor;
 pub mod experiment;
-pub mod loss;
+pub mod further_runs;
 pub mod project;

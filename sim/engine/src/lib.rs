@@ -57,6 +57,7 @@ mod executor;
 mod exit_code;
 mod experiment;
 pub mod explain;
+mod further_runs;
 pub mod history;
 mod input;
 #[doc(hidden)]

@@ -3,39 +3,18 @@
 //! A short control run without faults shows whether the cluster ever survives that loss. Only if it
 //! does, the plan runs again with a long wait, which distinguishes a slow node from a stuck one.
 
-use crate::{Error, Systems, executor::Job, overrides_def::OverridesDef};
+use crate::{Error, Systems, executor::Job, further_runs, overrides_def::OverridesDef};
 use serde::{Deserialize, Serialize};
 use squall_history::{
     Entry, EntryKind,
-    internal::{Loss, LossRun, LossStep, Notice, assertions},
+    internal::{Loss, LossRun, LossStep, Notice},
 };
-use squall_run::{Branch, Overrides, Run, RunOptions};
+use squall_run::{Overrides, Run, internal::Trial};
 use squall_scenario::Plan;
-use std::{sync::OnceLock, time::Duration};
+use std::time::Duration;
 
 /// The duration of the load in a control run. It is the plan's own if that proves too short.
 const CONTROL_LOAD: Duration = Duration::from_secs(1);
-
-/// A function that passes a request to [`serve`] in a new process, and returns the response.
-pub type Launcher = Box<dyn Fn(String) -> Result<String, String> + Send + Sync>;
-
-static LAUNCHER: OnceLock<Launcher> = OnceLock::new();
-
-/// Sets the way to start further runs in a program that cannot act as a worker, such as a test.
-pub fn launch_with(launcher: Launcher) {
-    _ = LAUNCHER.set(launcher);
-}
-
-/// Executes the request of a [`Launcher`].
-pub fn serve(request: &str, systems: &Systems) -> Result<String, Error> {
-    let (job, plan): (LossJob, String) = serde_json::from_str(request).map_err(malformed)?;
-    let output = job.execute(&systems.parse_plan(&plan)?, systems)?;
-    serde_json::to_string(&output).map_err(malformed)
-}
-
-fn malformed(error: serde_json::Error) -> Error {
-    Error::harness(error.to_string())
-}
 
 /// A further run. It returns the last step of its trial, if that began, and its CPU time.
 #[derive(Serialize, Deserialize)]
@@ -52,13 +31,7 @@ impl Job for LossJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
         let plan = plan.for_loss_run(self.run.clone(), self.duration);
-        let (pack, mut branch) = (systems.get(&plan.system)?, Branch::new(plan.clone()));
-        let mut options = RunOptions::default();
-        (branch.overrides, options.overrides) = (self.overrides, self.overrides);
-        let run = match systems.clones().run(branch, &pack) {
-            Some((run, _)) => run,
-            None => squall_run::run_with(&plan, pack, options)?.0,
-        };
+        let run = further_runs::simulate(&plan, self.overrides, Trial::default(), systems)?;
         let last = steps(&run.history)
             .last()
             .filter(|(loss, _)| match &self.run {
@@ -66,19 +39,6 @@ impl Job for LossJob {
                 LossRun::Extended(stalled) => loss == stalled,
             });
         Ok((last.map(|(_, step)| step), run.cpu))
-    }
-}
-
-impl LossJob {
-    fn launch(self, plan: &Plan, systems: &Systems) -> Result<<Self as Job>::Output, Error> {
-        if systems.get(&plan.system)?.may_share_process() {
-            return self.execute(plan, systems);
-        }
-        let Some(launcher) = LAUNCHER.get() else {
-            return self.run(plan, systems);
-        };
-        let request = serde_json::to_string(&(self, plan.to_yaml_text())).map_err(malformed)?;
-        serde_json::from_str(&launcher(request).map_err(Error::harness)?).map_err(malformed)
     }
 }
 
@@ -99,14 +59,13 @@ pub(crate) fn decide(
     run: &mut Run,
     systems: &Systems,
 ) -> Result<(), Error> {
-    let Some(end) = run
+    if run
         .history
         .last()
-        .filter(|it| it.what == EntryKind::End)
-        .map(|it| it.t)
-    else {
+        .is_none_or(|it| it.what != EntryKind::End)
+    {
         return Ok(());
-    };
+    }
     let (mut notices, mut cpu) = (Vec::new(), Duration::ZERO);
     for (loss, step) in steps(&run.history) {
         if !matches!(step, LossStep::Stalled(_)) {
@@ -122,7 +81,7 @@ pub(crate) fn decide(
                 duration,
                 overrides,
             };
-            let (step, time) = job.launch(plan, systems)?;
+            let (step, time) = further_runs::launch(job, plan, systems)?;
             cpu += time;
             Ok(step)
         };
@@ -137,13 +96,7 @@ pub(crate) fn decide(
             Err(_) => {}
         }
     }
-    // The summary of the assertions must remain next to the end.
-    let index = run.history.len() - 1 - usize::from(assertions(&run.history).is_some());
-    let entries = notices.into_iter().map(|it| Entry {
-        t: end,
-        what: it.into_entry(),
-    });
-    run.history.splice(index..index, entries);
+    further_runs::append(run, notices);
     run.cpu += cpu;
     Ok(())
 }

@@ -20,6 +20,7 @@
 //! }
 //! ```
 
+pub(crate) mod follow_up;
 mod monitor;
 mod pairs;
 pub(crate) mod recording;

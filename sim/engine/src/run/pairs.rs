@@ -22,13 +22,13 @@ mod moments;
 
 pub(crate) use lab::TrialJob;
 
-use crate::{Error, Systems};
+use crate::{Error, Systems, further_runs};
 use facts::Facts;
 use inquiry::{Finding, Inquiry};
 use lab::Lab;
 use squall_history::{
-    Entry, Party,
-    internal::{ExecutionRecord, ExecutionStatus, Notice, Ruling, assertions},
+    Party,
+    internal::{ExecutionRecord, ExecutionStatus, Notice, Ruling},
 };
 use squall_run::{Overrides, Run};
 use squall_scenario::Plan;
@@ -81,14 +81,7 @@ pub(super) fn decide(
         notices.push(Notice::Incident { host, incident });
     }
     run.cpu += lab.cpu;
-    // The summary of the assertions and the end of the run remain the last entries.
-    let tail = 1 + usize::from(assertions(&run.history).is_some());
-    let index = run.history.len().saturating_sub(tail);
-    if let Some(t) = run.history.get(index).map(|it| it.t) {
-        let entries = notices.into_iter().map(Notice::into_entry);
-        run.history
-            .splice(index..index, entries.map(|what| Entry { t, what }));
-    }
+    further_runs::append(run, notices);
     Ok(())
 }
 

@@ -1,20 +1,18 @@
 //! Runs and checks one plan in the calling process.
 
 use super::{
+    follow_up::follow_up,
     monitor::{Monitor, StopAt},
-    pairs,
     recording::Recording,
     rules::rule,
 };
-use crate::{Error, Exit, Systems, loss_control, process::peak_rss_mb};
+use crate::{Error, Exit, Systems, process::peak_rss_mb};
 use squall_history::{
-    Entry, EntryKind, Event, IncidentKind, SimTime, View,
+    Entry, EntryKind, Event, SimTime, View,
     assertions::{ASSERTION_EVALUATED, Facts},
     internal::assertions,
 };
-use squall_judge::{
-    Verdict, check_all, check_history, internal::LOST_TOLERANCE, without_minimization,
-};
+use squall_judge::{Verdict, check_all, check_history, without_minimization};
 use squall_report::{
     BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult,
     internal::run::set_system,
@@ -140,9 +138,7 @@ pub(crate) fn run_in_clone(
     (branch.overrides, branch.should_continue) = (overrides, should_continue);
     let (mut run, memory) = systems.clones().run(branch, &pack)?;
     let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
-    crate::error_control::decide(plan, &mut run, systems).ok()?;
-    loss_control::decide(plan, overrides, &mut run, systems).ok()?;
-    pairs::decide(plan, overrides, &mut run, systems).ok()?;
+    follow_up(plan, overrides, None, &mut run, systems).ok()?;
     catch_unwind(AssertUnwindSafe(|| {
         check(plan, run, monitor_cpu, memory, pack)
     }))
@@ -194,9 +190,7 @@ fn run_with(
         let (mut run, trace) = squall_run::run_with(plan, pack.clone(), options)?;
         let monitor_cpu = monitor.map_or(Duration::ZERO, Monitor::join);
         let memory = squall_machine::take_program_memory();
-        loss_control::decide(plan, overrides, &mut run, systems)?;
-        crate::error_control::decide(plan, &mut run, systems)?;
-        pairs::decide(plan, overrides, &mut run, systems)?;
+        follow_up(plan, overrides, None, &mut run, systems)?;
         let mut checked = check(plan, run, monitor_cpu, memory, pack);
         checked.report.told = trace;
         Ok(checked)
@@ -243,13 +237,7 @@ pub(crate) fn has_violation(
         Some((run, _)) => run,
         None => squall_run::run_by_phases(plan, pack.clone(), monitor())?,
     };
-    crate::error_control::decide(plan, &mut run, systems)?;
-    if kind == LOST_TOLERANCE {
-        loss_control::decide(plan, Overrides::default(), &mut run, systems)?;
-    }
-    if kind == IncidentKind::FailedCommand.name() {
-        pairs::decide(plan, Overrides::default(), &mut run, systems)?;
-    }
+    follow_up(plan, Overrides::default(), Some(kind), &mut run, systems)?;
     let check =
         || without_minimization(|| check_all(&View::new(&run.history), &selected, pack_checkers));
     let verdicts = catch_unwind(AssertUnwindSafe(check))

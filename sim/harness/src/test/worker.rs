@@ -6,7 +6,7 @@
 //! There it executes the requested run and exits.
 
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use squall_engine::{Error, Systems, artifacts, internal::loss, process, run, scenario};
+use squall_engine::{Error, Systems, artifacts, internal::further_runs, process, run, scenario};
 use squall_report::{Format, Record, TestResult};
 use squall_scenario::Plan;
 use std::{
@@ -32,7 +32,7 @@ enum Task {
     Run(Request),
     Probe(String),
     /// A further run that a worker needs for its verdict.
-    Loss(String),
+    FurtherRun(String),
 }
 
 /// A request to run one plan.
@@ -175,14 +175,14 @@ impl TestCall {
         process::die_with_parent();
         squall_host::hide_environment();
         let call = self.clone();
-        loss::launch_with(Box::new(move |request| {
-            call.perform(&Task::Loss(request))
+        further_runs::launch_with(Box::new(move |request| {
+            call.perform(&Task::FurtherRun(request))
                 .map_err(|error| error.to_string())
         }));
         let result = match task {
-            Task::Loss(request) => {
-                serde_json::to_vec(&loss::serve(&request, systems).map_err(|it| it.to_string()))
-            }
+            Task::FurtherRun(request) => serde_json::to_vec(
+                &further_runs::serve(&request, systems).map_err(|it| it.to_string()),
+            ),
             Task::Run(request) => {
                 serde_json::to_vec(&execute(&request, systems).map_err(|error| error.to_string()))
             }

@@ -1,13 +1,13 @@
 //! Runs the trials of one plan, each at most once.
 
-use crate::{Error, Systems, executor::Job, overrides_def::OverridesDef};
+use crate::{Error, Systems, executor::Job, further_runs, overrides_def::OverridesDef};
 use serde::{Deserialize, Serialize};
 use squall_history::{
     SimTime,
     internal::{ExecutionRecord, executions},
 };
 use squall_run::{
-    Branch, Overrides, RunOptions,
+    Overrides,
     internal::{Trial, frozen_periods},
 };
 use squall_scenario::Plan;
@@ -39,14 +39,7 @@ impl Job for TrialJob {
     type Output = Outcome;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Outcome, Error> {
-        let pack = systems.get(&plan.system)?;
-        let (mut branch, mut options) = (Branch::new(plan.clone()), RunOptions::default());
-        (branch.overrides, branch.trial) = (self.overrides, self.trial.clone());
-        (options.overrides, options.trial) = (self.overrides, self.trial);
-        let run = match systems.clones().run(branch, &pack) {
-            Some((run, _)) => run,
-            None => squall_run::run_with(plan, pack, options)?.0,
-        };
+        let run = further_runs::simulate(plan, self.overrides, self.trial, systems)?;
         let thawed = frozen_periods(&run.history).pop().map(|it| it.end);
         Ok(Outcome {
             executions: executions(&run.history).collect(),
@@ -104,11 +97,7 @@ impl<'l> Lab<'l> {
             trial: trial.clone(),
             overrides: self.overrides,
         };
-        let pack = self.systems.get(&self.plan.system);
-        let result = match pack.is_ok_and(|it| it.may_share_process()) {
-            true => job.execute(self.plan, self.systems),
-            false => job.run(self.plan, self.systems),
-        };
+        let result = further_runs::launch(job, self.plan, self.systems);
         if let Err(Error::Interrupted) = result {
             return Err(Halt::Interrupted);
         }
