@@ -72,6 +72,8 @@ pub(crate) struct Nic {
     ipv6: IpAddr,
     /// False while the host has no power. It then neither receives nor responds.
     pub(crate) powered: bool,
+    /// The last boot that has completed all its responses and exited.
+    pub(super) drained_boot: Option<u32>,
     /// The next ephemeral port to assign.
     next_port: u16,
     pub(super) time_waits: TimeWaits,
@@ -90,6 +92,7 @@ impl Nic {
             ip: ip.into(),
             ipv6: host_ipv6(ip).into(),
             powered: true,
+            drained_boot: None,
             next_port: *EPHEMERAL_PORTS.start(),
             time_waits: TimeWaits::default(),
             blocked_on: None,

@@ -66,6 +66,21 @@ impl SimNet {
         machine.incarnation(crate::HostId(host))
     }
 
+    /// Declares that this process has completed all its responses, and is about to end.
+    #[doc(hidden)]
+    pub fn set_drained(&self) {
+        let (_, mut state) = self.process.machine().lock();
+        state.net.nics[self.process.host].drained_boot = Some(self.process.incarnation);
+    }
+
+    /// Returns whether this boot of the host with this address has called [`Self::set_drained`].
+    #[doc(hidden)]
+    pub fn has_drained(&self, ip: IpAddr, incarnation: u32) -> bool {
+        let (_, state) = self.process.machine().lock();
+        let mut nics = state.net.nics.iter();
+        nics.any(|nic| nic.ip == ip && nic.drained_boot == Some(incarnation))
+    }
+
     /// Returns the address of the host with this name, such as `n1` or `c2`.
     pub fn resolve(&self, name: &str) -> Option<IpAddr> {
         let (_, state) = self.process.machine().lock();

@@ -285,6 +285,14 @@ impl Launcher {
         let on_output = move |_, line: &str| follower.on_line(&launcher.kinds[index], line);
         let started = SimEnv::now();
         let exit = squall_supervisor::run_with(program.clone(), options, on_output).await;
+        // Without the guarantee, even a successful exit may cut a response short.
+        let graceful = self.document.promises.to_promises().graceful_restarts;
+        if matches!(exit, Exit::Code(0))
+            && lifecycle.was_signalled()
+            && graceful.covers(kind.role.as_deref())
+        {
+            node.net.set_drained();
+        }
         let is_early = SimEnv::now().since(started) < EARLY_EXIT && self.is_calm(lifecycle);
         let hint = || startup::hidden_path(&program, &launch.dir, &node.disk);
         finish(&progress, kind, &program, node.joins, exit, is_early, hint).await

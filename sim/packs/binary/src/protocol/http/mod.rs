@@ -99,7 +99,7 @@ impl HttpClient {
         let response = match net.until(deadline, exchange).await {
             // Without framing, the close after a server's death looks like the end of the body.
             Some(Ok(response))
-                if response.is_unframed && self.net.incarnation_at(address.ip()) != server =>
+                if response.is_unframed && self.net.has_died(address.ip(), server) =>
             {
                 Err("the node stopped, so its response may be incomplete".to_string())
             }

@@ -54,6 +54,15 @@ impl Network {
         }
     }
 
+    /// Returns whether this boot of the server has ended, and may have left a response unfinished.
+    pub(super) fn has_died(&self, ip: IpAddr, incarnation: Option<u32>) -> bool {
+        let Network::Simulated(net, _) = self else {
+            return false;
+        };
+        net.incarnation_at(ip) != incarnation
+            && incarnation.is_none_or(|it| !net.has_drained(ip, it))
+    }
+
     /// Returns the address that a redirect names, if it is a node's.
     pub(super) fn node_address(&self, host: &str, port: u16) -> Option<SocketAddr> {
         let host = host.trim_matches(['[', ']']);

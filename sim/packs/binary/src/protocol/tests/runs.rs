@@ -155,6 +155,24 @@ fn an_unframed_response_is_unknown_if_its_node_dies() {
 }
 
 #[test]
+fn a_graceful_exit_completes_an_unframed_response() {
+    let keys = [
+        ONE_NODE,
+        "workloads: [counter: { clients: 1, think: 1ms, mix: { increment: 1 } }]\n",
+        "faults: [{ at: 500ms, stop: { target: n1, grace: 5s, restart_after: 100ms } }]\n",
+    ];
+    let client = http("counter: { increment: POST /count, read: GET /count }");
+    let programs = Programs::build();
+    for (is_guaranteed, unknown) in [(true, 0), (false, 1)] {
+        let client = format!("{client}\npromises: {{ graceful_restarts: {is_guaranteed} }}");
+        let finished = programs.run("http-1.0", &client, &keys).unwrap();
+        assert_eq!(finished.unknown("may be incomplete"), unknown);
+        let mut verdicts = finished.verdicts.iter();
+        assert!(verdicts.all(|(name, it)| *name != "never" || *it == Verdict::Valid));
+    }
+}
+
+#[test]
 fn redirects_lead_to_the_only_node_with_data() {
     let programs = Programs::build();
     let keys = [

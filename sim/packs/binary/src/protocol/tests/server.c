@@ -14,6 +14,9 @@ static char values[10][64];
 static int count, has_table, balances[] = {0, 100, 100, 100};
 static pthread_mutex_t mutex = PTHREAD_MUTEX_INITIALIZER;
 
+static volatile sig_atomic_t is_stopping;
+static void stop(int signal) { is_stopping = signal; }
+
 static int is(const char *wanted) { return !strcmp(mode, wanted); }
 
 // Performs a request, and returns its status, or 0 to hang up without a response.
@@ -64,6 +67,7 @@ static void *serve(void *argument) {
             dprintf(fd, "HTTP/1.0 %d X\r\n\r\n", status);
             usleep(100000);
             dprintf(fd, "%s", result);
+            if (is_stopping) _exit(0);
             break;
         } else if (is("chunked") && result[0] && result[1]) {
             dprintf(fd, "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 %d X\r\ntransfer-encoding: chunked\r\n\r\n1", status);
@@ -100,6 +104,7 @@ int main(int argc, char **argv) {
     mode = argv[1], name = argv[2];
     if (!strncmp(mode, "worker", 6)) start_worker();
     if (is("short-lived")) ualarm(200000, 0);
+    if (is("http-1.0")) signal(SIGTERM, stop);
     signal(SIGPIPE, SIG_IGN);
     struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80)};
     int listener = socket(AF_INET, SOCK_STREAM, 0);
