@@ -10,7 +10,7 @@ use super::{
     nodes::{NodeKind, Role, RoleName},
     params::{Choices, ParamName},
     ports::Ports,
-    promises::{PromisesSection, check_promises},
+    promises::{Outline, PromisesSection, check_promises},
     protocols::{Extension, ProtocolName},
     sections::{CpuModelName, Disk, FaultName, Peers, Restart, Roles, Upgrade},
     setup::SetupItem,
@@ -161,7 +161,12 @@ fn check(document: &Document, check: &mut Check<'_>) {
     check_sections(document.protocol, check);
     check_event_names(document, check);
     check_workload_options(document, check);
-    check_promises(document, check);
+    let outline = Outline {
+        has_protocol: document.has_protocol(),
+        has_tests: !document.commands.0.is_empty() || document.templates.is_some(),
+        roles: Vec::from_iter(document.nodes.0.iter().map(|(name, _)| name.as_str())),
+    };
+    check_promises(&document.promises, outline, check);
     if document.test.is_some() {
         reject_server_keys(check);
     }

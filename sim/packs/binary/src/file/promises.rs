@@ -1,6 +1,5 @@
 //! The `promises` of a system file.
 
-use super::document::Document;
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_scenario::{
@@ -78,14 +77,25 @@ impl Value for Graceful {
     }
 }
 
-/// Reports the promises that do not fit the rest of the file.
-pub(super) fn check_promises(document: &Document, check: &mut Check<'_>) {
+/// The parts of a system file on which its `promises` depend.
+pub(super) struct Outline<'d> {
+    pub(super) has_protocol: bool,
+    /// True if the file has `commands` or `templates`.
+    pub(super) has_tests: bool,
+    pub(super) roles: Vec<&'d str>,
+}
+
+/// Reports the `promises` that do not fit the rest of the file.
+pub(super) fn check_promises(promises: &PromisesSection, file: Outline<'_>, check: &mut Check<'_>) {
+    let Outline {
+        has_protocol,
+        has_tests,
+        roles,
+    } = file;
     let mut error = |message: &str, help: &str| {
         check.error("promises", message).help = Some(help.to_string());
     };
-    let promises = &document.promises;
-    let has_tests = !document.commands.0.is_empty() || document.templates.is_some();
-    if !promises.durable && document.has_protocol() {
+    if !promises.durable && has_protocol {
         error(
             "`durable: false` cannot be combined with `protocol`, because the checkers of the \
              built-in workloads report every lost write",
@@ -101,7 +111,6 @@ pub(super) fn check_promises(document: &Document, check: &mut Check<'_>) {
     let GracefulRestarts::Roles(names) = &promises.graceful_restarts.0 else {
         return;
     };
-    let roles = Vec::from_iter(document.nodes.0.iter().map(|(name, _)| name.as_str()));
     if roles.is_empty() {
         let message = "`graceful_restarts` lists roles, but the file has no `nodes`";
         return error(message, "write `graceful_restarts: true`");

@@ -32,6 +32,7 @@ mod thread_deaths;
 mod timers;
 mod timing;
 mod triggers;
+mod vitals;
 
 pub(crate) use actions::Action;
 pub(crate) use aio::{IO_REQUESTS_MAX, IoContext, IoEvent, IoRequest, Progress, Ring};

@@ -1,7 +1,7 @@
 //! A thread of the program, its system call in progress, and what it waits for.
 
 use super::{
-    clock::Deadline, sampling::SiteId, settings::Settings, signals::Pending, thread_deaths::Vitals,
+    clock::Deadline, sampling::SiteId, settings::Settings, signals::Pending, vitals::Vitals,
 };
 use crate::linux::{
     abi::Ptr,
