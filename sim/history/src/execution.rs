@@ -1,4 +1,4 @@
-//! What an execution of a command met, and what experiments concluded about its failure.
+//! The traffic of a command's execution, and the experiments' conclusion about its failure.
 
 use crate::{ClientId, CommandOp, NodeId, OpId, SimTime};
 use serde::{Deserialize, Serialize};
@@ -100,7 +100,7 @@ pub struct FailedTest {
     pub ended: Option<SimTime>,
 }
 
-/// What the run itself could tell about an execution.
+/// An execution's status, as far as the run alone decides it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum ExecutionStatus {
@@ -147,7 +147,7 @@ pub struct ExecutionRecord {
     pub passed: Vec<String>,
     /// The number of tests that passed with responses both before and after the start of a fault.
     pub passed_across_fault: u64,
-    /// The title of its failure. It is for people, and decides nothing.
+    /// The title of its failure. It is only displayed, and decides nothing.
     pub message: String,
     /// The end of its output, if it failed. It decides nothing either.
     pub output: Vec<String>,
@@ -220,7 +220,7 @@ pub enum Ruling {
     Outage,
     /// An outage interrupted an earlier execution, which is enough to make the test fail.
     Leftovers,
-    /// A service that does not promise durability restarted.
+    /// A service that does not guarantee durability restarted.
     Restart,
     /// The test fails with the fault, and passes with the same outage alone.
     Fault,

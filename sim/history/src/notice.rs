@@ -52,7 +52,7 @@ pub enum Notice {
         /// The step.
         step: LossStep,
     },
-    /// A restart has tested the promise that it drops no request. This is recorded at the end.
+    /// A restart has tested the guarantee that it drops no request. This is recorded at the end.
     GracefulRestart {
         /// The restarted node.
         node: NodeId,

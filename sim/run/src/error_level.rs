@@ -73,7 +73,7 @@ pub(crate) async fn test_error_level(
     let (machine, plan) = (&context.machine, &context.plan);
     let control = plan.errors_to_measure().cloned();
     let (mut nodes, contacts) = (membership.members(), membership.contacts());
-    // The level without faults is no measure for a cluster that still lacks a node or its data.
+    // The level without faults does not apply to a cluster that still lacks a node or its data.
     let is_whole = nodes.iter().all(|&id| {
         machine.is_running(machine.node(id))
             && !membership.is_starting(id)

@@ -47,6 +47,6 @@ pub fn serve(request: &str, systems: &Systems) -> Result<String, Error> {
         ErrorControlJob::NAME => execute::<ErrorControlJob>(&job, &plan, systems),
         LossJob::NAME => execute::<LossJob>(&job, &plan, systems),
         TrialJob::NAME => execute::<TrialJob>(&job, &plan, systems),
-        _ => Err(Error::harness(format!("there is no job `{name}`"))),
+        _ => Err(Error::harness(format!("unknown job `{name}`"))),
     }
 }

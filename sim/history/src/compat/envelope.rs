@@ -112,7 +112,7 @@ impl Notice {
         if is_conclusion || content(EXIT, saw).or(content(EXECUTION, saw)).is_some() {
             return None;
         }
-        // A rerun is no part of the run.
+        // A rerun is not part of the run.
         if unwrap(ERRORS, saw).is_some_and(|level: ErrorLevel| level.is_control) {
             return None;
         }

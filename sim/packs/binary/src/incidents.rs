@@ -56,7 +56,7 @@ pub(crate) struct Monitor {
     has_ended: Mutex<BTreeMap<u32, bool>>,
     /// True if the program is a test, whose exit code covers its threads.
     is_test: bool,
-    /// True if the system file promises no recovery from a disk error without a restart.
+    /// True if the system file guarantees no recovery from a disk error without a restart.
     needs_restart_after_disk_error: bool,
 }
 

@@ -33,7 +33,7 @@ impl Settle {
     pub(crate) const DEFAULT: Settle = Settle(Duration::from_secs(10));
     const MAX: Duration = Duration::from_secs(600);
 
-    /// Returns whether a request's `settle_ms` is the default, which is no deadline of the user's.
+    /// Returns whether a request's `settle_ms` is the default, and so not a deadline that the user stated.
     pub(crate) fn is_default(millis: u32) -> bool {
         Duration::from_millis(millis.into()) == Settle::DEFAULT.0
     }

@@ -442,7 +442,7 @@ impl Executor {
         }
     }
 
-    /// Returns whether a failure that met no outage may still have a cause that is no violation.
+    /// Returns whether a failure that met no outage may still have a harmless cause.
     fn needs_experiments(&self, command: &CommandOp) -> bool {
         let follows_fault = self.has_seen_fault();
         match command.phase {

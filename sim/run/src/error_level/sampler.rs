@@ -1,4 +1,4 @@
-//! Sends single attempts to chosen nodes, and tells an error from a rejection by design.
+//! Sends single attempts to chosen nodes, and distinguishes an error from a rejection by design.
 
 use crate::{
     driver::Driver,
@@ -119,7 +119,7 @@ impl Sampler {
         }
     }
 
-    /// Sends a request to the next node. A failure there is no error if exactly one other node serves
+    /// Sends a request to the next node. A failure there is not an error if exactly one other node serves
     /// the request, as a leader or a shard does, unless its operation is known to be `shared`.
     async fn send(&mut self, request: usize, shared: &BTreeSet<&str>) -> Option<Error> {
         let operation = self.requests[request].operation;

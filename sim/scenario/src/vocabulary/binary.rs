@@ -62,7 +62,7 @@ pub struct BinarySystem {
     /// If the program is a test that runs to completion on one node, the longest stall that a swarm
     /// draws for it.
     pub test_stall: Option<Duration>,
-    /// What the service guarantees across restarts and disk errors.
+    /// The service's guarantees across restarts and disk errors.
     pub promises: Promises,
 }
 

@@ -30,7 +30,7 @@ pub struct Profile {
     pub opt_in_faults: Vec<(&'static str, &'static str)>,
     /// The parameters of a system that has no system file. Plans omit those that are not set.
     pub params: AllowedParams,
-    /// What the service guarantees across restarts and disk errors.
+    /// The service's guarantees across restarts and disk errors.
     pub promises: Promises,
     /// The system file, if the nodes are binaries.
     pub binary: Option<Arc<BinarySystem>>,
@@ -42,7 +42,7 @@ impl Profile {
         Duration::from_millis(10)..=Duration::from_secs(600);
 
     /// Describes a system that tolerates the failure of a minority. Its framing follows
-    /// [`Capabilities::http2`], and its promises and lists of faults are those of `binary`.
+    /// [`Capabilities::http2`], and its `promises` and lists of faults are those of `binary`.
     pub fn new(capabilities: Capabilities, binary: Option<Arc<BinarySystem>>) -> Profile {
         let file = binary.as_deref();
         Profile {

@@ -1,10 +1,10 @@
-//! What a service guarantees across restarts and disk errors.
+//! A service's guarantees across restarts and disk errors.
 
 /// The `promises` of a system file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Promises {
-    /// Whether acknowledged writes survive a restart. A cache does not promise this.
+    /// Whether acknowledged writes survive a restart. A cache does not guarantee this.
     pub durable: bool,
     /// Whether a node resumes service after a disk error without a restart.
     pub recovers_from_disk_errors: bool,

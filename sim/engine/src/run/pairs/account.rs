@@ -1,4 +1,4 @@
-//! Describes a conclusion and its experiments for people.
+//! Describes a conclusion and its experiments in words.
 
 use super::{
     facts::Facts,

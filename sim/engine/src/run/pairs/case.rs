@@ -103,7 +103,7 @@ impl Case<'_, '_> {
         Ok(!self.recurs(Variation::NoFault, from, no_faults_from(end))?)
     }
 
-    /// Judges a failure that no freeze avoids.
+    /// Classifies a failure that no freeze avoids.
     pub(super) fn judge_lasting_failure(&mut self) -> Result<Ruling, Halt> {
         let (facts, execution) = (self.facts, self.execution);
         let follows_fault = facts.first_fault.is_some_and(|at| at <= execution.end);

@@ -1,4 +1,4 @@
-//! What the experiments need to know about the original run.
+//! The facts about the original run that the experiments need.
 
 use squall_history::{
     ClientId, CommandOp, Entry, EntryKind, Observation, SimTime,
@@ -15,7 +15,7 @@ pub(super) struct Facts {
     pub(super) frozen: Vec<Range<SimTime>>,
     /// The times at which the commands' wall clock caught up after those.
     pub(super) clock_restored: Vec<SimTime>,
-    /// The times at which nodes stopped, unless the service promises that its data survives that.
+    /// The times at which nodes stopped, unless the service guarantees that its data survives that.
     pub(super) data_losses: Vec<SimTime>,
     pub(super) first_fault: Option<SimTime>,
     healed: Option<SimTime>,

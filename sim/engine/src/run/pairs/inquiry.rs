@@ -130,7 +130,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         Ruling::Unclear
     }
 
-    /// Searches for the stretch that made the test fail, and judges it.
+    /// Searches for the stretch that made the test fail, and classifies it.
     fn locate(&mut self) -> Result<Ruling, Halt> {
         let (execution, ended) = (self.case.execution, self.case.test.ended);
         let mut all = moments(execution, &self.case.facts.frozen);
@@ -361,7 +361,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         Ok(Cause::Decided(Ruling::Fault))
     }
 
-    /// Judges a failure that an outage caused, although the test went on afterwards and survives the
+    /// Classifies a failure that an outage caused, although the test continued and survives the
     /// loss of the request.
     fn judge_outage(&mut self, moment: &Moment<'_>) -> Result<Ruling, Halt> {
         let (period, hidden) = (moment.period, self.hide(moment)?.record);
@@ -395,7 +395,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         })
     }
 
-    /// Judges a failure that the responses after `moment` caused, and that a recovered service avoids.
+    /// Classifies a failure that the responses after `moment` caused, and that a recovered service avoids.
     fn judge_responses(&mut self, moment: &Moment<'_>) -> Result<Ruling, Halt> {
         let execution = self.case.execution;
         if execution.declares_outage || execution.has_hung {

@@ -16,7 +16,7 @@ use std::{collections::BTreeSet, rc::Rc, time::Duration};
 /// The most trials for one run.
 const TRIALS_MAX: usize = 120;
 
-/// What a trial has shown.
+/// The result of a trial.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Outcome {
     /// The executions that ended.

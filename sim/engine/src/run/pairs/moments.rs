@@ -14,7 +14,7 @@ pub(super) const LEAD: Duration = Duration::from_micros(2);
 /// The length of a cut that only resets connections.
 const RESET: Duration = Duration::from_micros(10);
 
-/// What follows a [`Moment`].
+/// The event that follows a [`Moment`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Next {
     /// The first responses, from a service that may not have recovered.

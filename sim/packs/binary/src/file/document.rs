@@ -96,7 +96,7 @@ test: Option<TestProgram>,
         framing: Framing = Framing::Opaque,
         /// the kinds of fault that the service is not meant to survive
         unsupported_faults: List<FaultName>,
-        /// what the service guarantees across restarts and disk errors
+        /// the service's guarantees across restarts and disk errors
         promises: PromisesSection = default_arguments(),
         /// the shortest election timeout that the program accepts, in heartbeat intervals
         min_election_heartbeats: Number<1, 1_000> = Number(1),

@@ -9,7 +9,7 @@ use squall_scenario::{
 };
 
 arguments! {
-    /// What a service guarantees across restarts and disk errors.
+    /// A service's guarantees across restarts and disk errors.
     pub(crate) struct PromisesSection, "`promises`" {
         /// whether acknowledged writes survive a restart. Write `false` for a cache that `commands`
         /// or `templates` test

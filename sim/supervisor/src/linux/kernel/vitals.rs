@@ -122,7 +122,7 @@ impl Report {
         self.text.extend(bytes.iter().take(free));
     }
 
-    /// Returns whether a line that is no part of a frame follows the last frame.
+    /// Returns whether a line outside any frame follows the last frame.
     pub(super) fn has_python_error(&self) -> bool {
         let end = memmem::rfind(&self.text, b"File \"").map_or(&[][..], |at| &self.text[at..]);
         let mut lines = end.split(|it| *it == b'\n').skip(1);
