@@ -318,7 +318,9 @@ fn commands_run_with_built_in_workloads() {
 #[ignore = "exhaustive; CI runs it"]
 fn a_failed_command_is_swept_replayed_and_shrunk() {
     let project = Project::new(KILL);
-    project.commands(&[("", &format!("n=$({COUNT}); mkdir $n 2>&1"))]);
+    // A strict command needs no experiments, which would multiply the cost of shrinking.
+    let script = format!("n=$({COUNT}) || exit 0; mkdir $n 2>&1");
+    project.commands(&[("strict: true", &script)]);
     project.expect(
         "sweep s.yaml --count 3 --recheck 100%",
         INVALID,
