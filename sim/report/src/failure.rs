@@ -107,10 +107,12 @@ impl FailureSummary {
         } else {
             impacts(history)
         };
+        let delay = impacts.first().filter(|it| it.delays_clients(history));
+        let candidates = &impacts[usize::from(delay.is_some())..];
         let mut violations = Vec::new();
         for (checker, witness) in witnesses {
             let involved = involved_nodes(history, witness);
-            let mut suspects = suspects(&impacts, witness.at, &involved);
+            let mut suspects = suspects(candidates, witness.at, &involved);
             let faults = suspects.len();
             suspects.truncate(SUSPECTS_MAX);
             name_functions(&mut suspects, history, witness);
@@ -441,6 +443,15 @@ mod tests {
             (suspects[0].text.as_str(), suspects[0].to_ns, suspects.len()),
             ("n2 cut off from n1, n3", None, 4)
         );
+    }
+
+    #[test]
+    fn an_idle_phase_is_a_suspect_only_after_an_operation() {
+        let idle = || effect(500, "idle", &[], EffectChange::Load { times: 0 }, Started);
+        let faults = |history| summarize(history, 900, "stale", &[]).violations[0].faults;
+        assert_eq!(faults(vec![idle()]), 0);
+        let later = [&operation(10, 1, "get", "old")[..], &[idle()]].concat();
+        assert_eq!(faults(later), 1);
     }
 
     #[test]

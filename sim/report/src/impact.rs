@@ -48,6 +48,13 @@ impl Impact<'_> {
         &self.effect.fault
     }
 
+    /// Returns whether this is an idle phase that only postpones the first operation of `history`.
+    pub(crate) fn delays_clients(&self, history: &[Entry]) -> bool {
+        let mut earlier = history[..self.index].iter();
+        self.effect.change == EffectChange::Load { times: 0 }
+            && !earlier.any(|it| matches!(it.what, EntryKind::Invoke { .. }))
+    }
+
     /// Describes the effect, and mentions the leader if it was a target.
     pub(crate) fn text(&self) -> String {
         let text = describe(self.effect) + &self.call;
