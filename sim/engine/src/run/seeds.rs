@@ -126,6 +126,9 @@ pub struct SeedsOutcome {
 /// Unlike a sweep, this sets no time or memory limit on a run, reads no known failures and writes no
 /// records. The result does not depend on the number of jobs.
 ///
+/// A probe that broke the service while the scenario was loaded runs first. If it fails again, the
+/// outcome has only that run, whose finding has the seed 0.
+///
 /// ```no_run
 /// use squall_engine::{Error, Systems, run, scenario};
 /// use std::sync::atomic::AtomicBool;
@@ -151,9 +154,16 @@ pub fn run_seeds(
         },
         recheck_percent: if options.recheck { 100 } else { 0 },
     };
-    search.run(loaded, options, systems, cancel, on_event, &|result| {
-        on_event(SeedsEvent::Finished(&result.to_record()))
-    })
+    let on_result = |result: &RunResult| on_event(SeedsEvent::Finished(&result.to_record()));
+    let mut once = options.clone();
+    once.seeds = 0..1;
+    for probe in loaded.failed_probes(systems)? {
+        let outcome = search.run(&probe, &once, systems, cancel, on_event, &on_result)?;
+        if outcome.exit != Exit::Ok {
+            return Ok(outcome);
+        }
+    }
+    search.run(loaded, options, systems, cancel, on_event, &on_result)
 }
 
 /// The further options of `run --seeds`.
