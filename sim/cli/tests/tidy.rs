@@ -598,10 +598,12 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/harness/src/test/worker.rs",
     "sim/linear/src/formats/text_log.rs",
     "sim/packs/binary/src/command_host.rs",
+    "sim/packs/binary/src/dead_thread.rs",
     "sim/packs/binary/src/exception.rs",
     "sim/packs/binary/src/output.rs",
     "sim/packs/binary/src/root_cause.rs",
     "sim/packs/binary/src/sanitizer.rs",
+    "sim/packs/binary/src/test_results/libtest.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
     "sim/packs/etcd/src/client/watch.rs",
     // These read text that is part of a stored file's format.

@@ -109,7 +109,7 @@ impl Director {
             .founders()
             .into_iter()
             .for_each(|id| membership.boot(id));
-        loss::watch_leader(&self.context, &*self.pack);
+        loss::track_leader(&self.context, &*self.pack);
         let driver = self.start_clients();
         let healer = Healer::new(&self.interpreter);
         let play = async {

@@ -42,7 +42,7 @@ fn applies(plan: &Plan, pack: &dyn Pack) -> bool {
 }
 
 /// Starts to infer the leader that the trials will keep, unless the run knows it anyway.
-pub(crate) fn watch_leader(context: &RunContext, pack: &dyn Pack) {
+pub(crate) fn track_leader(context: &RunContext, pack: &dyn Pack) {
     let plan = &context.plan;
     if applies(plan, pack) && plan.can_infer_leader() && !plan.infers_leader() {
         context.recorder.infer_leader(InferredLeader::silent(plan));

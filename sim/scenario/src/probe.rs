@@ -113,7 +113,7 @@ pub(crate) fn measure_with_notes(
     if scenario.calibration == Some(CalibrationSetting::Auto) {
         let measure = |run: &mut Runner<'_>| calibrate::calibrate(scenario, run);
         let (mut values, failed);
-        ((values, notes), failed) = failures::watch(scenario, "calibration", run, measure);
+        ((values, notes), failed) = failures::collect(scenario, "calibration", run, measure);
         // The probes of values and keys explain a failure better.
         for probe in failed {
             if values.failed_probes.iter().all(|it| it.kind != probe.kind) {
@@ -146,7 +146,7 @@ pub(crate) fn measure_with_notes(
         let ((mut list, more_notes), failed) = match scenario.runs_test() {
             // The last crash point follows the exit, so its seeds repeat the whole probe.
             true => (test_points::list(scenario, run), vec![]),
-            false => failures::watch(scenario, "crash-points", run, measure),
+            false => failures::collect(scenario, "crash-points", run, measure),
         };
         list.failed_probes = failed;
         lines.push(format!(

@@ -33,7 +33,7 @@ impl FailedProbe {
 /// Runs `measure` with a runner that examines each probe that ends early. Returns its result, and
 /// the first probe that shows each kind of violation. Probes that are checked in full are left to
 /// `measure`. `purpose` is part of the names of the runs.
-pub(super) fn watch<T>(
+pub(super) fn collect<T>(
     scenario: &Scenario,
     purpose: &str,
     run: &mut Runner<'_>,

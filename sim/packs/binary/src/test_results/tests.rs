@@ -1,3 +1,5 @@
+//! Tests of the readers of the test runners' reports.
+
 use super::*;
 
 /// The lines of each format, and the words of outages, from which the tests build messages.
