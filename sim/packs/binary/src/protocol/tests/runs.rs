@@ -373,8 +373,9 @@ fn faults_kill_and_pause_the_program_and_its_log_is_recorded() {
                   - { at: 300ms, pause: { target: c2, for: 500ms } }\n";
     let finished = Programs::build().run("plain", &program("plain"), &[ONE_NODE, LOAD, faults]);
     let log = finished.unwrap().expect(VerdictKind::Valid).client_log;
-    // c1 starts, is restarted by the fault, and starts again for the final reads.
-    assert_eq!(log.matches("c1 knows").count(), 3, "{log}");
+    // c1 starts, is restarted by the fault, and starts again for the final reads and for the
+    // survey of errors.
+    assert_eq!(log.matches("c1 knows").count(), 4, "{log}");
     assert_eq!(log.matches("c2 knows").count(), 1, "{log}");
     assert!(
         log.contains(r#""name":"n1""#) && !log.contains("outcome"),
