@@ -1,3 +1,5 @@
+//! Tests of how responses are delimited and classified.
+
 use super::*;
 
 const GET: &[u8] = b"GET / HTTP/1.1\r\n\r\n";
