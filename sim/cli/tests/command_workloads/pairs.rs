@@ -66,6 +66,7 @@ fn experiments_find_the_cause_of_a_failure() {
     let cache = ("promises: { durable: false }", "");
     let declared = ("", "outages: [later]");
     let complains = &*retrying(&format!("{READ_BACK} || ! echo later"));
+    let greets = "export GREET=1; s PUT $k";
     for (mode, fault, script, keys, code, part) in [
         ("good", RESTART, READ_BACK, none, 0, "a refused connection"),
         ("good", RESTART, patient, none, 0, "VALID"),
@@ -75,6 +76,7 @@ fn experiments_find_the_cause_of_a_failure() {
         ("error", RESTART, patient, none, INVALID, SAME_OUTAGE),
         ("warmup", RESTART, patient, none, 0, "accepted"),
         ("warmup", RESTART, cleans_up, none, 0, "accepted"),
+        ("warmup", RESTART, greets, none, 0, "accepted"),
         (
             "stale",
             RESTART,

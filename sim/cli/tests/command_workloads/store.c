@@ -2,7 +2,8 @@
  *   forget  a restart loses all keys       error   keys from before a restart give 500
  *   warmup  503 just after a restart       stale   404 just after a restart
  * With `ADDRESS METHOD KEY`, its client. It prints the number, and exits with 1 for a 4xx response,
- * 2 for a 5xx response and 3 without a response, unless RETRY is set. */
+ * 2 for a 5xx response and 3 without a response, unless RETRY is set. With GREET, it first
+ * exchanges a greeting on the same connection, which the server always accepts. */
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -30,13 +31,23 @@ static void add(const char *name) {
     write(fd, "x", 1), close(fd), sync();
 }
 
+static const char GREETING[] = "OPTIONS * HTTP/1.1\r\nHost: store\r\n\r\n";
+static const char WELCOME[] = "HTTP/1.1 200 X\r\nContent-Length: 0\r\n\r\n";
+
+static int greet(int fd) {
+    char text[sizeof WELCOME - 1];
+    send(fd, GREETING, sizeof GREETING - 1, MSG_NOSIGNAL);
+    return recv(fd, text, sizeof text, MSG_WAITALL) == sizeof text;
+}
+
 static int request(char **argv) {
     struct timeval timeout = {0, 500000};
     char text[256] = "";
     int fd = socket(AF_INET, SOCK_STREAM, 0);
     int length = sprintf(text, "%s /%s HTTP/1.1\r\nHost: store\r\n\r\n", argv[2], argv[3]);
     setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
-    if (connect(fd, (void *)&address, sizeof address) || send(fd, text, length, MSG_NOSIGNAL) < 0)
+    if (connect(fd, (void *)&address, sizeof address) || (getenv("GREET") && !greet(fd)) ||
+        send(fd, text, length, MSG_NOSIGNAL) < 0)
         return close(fd), 3;
     memset(text, 0, sizeof text);
     for (int got = 0, more; !strchr(text, '$'); got += more)
@@ -66,8 +77,11 @@ int main(int argc, char **argv) {
     for (;;) {
         char text[256] = "", method[16], key[64], fresh[96];
         int client = accept(fd, NULL, NULL), status = 200, is_young = boots && now() < start + 0.7;
-        for (int got = 0, more = 1; more > 0 && !strstr(text, "\r\n\r\n"); got += more)
-            more = read(client, text + got, sizeof text - 1 - got);
+        do {
+            memset(text, 0, sizeof text);
+            for (int got = 0, more = 1; more > 0 && !strstr(text, "\r\n\r\n"); got += more)
+                more = read(client, text + got, sizeof text - 1 - got);
+        } while (!strcmp(text, GREETING) && send(client, WELCOME, sizeof WELCOME - 1, MSG_NOSIGNAL) > 0);
         if (strstr(text, "\r\n\r\n") && sscanf(text, "%15s /%63s", method, key) == 2) {
             sprintf(fresh, "%s.%ld", key, boots);
             if (is_young && !strcmp(mode, "warmup"))

@@ -6,7 +6,7 @@ use squall_history::{
 };
 use squall_run::internal::{CLOCK_RESTORED, frozen_periods};
 use squall_scenario::Plan;
-use std::ops::Range;
+use std::{ops::Range, time::Duration};
 
 pub(super) struct Facts {
     /// The executions after time 0, in the order of their ends.
@@ -21,6 +21,8 @@ pub(super) struct Facts {
     healed: Option<SimTime>,
     /// True if some command still met an outage when the time for the recovery had passed.
     pub(super) is_unserved: bool,
+    /// The time that a slow recovery may take beyond `liveness.within`.
+    pub(super) overtime: Duration,
     /// The host of the commands.
     pub(super) host: Option<ClientId>,
 }
@@ -36,6 +38,7 @@ impl Facts {
             first_fault: None,
             healed: None,
             is_unserved: false,
+            overtime: plan.overtime(),
             host: plan.command_host(),
         };
         for Entry { t, what } in history {

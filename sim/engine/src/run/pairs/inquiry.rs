@@ -21,7 +21,8 @@ use std::{rc::Rc, time::Duration};
 /// The extra time of the freeze when a pair is repeated under another timing.
 const OTHER_TIMING: Duration = Duration::from_millis(1_137);
 
-/// Likewise, if the service may not have recovered by the end of the first freeze.
+/// Likewise, if the service may not have recovered by the end of the first freeze, unless the plan's
+/// overtime is longer.
 const LONG_RECOVERY: Duration = Duration::from_secs(60);
 
 /// The extra time of a cut when it is repeated under another timing.
@@ -179,7 +180,8 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             if let Some(moment) = before.filter(|it| it.next == Next::Outage) {
                 return self.judge_outage(moment);
             }
-            match all.get(to).map(|it| self.compare(it)).transpose()? {
+            let cause = all.get(to).map(|it| self.compare(it, before.is_some()));
+            match cause.transpose()? {
                 Some(Cause::Decided(ruling)) => return Ok(ruling),
                 Some(Cause::Freeze) if all[to].next == Next::UnseenRestart => {
                     return Ok(Ruling::Outage);
@@ -314,8 +316,9 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         self.without_fault_but(variation, moment, cuts(moment, loses_reply, extra))
     }
 
-    /// Finds out why the test fails although it is frozen at `moment`.
-    fn compare(&mut self, moment: &Moment<'_>) -> Result<Cause, Halt> {
+    /// Finds out why the test fails although it is frozen at `moment`. If `is_avoidable`, it passes
+    /// with an earlier freeze, so the error responses that it gets do not last.
+    fn compare(&mut self, moment: &Moment<'_>, is_avoidable: bool) -> Result<Cause, Halt> {
         let hidden = self.hide(moment)?;
         let is_unserved = hidden.has_outage_after_thaw();
         if is_unserved && self.case.facts.is_unserved {
@@ -331,7 +334,9 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             // A fault that had begun before the last response cannot be removed.
             let is_inseparable = twin.has_outage_after_thaw()
                 && (spared.outages()).any(|it| {
-                    it.is_cut_off() && it.until >= moment.spared && it.from <= moment.until
+                    (is_avoidable || it.is_cut_off())
+                        && it.until >= moment.spared
+                        && it.from <= moment.until
                 });
             if !spared.passes() && !is_inseparable {
                 return Ok(Cause::Earlier);
@@ -347,7 +352,7 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         }
         let thaw = thaw
             + if is_unserved {
-                LONG_RECOVERY
+                LONG_RECOVERY.max(self.case.facts.overtime)
             } else {
                 OTHER_TIMING
             };
