@@ -101,21 +101,74 @@ pub(crate) fn decide(
     Ok(())
 }
 
+/// Returns the losses that a cluster must survive without faults if `loss` is to count.
+///
+/// The loss of half of the nodes or more counts only if it does not matter which they are. Otherwise
+/// one of them is special, and the faults may have given its part to another.
+fn controls(loss: &Loss) -> Vec<Loss> {
+    let mut all = [&loss.lost[..], &loss.needed[..]].concat();
+    if loss.leader.is_some() || loss.lost.len() < loss.needed.len() {
+        return vec![loss.clone()];
+    }
+    let rotated = |_| {
+        let (lost, needed) = all.split_at(loss.lost.len());
+        let control = Loss {
+            lost: lost.to_vec(),
+            needed: needed.to_vec(),
+            leader: None,
+        };
+        all.rotate_left(1);
+        control
+    };
+    Vec::from_iter((0..loss.lost.len() + loss.needed.len()).map(rotated))
+}
+
 fn conclude(
     loss: &Loss,
     duration: Duration,
     mut further: impl FnMut(LossRun, Duration) -> Result<Option<LossStep>, Error>,
 ) -> Result<LossStep, Error> {
-    let mut control = further(LossRun::Control(loss.clone()), duration.min(CONTROL_LOAD))?;
-    if control.is_none() && duration > CONTROL_LOAD {
-        control = further(LossRun::Control(loss.clone()), duration)?;
-    }
-    if !matches!(control, Some(LossStep::Survived(_))) {
-        return Ok(LossStep::NotTolerated);
+    for loss in controls(loss) {
+        let mut control = further(LossRun::Control(loss.clone()), duration.min(CONTROL_LOAD))?;
+        if control.is_none() && duration > CONTROL_LOAD {
+            control = further(LossRun::Control(loss), duration)?;
+        }
+        if !matches!(control, Some(LossStep::Survived(_))) {
+            return Ok(LossStep::NotTolerated);
+        }
     }
     Ok(match further(LossRun::Extended(loss.clone()), duration)? {
         Some(LossStep::Survived(after)) => LossStep::Late(after),
         Some(LossStep::Stalled(wait)) => LossStep::Stuck(wait),
         _ => LossStep::NotCaused,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_history::NodeId;
+
+    #[test]
+    fn the_loss_of_most_nodes_counts_only_if_none_is_special() {
+        let loss = Loss {
+            lost: vec![NodeId(2), NodeId(3)],
+            needed: vec![NodeId(1)],
+            leader: None,
+        };
+        for (primary, expected) in [
+            (None, LossStep::Stuck(1)),
+            (Some(NodeId(1)), LossStep::NotTolerated),
+        ] {
+            let further = |run: LossRun, _: Duration| {
+                Ok(Some(match run {
+                    LossRun::Control(it) if primary.is_none_or(|id| it.needed.contains(&id)) => {
+                        LossStep::Survived(1)
+                    }
+                    _ => LossStep::Stalled(1),
+                }))
+            };
+            assert_eq!(conclude(&loss, CONTROL_LOAD, further).ok(), Some(expected));
+        }
+    }
 }

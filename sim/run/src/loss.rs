@@ -2,7 +2,8 @@
 //!
 //! A trial cuts off as many followers as the cluster may lose, so that a quorum needs all other nodes,
 //! and ends with the first successful write. The leader stays, and no connection is reset, because an
-//! election or a reconnection could cure a node that has been left out.
+//! election or a reconnection could cure a node that has been left out. Nodes that claim to tolerate
+//! more than a minority are also tried as a tier, which has no leader.
 //!
 //! The history has only the steps of each trial. The writes and the nodes' reactions are omitted, so
 //! the other checkers are not affected. The engine concludes a stalled trial with further runs.

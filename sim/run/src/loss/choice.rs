@@ -20,6 +20,9 @@ struct Peers {
     absent: Vec<NodeId>,
     /// The others, starting with the one that the faults hit hardest.
     followers: Vec<NodeId>,
+    /// The same nodes without a leader, if they claim to survive the loss of half or more of them.
+    /// A minority's loss would not show that a tier has stopped using one of its nodes.
+    as_tier: Option<Box<Peers>>,
 }
 
 impl Peers {
@@ -42,6 +45,18 @@ impl Peers {
             followers.rotate_left(kept);
         }
         losses
+    }
+
+    /// Adds the losses of a tier to [`Self::losses`]. They come last unless `is_tier_first`, because
+    /// the loss of a leader could cure a follower.
+    fn all_losses(&self, is_tier_first: bool) -> Vec<Loss> {
+        let own = self.losses();
+        let mut of_tier = Vec::from_iter(self.as_tier.iter().flat_map(|it| it.losses()));
+        of_tier.retain(|loss| own.iter().all(|it| it.lost != loss.lost));
+        match is_tier_first {
+            true => [of_tier, own].concat(),
+            false => [own, of_tier].concat(),
+        }
     }
 
     /// Returns the loss that corresponds to one in another run, which may have had another leader.
@@ -99,7 +114,7 @@ fn replica_sets(interpreter: &Interpreter) -> Vec<Vec<NodeId>> {
 }
 
 /// Returns the most nodes that a trial cuts off among `size` peers, which were `initial` at the start.
-/// A larger tolerance only means that the data survives.
+/// A larger tolerance may only mean that the data survives, so it has trials of its own.
 fn most_lost(size: usize, initial: usize) -> usize {
     match (size, initial) {
         // A control run has the initial nodes, so it cannot show what a remaining pair tolerates.
@@ -124,6 +139,7 @@ pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
     // The last known leader may be down since, or may only have forwarded the writes.
     let leader = recorder.leader().or_else(|| recorder.inspect(last_writer));
     let leader = leader.filter(|id| !is_absent(id));
+    let is_leader_reported = !plan.can_infer_leader() && recorder.leader().is_some();
     let label = format!(
         "nodes to lose in seed {}",
         plan.seed.as_deref().unwrap_or_default()
@@ -138,12 +154,29 @@ pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
         let (role, tolerance) = plan.tolerance_of(all[0], plan.nodes());
         let initial = role.map_or(plan.nodes() as usize, |it| it.len());
         let spare = tolerance.of(all.len()).min(most_lost(all.len(), initial));
+        let tolerated = tolerance.of(all.len()).min(all.len() - 1);
+        // A pair that keeps its leader never needs the other node.
+        let may_be_tier = all.len() == 2 || leader.is_none() || !is_leader_reported;
+        let is_tier = may_be_tier && all.len() == initial && tolerated * 2 >= all.len();
+        let as_tier = is_tier.then(|| {
+            let mut followers = Vec::from_iter(followers.iter().copied().chain(leader));
+            followers.sort_by_cached_key(|id| Reverse(exposure(id)));
+            Box::new(Peers {
+                all: all.clone(),
+                spare: tolerated,
+                leader: None,
+                absent: absent.clone(),
+                followers,
+                as_tier: None,
+            })
+        });
         Peers {
             all,
             spare,
             leader,
             absent,
             followers,
+            as_tier,
         }
     };
     let mut sets = Vec::from_iter(replica_sets(interpreter).into_iter().map(peers));
@@ -161,7 +194,9 @@ pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
         sets.retain(|set| missing.iter().all(|id| set.all.contains(id)));
     }
     sets.sort_by_cached_key(|set| Reverse(exposure_of(set)));
-    let mut losses = Vec::from_iter(sets.iter().flat_map(Peers::losses));
+    // A swarm's run tries only the first loss.
+    let is_tier_first = plan.repeats_early_faults() && rng.ratio(1, 2);
+    let mut losses = Vec::from_iter(sets.iter().flat_map(|it| it.all_losses(is_tier_first)));
     // The recovery has already succeeded without the nodes that are down.
     losses.retain(|loss| loss.lost.iter().any(is_running));
     losses
@@ -179,6 +214,7 @@ mod tests {
             leader: Some(NodeId(1)),
             absent: Vec::from_iter((size - absent + 1..=size).map(NodeId)),
             followers: Vec::from_iter((2..=size - absent).rev().map(NodeId)),
+            as_tier: None,
         }
     }
 
@@ -206,6 +242,22 @@ mod tests {
                 let is_needed = |id| losses.iter().any(|it| it.needed.contains(id));
                 assert!(peers.followers.iter().all(is_needed));
             }
+        }
+    }
+
+    #[test]
+    fn each_node_of_a_tier_must_serve_alone_even_if_one_seems_to_lead() {
+        for size in [2, 3] {
+            let mut tier = peers(size, size as usize - 1, 0);
+            tier.followers.extend(tier.leader.take());
+            let mut peers = peers(size, 1, 0);
+            peers.as_tier = Some(Box::new(tier));
+            let losses = peers.all_losses(false);
+            assert!(losses.starts_with(&peers.losses()));
+            for id in &peers.all {
+                assert!(losses.iter().any(|it| it.needed == [*id]), "{id} of {size}");
+            }
+            assert_eq!(peers.all_losses(true)[0].needed, [NodeId(size)]);
         }
     }
 
