@@ -13,7 +13,11 @@ pub(super) fn describe(values: &Calibration) -> Vec<String> {
             .map(|it| format!(", failover {}", format_duration(it))),
     );
     times.extend(values.leader.map(|node| format!(", leader {node}")));
+    // The runs may use a size that breaks the service, so the largest one is not known to work.
+    let mut failed = values.failed_probes.iter();
+    let has_bad_size = failed.any(|it| it.seed == "probe-value-size");
     let mut storage = match values.max_value_size {
+        _ if has_bad_size => "large values fail".to_string(),
         0 => "unpadded values".to_string(),
         size => format!("values of up to {size} bytes"),
     };

@@ -190,6 +190,24 @@ fn run_failed_probes(
     Ok(Exit::Ok)
 }
 
+/// Prints the report of a failed probe, which has been saved already.
+fn print_probe_report(
+    probe: &LoadedScenario,
+    replay: &str,
+    output: &Output,
+    systems: &Systems,
+) -> Result<Exit, Error> {
+    let output = Output {
+        recheck: None,
+        history: None,
+        keep: false,
+        ..output.clone()
+    };
+    let command = replay.to_string();
+    let mode = Mode::Replay { command };
+    run_and_print(&probe.plan(0), mode, &output, systems, |_, _| Ok(None))
+}
+
 fn run_one(
     loaded: &LoadedScenario,
     seed: u64,
@@ -457,7 +475,7 @@ fn run_seeds(
     if let Some(finding) = &outcome.finding {
         args.output.print_note(&format!(
             "seed {}: {} after {:.1} CPU-seconds\n  {}",
-            probe.unwrap_or_else(|| finding.seed.to_string()),
+            probe.clone().unwrap_or_else(|| finding.seed.to_string()),
             finding.verdict,
             finding.total_cpu_s,
             finding.replay
@@ -467,6 +485,13 @@ fn run_seeds(
     outcome.sweep.columns = columns();
     if let Some(RunsWriter::Together(write)) = writer {
         print!("{}", write(&outcome.sweep));
+    }
+    if let Some(finding) = &outcome.finding
+        && probe.is_some()
+        && args.output.format().for_people
+    {
+        println!();
+        print_probe_report(loaded, &finding.replay, &args.output, systems)?;
     }
     for problem in outcome.sweep.untested_scenarios() {
         args.output
