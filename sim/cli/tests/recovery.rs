@@ -120,3 +120,19 @@ fn only_a_plan_that_states_its_overtime_has_one() {
     project.write("s.yaml", &plan.replace("overtime: 180s", ""));
     project.expect(RUN, 1, &["not-served"]);
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn the_retries_of_a_command_do_not_hide_lasting_errors() {
+    let load = "workloads: [commands: { clients: 1, think: 200ms }]\n";
+    let project = project(&["tenth"], "n1", &[load, STATED]);
+    let run = "[curl, -s, --retry, '2', 'http://{first.ip}/k[1-10]']";
+    for (mode, code, part) in [("tenth", 1, "lasting-errors"), ("always-tenth", 0, "VALID")] {
+        let system = format!(
+            "format: 1\nname: r\nbinary: ./register\nports: {{ client: 80 }}\n\
+             nodes: {{ r0: {{ count: 1, args: [{mode}] }} }}\ncommands: {{ a: {{ run: {run} }} }}\n"
+        );
+        project.write("system.yaml", &system);
+        project.expect(RUN, code, &[part]);
+    }
+}

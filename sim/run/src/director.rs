@@ -37,7 +37,7 @@ use squall_effect::Party;
 use squall_history::{AvailableUntil, ClientId, EntryKind, NodeId, SimTime};
 use squall_machine::{LinkProfile, SimEnv, SimNet};
 use squall_scenario::{ClientOptions, Number, Sticky};
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
 /// Final reads that still make progress may multiply a run's operations by at most this factor.
@@ -388,11 +388,19 @@ impl Director {
         }
     }
 
-    /// Returns whether an operation has ended without success after the time `since`.
+    /// Returns whether an operation that started at or after the time `since` has ended without success.
     fn has_failed_since(&self, since: SimTime) -> bool {
         self.context.recorder.inspect(|history| {
-            let mut recent = history.iter().rev().take_while(|it| it.t > since);
-            recent.any(|it| matches!(it.what, EntryKind::Fail { .. } | EntryKind::Info { .. }))
+            let mut failed = BTreeSet::new();
+            let mut recent = history.iter().rev().take_while(|it| it.t >= since);
+            recent.any(|it| match &it.what {
+                EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => {
+                    failed.insert(*op);
+                    false
+                }
+                EntryKind::Invoke { op, .. } => failed.contains(op),
+                _ => false,
+            })
         })
     }
 

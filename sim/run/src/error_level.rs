@@ -67,27 +67,53 @@ pub(crate) async fn test_error_level(
     interpreter: &Interpreter,
     pack: &Arc<dyn Pack>,
     driver: &Driver<SimEnv>,
+    times: [SimTime; 2],
+) {
+    let (context, membership) = (&interpreter.context, &interpreter.membership);
+    let (machine, commands) = (&context.machine, interpreter.clients.commands.as_ref());
+    // The level without faults does not apply to a cluster that still lacks a node or its data.
+    let is_whole = membership.members().into_iter().all(|id| {
+        machine.is_running(machine.node(id))
+            && !membership.is_starting(id)
+            && !interpreter.damage.was_damaged(id)
+    });
+    if !is_whole || !driver.has_recovered() {
+        return;
+    }
+    let control = context.plan.errors_to_measure();
+    if let Some((commands, level)) = commands.zip(control)
+        && commands.has_measured(level)
+    {
+        return commands.measure_control(level).await;
+    }
+    test_requests(interpreter, pack, driver, times).await;
+    // A history holds one measurement.
+    let is_level = |it: &EntryKind| matches!(Notice::of(it), Some(Notice::Errors(_)));
+    if let Some(commands) = commands
+        && !context.recorder.has_recorded(is_level)
+    {
+        commands.test_error_level(times).await;
+    }
+}
+
+/// Runs the test for the workloads other than commands.
+async fn test_requests(
+    interpreter: &Interpreter,
+    pack: &Arc<dyn Pack>,
+    driver: &Driver<SimEnv>,
     [due, deadline]: [SimTime; 2],
 ) {
     let (context, membership) = (&interpreter.context, &interpreter.membership);
     let (machine, plan) = (&context.machine, &context.plan);
     let control = plan.errors_to_measure().cloned();
     let (mut nodes, contacts) = (membership.members(), membership.contacts());
-    // The level without faults does not apply to a cluster that still lacks a node or its data.
-    let is_whole = nodes.iter().all(|&id| {
-        machine.is_running(machine.node(id))
-            && !membership.is_starting(id)
-            && !interpreter.damage.was_damaged(id)
-    });
     // Squall's own nodes report their whole state, so they are tested only after a sign of trouble.
     let is_failed_read = |it: &EntryKind| matches!(it, EntryKind::Event { event, .. } if *event == FINAL_READ_FAILED);
     let is_needed = context.recorder.has_had_faults()
         && (Hosting::of(&**pack).needs_probes || context.recorder.has_recorded(is_failed_read));
     nodes.retain(|id| contacts.contains_key(id) && !membership.state(*id).is_leaving);
     if !(is_needed || control.is_some())
-        || !is_whole
         || nodes.is_empty()
-        || !driver.has_recovered()
         || plan.clients() as usize == plan.command_clients().len()
     {
         return;

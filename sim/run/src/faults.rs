@@ -132,6 +132,13 @@ impl<'r> Faults<'r> {
                     .on_event(awaited.at, awaited.event, awaited.subject);
                 continue;
             }
+            let due = self.agenda.due_fault(context.now());
+            let may_wait = next >= end || due.is_some_and(|it| it.fault.unseen().is_none());
+            if may_wait && self.awaits_service() {
+                context.suspend_schedule(HOLD_STEP);
+                self.agenda.suspend(HOLD_STEP);
+                continue;
+            }
             if next >= end {
                 if !self.unseen.as_mut().is_some_and(UnseenRestarts::finish) {
                     return true;
@@ -164,6 +171,23 @@ impl<'r> Faults<'r> {
                 None => {}
             }
         }
+    }
+
+    /// Returns whether the plan must wait, because an unseen restart is due and the service has not
+    /// recovered from an earlier fault.
+    fn awaits_service(&mut self) -> bool {
+        let (membership, is_disturbed) = (&self.interpreter.membership, self.is_disturbed());
+        let (Some(unseen), Some(commands)) = (&mut self.unseen, &self.interpreter.clients.commands)
+        else {
+            return false;
+        };
+        let is_starting =
+            || (membership.members().into_iter()).any(|it| membership.is_starting(it));
+        unseen.is_awaiting_responses()
+            && commands.may_send()
+            && (unseen.is_held() || (!is_disturbed && (commands.is_failing() || is_starting())))
+            && self.gate.can_recover()
+            && unseen.hold()
     }
 
     /// Returns whether a fault or a trial may explain a lack of progress.

@@ -28,7 +28,9 @@ pub(crate) fn thaw(context: &RunContext, host: HostId) {
 
 /// Returns the time at which a freeze stops waiting for nodes that started at `start` to be ready.
 pub(crate) fn ready_deadline(context: &RunContext, start: SimTime) -> SimTime {
-    start + (context.plan.liveness.within * 3).max(Duration::from_secs(60))
+    let within = context.plan.liveness.within;
+    let least = (within * 3).max(Duration::from_secs(60));
+    start + least.max(within + context.plan.overtime())
 }
 
 /// Performs the freeze and the cuts of the run's trial.

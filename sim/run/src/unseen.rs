@@ -6,6 +6,8 @@
 //!
 //! The freeze begins when a response has arrived but has not been read. The responses to other
 //! clients' requests still reach their sockets, so no request is in flight at the restart.
+//!
+//! If the service is not serving yet, the later faults and the heal wait for the responses too.
 
 use crate::{
     context::RunContext,
@@ -83,6 +85,8 @@ pub(crate) struct UnseenRestarts<'r> {
     stage: Stage,
     /// The number of restarts that have frozen the commands.
     count: usize,
+    /// The time since which the plan has been waiting for the responses of the first restart.
+    held: Option<SimTime>,
 }
 
 impl<'r> UnseenRestarts<'r> {
@@ -94,6 +98,7 @@ impl<'r> UnseenRestarts<'r> {
             queue: VecDeque::new(),
             stage: Stage::AwaitingResponses,
             count: 0,
+            held: None,
         })
     }
 
@@ -106,6 +111,8 @@ impl<'r> UnseenRestarts<'r> {
 
     fn await_responses(&mut self) {
         self.stage = Stage::AwaitingResponses;
+        let has_next = !self.queue.is_empty();
+        self.held = self.held.filter(|_| has_next).map(|_| self.context.now());
         let Some(next) = self.queue.front() else {
             return;
         };
@@ -115,6 +122,24 @@ impl<'r> UnseenRestarts<'r> {
             move || recorder.announce(SimTime(0), RESPONSES_ARRIVED, Party::Client(ClientId(1)));
         let count = next.settings.after_responses;
         (self.context.machine).freeze_after_responses(self.host, count, notify);
+    }
+
+    /// Returns whether the plan has already waited for the restarts that are due.
+    pub(crate) fn is_held(&self) -> bool {
+        self.held.is_some()
+    }
+
+    /// Returns whether the plan may wait longer for the responses. If a recovery would have ended by
+    /// now, this skips the restarts, which could hide a service that is stuck.
+    pub(crate) fn hold(&mut self) -> bool {
+        let (plan, now) = (&self.context.plan, self.context.now());
+        let deadline = *self.held.get_or_insert(now) + plan.liveness.within + plan.overtime();
+        if now < deadline || !self.context.machine.cancel_freeze() {
+            return true;
+        }
+        self.skip_from(0);
+        self.held = None;
+        false
     }
 
     /// Handles the end of the period of faults. Returns true if the commands are now frozen for a
@@ -129,7 +154,12 @@ impl<'r> UnseenRestarts<'r> {
         if is_waiting && continues {
             machine.freeze_host(self.host);
         }
-        for UnseenRestart { fault, .. } in self.queue.split_off(usize::from(continues)) {
+        self.skip_from(usize::from(continues));
+        continues
+    }
+
+    fn skip_from(&mut self, index: usize) {
+        for UnseenRestart { fault, .. } in self.queue.split_off(index) {
             if !self.context.trial().skips_faults_at(self.context.now()) {
                 let text = format!(
                     "{}: skipped, the faults ended before the commands had received its `after_responses`",
@@ -139,7 +169,6 @@ impl<'r> UnseenRestarts<'r> {
                 self.context.record_effect(&fault, vec![], change, result);
             }
         }
-        continues
     }
 
     /// Drops the remaining restarts, because the faults have ended early.

@@ -108,10 +108,13 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
     ))
 }
 
-/// The fault that makes an existing test check durability.
+/// The faults that make an existing test check durability.
 const UNSEEN_RESTART: &str = "  \
-    # The test is frozen between two requests, so it notices only the writes that this loses.\n  \
-    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 1..3 } }\n";
+    # The test is frozen after each of its next three responses, so it notices only the writes\n  \
+    # that these restarts lose.\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true } }\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true } }\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true } }\n";
 
 fn templates(service: &Service) -> impl Iterator<Item = &(&str, &str)> {
     FILES

@@ -18,6 +18,8 @@ pub(super) struct Disturbances {
     changed: Option<SimTime>,
     /// The times at which faults started, or nodes stopped without one.
     starts: Vec<SimTime>,
+    /// The periods in which a fault was active or a node was down. An open one ends at `SimTime::MAX`.
+    periods: Vec<Range<SimTime>>,
     /// The last time at which a fault paused or resumed the commands' host, or changed its clock.
     pub(super) host_hit: Option<SimTime>,
     is_host_paused: bool,
@@ -34,6 +36,20 @@ impl Disturbances {
     /// Returns the times at which faults have started since `time`.
     pub(super) fn starts_since(&self, time: SimTime) -> Vec<SimTime> {
         self.starts[self.starts.partition_point(|it| *it < time)..].to_vec()
+    }
+
+    /// Returns the periods of disturbance that end after `time`.
+    pub(super) fn periods_since(&self, time: SimTime) -> Vec<Range<SimTime>> {
+        self.periods[self.periods.partition_point(|it| it.end <= time)..].to_vec()
+    }
+
+    fn update_periods(&mut self, at: SimTime) {
+        let continues = self.last() == Some(SimTime::MAX);
+        match self.periods.last_mut().filter(|it| it.end == SimTime::MAX) {
+            Some(open) if !continues => open.end = at,
+            None if continues => self.periods.push(at..SimTime::MAX),
+            _ => {}
+        }
     }
 
     fn note_start(&mut self, at: SimTime) {
@@ -74,6 +90,7 @@ impl Disturbances {
                 }
                 _ => {}
             }
+            self.update_periods(*t);
         }
     }
 

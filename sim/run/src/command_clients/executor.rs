@@ -4,11 +4,14 @@
 
 use super::{
     disturbance::Disturbances,
-    traffic::{failed_tests, passed_across, periods},
+    traffic::{Errors, failed_tests, passed_across, periods},
 };
 use crate::{
     command_failure::CommandFailure,
-    command_host::{CommandHost, CommandHostContext, Execution, evidence::ExecutionEvidence},
+    command_host::{
+        CommandHost, CommandHostContext, Execution,
+        evidence::{ExecutionEvidence, Request},
+    },
     context::RunContext,
     driver::Driver,
     pack::Pack,
@@ -17,7 +20,9 @@ use crate::{
 use squall_history::{
     ClientId, CommandExit, CommandOp, EntryKind, Event, EventKind, Incident, IncidentKind, Op,
     OpId, Output, Party, Schedule, SimTime,
-    internal::{ExecutionRecord, ExecutionStatus, Notice, Period, Subject, named_incident},
+    internal::{
+        ErrorCount, ExecutionRecord, ExecutionStatus, Notice, Period, Subject, named_incident,
+    },
 };
 use squall_machine::{AbortKind, Process, SimEnv};
 use std::{
@@ -65,8 +70,12 @@ struct Results {
     incidents: [u32; 2],
     undecided: u32,
     started: u32,
-    /// The number of requests of the last execution.
-    requests: usize,
+    /// The requests of the last execution.
+    requests: Vec<Request>,
+    /// The requests of the executions that passed before the first fault.
+    at_start: Errors,
+    /// The requests of the executions that failed in an outage although the recovery was overdue.
+    late: Errors,
 }
 
 #[derive(Default)]
@@ -176,7 +185,8 @@ impl Executor {
             it.started += 1;
             it.passed
         });
-        let attempt = Attempt {
+        let may_be_late = !command.phase.is_initial() && self.is_in_overtime();
+        let mut attempt = Attempt {
             client,
             op,
             command,
@@ -202,7 +212,18 @@ impl Executor {
             }
             _ => self.host.take_evidence(op),
         };
-        self.results(command, |it| it.requests = evidence.requests.len());
+        self.results(command, |it| it.requests.clone_from(&evidence.requests));
+        // A slow recovery may still cause errors, but it explains nothing else.
+        if may_be_late
+            && !attempt.starts_disturbed
+            && evidence.requests.iter().any(|it| it.reply.is_outage())
+        {
+            attempt.starts_disturbed = true;
+            if let Some(Err(_)) = result {
+                let nodes = context.plan.nodes();
+                self.results(command, |it| it.late.add(&evidence.requests, nodes, true));
+            }
+        }
         let mut record = self.describe(&attempt, &evidence, matches!(result, Some(Ok(()))));
         let ending = match result {
             None => {
@@ -214,6 +235,10 @@ impl Executor {
             Some(Err(failure)) => self.conclude(&attempt, failure, &evidence, &mut record),
             Some(Ok(())) => {
                 self.results(command, |it| it.passed = it.passed.max(Some(start)));
+                if !self.has_seen_fault() {
+                    let (requests, nodes) = (&evidence.requests, context.plan.nodes());
+                    self.results(command, |it| it.at_start.add_once_served(requests, nodes));
+                }
                 context.record(EntryKind::Ok {
                     op,
                     output: Output::new(CommandExit::default()),
@@ -251,13 +276,32 @@ impl Executor {
         self.disturbances(|it| it.last().is_some())
     }
 
-    /// Returns the number of requests of the last execution of `command`.
-    pub(super) fn last_requests(&self, command: &CommandOp) -> usize {
-        self.results(command, |it| it.requests)
+    /// Returns the requests of the last execution of `command`.
+    pub(super) fn take_requests(&self, command: &CommandOp) -> Vec<Request> {
+        self.results(command, |it| std::mem::take(&mut it.requests))
     }
 
-    /// Runs `command` without recording it, and returns whether it passed.
-    pub(super) async fn passes(&self, command: &CommandOp) -> bool {
+    /// Returns the level of errors in the executions that passed before the first fault.
+    pub(super) fn errors_at_start(&self, command: &CommandOp) -> ErrorCount {
+        self.results(command, |it| it.at_start.count)
+    }
+
+    /// Returns the level of errors in the executions that failed although a recovery was overdue.
+    pub(super) fn late_errors(&self, command: &CommandOp) -> ErrorCount {
+        self.results(command, |it| it.late.count)
+    }
+
+    /// Returns the number of recorded executions.
+    pub(super) fn executions(&self) -> u32 {
+        lock(&self.state)
+            .results
+            .values()
+            .map(|it| it.started)
+            .sum()
+    }
+
+    /// Runs `command` without recording it, and returns whether it passed, and its requests.
+    pub(super) async fn run_unrecorded(&self, command: &CommandOp) -> (bool, Vec<Request>) {
         let client = ClientId(self.context.plan.command_clients().start);
         let (command, op) = (command.name.clone(), self.next_op());
         let result = self
@@ -267,8 +311,7 @@ impl Executor {
                 op,
             })
             .await;
-        drop(self.host.take_evidence(op));
-        result.is_ok()
+        (result.is_ok(), self.host.take_evidence(op).requests)
     }
 
     /// Runs a command on its host. Dropping the future kills it.
@@ -303,6 +346,14 @@ impl Executor {
         })
     }
 
+    /// Returns whether there has been a fault, and the overtime of its recovery has not ended.
+    fn is_in_overtime(&self) -> bool {
+        let (now, plan) = (self.context.now(), &self.context.plan);
+        let limit = plan.liveness.within + plan.overtime();
+        self.disturbances(Disturbances::last)
+            .is_some_and(|end| now <= end || now.since(end) <= limit)
+    }
+
     /// Returns the record of an execution that has ended, as if it had passed.
     fn describe(
         &self,
@@ -314,6 +365,7 @@ impl Executor {
             true => Vec::new(),
             false => self.disturbances(|it| it.starts_since(attempt.start)),
         };
+        let active = self.disturbances(|it| it.periods_since(attempt.start));
         let trial = self.context.trial();
         let disturbed = (attempt
             .starts_disturbed
@@ -335,7 +387,7 @@ impl Executor {
             has_hung: false,
             failed: Vec::new(),
             passed: Vec::new(),
-            passed_across_fault: passed_across(evidence, &faults, has_passed),
+            passed_across_fault: passed_across(evidence, &faults, &active, has_passed),
             faults,
             message: String::new(),
             output: Vec::new(),

@@ -5,6 +5,7 @@
 //! ```
 
 mod disturbance;
+mod error_level;
 mod executor;
 mod traffic;
 
@@ -23,6 +24,7 @@ use std::{
     time::Duration,
 };
 use tokio::sync::{Notify, RwLock};
+use traffic::Errors;
 
 pub(crate) use executor::STOP_FAULTS;
 
@@ -34,7 +36,7 @@ const ATTEMPTS_MIN: u32 = 3;
 
 /// After faults, a repeated command must pass until it has sent this many requests, so that errors
 /// which remain only on some nodes, or only now and then, are noticed.
-const REQUESTS_MIN: usize = 12;
+const REQUESTS_MIN: u32 = 12;
 
 /// The most passes that this requires, and the number once the command has failed again after one.
 const PASSES: [u32; 2] = [4, 12];
@@ -51,6 +53,10 @@ struct State {
     /// True if a command failed before time 0, so that the results of others would mean nothing.
     is_unprepared: bool,
     was_any_killed: bool,
+    /// True if the last execution of the load did not pass.
+    is_failing: bool,
+    /// The commands that met more errors after the faults than before the first fault.
+    suspects: BTreeSet<String>,
     down: BTreeSet<ClientId>,
     /// The clients that are running a command, each with the signal that kills it.
     running: BTreeMap<ClientId, Arc<Notify>>,
@@ -256,6 +262,7 @@ impl CommandClients {
         self.update(|state| {
             state.running.remove(&id);
             state.was_any_killed |= ending == Ending::Killed;
+            state.is_failing = ending != Ending::Passed;
         });
         Some(ending)
     }
@@ -267,6 +274,7 @@ impl CommandClients {
         for command in self.commands(is_repeated) {
             if !self.state().has_left {
                 self.run_until_served(client, command, deadline).await;
+                self.note_errors(command, self.executor.late_errors(command));
             }
         }
     }
@@ -279,15 +287,20 @@ impl CommandClients {
     ) {
         let must_repeat = is_repeated(command.phase) && self.executor.has_seen_fault();
         let (mut failures, mut doubts) = (0, 0);
-        let (mut passes, mut requests, mut has_relapsed) = (0, 0, false);
+        let (mut passes, mut errors, mut has_relapsed) = (0, Errors::default(), false);
         loop {
             let is_last = failures + 1 >= ATTEMPTS_MIN && self.context.now() >= deadline();
             match self.executor.run(client, command, is_last, pending()).await {
                 Ending::Passed => {
-                    let sent = self.executor.last_requests(command);
-                    (passes, requests) = (passes + 1, requests + sent);
+                    let sent = self.executor.take_requests(command);
+                    errors.add_once_served(&sent, self.context.plan.nodes());
+                    passes += 1;
                     let is_enough = passes >= PASSES[usize::from(has_relapsed)]
-                        || (!has_relapsed && (sent == 0 || requests >= REQUESTS_MIN));
+                        || (!has_relapsed
+                            && (sent.is_empty() || errors.count.requests >= REQUESTS_MIN));
+                    if must_repeat && is_enough {
+                        self.note_errors(command, errors.count);
+                    }
                     if !must_repeat || is_enough {
                         return;
                     }
@@ -298,10 +311,15 @@ impl CommandClients {
                     doubts += 1;
                 }
                 Ending::Killed => return self.update(|it| it.was_any_killed = true),
+                Ending::Doubtful if must_repeat => {
+                    let sent = self.executor.take_requests(command);
+                    errors.add(&sent, self.context.plan.nodes(), true);
+                    return self.note_errors(command, errors.count);
+                }
                 Ending::Doubtful | Ending::Failed => return,
             }
             let pause = RETRY_PAUSE * (1 << failures.min(6));
-            (failures, passes, requests) = (failures + 1, 0, 0);
+            (failures, passes, errors) = (failures + 1, 0, Errors::default());
             self.context.sleep(pause).await;
         }
     }
@@ -311,10 +329,21 @@ impl CommandClients {
         !self.state().is_unprepared && !self.commands(is_repeated).is_empty()
     }
 
+    /// Returns whether the load can still send requests.
+    pub(crate) fn may_send(&self) -> bool {
+        let (has_repeated, state) = (self.has_repeated(), self.state());
+        !state.has_left && (has_repeated || !state.running.is_empty())
+    }
+
+    /// Returns whether the last execution of the load did not pass.
+    pub(crate) fn is_failing(&self) -> bool {
+        self.state().is_failing
+    }
+
     /// Runs each repeated command once more without recording it, and returns whether all passed.
     pub(crate) async fn repeated_pass(&self) -> bool {
         for command in self.commands(is_repeated) {
-            if !self.executor.passes(command).await {
+            if !self.executor.run_unrecorded(command).await.0 {
                 return false;
             }
         }

@@ -147,6 +147,16 @@ impl<'r> ProgressGate<'r> {
         }
     }
 
+    /// Returns whether the service can recover while the plan is held, without any further fault.
+    pub(crate) fn can_recover(&mut self) -> bool {
+        let recorder = &self.interpreter.context.recorder;
+        recorder.inspect(|it| self.evidence.read(it));
+        self.is_enabled
+            && self.steps.is_empty()
+            && !self.evidence.has_active_faults()
+            && self.has_needed_hosts()
+    }
+
     fn continue_hold(&mut self, mut hold: Hold) -> Admission {
         let Interpreter {
             context,

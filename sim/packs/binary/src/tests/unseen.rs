@@ -109,6 +109,15 @@ fn a_test_without_retries_notices_only_the_data_that_an_unseen_restart_loses() {
 }
 
 #[test]
+fn an_unseen_restart_waits_for_a_service_that_is_still_starting() {
+    let kill = "[{ at: 500ms, kill: { target: n1, restart_after: 10ms } }, ";
+    let keys = format!("{ONE_CLIENT}\n{}", UNSEEN.replace('[', kill));
+    let history = Counter::new().run("unsynced", &keys, Trial::default());
+    assert!(frozen_periods(&history)[0].start > SimTime(10_000_000_000));
+    assert!(outcome(&history).0.contains(&LOST_WRITE));
+}
+
+#[test]
 fn concurrent_tests_do_not_see_repeated_restarts() {
     let keys = "workloads: [commands: { clients: 4, think: 300ms..900ms }]\nfaults: [{ every: 1s, \
                 repeat: 3, restart: { target: all, unseen: true, after_responses: 1..5 } }]";
