@@ -77,6 +77,9 @@ fn experiments_find_the_cause_of_a_failure() {
         ("warmup", RESTART, patient, none, 0, "accepted"),
         ("warmup", RESTART, cleans_up, none, 0, "accepted"),
         ("warmup", RESTART, greets, none, 0, "accepted"),
+        ("lazy", RESTART, READ_BACK, none, 0, "accepted"),
+        ("lazy", RESTART, patient, none, 0, "accepted"),
+        ("error", RESTART, READ_BACK, none, INVALID, SAME_OUTAGE),
         (
             "stale",
             RESTART,

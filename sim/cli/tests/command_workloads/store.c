@@ -1,6 +1,7 @@
 /* Without arguments, an HTTP server that durably stores a number for each key. MODE can add a flaw:
  *   forget  a restart loses all keys       error   keys from before a restart give 500
  *   warmup  503 just after a restart       stale   404 just after a restart
+ *   lazy    the first request after a restart gives 500, however late it comes
  * With `ADDRESS METHOD KEY`, its client. It prints the number, and exits with 1 for a 4xx response,
  * 2 for a 5xx response and 3 without a response, unless RETRY is set. With GREET, it first
  * exchanges a greeting on the same connection, which the server always accepts. */
@@ -68,7 +69,7 @@ int main(int argc, char **argv) {
     }
     const char *mode = getenv("MODE");
     int fd = socket(AF_INET, SOCK_STREAM, 0), on = 1;
-    long boots = size("boots");
+    long boots = size("boots"), requests = 0;
     double start = now();
     add("boots");
     setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on);
@@ -86,6 +87,8 @@ int main(int argc, char **argv) {
             sprintf(fresh, "%s.%ld", key, boots);
             if (is_young && !strcmp(mode, "warmup"))
                 status = 503;
+            else if (boots && !strcmp(mode, "lazy") && !requests++)
+                status = 500;
             else if (!strcmp(method, "POST") && size(key))
                 status = 409;
             else if (!strcmp(method, "DELETE"))

@@ -8,12 +8,15 @@ use super::{
     case::Case,
     facts::Facts,
     lab::{Halt, Lab, Outcome},
-    moments::{LEAD, Moment, Next, cuts, moments},
+    moments::{LEAD, Moment, Next, RESET, cuts, moments},
 };
 use crate::Error;
 use squall_history::{
     SimTime,
-    internal::{ExecutionRecord, ExperimentResult, FailedTest, Period, Reply, Ruling, Variation},
+    internal::{
+        ExecutionRecord, ExecutionStatus, ExperimentResult, FailedTest, Period, Reply, Ruling,
+        Variation,
+    },
 };
 use squall_run::internal::{Cut, CutKind, Freeze, Stop, Trial};
 use std::{rc::Rc, time::Duration};
@@ -27,6 +30,9 @@ const LONG_RECOVERY: Duration = Duration::from_secs(60);
 
 /// The extra time of a cut when it is repeated under another timing.
 const LONGER_CUT: Duration = Duration::from_millis(3);
+
+/// The number of new executions that get the chance to meet an error in place of the failed one.
+const SUCCESSORS: u32 = 2;
 
 /// The conclusion about one test.
 pub(super) struct Finding {
@@ -223,24 +229,11 @@ impl<'i, 'l> Inquiry<'i, 'l> {
 
     /// Lets the faults of the stretch happen while the test is frozen.
     fn hide(&mut self, moment: &Moment<'_>) -> Result<Observed, Halt> {
-        let freeze = Freeze {
-            at: moment.at,
-            until: None,
-            resets: false,
-        };
-        let trial = Trial {
-            faults_end: Some(moment.until),
-            freeze: Some(freeze).filter(|_| moment.next != Next::UnseenRestart),
-            // The other executions that the same faults hit can share this trial.
-            stop: Some(Stop::AfterExecutions {
-                from: moment.at + Duration::from_nanos(1),
-                count: 0,
-            }),
-            ..Trial::default()
-        };
+        let trial = hiding(moment);
         let is_alike = |it: &Trial| {
-            it.freeze == Some(freeze)
+            it.freeze == trial.freeze
                 && trial.freeze.is_some()
+                && it.cuts.is_empty()
                 && it.faults_end > Some(moment.spared)
         };
         let shared = (self.case.lab.known())
@@ -254,6 +247,59 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             }
             None => self.observe(Variation::HiddenFault, moment, trial),
         }
+    }
+
+    /// Returns whether the error that the test got after its freeze awaits whichever test comes first,
+    /// and so does not concern its data. A service that notices a dead connection only when it uses
+    /// it has such errors. The `liveness` checker requires that they end.
+    fn hits_any_test(&mut self, moment: &Moment<'_>, hidden: &Observed) -> Result<bool, Halt> {
+        let (facts, execution) = (self.case.facts, self.case.execution);
+        let thawed = hidden.outcome.thawed.unwrap_or(moment.until);
+        let Some(error) = (hidden.outages()).find(|it| it.until >= thawed && is_failed_request(it))
+        else {
+            return Ok(false);
+        };
+        if execution.command.phase.is_final() {
+            let has_passed = |it: &ExecutionRecord| it.status == ExecutionStatus::Passed;
+            return Ok(facts.alike(execution).any(has_passed));
+        }
+        // Lose the request that got the error, and see whether a new execution gets it instead.
+        let cut = Cut {
+            node: None,
+            from: error.from - LEAD,
+            until: error.from + RESET,
+            kind: CutKind::Refuse,
+            loses_reply: false,
+            port: None,
+        };
+        let stop = Stop::AfterExecutions {
+            from: cut.until,
+            count: SUCCESSORS,
+        };
+        let outcome = self.case.lab.run(&Trial {
+            cuts: vec![cut],
+            stop: Some(stop),
+            ..hiding(moment)
+        })?;
+        let meets_error = |it: &ExecutionRecord| {
+            (it.periods.iter()).any(|it| it.until > cut.until && is_failed_request(it))
+        };
+        let mut all = outcome.executions.iter();
+        if all.any(|it| it.start >= cut.until && meets_error(it)) {
+            return Ok(true);
+        }
+        // A test that sends the request again gets the error itself, so it must start after the fault.
+        let has_retried = self.read(outcome).record.as_ref().is_some_and(meets_error);
+        if !has_retried || !execution.faults.iter().any(|at| *at <= moment.until) {
+            return Ok(false);
+        }
+        let start = Moment {
+            next: Next::Start,
+            at: execution.start,
+            ..*moment
+        };
+        let outcome = self.case.lab.run(&hiding(&start))?;
+        Ok(self.read(outcome).has_outage_after_thaw())
     }
 
     /// Freezes the test until `thaw` and closes its connections, with or without the faults.
@@ -323,6 +369,8 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         let is_unserved = hidden.has_outage_after_thaw();
         if is_unserved && self.case.facts.is_unserved {
             // The `liveness` checker reports an outage that never ends.
+            return Ok(Cause::Decided(Ruling::Outage));
+        } else if is_unserved && self.hits_any_test(moment, &hidden)? {
             return Ok(Cause::Decided(Ruling::Outage));
         }
         let Some(thaw) = hidden.outcome.thawed.filter(|_| moment.next != Next::Start) else {
@@ -432,4 +480,28 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             None => Ruling::WrongResponse,
         })
     }
+}
+
+/// Returns the trial in which the faults of a stretch happen while the test is frozen.
+fn hiding(moment: &Moment<'_>) -> Trial {
+    let freeze = Freeze {
+        at: moment.at,
+        until: None,
+        resets: false,
+    };
+    Trial {
+        faults_end: Some(moment.until),
+        freeze: Some(freeze).filter(|_| moment.next != Next::UnseenRestart),
+        // The other executions that the same faults hit can share this trial.
+        stop: Some(Stop::AfterExecutions {
+            from: moment.at + Duration::from_nanos(1),
+            count: 0,
+        }),
+        ..Trial::default()
+    }
+}
+
+/// Returns whether the service took a request, and then reported an error or never responded.
+fn is_failed_request(period: &Period) -> bool {
+    period.has(Reply::Error) || period.has(Reply::Unanswered)
 }

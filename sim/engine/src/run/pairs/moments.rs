@@ -12,7 +12,7 @@ use std::{ops::Range, time::Duration};
 pub(super) const LEAD: Duration = Duration::from_micros(2);
 
 /// The length of a cut that only resets connections.
-const RESET: Duration = Duration::from_micros(10);
+pub(super) const RESET: Duration = Duration::from_micros(10);
 
 /// The event that follows a [`Moment`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
