@@ -21,7 +21,7 @@ files:
     jetstream { store_dir: "{data_dir}", sync_interval: "{param.sync_interval}" }
 ready: Server is ready
 # A server that runs out of space disables JetStream by design, until it is restarted.
-promises: { recovers_from_disk_errors: false }
+guarantees: { recovers_from_disk_errors: false }
 mounts: &libraries { /opt/site-packages: site-packages }
 env: &python { PYTHONPATH: /opt/site-packages }
 setup:

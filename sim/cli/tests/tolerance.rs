@@ -88,11 +88,11 @@ fn the_search_finds_a_graceful_restart_that_drops_a_request() {
     let scenario = "workloads: [register: { clients: 1, keys: 1, mix: { write: 1 } }]\n\
         swarm: { chains: [deploy] }\ncheckers: [never]\n";
     let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1 --recheck 0%";
-    let promise = "promises: { graceful_restarts: true }";
-    configure(&project, "exits", 1, promise, "");
+    let guarantee = "guarantees: { graceful_restarts: true }";
+    configure(&project, "exits", 1, guarantee, "");
     project.scenario(30, &["cluster: { nodes: 1 }\n", scenario]);
     project.expect(sweep, 1, &["never/dropped-request"]);
-    configure(&project, "drains", 1, promise, "");
+    configure(&project, "drains", 1, guarantee, "");
     project.scenario(30, &["cluster: { nodes: 1 }\n", scenario]);
     project.expect(sweep, 0, &[]);
 }

@@ -30,7 +30,7 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// Sets whether a node resumes service after a disk error without a restart, which is the default.
     /// If not, nodes that had disk errors are restarted before the service has to make progress.
     pub fn recovers_from_disk_errors(self, recovers: bool) -> Self {
-        self.change(move |profile| profile.promises.recovers_from_disk_errors = recovers)
+        self.change(move |profile| profile.guarantees.recovers_from_disk_errors = recovers)
     }
 
     /// Sets the format of the bytes on all connections, which determines what `corrupt` does.

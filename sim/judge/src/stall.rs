@@ -37,7 +37,7 @@ pub const RESTART_DID_NOT_HELP: Event = Event::custom(&EventKind {
 });
 
 const ADVICE: &str = "If the service needs a restart after a disk error by design, add \
-                      `promises: { recovers_from_disk_errors: false }` to the system file";
+                      `guarantees: { recovers_from_disk_errors: false }` to the system file";
 
 /// Returns the nodes whose latest process has run while its disk returned errors.
 pub fn nodes_with_disk_errors<'h>(history: impl IntoIterator<Item = &'h Entry>) -> Vec<NodeId> {

@@ -25,7 +25,7 @@ pub(crate) fn nodes_needing_restart(interpreter: &Interpreter) -> Vec<NodeId> {
         .context
         .plan
         .profile()
-        .promises
+        .guarantees
         .recovers_from_disk_errors
     {
         true => Vec::new(),

@@ -24,7 +24,7 @@ const OUTAGES: [&str; 4] = ["unavailable", "deadline-exceeded", "refused", "inte
 /// The facts about a run that decide which requests count.
 struct Terms {
     /// The nodes whose restart must drop nothing.
-    promised: BTreeSet<NodeId>,
+    guaranteed: BTreeSet<NodeId>,
     /// The nodes that clients contact directly.
     contacts: BTreeSet<NodeId>,
     /// The nodes without a peer that could serve while they are down.
@@ -61,8 +61,8 @@ pub(crate) fn record_restarts(context: &RunContext, membership: &Membership) {
     let select = |is_wanted: &dyn Fn(NodeId) -> bool| -> BTreeSet<NodeId> {
         nodes.iter().copied().filter(|id| is_wanted(*id)).collect()
     };
-    let promised = select(&|id| plan.profile().restarts_gracefully(id, plan.nodes()));
-    if promised.is_empty() {
+    let guaranteed = select(&|id| plan.profile().restarts_gracefully(id, plan.nodes()));
+    if guaranteed.is_empty() {
         return;
     }
     let network = &plan.cluster.network;
@@ -70,7 +70,7 @@ pub(crate) fn record_restarts(context: &RunContext, membership: &Membership) {
     let is_bounded = network.loss == Cluster::default().network.loss && plan.bandwidth().is_none();
     let peers = |id| plan.tolerance_of(id, plan.nodes()).0;
     let terms = Terms {
-        promised,
+        guaranteed,
         contacts: membership.contacts().into_keys().collect(),
         irreplaceable: select(&|id| peers(id).map_or(nodes.len(), |it| it.len()) == 1),
         delivery: is_bounded
@@ -136,7 +136,7 @@ impl Terms {
             .iter()
             .rfind(|it| it.node == node && it.fault == effect.fault.id);
         match effect.change {
-            Change::Stop { .. } if self.promised.contains(&node) => {
+            Change::Stop { .. } if self.guaranteed.contains(&node) => {
                 let is_alone = restarts.last().is_none_or(|it| it.is_back);
                 restarts.extend(is_alone.then(|| Restart {
                     node,

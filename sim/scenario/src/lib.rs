@@ -51,8 +51,8 @@ pub use target::{PlannedTarget, ProcessScope, ProcessTarget, RoleTarget, TARGET_
 pub use values::{Number, Probability, SampledSpan, Span, format_duration, parse_duration};
 pub use vocabulary::{
     AllowedParams, BinarySystem, Capabilities, CommandPhase, CommandSpec, Decoder, EventInfo,
-    Failpoint, Framing, GracefulRestarts, HolderTarget, NamedItem, NodeRole, Params, Placement,
-    Precondition, Profile, Promises, Service, Vocabulary,
+    Failpoint, Framing, GracefulRestarts, Guarantees, HolderTarget, NamedItem, NodeRole, Params,
+    Placement, Precondition, Profile, Service, Vocabulary,
 };
 pub use yaml::{Diagnostic, Diagnostics, as_written};
 

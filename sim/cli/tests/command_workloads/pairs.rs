@@ -63,7 +63,7 @@ fn experiments_find_the_cause_of_a_failure() {
                  s PUT other && echo ok 1 || echo not ok 1; sleep 0.6; \
                  s GET $k && echo ok 2 || echo not ok 2";
     let unseen = "{ at: 500ms, restart: { target: all, power_loss: true, unseen: true } }";
-    let cache = ("promises: { durable: false }", "");
+    let cache = ("guarantees: { durable: false }", "");
     let declared = ("", "outages: [later]");
     let complains = &*retrying(&format!("{READ_BACK} || ! echo later"));
     let greets = "export GREET=1; s PUT $k";

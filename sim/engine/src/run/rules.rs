@@ -49,7 +49,7 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
              without faults."
         }
         ("never", "dropped-request") => {
-            "The system file promises that a graceful restart drops no request."
+            "The system file guarantees that a graceful restart drops no request."
         }
         ("available", _) => {
             "The service must not be unavailable for longer than `available.max_gap`."

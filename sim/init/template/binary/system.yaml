@@ -20,7 +20,7 @@ setup: []
 
 # What the service guarantees, with the defaults. Write `recovers_from_disk_errors: false` if it
 # needs a restart after a disk error by design, and `durable: false` for a cache that `commands` test.
-# promises: { durable: true, recovers_from_disk_errors: true, graceful_restarts: false }
+# guarantees: { durable: true, recovers_from_disk_errors: true, graceful_restarts: false }
 
 # How a job from `squall night init` gets your service onto a new machine.
 # install: { packages: [libssl-dev], run: [make] }

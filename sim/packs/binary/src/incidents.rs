@@ -78,10 +78,10 @@ impl Monitor {
 
     /// Returns the monitor for one boot of a node of `document`.
     pub(crate) fn of_node(host: Host, document: &Document) -> Arc<Monitor> {
-        let promises = document.promises.to_promises();
+        let guarantees = document.guarantees.to_guarantees();
         Arc::new(Monitor {
             is_test: document.test.is_some(),
-            needs_restart_after_disk_error: !promises.recovers_from_disk_errors,
+            needs_restart_after_disk_error: !guarantees.recovers_from_disk_errors,
             ..Monitor::unshared(host, &document.expected_failures.0)
         })
     }

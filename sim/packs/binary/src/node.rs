@@ -286,7 +286,7 @@ impl Launcher {
         let started = SimEnv::now();
         let exit = squall_supervisor::run_with(program.clone(), options, on_output).await;
         // Without the guarantee, even a successful exit may cut a response short.
-        let graceful = self.document.promises.to_promises().graceful_restarts;
+        let graceful = self.document.guarantees.to_guarantees().graceful_restarts;
         if matches!(exit, Exit::Code(0))
             && lifecycle.was_signalled()
             && graceful.covers(kind.role.as_deref())

@@ -257,7 +257,7 @@ fn limits(
     limits.roles = roles.collect();
     limits.allows_no_workload = !document.has_protocol();
     limits.test_stall = document.test.as_ref().map(|test| test.max_stall);
-    limits.promises = document.promises.to_promises();
+    limits.guarantees = document.guarantees.to_guarantees();
     limits.params = document.allowed_params();
     limits.commands = document.commands().map(|(spec, _)| spec).collect();
     if let Some(items) = &document.setup {

@@ -500,7 +500,7 @@ impl Executor {
         match command.phase {
             phase if phase.is_initial() => false,
             phase if phase.is_final() => {
-                follows_fault && !self.context.plan.profile().promises.durable
+                follows_fault && !self.context.plan.profile().guarantees.durable
             }
             _ => {
                 let started = self.results(command, |it| it.started);

@@ -20,7 +20,7 @@ struct Peers {
     absent: Vec<NodeId>,
     /// The others, starting with the one that the faults hit hardest.
     followers: Vec<NodeId>,
-    /// The same nodes without a leader, if they claim to survive the loss of half or more of them.
+    /// These nodes without a leader, if they claim to survive the loss of half or more of them.
     /// A minority's loss would not show that a tier has stopped using one of its nodes.
     as_tier: Option<Box<Peers>>,
 }

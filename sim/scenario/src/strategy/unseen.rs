@@ -39,7 +39,7 @@ impl Strategy for UnseenRestarts {
     fn applies(&self, scenario: &Scenario) -> bool {
         scenario.swarm.is_some()
             && scenario.swarm_shape.chains == Some(Chains::All)
-            && scenario.profile.promises.durable
+            && scenario.profile.guarantees.durable
             && !scenario.command_clients().is_empty()
             && !scenario.needs_whole_run()
             && scenario.available.is_none()

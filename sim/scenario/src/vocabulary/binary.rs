@@ -2,8 +2,8 @@
 
 use super::{
     command::{CommandPhase, CommandSpec, Placement},
+    guarantees::Guarantees,
     params::{AllowedParams, Params},
-    promises::Promises,
     role::{NodeRole, assign_roles},
 };
 use squall_history::{CommandOp, Event, NodeId, Op};
@@ -63,7 +63,7 @@ pub struct BinarySystem {
     /// draws for it.
     pub test_stall: Option<Duration>,
     /// The service's guarantees across restarts and disk errors.
-    pub promises: Promises,
+    pub guarantees: Guarantees,
 }
 
 impl BinarySystem {
@@ -93,7 +93,7 @@ impl BinarySystem {
             param_overrides: Params::new(),
             allows_no_workload: false,
             test_stall: None,
-            promises: Promises::default(),
+            guarantees: Guarantees::default(),
         }
     }
 

@@ -4,20 +4,20 @@
 mod binary;
 mod command;
 mod decode;
+mod guarantees;
 mod named;
 mod params;
 mod profile;
-mod promises;
 mod role;
 mod system;
 
 pub use binary::BinarySystem;
 pub(crate) use binary::reason_for;
 pub use command::{CommandPhase, CommandSpec, Placement, Precondition};
+pub use guarantees::{GracefulRestarts, Guarantees};
 pub use named::{Capabilities, EventInfo, Failpoint, HolderTarget, NamedItem};
 pub use params::{AllowedParams, Params};
 pub use profile::{Framing, Profile};
-pub use promises::{GracefulRestarts, Promises};
 pub use role::NodeRole;
 pub(crate) use role::assign_roles;
 pub use system::{

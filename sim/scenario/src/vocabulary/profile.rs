@@ -1,7 +1,7 @@
 //! The facts about a system's nodes that faults and deadlines are fitted to.
 
 use super::{
-    binary::BinarySystem, named::Capabilities, params::AllowedParams, promises::Promises,
+    binary::BinarySystem, guarantees::Guarantees, named::Capabilities, params::AllowedParams,
     role::assign_roles,
 };
 use squall_effect::budget::Tolerance;
@@ -31,7 +31,7 @@ pub struct Profile {
     /// The parameters of a system that has no system file. Plans omit those that are not set.
     pub params: AllowedParams,
     /// The service's guarantees across restarts and disk errors.
-    pub promises: Promises,
+    pub guarantees: Guarantees,
     /// The system file, if the nodes are binaries.
     pub binary: Option<Arc<BinarySystem>>,
 }
@@ -42,7 +42,7 @@ impl Profile {
         Duration::from_millis(10)..=Duration::from_secs(600);
 
     /// Describes a system that tolerates the failure of a minority. Its framing follows
-    /// [`Capabilities::http2`], and its `promises` and lists of faults are those of `binary`.
+    /// [`Capabilities::http2`], and its `guarantees` and lists of faults are those of `binary`.
     pub fn new(capabilities: Capabilities, binary: Option<Arc<BinarySystem>>) -> Profile {
         let file = binary.as_deref();
         Profile {
@@ -57,12 +57,12 @@ impl Profile {
             unsupported_faults: file.map_or(vec![], |it| it.unsupported_faults.clone()),
             opt_in_faults: file.map_or(vec![], |it| it.opt_in_faults.clone()),
             params: AllowedParams::default(),
-            promises: file.map(|it| it.promises.clone()).unwrap_or_default(),
+            guarantees: file.map(|it| it.guarantees.clone()).unwrap_or_default(),
             binary,
         }
     }
 
-    /// Returns whether a graceful restart of `node`, in a cluster of `size` nodes, is promised to
+    /// Returns whether a graceful restart of `node`, in a cluster of `size` nodes, is guaranteed to
     /// drop no request.
     #[doc(hidden)]
     pub fn restarts_gracefully(&self, node: NodeId, size: u32) -> bool {
@@ -70,7 +70,7 @@ impl Profile {
         let roles = assign_roles(roles, size);
         let role = roles.iter().find(|(_, nodes)| nodes.contains(&node));
         let name = role.map(|(role, _)| role.name.as_str());
-        self.promises.graceful_restarts.covers(name)
+        self.guarantees.graceful_restarts.covers(name)
     }
 
     /// Returns the parameters of the system file if there is one, and otherwise the system's own.

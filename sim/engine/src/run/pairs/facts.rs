@@ -46,7 +46,7 @@ impl Facts {
                 EntryKind::Node {
                     saw: Observation::Stopped,
                     ..
-                } if !plan.profile().promises.durable => facts.data_losses.push(*t),
+                } if !plan.profile().guarantees.durable => facts.data_losses.push(*t),
                 EntryKind::Event { event, .. } if *event == CLOCK_RESTORED => {
                     facts.clock_restored.push(*t);
                 }

@@ -6,11 +6,11 @@ use super::{
     commands::{Command, CommandName, PlacedCommand},
     expected::ExpectedFailure,
     files::{DataFile, DataPath},
+    guarantees::{GuaranteesSection, Outline, check_guarantees},
     http::{Http, params_in},
     nodes::{NodeKind, Role, RoleName},
     params::{Choices, ParamName},
     ports::Ports,
-    promises::{Outline, PromisesSection, check_promises},
     protocols::{Extension, ProtocolName},
     sections::{CpuModelName, Disk, FaultName, Peers, Restart, Roles, Upgrade},
     setup::SetupItem,
@@ -97,7 +97,7 @@ test: Option<TestProgram>,
         /// the kinds of fault that the service is not meant to survive
         unsupported_faults: List<FaultName>,
         /// the service's guarantees across restarts and disk errors
-        promises: PromisesSection = default_arguments(),
+        guarantees: GuaranteesSection = default_arguments(),
         /// the shortest election timeout that the program accepts, in heartbeat intervals
         min_election_heartbeats: Number<1, 1_000> = Number(1),
         /// the time between the first start of one initial node and that of the next
@@ -166,7 +166,7 @@ fn check(document: &Document, check: &mut Check<'_>) {
         has_tests: !document.commands.0.is_empty() || document.templates.is_some(),
         roles: Vec::from_iter(document.nodes.0.iter().map(|(name, _)| name.as_str())),
     };
-    check_promises(&document.promises, outline, check);
+    check_guarantees(&document.guarantees, outline, check);
     if document.test.is_some() {
         reject_server_keys(check);
     }

@@ -60,7 +60,7 @@ pub(super) fn reject_server_keys(check: &mut Check<'_>) {
         "restart",
         "fatal",
         "stagger",
-        "promises",
+        "guarantees",
     ] {
         if check.is_given(key) {
             check

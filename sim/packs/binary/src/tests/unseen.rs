@@ -184,7 +184,7 @@ fn a_search_draws_unseen_restarts_only_for_a_durable_service() {
         Vec::from_iter((0..9).filter(is_unseen))
     };
     assert_eq!(seeds("", "chains: all"), [2, 5, 8]);
-    assert!(seeds("promises: { durable: false }", "chains: all").is_empty());
+    assert!(seeds("guarantees: { durable: false }", "chains: all").is_empty());
     assert!(seeds("", "chains: all, kinds: [pause]").is_empty());
 }
 

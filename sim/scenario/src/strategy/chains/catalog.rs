@@ -67,8 +67,8 @@ impl Chain {
         if scenario.workloads.is_empty() && self != Chain::Random {
             return Some("it needs a workload".to_string());
         }
-        if self == Chain::Deploy && deploy::promised_nodes(scenario, nodes).is_empty() {
-            return Some("it needs `promises.graceful_restarts` in the system file".to_string());
+        if self == Chain::Deploy && deploy::guaranteed_nodes(scenario, nodes).is_empty() {
+            return Some("it needs `guarantees.graceful_restarts` in the system file".to_string());
         }
         let kind = self.entry().needs?;
         if nodes == 1 && kind == Partition::NAME {

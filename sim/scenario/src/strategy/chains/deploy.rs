@@ -12,15 +12,15 @@ const RESTARTS: usize = 3;
 const GRACE_MIN: Duration = Duration::from_secs(2);
 
 /// Returns the nodes whose graceful restart must drop no request.
-pub(super) fn promised_nodes(scenario: &Scenario, nodes: u32) -> Vec<u32> {
-    let is_promised = |id: &u32| scenario.profile.restarts_gracefully(NodeId(*id), nodes);
-    (1..=nodes).filter(is_promised).collect()
+pub(super) fn guaranteed_nodes(scenario: &Scenario, nodes: u32) -> Vec<u32> {
+    let is_guaranteed = |id: &u32| scenario.profile.restarts_gracefully(NodeId(*id), nodes);
+    (1..=nodes).filter(is_guaranteed).collect()
 }
 
 impl Timeline<'_> {
-    /// Restarts one promised node after another, each while all clients have a request in flight.
+    /// Restarts one guaranteed node after another, each while all clients have a request in flight.
     pub(super) fn deploy(&mut self) {
-        let mut nodes = promised_nodes(self.plan, self.nodes);
+        let mut nodes = guaranteed_nodes(self.plan, self.nodes);
         self.rng.shuffle(&mut nodes);
         let grace = GRACE_MIN.max(self.plan.client_options.timeout);
         for node in nodes.into_iter().cycle().take(RESTARTS) {

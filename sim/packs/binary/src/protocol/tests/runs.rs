@@ -164,7 +164,7 @@ fn a_graceful_exit_completes_an_unframed_response() {
     let client = http("counter: { increment: POST /count, read: GET /count }");
     let programs = Programs::build();
     for (is_guaranteed, unknown) in [(true, 0), (false, 1)] {
-        let client = format!("{client}\npromises: {{ graceful_restarts: {is_guaranteed} }}");
+        let client = format!("{client}\nguarantees: {{ graceful_restarts: {is_guaranteed} }}");
         let finished = programs.run("http-1.0", &client, &keys).unwrap();
         assert_eq!(finished.unknown("may be incomplete"), unknown);
         let mut verdicts = finished.verdicts.iter();

@@ -1,9 +1,9 @@
 //! A service's guarantees across restarts and disk errors.
 
-/// The `promises` of a system file.
+/// The `guarantees` of a system file.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Promises {
+pub struct Guarantees {
     /// Whether acknowledged writes survive a restart. A cache does not guarantee this.
     pub durable: bool,
     /// Whether a node resumes service after a disk error without a restart.
@@ -12,9 +12,9 @@ pub struct Promises {
     pub graceful_restarts: GracefulRestarts,
 }
 
-impl Default for Promises {
-    fn default() -> Promises {
-        Promises {
+impl Default for Guarantees {
+    fn default() -> Guarantees {
+        Guarantees {
             durable: true,
             recovers_from_disk_errors: true,
             graceful_restarts: GracefulRestarts::None,

@@ -1,16 +1,16 @@
-//! The `promises` of a system file.
+//! The `guarantees` of a system file.
 
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_scenario::{
-    Decoder, GracefulRestarts, Promises, Vocabulary,
+    Decoder, GracefulRestarts, Guarantees, Vocabulary,
     language::{Check, Value, arguments, as_written, schema},
     yaml::{Diagnostic, Kind, Node, suggest},
 };
 
 arguments! {
     /// A service's guarantees across restarts and disk errors.
-    pub(crate) struct PromisesSection, "`promises`" {
+    pub(crate) struct GuaranteesSection, "`guarantees`" {
         /// whether acknowledged writes survive a restart. Write `false` for a cache that `commands`
         /// or `templates` test
         durable: bool = true,
@@ -22,13 +22,13 @@ arguments! {
     }
 }
 
-impl PromisesSection {
-    pub(crate) fn to_promises(&self) -> Promises {
-        let mut promises = Promises::default();
-        promises.durable = self.durable;
-        promises.recovers_from_disk_errors = self.recovers_from_disk_errors;
-        promises.graceful_restarts = self.graceful_restarts.0.clone();
-        promises
+impl GuaranteesSection {
+    pub(crate) fn to_guarantees(&self) -> Guarantees {
+        let mut guarantees = Guarantees::default();
+        guarantees.durable = self.durable;
+        guarantees.recovers_from_disk_errors = self.recovers_from_disk_errors;
+        guarantees.graceful_restarts = self.graceful_restarts.0.clone();
+        guarantees
     }
 }
 
@@ -41,11 +41,11 @@ impl Value for Graceful {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         let Kind::List(items) = &node.kind else {
-            let is_promised = bool::read(decoder, node);
-            if let (None, Some(error)) = (is_promised, decoder.mistakes.last_mut()) {
+            let is_guaranteed = bool::read(decoder, node);
+            if let (None, Some(error)) = (is_guaranteed, decoder.mistakes.last_mut()) {
                 error.help = Some(format!("write {}", Self::form()));
             }
-            return Some(Graceful(match is_promised? {
+            return Some(Graceful(match is_guaranteed? {
                 true => GracefulRestarts::All,
                 false => GracefulRestarts::None,
             }));
@@ -77,7 +77,7 @@ impl Value for Graceful {
     }
 }
 
-/// The parts of a system file on which its `promises` depend.
+/// The parts of a system file on which its `guarantees` depend.
 pub(super) struct Outline<'d> {
     pub(super) has_protocol: bool,
     /// True if the file has `commands` or `templates`.
@@ -85,30 +85,34 @@ pub(super) struct Outline<'d> {
     pub(super) roles: Vec<&'d str>,
 }
 
-/// Reports the `promises` that do not fit the rest of the file.
-pub(super) fn check_promises(promises: &PromisesSection, file: Outline<'_>, check: &mut Check<'_>) {
+/// Reports the `guarantees` that do not fit the rest of the file.
+pub(super) fn check_guarantees(
+    guarantees: &GuaranteesSection,
+    file: Outline<'_>,
+    check: &mut Check<'_>,
+) {
     let Outline {
         has_protocol,
         has_tests,
         roles,
     } = file;
     let mut error = |message: &str, help: &str| {
-        check.error("promises", message).help = Some(help.to_string());
+        check.error("guarantees", message).help = Some(help.to_string());
     };
-    if !promises.durable && has_protocol {
+    if !guarantees.durable && has_protocol {
         error(
             "`durable: false` cannot be combined with `protocol`, because the checkers of the \
              built-in workloads report every lost write",
             "test a cache with `commands` alone, or remove `durable` and list the faults that \
              restart a node, such as `kill`, in `unsupported_faults`",
         );
-    } else if !promises.durable && !has_tests {
+    } else if !guarantees.durable && !has_tests {
         error(
             "`durable: false` has no effect without `commands` or `templates`",
             "remove it",
         );
     }
-    let GracefulRestarts::Roles(names) = &promises.graceful_restarts.0 else {
+    let GracefulRestarts::Roles(names) = &guarantees.graceful_restarts.0 else {
         return;
     };
     if roles.is_empty() {
@@ -124,7 +128,7 @@ pub(super) fn check_promises(promises: &PromisesSection, file: Outline<'_>, chec
 #[cfg(test)]
 mod tests {
     use crate::SystemFile;
-    use squall_scenario::Promises;
+    use squall_scenario::Guarantees;
 
     const ROLES: &str = "nodes: { proxy: { count: 1 }, app: {} }";
 
@@ -134,28 +138,31 @@ mod tests {
     }
 
     #[test]
-    fn default_promises_leave_the_hash_unchanged() {
+    fn default_guarantees_leave_the_hash_unchanged() {
         let document = |extra| parse(extra).unwrap().document;
-        let spelled_out = document("promises: { durable: true, graceful_restarts: false }");
-        assert_eq!(spelled_out.promises.to_promises(), Promises::default());
+        let spelled_out = document("guarantees: { durable: true, graceful_restarts: false }");
+        assert_eq!(
+            spelled_out.guarantees.to_guarantees(),
+            Guarantees::default()
+        );
         assert_eq!(spelled_out.hash(), document("").hash());
-        let changed = document("promises: { recovers_from_disk_errors: false }");
+        let changed = document("guarantees: { recovers_from_disk_errors: false }");
         assert_ne!(changed.hash(), document("").hash());
     }
 
     #[test]
     fn graceful_restarts_cover_the_listed_roles() {
         let file = parse(&format!(
-            "{ROLES}\npromises: {{ graceful_restarts: [app] }}"
+            "{ROLES}\nguarantees: {{ graceful_restarts: [app] }}"
         ));
-        let graceful = file.unwrap().document.promises.graceful_restarts.0;
+        let graceful = file.unwrap().document.guarantees.graceful_restarts.0;
         let covered = [Some("app"), Some("proxy"), None].map(|role| graceful.covers(role));
         assert_eq!(covered, [true, false, false]);
     }
 
     #[test]
-    fn unfit_promises_are_rejected() {
-        for (rest, promise, expected) in [
+    fn unfit_guarantees_are_rejected() {
+        for (rest, guarantee, expected) in [
             ("protocol: custom", "durable: false", "with `protocol`"),
             ("", "durable: false", "has no effect without `commands`"),
             ("", "graceful_restarts: [app]", "has no `nodes`"),
@@ -163,7 +170,7 @@ mod tests {
             (ROLES, "graceful_restarts: []", "lists no role"),
             (ROLES, "graceful_restarts: app", "or a list of roles"),
         ] {
-            let error = parse(&format!("{rest}\npromises: {{ {promise} }}")).unwrap_err();
+            let error = parse(&format!("{rest}\nguarantees: {{ {guarantee} }}")).unwrap_err();
             assert!(error.contains(expected), "{error}");
         }
     }
