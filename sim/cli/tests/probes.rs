@@ -89,6 +89,8 @@ fn a_slow_service_gets_longer_deadlines_whether_measured_or_pinned() {
             .contains("calibration")
     );
     project.scenario(rest);
+    project.expect("run s.yaml", 0, &["recovered-late"]);
+    project.scenario(&format!("{rest}\nliveness: {{ within: 10s }}"));
     project.expect("run s.yaml", 1, &["liveness"]);
 }
 
