@@ -25,6 +25,9 @@ const HEAD_STARTS: u64 = 6;
 /// The violations that a load causes by itself if the service rejects it.
 const CLIENTS_UNSERVED: [&str; 2] = ["liveness/not-served", "liveness/lasting-errors"];
 
+/// The violation if the recovery's write, which repeats the last one, is for a rejected key.
+const NO_WRITES: &str = "liveness/no-writes";
+
 /// The system whose workloads a system file can give options to.
 const GENERIC: &str = "generic";
 
@@ -196,6 +199,9 @@ impl Probes<'_, '_> {
             (Some(kind), Some(reason)) if serves && CLIENTS_UNSERVED.contains(&&*kind) => {
                 return Err(Unfit::Rejected(reason));
             }
+            (Some(kind), Some(reason)) if kind == NO_WRITES && resumes_writes(&run) => {
+                return Err(Unfit::Rejected(reason));
+            }
             (Some(kind), _) => kind,
             (None, Some(reason)) => return Err(Unfit::Rejected(reason)),
             // If no accepted value comes back intact, the verdict is unknown.
@@ -299,4 +305,11 @@ fn rejection(run: &Observed, end: Duration) -> Option<String> {
     };
     let failed = run.failed_writes.iter().filter(|it| **it > first).count();
     (failed * 20 > run.writes.len()).then(|| format!("{failed} writes failed"))
+}
+
+/// Returns whether a write succeeded again after one had failed in a service that was working.
+fn resumes_writes(run: &Observed) -> bool {
+    let first = run.acknowledged(1).unwrap_or(Duration::MAX);
+    let failure = run.failed_writes.iter().find(|it| **it > first);
+    failure.is_some_and(|at| run.writes_from(*at).next().is_some())
 }
