@@ -184,22 +184,22 @@ impl Probes<'_, '_> {
         match (self.run)(&plan, &Stop::checked()) {
             Ok(run) => {
                 let has_written = !run.writes.is_empty();
-                (Probes::assess(plan, run), has_written)
+                (self.assess(plan, run), has_written)
             }
             Err(reason) => (Err(Unfit::Rejected(reason)), true),
         }
     }
 
-    fn assess(plan: Plan, run: Observed) -> Result<Observed, Unfit> {
+    fn assess(&self, plan: Plan, run: Observed) -> Result<Observed, Unfit> {
         let end = plan.duration;
-        let rejection = rejection(&run, end);
+        let (rejection, started) = (rejection(&run, end), self.values.startup * 2);
         // After `end`, the run tests the recovery with a write that has no padding.
         let serves = run.writes_from(end).next().is_some();
         let kind = match (run.failure(), rejection) {
             (Some(kind), Some(reason)) if serves && CLIENTS_UNSERVED.contains(&&*kind) => {
                 return Err(Unfit::Rejected(reason));
             }
-            (Some(kind), Some(reason)) if kind == NO_WRITES && resumes_writes(&run) => {
+            (Some(kind), Some(reason)) if kind == NO_WRITES && resumes_writes(&run, started) => {
                 return Err(Unfit::Rejected(reason));
             }
             (Some(kind), _) => kind,
@@ -307,9 +307,8 @@ fn rejection(run: &Observed, end: Duration) -> Option<String> {
     (failed * 20 > run.writes.len()).then(|| format!("{failed} writes failed"))
 }
 
-/// Returns whether a write succeeded again after one had failed in a service that was working.
-fn resumes_writes(run: &Observed) -> bool {
-    let first = run.acknowledged(1).unwrap_or(Duration::MAX);
-    let failure = run.failed_writes.iter().find(|it| **it > first);
+/// Returns whether a write succeeded after one had failed in a service that had `started`.
+fn resumes_writes(run: &Observed, started: Duration) -> bool {
+    let failure = run.failed_writes.iter().find(|it| **it > started);
     failure.is_some_and(|at| run.writes_from(*at).next().is_some())
 }
