@@ -46,8 +46,9 @@ pub(crate) fn simulate(
 ) -> Result<Run, Error> {
     let pack = systems.get(&plan.system)?;
     let (mut branch, mut options) = (Branch::new(plan.clone()), RunOptions::default());
-    (branch.overrides, branch.trial) = (overrides, trial.clone());
-    (options.overrides, options.trial) = (overrides, trial);
+    (branch.overrides, options.overrides) = (overrides, overrides);
+    branch.set_trial(trial.clone());
+    options.set_trial(trial);
     Ok(match systems.clones().run(branch, &pack) {
         Some((run, _)) => run,
         None => squall_run::run_with(plan, pack, options)?.0,

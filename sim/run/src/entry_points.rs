@@ -50,8 +50,15 @@ pub struct RunOptions {
     /// The collector of the calls at which faults could fire.
     pub calls: Option<Arc<CallSurvey>>,
     /// The changes that an experiment makes to the run.
+    pub(crate) trial: Trial,
+}
+
+impl RunOptions {
+    /// Makes the run an experiment.
     #[doc(hidden)]
-    pub trial: Trial,
+    pub fn set_trial(&mut self, trial: Trial) {
+        self.trial = trial;
+    }
 }
 
 /// Runs a plan with any combination of options. Returns the run and its trace, which is empty

@@ -95,11 +95,16 @@ pub struct Branch {
     /// If true, that function is called as in [`run_by_phases`](crate::run_by_phases).
     pub by_phases: bool,
     /// The changes that an experiment makes to the run.
-    #[doc(hidden)]
-    pub trial: Trial,
+    pub(crate) trial: Trial,
 }
 
 impl Branch {
+    /// Makes the run an experiment.
+    #[doc(hidden)]
+    pub fn set_trial(&mut self, trial: Trial) {
+        self.trial = trial;
+    }
+
     /// Describes an ordinary run of `plan`.
     pub fn new(plan: Plan) -> Branch {
         Branch {

@@ -35,7 +35,7 @@ impl Counter {
         let text = scenario(&format!("cluster: {{ nodes: 1 }}\n{keys}"));
         let scenario = parse(&system, &text).unwrap_or_else(|e| panic!("{e}"));
         let mut options = RunOptions::default();
-        options.trial = trial;
+        options.set_trial(trial);
         let result = run_with(&plan(&scenario, 1), Arc::new(pack(&system)), options);
         result.unwrap().0.history
     }
