@@ -26,7 +26,7 @@ where
 
 impl Serialize for Request {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let given = [self.guarantee != Default::default(), self.settle_ms > 0];
+        let given = [self.guarantee != Default::default(), self.settle_ms > 0, self.settle_stated];
         let count = 2 + self.given_fields().count() + given.iter().filter(|it| **it).count();
         let mut out = serializer.serialize_struct("Request", count)?;
         // A digest hashes the index of a variant, not its name.
@@ -44,6 +44,7 @@ impl Serialize for Request {
         put(&mut out, "steps", &self.steps)?;
         put(&mut out, "guarantee", &self.guarantee)?;
         put(&mut out, "settle_ms", &self.settle_ms)?;
+        put(&mut out, "settle_stated", &self.settle_stated)?;
         put(&mut out, "replica", &self.replica)?;
         for (name, number) in &self.numbers {
             out.serialize_field(name, number)?;
@@ -96,6 +97,7 @@ impl<'de> Visitor<'de> for RequestVisitor {
                 "steps" => request.steps = map.next_value()?,
                 "guarantee" => request.guarantee = map.next_value()?,
                 "settle_ms" => request.settle_ms = map.next_value()?,
+                "settle_stated" => request.settle_stated = map.next_value()?,
                 "replica" => request.replica = map.next_value()?,
                 other => {
                     let known = OpSpec::all().flat_map(|op| op.fields).copied();

@@ -110,6 +110,7 @@ impl FinalReads for Tracker {
             state.replica_reads += usize::from(request.replica.is_some());
             state.read.guarantee = state.read.guarantee.min(request.guarantee);
             state.read.settle_ms = state.read.settle_ms.max(request.settle_ms);
+            state.read.settle_stated |= request.settle_stated;
             state.writes.unknown_takes += usize::from(op.action == Action::Take);
             if !op.observes() {
                 state.writes.attempts += 1;
@@ -172,7 +173,7 @@ impl FinalReads for Tracker {
         read.get::<Request>().is_some_and(|read| {
             let (workload, mut keys) = (read.spec(), read.accesses());
             let is_overdue = |state: &KeyState| (workload.definition().is_overdue)(&state.writes);
-            Settle::is_default(read.settle_ms)
+            !Settle::is_stated(read)
                 && keys.any(|(_, key, _)| {
                     let state = self.keys.get(&(workload.index(), key.to_string()));
                     state.is_some_and(is_overdue)

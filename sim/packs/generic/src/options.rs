@@ -27,15 +27,22 @@ word_value!(
 /// The time that a service gets to make all writes visible. Unlike other durations, it is never
 /// shrunk, because a shorter time would make a correct service fail.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Settle(Duration);
+pub(crate) struct Settle(Duration, Origin);
+
+/// The source of a [`Settle`]. A stated one differs from the default, so plans always include it.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Origin {
+    Default,
+    Stated,
+}
 
 impl Settle {
-    pub(crate) const DEFAULT: Settle = Settle(Duration::from_secs(10));
+    pub(crate) const DEFAULT: Settle = Settle(Duration::from_secs(10), Origin::Default);
     const MAX: Duration = Duration::from_secs(600);
 
-    /// Returns whether a request's `settle_ms` is the default, and so not a deadline that the user stated.
-    pub(crate) fn is_default(millis: u32) -> bool {
-        Duration::from_millis(millis.into()) == Settle::DEFAULT.0
+    /// Returns whether the user has stated the `settle_ms` of `request`, which makes it a deadline.
+    pub(crate) fn is_stated(request: &Request) -> bool {
+        request.settle_stated || Duration::from_millis(request.settle_ms.into()) != Settle::DEFAULT.0
     }
 
     /// Reports a `settle` key that has no effect with `guarantee`.
@@ -53,7 +60,7 @@ impl Value for Settle {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         match Duration::read(decoder, node)? {
-            settle if settle <= Settle::MAX => Some(Settle(settle)),
+            settle if settle <= Settle::MAX => Some(Settle(settle, Origin::Stated)),
             _ => decoder.error(Diagnostic::new(node.place, "`settle` must be at most 10m")),
         }
     }
@@ -68,6 +75,7 @@ pub(crate) fn template(workload: &WorkloadSpec, guarantee: Guarantee, settle: Se
     Request {
         guarantee,
         settle_ms,
+        settle_stated: settle == Settle(Settle::DEFAULT.0, Origin::Stated),
         ..Request::of(workload, workload.inspection, workload.key(1))
     }
 }

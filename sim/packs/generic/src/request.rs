@@ -48,6 +48,8 @@ pub struct Request {
     /// The time that the final reads have to agree and to reflect every write, in milliseconds. If it
     /// is 0, each key is read once, and replicas are not compared.
     pub settle_ms: u32,
+    /// True if `settle_ms` is a deadline although it has the default value.
+    pub(crate) settle_stated: bool,
     /// The only node to contact. The final reads set this to compare replicas.
     pub replica: Option<NodeId>,
     /// The names of the workload and the operation, unless `workload` and `op` denote them.
@@ -72,6 +74,7 @@ impl Request {
             steps: Vec::new(),
             guarantee: Guarantee::default(),
             settle_ms: 0,
+            settle_stated: false,
             replica: None,
             names,
             numbers: BTreeMap::new(),
@@ -119,6 +122,7 @@ impl Request {
         Request {
             guarantee: self.guarantee,
             settle_ms: self.settle_ms,
+            settle_stated: self.settle_stated,
             ..Request::of(self.spec(), op, key)
         }
     }
@@ -195,6 +199,9 @@ impl Request {
         }
         if self.settle_ms > 0 && !self.guarantee.allows_stale_reads() {
             return Err("`settle_ms` needs a `guarantee` that allows stale reads".to_string());
+        }
+        if self.settle_stated && self.settle_ms == 0 {
+            return Err("`settle_stated` needs `settle_ms`".to_string());
         }
         Ok(())
     }
