@@ -90,6 +90,35 @@ fn a_slow_recovery_is_valid_unless_a_deadline_is_stated() {
 }
 
 #[test]
+fn a_pass_names_the_checks_that_it_omitted() {
+    let project = project(&["none", "none", "none"], "n3", &[REGISTER]);
+    assert!(!project.expect(RUN, 0, &[]).contains("unchecked"));
+    let keys = "checkers: [liveness]\nliveness: { heal: quorum }\n";
+    project.system("args: [none]");
+    let down = "cluster: { nodes: 3 }\nfaults: [{ at: 1s, kill: { target: n3 } }]\n";
+    project.scenario(2, &[REGISTER, keys, down]);
+    let line = "\nunchecked   the level of errors (a member was down or damaged)\n";
+    project.expect(RUN, 0, &[line]);
+    let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1 --recheck 0%";
+    project.expect(
+        sweep,
+        0,
+        &["unchecked in s: the level of errors in 2 valid runs ("],
+    );
+}
+
+#[test]
+fn a_pass_states_that_a_fault_could_not_wait_for_pinned_clients() {
+    let project = project(&["none"], "n1", &[]);
+    project.system("args: [second-read-only]");
+    let keys = "cluster: { nodes: 2 }\nclients: { sticky: n1 }\ncheckers: [liveness]\n";
+    let restart = "kill: { target: n1, restart_after: 10ms }";
+    let faults = format!("faults: [{{ at: 1s, {restart} }}, {{ at: 8s, {restart} }}]\n");
+    project.scenario(9, &[REGISTER, keys, &faults]);
+    project.expect(RUN, 0, &["\nunchecked   progress between faults ("]);
+}
+
+#[test]
 #[ignore = "slow; CI runs it"]
 fn errors_that_end_late_are_noted() {
     let project = project(&["warms-up"], "n1", &[REGISTER]);
@@ -107,7 +136,11 @@ fn a_late_delivery_is_valid_unless_a_deadline_is_stated() {
         time_of(&queue(""), "delivered-late"),
         Some(90..=107)
     ));
-    queue(", settle: 20s").expect(RUN, 1, &["never delivered"]);
+    // A deadline may equal the default, and a plan keeps it.
+    let stated = queue(", settle: 10s");
+    let plan = stated.expect("plan s.yaml --system system.yaml", 0, &["settle: 10s"]);
+    stated.write("s.yaml", &plan);
+    stated.expect(RUN, 1, &["never delivered"]);
 }
 
 #[test]

@@ -55,6 +55,50 @@ fn a_follower_that_is_left_out_is_a_violation() {
 }
 
 #[test]
+fn the_built_in_cluster_needs_each_follower_once() {
+    let project = project();
+    let load = "cluster: { nodes: 3 }\nworkloads: [kv: { clients: 1, think: 100ms }, membership: { clients: 1 }]\n";
+    project.scenario(3, &[load, PARTITION]);
+    assert!(
+        !project
+            .expect("run s.yaml --save", 0, &[])
+            .contains("unchecked")
+    );
+    let steps = trials(&project).1;
+    assert!(steps.len() == 2 && steps[0] != steps[1], "{steps:?}");
+    assert!(steps.iter().all(|it| it.ends_with("survived")), "{steps:?}");
+}
+
+/// Describes three nodes, and a command that writes to n1 in this `phase`.
+fn configure_command(project: &Project, behavior: &str, phase: &str) {
+    let run = "[curl, -sf, -m, '1', -X, PUT, 'http://{first.ip}/k=1']";
+    let system = format!(
+        "format: 1\nname: r\nbinary: ./register\nports: {{ client: 80 }}\n\
+         args: [{behavior}, '{{ip}}', '3']\ncommands: {{ a: {{ run: {run}, phase: {phase} }} }}\n"
+    );
+    project.write("system.yaml", &system);
+}
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn every_run_of_a_swarm_of_commands_tests_a_loss() {
+    let project = project();
+    let load = "cluster: { nodes: 3 }\nworkloads: [commands: { clients: 1, think: 500ms }]\n";
+    project.scenario(3, &[load, PARTITION, "repeat_early_faults: true\n"]);
+    configure_command(&project, "left-out", "during");
+    for seed in 0..3 {
+        let found = ["no longer survives the loss of n2"];
+        project.expect(&format!("{RUN} --seed {seed}"), 1, &found);
+    }
+    configure_command(&project, "correct", "during");
+    assert!(!project.expect(RUN, 0, &[]).contains("unchecked"));
+    configure_command(&project, "left-out", "singleton");
+    project.scenario(3, &[load, PARTITION, "allow_early_faults: true\n"]);
+    let line = "\nunchecked   the loss of a node (no write or command could be repeated)\n";
+    project.expect(RUN, 0, &[line]);
+}
+
+#[test]
 #[ignore = "exhaustive; CI runs it"]
 fn only_a_loss_that_a_healthy_cluster_survives_counts() {
     let project = project();

@@ -7,6 +7,7 @@ mod features;
 mod generic;
 mod hazards;
 mod init;
+mod lasting_errors;
 mod ledger;
 mod stalls;
 mod test_support;

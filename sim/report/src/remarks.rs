@@ -13,6 +13,30 @@ use std::collections::BTreeMap;
 
 const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";
 
+/// The events that mark an omitted check of the recovery, each with that check and the reason.
+const SKIPS: [(&str, &str, &str); 4] = [
+    (
+        "faults-not-held",
+        "progress between faults",
+        "a script, pinned clients or an admin step",
+    ),
+    (
+        "error-level-skipped",
+        "the level of errors",
+        "a member was down or damaged",
+    ),
+    (
+        "loss-skipped-for-members",
+        "the loss of a node",
+        "members were changing, missing or behind",
+    ),
+    (
+        "loss-skipped-for-writes",
+        "the loss of a node",
+        "no write or command could be repeated",
+    ),
+];
+
 /// One statement about what a pass rests on. Its text has no control characters.
 pub(crate) struct Remark {
     /// The subject, such as `tests`.
@@ -40,6 +64,8 @@ pub(crate) struct Basis {
     late: BTreeMap<Late, LateRuns>,
     /// The first of the sets of nodes whose loss the cluster does not survive even without faults.
     untolerated_loss: Option<Vec<NodeId>>,
+    /// The number of runs with each of the [`SKIPS`].
+    skips: [u64; SKIPS.len()],
 }
 
 impl Basis {
@@ -61,6 +87,9 @@ impl Basis {
             if counts.example.is_some() && example_seed.as_ref().is_none_or(|it| seed < it) {
                 (sum.example, *example_seed) = (counts.example.clone(), Some(seed.clone()));
             }
+        }
+        for (runs, (event, ..)) in self.skips.iter_mut().zip(SKIPS) {
+            *runs += u64::from(result.events.contains_key(event));
         }
         let lost = &result.untolerated_loss;
         if !lost.is_empty() && self.untolerated_loss.as_ref().is_none_or(|it| lost < it) {
@@ -112,6 +141,23 @@ impl Basis {
         })
     }
 
+    fn skip_remark(&self, is_single_run: bool) -> Option<Remark> {
+        let skips = self
+            .skips
+            .into_iter()
+            .zip(SKIPS)
+            .filter(|(runs, _)| *runs > 0);
+        let parts = Vec::from_iter(skips.map(|(runs, (_, check, reason))| match is_single_run {
+            true => format!("{check} ({reason})"),
+            false => format!("{check} in {} ({reason})", count(runs, "valid run")),
+        }));
+        (!parts.is_empty()).then(|| Remark {
+            label: "unchecked",
+            text: parts.join("; "),
+            details: vec![],
+        })
+    }
+
     fn remarks(&self, is_single_run: bool) -> Vec<Remark> {
         let late = self.late.iter().map(|(late, all)| {
             let slowest = late.describe(all.longest_s);
@@ -136,7 +182,8 @@ impl Basis {
             ),
             details: vec![],
         });
-        tests.into_iter().chain(late).chain(tolerance).collect()
+        let all = tests.into_iter().chain(late).chain(tolerance);
+        all.chain(self.skip_remark(is_single_run)).collect()
     }
 
     /// Returns the remarks on the runs of one scenario of a sweep.

@@ -29,7 +29,7 @@ use crate::{
     probe::probe_nodes,
     quorum::QuorumMonitor,
     service_events::FinalReadPlan,
-    settle::{note_unnoticed_faults, settle},
+    settle::{Replicas, note_unnoticed_faults, settle},
     time_limits::record_time_limits,
     timeouts,
 };
@@ -109,7 +109,7 @@ impl Director {
             .founders()
             .into_iter()
             .for_each(|id| membership.boot(id));
-        loss::track_leader(&self.context, &*self.pack);
+        loss::track_leader(&self.context);
         let driver = self.start_clients();
         let healer = Healer::new(&self.interpreter);
         let play = async {
@@ -285,7 +285,8 @@ impl Director {
             let membership = &self.interpreter.membership;
             let deadline = || healer.recovery_deadline(healed);
             let finish = no_workload::finish(context, membership, self.commands(), deadline);
-            return with_background(finish, self.note_late_starts(healer, healed)).await;
+            with_background(finish, self.note_late_starts(healer, healed)).await;
+            return loss::skip_losses(&self.interpreter);
         }
         let mut deadline = healer.recovery_deadline(healed);
         driver.begin_recovery(healed);
@@ -358,7 +359,7 @@ impl Director {
         let since = usual_end();
         await_stable_leaders(context, healer.recovery_deadline(healed)).await;
         // Waiting for data to expire may have outlasted the recovery deadline.
-        let has_settled = settle(
+        let replicas = settle(
             context,
             &self.interpreter.membership,
             healer
@@ -366,7 +367,7 @@ impl Director {
                 .max(context.now() + timeouts::settling(&context.plan)),
         )
         .await;
-        if has_settled {
+        if replicas == Replicas::Settled {
             healer.note_if_late(healed, since);
         }
         self.interpreter.membership.require_readiness().await;
@@ -384,7 +385,8 @@ impl Director {
         let times = [healer.recovery_due(healed), deadline];
         test_error_level(&self.interpreter, &self.pack, &driver, times).await;
         if !self.is_probe {
-            loss::try_losses(&self.interpreter, &self.pack, &driver).await;
+            let has_stragglers = replicas == Replicas::Straggling;
+            loss::try_losses(&self.interpreter, &self.pack, &driver, has_stragglers).await;
         }
     }
 

@@ -23,7 +23,7 @@ use crate::{
 };
 use sampler::{Sampler, Suspect};
 use squall_history::{
-    EntryKind, SimTime,
+    EntryKind, Event, EventKind, SimTime,
     internal::{ErrorCount, ErrorLevel, ErrorSample, Notice},
 };
 use squall_judge::internal::{FINAL_READ_FAILED, RECOVERED_LATE};
@@ -31,6 +31,13 @@ use squall_machine::{SimEnv, SimNet};
 use start::Start;
 use std::{sync::Arc, time::Duration};
 use tokio::sync::oneshot;
+
+/// The event recorded if the test is omitted because of the state of the members.
+const SKIPPED: Event = Event::custom(&EventKind {
+    name: "error-level-skipped",
+    subject: None,
+    about: "the level of errors was not tested, because a member was down, unready or damaged",
+});
 
 /// The least and the most requests of a survey in a swarm, whose many runs share the search.
 const SWARM_SURVEY: (usize, usize) = (24, 64);
@@ -77,7 +84,13 @@ pub(crate) async fn test_error_level(
             && !membership.is_starting(id)
             && !interpreter.damage.was_damaged(id)
     });
-    if !is_whole || !driver.has_recovered() {
+    if !driver.has_recovered() {
+        return;
+    } else if !is_whole {
+        if is_needed(context, &**pack) {
+            let event = SKIPPED;
+            context.record(EntryKind::Event { event, node: None });
+        }
         return;
     }
     let control = context.plan.errors_to_measure();
@@ -96,6 +109,14 @@ pub(crate) async fn test_error_level(
     }
 }
 
+/// Returns whether the run has had faults that call for the test. Squall's own nodes report their
+/// whole state, so they are tested only after a sign of trouble.
+fn is_needed(context: &RunContext, pack: &dyn Pack) -> bool {
+    let is_failed_read = |it: &EntryKind| matches!(it, EntryKind::Event { event, .. } if *event == FINAL_READ_FAILED);
+    context.recorder.has_had_faults()
+        && (Hosting::of(pack).needs_probes || context.recorder.has_recorded(is_failed_read))
+}
+
 /// Runs the test for the workloads other than commands.
 async fn test_requests(
     interpreter: &Interpreter,
@@ -107,12 +128,8 @@ async fn test_requests(
     let (machine, plan) = (&context.machine, &context.plan);
     let control = plan.errors_to_measure().cloned();
     let (mut nodes, contacts) = (membership.members(), membership.contacts());
-    // Squall's own nodes report their whole state, so they are tested only after a sign of trouble.
-    let is_failed_read = |it: &EntryKind| matches!(it, EntryKind::Event { event, .. } if *event == FINAL_READ_FAILED);
-    let is_needed = context.recorder.has_had_faults()
-        && (Hosting::of(&**pack).needs_probes || context.recorder.has_recorded(is_failed_read));
     nodes.retain(|id| contacts.contains_key(id) && !membership.state(*id).is_leaving);
-    if !(is_needed || control.is_some())
+    if !(is_needed(context, &**pack) || control.is_some())
         || nodes.is_empty()
         || plan.clients() as usize == plan.command_clients().len()
     {

@@ -13,88 +13,121 @@ mod evidence;
 mod writer;
 
 use crate::{
-    context::RunContext, driver::Driver, hosting::Hosting, inferred_leader::InferredLeader,
-    interpreter::Interpreter, pack::Pack, timeouts,
+    context::RunContext, driver::Driver, inferred_leader::InferredLeader, interpreter::Interpreter,
+    pack::Pack, timeouts, trial::Trial,
 };
 use squall_history::{
-    NodeId,
+    EntryKind, Event, EventKind, NodeId,
     internal::{Loss, LossRun, LossStep, Notice},
-    stream,
 };
 use squall_machine::SimEnv;
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};
 use writer::Writer;
 
-/// A generated run has a trial in one of this many seeds if that trial may be expensive.
-const SAMPLING: u64 = 4;
+/// The event recorded if a trial is omitted because of the state of the members.
+const SKIPPED_FOR_MEMBERS: Event = Event::custom(&EventKind {
+    name: "loss-skipped-for-members",
+    subject: None,
+    about: "the loss of a node was not tested, because members were changing, missing or behind",
+});
+
+/// The event recorded if a trial is omitted because it has nothing to send.
+const SKIPPED_FOR_WRITES: Event = Event::custom(&EventKind {
+    name: "loss-skipped-for-writes",
+    subject: None,
+    about: "the loss of a node was not tested, because no write or command could be repeated",
+});
 
 /// The shortest pause between two attempts. Later ones grow with the time since the loss.
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// Returns whether a run of `plan` may end with trials.
-///
-/// Squall's own nodes need none, since the checkers compare their logs, commits and final states.
-fn applies(plan: &Plan, pack: &dyn Pack) -> bool {
-    Hosting::of(pack).needs_probes
-        && plan.nodes() > 1
+fn applies(plan: &Plan) -> bool {
+    plan.nodes() > 1
         && (plan.checkers.is_empty() || plan.checkers.iter().any(|it| it == "liveness"))
         && (!plan.planned_faults().is_empty() || plan.loss_run().is_some())
 }
 
 /// Starts to infer the leader that the trials will keep, unless the run knows it anyway.
-pub(crate) fn track_leader(context: &RunContext, pack: &dyn Pack) {
+pub(crate) fn track_leader(context: &RunContext) {
     let plan = &context.plan;
-    if applies(plan, pack) && plan.can_infer_leader() && !plan.infers_leader() {
+    if applies(plan) && plan.can_infer_leader() && !plan.infers_leader() {
         context.recorder.infer_leader(InferredLeader::silent(plan));
     }
 }
 
+fn note(context: &RunContext, event: Event) {
+    context.record(EntryKind::Event { event, node: None });
+}
+
+/// Records that a run without workloads omits its trials, if it would have any.
+pub(crate) fn skip_losses(interpreter: &Interpreter) {
+    if applies(&interpreter.context.plan) {
+        let choice = choice::choose(interpreter, true);
+        if choice.is_incomplete || !choice.losses.is_empty() {
+            note(&interpreter.context, SKIPPED_FOR_WRITES);
+        }
+    }
+}
+
 /// Performs the trials of a run whose service has recovered. Nothing else may follow them.
+///
+/// There are none if `has_stragglers`, since other checks report a node that is unready or behind.
 pub(crate) async fn try_losses(
     interpreter: &Interpreter,
     pack: &Arc<dyn Pack>,
     driver: &Driver<SimEnv>,
+    has_stragglers: bool,
 ) {
     let (context, plan) = (&*interpreter.context, &interpreter.context.plan);
-    if !applies(plan, &**pack) || !driver.has_recovered() {
-        return;
-    }
-    let mut losses = choice::losses(interpreter);
-    if losses.is_empty() {
+    // A rerun that explains the failure of a command has no verdict of its own.
+    if !applies(plan) || !driver.has_recovered() || *context.trial() != Trial::default() {
         return;
     }
     let writes = writer::writes(context, driver);
+    let mut choice = choice::choose(interpreter, writes.is_empty());
+    let is_control = matches!(plan.loss_run(), Some(LossRun::Control(_)));
+    if has_stragglers && !is_control {
+        choice.is_incomplete |= !std::mem::take(&mut choice.losses).is_empty();
+    }
+    if choice.is_incomplete {
+        note(context, SKIPPED_FOR_MEMBERS);
+    }
     // Only the plans of a swarm repeat early faults.
-    if plan.repeats_early_faults() && !matches!(plan.loss_run(), Some(LossRun::Control(_))) {
-        // A command is expensive, and so is the stalled trial of a cluster that needs all its nodes.
-        let is_cheap =
-            !writes.is_empty() && context.recorder.inspect(evidence::wrote_without_a_node);
-        let label = format!("loss in seed {}", plan.seed.as_deref().unwrap_or_default());
-        losses.truncate(usize::from(
-            is_cheap || stream(0, &label).ratio(1, SAMPLING),
-        ));
+    if plan.repeats_early_faults() && !is_control {
+        choice.losses.truncate(1);
     }
     let assertions = context.recorder.with_assertions(std::mem::take);
     context.recorder.set_muted(true);
-    for loss in losses {
+    let mut lacks_writes = false;
+    for loss in choice.losses {
         let is_extended = matches!(plan.loss_run(), Some(LossRun::Extended(it)) if *it == loss);
         let writer = Writer::new(interpreter, pack, driver, &loss, writes.clone());
-        trial(interpreter, &loss, writer, is_extended).await;
-        if is_extended {
+        let has_survived = trial(interpreter, &loss, writer, is_extended).await;
+        lacks_writes |= has_survived.is_none();
+        if is_extended || (is_control && has_survived != Some(true)) {
             break;
         }
     }
     context.recorder.set_muted(false);
     context.recorder.with_assertions(|it| *it = assertions);
+    if lacks_writes {
+        note(context, SKIPPED_FOR_WRITES);
+    }
 }
 
 /// Cuts off the lost nodes until a write succeeds or the time is over. Does nothing if writes fail
-/// even with those nodes.
-async fn trial(interpreter: &Interpreter, loss: &Loss, mut writer: Writer<'_>, is_extended: bool) {
+/// even with those nodes, and then returns `None`. Otherwise returns whether a write succeeded.
+async fn trial(
+    interpreter: &Interpreter,
+    loss: &Loss,
+    mut writer: Writer<'_>,
+    is_extended: bool,
+) -> Option<bool> {
     let (context, plan) = (&*interpreter.context, &interpreter.context.plan);
     if !writer.prepare(is_extended).await {
-        return;
+        return None;
     }
     let record = |step| {
         let loss = loss.clone();
@@ -110,23 +143,29 @@ async fn trial(interpreter: &Interpreter, loss: &Loss, mut writer: Writer<'_>, i
     loss.lost.iter().for_each(|it| cut_off(interpreter, *it));
     let start = context.now();
     let elapsed = || context.now().since(start);
-    loop {
+    // Commands are expensive, and only an extended trial reports the time of its success.
+    let (shortest, share) = match writer.runs_commands() && !is_extended {
+        true => (PAUSE * 10, 1),
+        false => (PAUSE, 4),
+    };
+    let has_survived = loop {
         let is_last = elapsed() >= wait;
         if writer.attempt().await {
             record(LossStep::Survived(elapsed().as_nanos() as u64));
-            break;
+            break true;
         }
         if is_last {
             context.note_stuck();
             record(LossStep::Stalled(wait.as_nanos() as u64));
-            break;
+            break false;
         }
-        let pause = PAUSE.max(elapsed() / 4);
+        let pause = shortest.max(elapsed() / share);
         context
             .sleep(pause.min(wait.saturating_sub(elapsed())))
             .await;
-    }
+    };
     context.machine.heal_all_links();
+    Some(has_survived)
 }
 
 /// Makes all links from and to `node` drop their traffic.

@@ -67,15 +67,25 @@ pub(crate) fn note_unnoticed_faults(context: &RunContext, membership: &Membershi
     }
 }
 
+/// The state of the replicas at the end of the wait.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Replicas {
+    Settled,
+    /// Only nodes that need not report a state lack one.
+    Excused,
+    /// A node is unready, or its state is missing or differs.
+    Straggling,
+}
+
 /// Waits until all running replicas are ready and have the same state, or the deadline passes. Then
-/// records the state of each, and returns whether they have settled.
+/// records the state of each.
 ///
 /// `deadline` includes the overtime, which is spent only if the run would otherwise not be valid.
 pub(crate) async fn settle(
     context: &RunContext,
     membership: &Membership,
     deadline: SimTime,
-) -> bool {
+) -> Replicas {
     let usual = deadline
         .since(context.now())
         .saturating_sub(context.plan.overtime());
@@ -118,7 +128,11 @@ pub(crate) async fn settle(
                     context.record(EntryKind::Node { node, saw });
                 }
             }
-            return is_done;
+            return match (is_done, is_valid) {
+                (true, _) => Replicas::Settled,
+                (false, true) => Replicas::Excused,
+                (false, false) => Replicas::Straggling,
+            };
         }
         // The last query must start before the deadline.
         let (now, last) = (context.now(), deadline.since(context.now()));

@@ -53,3 +53,11 @@ fn a_late_recovery_is_reported_with_its_time() {
     let seconds: f64 = rest.split(' ').next().unwrap().parse().unwrap();
     assert!((14.0..18.0).contains(&seconds), "{report}");
 }
+
+#[test]
+fn a_long_test_that_began_before_the_heal_does_not_make_the_recovery_late() {
+    // The execution that meets the outage fails 20 s later, although the service is back at once.
+    let project = tested_by("sleep 0.6; s PUT || { sleep 20; exit 75; }");
+    let report = project.expect(RUN, 0, &["1 failure"]);
+    assert!(!report.contains("recovered"), "{report}");
+}

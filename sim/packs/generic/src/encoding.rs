@@ -26,7 +26,11 @@ where
 
 impl Serialize for Request {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let given = [self.guarantee != Default::default(), self.settle_ms > 0, self.settle_stated];
+        let given = [
+            self.guarantee != Default::default(),
+            self.settle_ms > 0,
+            self.settle_stated,
+        ];
         let count = 2 + self.given_fields().count() + given.iter().filter(|it| **it).count();
         let mut out = serializer.serialize_struct("Request", count)?;
         // A digest hashes the index of a variant, not its name.

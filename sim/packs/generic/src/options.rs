@@ -42,7 +42,8 @@ impl Settle {
 
     /// Returns whether the user has stated the `settle_ms` of `request`, which makes it a deadline.
     pub(crate) fn is_stated(request: &Request) -> bool {
-        request.settle_stated || Duration::from_millis(request.settle_ms.into()) != Settle::DEFAULT.0
+        request.settle_stated
+            || Duration::from_millis(request.settle_ms.into()) != Settle::DEFAULT.0
     }
 
     /// Reports a `settle` key that has no effect with `guarantee`.

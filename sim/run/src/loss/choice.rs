@@ -1,6 +1,6 @@
 //! Chooses the nodes that each trial cuts off.
 
-use super::evidence::{exposure, last_writer};
+use super::evidence::{exposures, last_writer};
 use crate::interpreter::Interpreter;
 use squall_history::{
     NodeId,
@@ -8,6 +8,13 @@ use squall_history::{
     stream,
 };
 use std::cmp::Reverse;
+
+pub(super) struct Choice {
+    /// The losses to try, starting with the one that is likeliest to fail.
+    pub(super) losses: Vec<Loss>,
+    /// True if a fault has touched nodes that should tolerate a loss, but cannot be tested now.
+    pub(super) is_incomplete: bool,
+}
 
 /// Nodes that can replace each other.
 struct Peers {
@@ -26,6 +33,10 @@ struct Peers {
 }
 
 impl Peers {
+    fn claims_tolerance(&self) -> bool {
+        self.spare > 0 || self.as_tier.is_some()
+    }
+
     /// Returns the fewest losses among which each follower is needed at least once.
     fn losses(&self) -> Vec<Loss> {
         let count = self.spare.saturating_sub(self.absent.len());
@@ -78,9 +89,9 @@ impl Peers {
     }
 }
 
-/// Returns the nodes of each role, without those that have no vote. Returns nothing if the quorums
+/// Returns the nodes of each role, without those that have no vote. Returns `None` if the quorums
 /// are uncertain, because a change of the membership may still be in progress.
-fn replica_sets(interpreter: &Interpreter) -> Vec<Vec<NodeId>> {
+fn replica_sets(interpreter: &Interpreter) -> Option<Vec<Vec<NodeId>>> {
     let (context, membership) = (&interpreter.context, &interpreter.membership);
     let (plan, voters) = (&context.plan, membership.voters());
     let founders = membership.founders();
@@ -93,12 +104,11 @@ fn replica_sets(interpreter: &Interpreter) -> Vec<Vec<NodeId>> {
             .members()
             .is_some_and(|all| all.contains(id) != is_leaving)
     };
-    let mut requests = plan.workloads.iter().flat_map(|it| it.asks());
     if !matches!(&configurations[..], [only] if only.len() == 1)
         || (membership.is_changing() && !membership.started().iter().all(is_settled))
-        || requests.any(|op| op.may_change_members())
+        || !voters.iter().all(|id| membership.started().contains(id))
     {
-        return vec![];
+        return None;
     }
     let mut sets = Vec::from_iter(plan.roles(plan.nodes()).into_iter().map(|(_, nodes)| nodes));
     if sets.is_empty() {
@@ -110,7 +120,7 @@ fn replica_sets(interpreter: &Interpreter) -> Vec<Vec<NodeId>> {
         }
     }
     sets.retain(|set| set.len() > 1);
-    sets
+    Some(sets)
 }
 
 /// Returns the most nodes that a trial cuts off among `size` peers, which were `initial` at the start.
@@ -123,8 +133,8 @@ fn most_lost(size: usize, initial: usize) -> usize {
     }
 }
 
-/// Returns the losses to try, starting with the one that is likeliest to fail.
-pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
+/// Chooses the losses for trials that send writes, or else that `run_commands`.
+pub(super) fn choose(interpreter: &Interpreter, run_commands: bool) -> Choice {
     let Interpreter {
         context,
         membership,
@@ -132,7 +142,8 @@ pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
         ..
     } = interpreter;
     let (plan, recorder, machine) = (&context.plan, &context.recorder, &context.machine);
-    let exposure = |id: &NodeId| recorder.inspect(|history| exposure(history, *id));
+    let exposures = recorder.inspect(|history| exposures(history, membership.started()));
+    let exposure = |id: &NodeId| exposures[id];
     let is_running = |id: &NodeId| machine.is_running(machine.node(*id));
     let is_absent =
         |id: &NodeId| !is_running(id) || damage.was_damaged(*id) || membership.is_starting(*id);
@@ -179,14 +190,33 @@ pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
             as_tier,
         }
     };
-    let mut sets = Vec::from_iter(replica_sets(interpreter).into_iter().map(peers));
+    let Some(sets) = replica_sets(interpreter) else {
+        let is_due = |id: &NodeId| {
+            let (_, tolerance) = plan.tolerance_of(*id, plan.nodes());
+            exposure(id) > 0 && tolerance.of(membership.started().len()) > 0
+        };
+        return Choice {
+            losses: vec![],
+            is_incomplete: membership.started().iter().any(is_due),
+        };
+    };
+    let mut sets = Vec::from_iter(sets.into_iter().map(peers));
     if let Some(LossRun::Control(loss)) = plan.loss_run() {
         // Without its faults, the plan may have other members.
         let same = sets.iter().find_map(|set| set.equivalent(loss));
-        return Vec::from_iter(same.or_else(|| sets.iter().flat_map(Peers::losses).next()));
+        // A command may know only one node, whichever node leads.
+        let has_moved = same.as_ref().is_some_and(|it| it.lost != loss.lost);
+        let identical = (run_commands && has_moved).then(|| loss.clone());
+        let same = same.or_else(|| sets.iter().flat_map(Peers::losses).next());
+        return Choice {
+            losses: same.into_iter().chain(identical).collect(),
+            is_incomplete: false,
+        };
     }
     let exposure_of = |set: &Peers| set.all.iter().map(exposure).max();
-    sets.retain(|set| exposure_of(set) > Some(0));
+    sets.retain(|set| set.claims_tolerance() && exposure_of(set) > Some(0));
+    let due = sets.len();
+    sets.retain(|set| !set.all_losses(false).is_empty());
     // Roles may share a quorum or depend on each other, and a control run lacks no node of another.
     if !plan.roles(plan.nodes()).is_empty() {
         let mut missing = membership.members();
@@ -199,7 +229,10 @@ pub(super) fn losses(interpreter: &Interpreter) -> Vec<Loss> {
     let mut losses = Vec::from_iter(sets.iter().flat_map(|it| it.all_losses(is_tier_first)));
     // The recovery has already succeeded without the nodes that are down.
     losses.retain(|loss| loss.lost.iter().any(is_running));
-    losses
+    Choice {
+        losses,
+        is_incomplete: sets.len() < due,
+    }
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 use crate::{
     context::RunContext,
     driver::Driver,
+    hosting::Hosting,
     interpreter::Interpreter,
     pack::{ClientContext, Pack, StreamSink},
     timeouts,
@@ -54,6 +55,8 @@ pub(super) struct Writer<'r> {
     abandon_timeout: Duration,
     /// The writes to try, starting with the next one.
     writes: Vec<Op>,
+    /// True if the first write is known to succeed any number of times.
+    is_repeatable: bool,
     /// The connection to the client's process, if that is running.
     requests: Option<Requests>,
 }
@@ -76,16 +79,25 @@ impl<'r> Writer<'r> {
             members,
             abandon_timeout: driver.abandon_timeout(),
             writes,
+            is_repeatable: !Hosting::of(&**pack).needs_probes
+                && driver.write_probe(PROBE_NUMBER).is_some(),
             requests: None,
         }
     }
 
+    pub(super) fn runs_commands(&self) -> bool {
+        self.writes.is_empty()
+    }
+
     /// Returns whether the attempts succeed while no node is lost. They must do so twice, since some
-    /// writes can succeed only once. Commands are expensive, so they run only if `is_thorough`.
+    /// writes can succeed only once. Commands and repeatable writes run only if `is_thorough`.
     pub(super) async fn prepare(&mut self, is_thorough: bool) -> bool {
-        if self.writes.is_empty() && !is_thorough {
+        if self.runs_commands() && !is_thorough {
             let commands = self.interpreter.clients.commands.as_ref();
             return commands.is_some_and(|it| it.has_repeated());
+        }
+        if self.is_repeatable && !is_thorough {
+            return true;
         }
         let mut has_succeeded = false;
         for _ in 0..ATTEMPTS_MAX {

@@ -19,13 +19,20 @@ use crate::{
     timeouts::thinned,
 };
 use evidence::Evidence;
-use squall_history::{EntryKind, Event, SimTime};
+use squall_history::{EntryKind, Event, EventKind, SimTime};
 use squall_judge::internal::{FAULTS_ABANDONED, FAULTS_HELD};
 use squall_scenario::{
     Heal, PlannedFault, PlannedStart, Sticky,
     faults::{self, Family},
 };
 use std::{collections::BTreeSet, time::Duration};
+
+/// The event recorded the first time that a fault cannot wait although the service looks stuck.
+const NOT_HELD: Event = Event::custom(&EventKind {
+    name: "faults-not-held",
+    subject: None,
+    about: "a fault could not wait, although writes kept failing while no fault was active",
+});
 
 /// The time by which each [`Admission::Hold`] delays the plan.
 pub(crate) const HOLD_STEP: Duration = Duration::from_millis(20);
@@ -63,6 +70,8 @@ pub(crate) struct ProgressGate<'r> {
     /// The longest time that the service has needed to recover when a fault was held.
     slowest: Duration,
     hold: Option<Hold>,
+    /// True once [`NOT_HELD`] has been recorded.
+    has_skipped: bool,
 }
 
 fn family(fault: &PlannedFault) -> Option<Family> {
@@ -90,6 +99,7 @@ impl<'r> ProgressGate<'r> {
             steps: steps.map(|fault| fault.id.clone()).collect(),
             slowest: Duration::ZERO,
             hold: None,
+            has_skipped: false,
         }
     }
 
@@ -97,9 +107,6 @@ impl<'r> ProgressGate<'r> {
     /// than a change of load, has further effects. Call this or [`admit`](Self::admit) for every fault.
     pub(crate) fn objects(&mut self, fault: &PlannedFault, has_follow_ups: bool) -> bool {
         let is_step = self.steps.remove(&fault.id);
-        if !self.is_enabled {
-            return false;
-        }
         let context = &self.interpreter.context;
         let (now, is_cut) = context.machine.now_and_cut();
         // In a trial, commands fail by design.
@@ -113,7 +120,11 @@ impl<'r> ProgressGate<'r> {
             Some(hold) => evidence.last_success <= Some(hold.start),
             None => evidence.is_failing(now) && evidence.quiet >= self.allowance(fault),
         };
-        looks_stuck && is_quiet && !is_step && self.steps.is_empty()
+        let may_wait = self.is_enabled && !is_step && self.steps.is_empty();
+        if looks_stuck && is_quiet && !may_wait && !std::mem::replace(&mut self.has_skipped, true) {
+            self.record(NOT_HELD);
+        }
+        looks_stuck && is_quiet && may_wait
     }
 
     /// Decides what happens to `fault`, which is due now.
