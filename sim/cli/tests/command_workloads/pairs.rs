@@ -151,18 +151,25 @@ fn the_words_of_a_failure_never_change_the_verdict() {
         "deadline exceeded",
         "Error:",
     ];
+    const IMITATIONS: [&str; 4] = [
+        "echo 1..1; echo ok 1; echo not ok 1",
+        "echo t.py::a PASSED; echo t.py::b FAILED; echo 2 failed in 1s",
+        "echo --- PASS: A; echo --- FAIL: B$k",
+        "echo running 1 test; echo test a$k ... FAILED",
+    ];
     let (project, mut rng) = (project(), stream(1, "words"));
     for (mode, start, code) in [
         ("good", "", 0),
         ("forget", "export RETRY=1; ", INVALID),
         ("stale", "export RETRY=1; ", INVALID),
     ] {
-        for word in OUTAGE_WORDS {
+        for (word, lines) in OUTAGE_WORDS.into_iter().zip(IMITATIONS) {
             let message = [*rng.pick(&WORDS), word, *rng.pick(&WORDS)].join(" ");
-            let script =
-                format!("{start}trap \"[ \\$? = 0 ] || echo {message}\" EXIT; {READ_BACK}");
+            let script = format!(
+                "{start}trap \"[ \\$? = 0 ] || {{ {lines}; echo {message}; }}\" EXIT; {READ_BACK}"
+            );
             set_up(&project, mode, RESTART, &script, ("", ""));
-            project.expect(RUN, code, &[&message]);
+            project.expect(RUN, code, &["a exited with code"]);
         }
     }
 }

@@ -23,9 +23,14 @@ static SOME_RAN: LazyLock<Regex> = LazyLock::new(|| {
 /// The totals of the same runners after a failure.
 static SOME_FAILED: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
-        r"^(--- FAIL: |test result: FAILED|[= ]*[1-9]\d* failed.* in [\d.]+s|FAILED \((failures|errors)=|",
+        r"^(test result: FAILED|[= ]*[1-9]\d* failed.* in [\d.]+s|FAILED \((failures|errors)=|",
         r"[#ℹ] fail [1-9]| +\d+ failing$|Tests: +\d+ failed)",
     ))
+});
+
+/// The totals of Rust, pytest and unittest after a pass.
+static ALL_PASSED: LazyLock<Regex> = LazyLock::new(|| {
+    pattern(r"^(test result: ok\. |[= ]*\d+ passed.* in [\d.]+s|Ran \d+ tests? in)")
 });
 
 static GO_RESULT: LazyLock<Regex> = LazyLock::new(|| pattern(r"^( *)--- (?:PASS|FAIL|(SKIP)): "));
@@ -37,7 +42,9 @@ static UNITTEST: LazyLock<Regex> =
 /// Tracks whether a command's output reports tests that ran or were skipped.
 #[derive(Default)]
 pub(crate) struct TestCounts {
-    pub(crate) has_failed: bool,
+    has_failed: bool,
+    /// True after the failure of a Go test, unless that was a message in another runner's output.
+    has_go_failure: bool,
     has_skipped: bool,
     /// A lower bound of the number of tests that ran.
     ran: u64,
@@ -52,6 +59,12 @@ pub(crate) struct TestCounts {
 impl TestCounts {
     pub(crate) fn push(&mut self, line: &str) {
         self.has_failed |= SOME_FAILED.is_match(line);
+        if self.has_go_failure {
+            self.has_failed |=
+                line == "FAIL" || line.starts_with("FAIL\t") || line.starts_with("panic: ");
+            self.has_go_failure = !ALL_PASSED.is_match(line);
+        }
+        self.has_go_failure |= line.starts_with("--- FAIL: ");
         if NONE_RAN.is_match(line) {
             self.skip(0);
         } else if let Some(result) = GO_RESULT.captures(line) {
@@ -78,6 +91,10 @@ impl TestCounts {
     fn skip(&mut self, counted: u64) {
         (self.has_skipped, self.is_pass_empty) = (true, true);
         self.ran = self.ran.saturating_sub(counted);
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.has_failed || self.has_go_failure
     }
 
     pub(crate) fn ran_no_tests(&self) -> bool {
@@ -143,12 +160,14 @@ mod tests {
             ("1 passed, 1 xfailed in 0.1s", false),
             ("0 failed in 0.1s", false),
             ("FAILED (errors=1)", true),
+            ("--- FAIL: A|1 passed in 0.1s", false),
+            ("--- FAIL: A|FAIL|1 passed in 0.1s", true),
             ("# fail 2", true),
             ("# fail 0", false),
         ] {
             let mut counts = TestCounts::default();
-            counts.push(line);
-            assert_eq!(counts.has_failed, has_failed, "{line}");
+            line.split('|').for_each(|line| counts.push(line));
+            assert_eq!(counts.has_failed(), has_failed, "{line}");
         }
     }
 }

@@ -233,7 +233,7 @@ impl TestRun<'_> {
         let is_empty = transcript.counts.ran_no_tests();
         let mut incident = match exit {
             Some(Exit::Code(code))
-                if !transcript.counts.has_failed
+                if !transcript.counts.has_failed()
                     && (code == 0 || (code == PYTEST_EMPTY && is_empty)) =>
             {
                 if let Some(incident) = transcript.hidden_skips() {

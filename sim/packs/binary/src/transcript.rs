@@ -156,7 +156,10 @@ impl Transcript {
             return Ok(());
         };
         let statuses = || attempt.tests.iter().map(|it| it.status);
-        if attempt.counts.has_failed || statuses().any(|it| it == TestStatus::Failed) {
+        if attempt.counts.has_failed()
+            || attempt.report.has_failed()
+            || statuses().any(|it| it == TestStatus::Failed)
+        {
             if is_strict && attempt.traffic.last_outage().is_some() {
                 return Ok(());
             }
@@ -246,9 +249,8 @@ impl Transcript {
 
 impl Attempt {
     fn results(&self) -> Vec<Test> {
-        let has_passed = self.exit == Some(Exit::Code(0));
         self.report
-            .results(&self.traffic.take_documents(), has_passed)
+            .results(&self.traffic.take_documents(), self.exit)
     }
 
     fn has_declared_outage(&self) -> bool {

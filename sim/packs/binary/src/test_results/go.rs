@@ -10,12 +10,24 @@ const INDENT: usize = 4;
 pub(super) struct Reader {
     /// The test of the last result, after its ancestors. Only their subtests can follow.
     path: Vec<String>,
+    /// True if each test announces its start.
+    is_verbose: bool,
+    has_panicked: bool,
 }
 
 impl Reader {
     pub(super) fn push(&mut self, line: &str, results: &mut Results) {
         if let Some(name) = line.strip_prefix("=== RUN ") {
             results.running.insert(name.trim().to_string());
+            self.is_verbose = true;
+        }
+        // Go prints no totals. A binary ends with `FAIL` or a panic, and `go test` adds the package.
+        self.has_panicked |= line.starts_with("panic: ");
+        if line == "FAIL" || line.starts_with("panic: ") {
+            results.is_inconsistent |= !results.running.is_empty() && !self.has_panicked;
+            results.has_failed_totals |= std::mem::take(&mut results.is_open);
+        } else if line.starts_with("FAIL\t") {
+            results.is_inconsistent |= results.is_open;
         }
         // The further lines of a message are indented twice, and so have no parent in the path.
         let (indent, text) = indentation(line);
@@ -33,6 +45,7 @@ impl Reader {
         let name = rest.split(' ').next().unwrap_or_default();
         let has_parent = self.path.last().is_none_or(|it| name.starts_with(it));
         if indent == self.path.len() * INDENT && has_parent {
+            results.is_inconsistent |= self.is_verbose && !results.running.contains(name);
             results.add(name, status);
             self.path.push(format!("{name}/"));
         }
@@ -59,4 +72,6 @@ pub(super) fn push_event(event: &Json, results: &mut Results) {
         Some("skip") => results.add(&id, TestStatus::Skipped),
         _ => {}
     }
+    // No message is an event, so a failure needs no confirmation.
+    results.has_failed_totals |= std::mem::take(&mut results.is_open);
 }

@@ -1,38 +1,52 @@
 //! The output of a Rust test binary.
 
-use super::{Results, TestStatus};
+use super::{Results, TestStatus, total};
+
+/// The part of the output that is being printed.
+#[derive(Default, PartialEq)]
+enum Section {
+    #[default]
+    Outside,
+    List,
+    Messages,
+}
 
 #[derive(Default)]
 pub(super) struct Reader {
-    /// The numbers of tests that have passed and failed, while a binary lists its results.
-    counts: Option<(usize, usize)>,
-    /// The start of the line that ends the messages of the failed tests.
-    totals: Option<String>,
+    section: Section,
+    /// The number of tests that have passed in the current binary.
+    passed: usize,
     /// The test whose own output separates its name from its status.
     current: Option<String>,
 }
 
 impl Reader {
     pub(super) fn push(&mut self, line: &str, results: &mut Results) {
-        if self.totals.is_some() {
-            self.totals.take_if(|it| line.starts_with(it.as_str()));
-            return;
-        }
-        let Some((passed, failed)) = &mut self.counts else {
+        if let Some(totals) = line.strip_prefix("test result: ") {
+            let [passed, failed] = ["passed", "failed"].map(|it| total(totals, &[it]));
+            results.has_failed_totals |= failed > 0;
+            if self.section != Section::Messages
+                || (passed, failed) == (self.passed, results.failures)
+            {
+                results.is_inconsistent |= self.passed > passed;
+                results.close(failed);
+                *self = Reader::default();
+            }
+        } else if self.section == Section::Outside {
             let count = line
                 .strip_prefix("running ")
                 .and_then(|it| it.split_once(" test"));
-            self.counts = count
-                .and_then(|it| it.0.parse::<usize>().ok())
-                .map(|_| (0, 0));
-            return;
-        };
-        if line == "failures:" || line.starts_with("test result: ") {
-            self.totals = (line == "failures:")
-                .then(|| format!("test result: FAILED. {passed} passed; {failed} failed;"));
-            self.counts = None;
-            return;
+            if count.is_some_and(|it| it.0.parse::<usize>().is_ok()) {
+                self.section = Section::List;
+            }
+        } else if ["failures:", "successes:"].contains(&line) {
+            (self.section, results.is_open) = (Section::Messages, true);
+        } else if self.section == Section::List {
+            self.push_result(line, results);
         }
+    }
+
+    fn push_result(&mut self, line: &str, results: &mut Results) {
         let mut word = line;
         if self.current.is_none()
             && let Some((name, rest)) = line
@@ -48,10 +62,12 @@ impl Reader {
             _ if word == "ignored" || word.starts_with("ignored, ") => TestStatus::Skipped,
             _ => return,
         };
-        if let Some(name) = self.current.take() {
-            *passed += usize::from(status == TestStatus::Passed);
-            *failed += usize::from(status == TestStatus::Failed);
-            results.add(&name, status);
+        match self.current.take() {
+            Some(name) => {
+                self.passed += usize::from(status == TestStatus::Passed);
+                results.add(&name, status);
+            }
+            None => results.is_inconsistent = true,
         }
     }
 }

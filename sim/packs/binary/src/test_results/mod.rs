@@ -1,5 +1,6 @@
 //! Reads the status of each test from a runner's structured report. Each reader passes over the
-//! places where its format holds messages, so that these cannot change a status.
+//! places where its format holds messages, and compares its results with the runner's totals. If they
+//! disagree, a message may have imitated the runner, and the report yields no test.
 
 mod go;
 mod junit;
@@ -13,6 +14,7 @@ pub(crate) use go::event as go_event;
 
 use serde_json::Value as Json;
 use squall_history::SimTime;
+use squall_supervisor::Exit;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The status of a test, in order of precedence.
@@ -32,7 +34,7 @@ pub(crate) struct Test {
     pub(crate) ended: Option<SimTime>,
 }
 
-/// The results so far.
+/// The results in one format so far.
 #[derive(Clone, Default)]
 struct Results {
     all: Vec<Test>,
@@ -43,20 +45,39 @@ struct Results {
     now: Option<SimTime>,
     /// True once a report has shown a failure. Any later line may be part of a message.
     has_failed: bool,
+    /// The number of failures since the runner's last totals.
+    failures: usize,
+    /// True if totals have yet to confirm the results.
+    is_open: bool,
+    /// True once the runner's totals have reported a failure, whether or not they match.
+    has_failed_totals: bool,
+    /// True once a run with failures has ended.
+    has_closed_failure: bool,
+    /// True if the lines contradict each other.
+    is_inconsistent: bool,
 }
 
 impl Results {
     fn add(&mut self, id: &str, status: TestStatus) {
         self.running.remove(id);
-        self.has_failed |= status == TestStatus::Failed;
-        let at = *self.index.entry(id.to_string()).or_insert(self.all.len());
-        let result = Test {
+        if status == TestStatus::Failed {
+            (self.has_failed, self.is_open) = (true, true);
+            self.failures += 1;
+        }
+        self.add_test(Test {
             id: id.to_string(),
             status,
             ended: self.now,
-        };
+        });
+    }
+
+    fn add_test(&mut self, result: Test) {
+        let at = *self
+            .index
+            .entry(result.id.clone())
+            .or_insert(self.all.len());
         match self.all.get_mut(at) {
-            Some(known) if known.status < status => *known = result,
+            Some(known) if known.status < result.status => *known = result,
             Some(_) => {}
             None => self.all.push(result),
         }
@@ -67,9 +88,20 @@ impl Results {
         self.now = None;
         self.add(id, TestStatus::Failed);
     }
+
+    /// Ends a run whose totals report this number of `failures`. A second run with failures cannot be
+    /// told from a message that imitates the end of the first.
+    fn close(&mut self, failures: usize) {
+        let has_failed = failures > 0;
+        self.is_inconsistent |=
+            failures != self.failures || (has_failed && self.has_closed_failure);
+        self.has_closed_failure |= has_failed;
+        self.has_failed_totals |= has_failed;
+        (self.failures, self.is_open) = (0, false);
+    }
 }
 
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy)]
 enum Format {
     Go,
     GoJson,
@@ -82,9 +114,11 @@ enum Format {
 /// The reader of the output of one attempt, which may come from several runners in turn.
 #[derive(Default)]
 pub(crate) struct Report {
-    results: Results,
-    /// The format that has shown the first failure. No other one is read afterwards.
-    format: Option<Format>,
+    /// The results of each [`Format`].
+    results: [Results; 6],
+    /// The index of the format that showed the first failure, and the results that the others had by
+    /// then. Their later lines may be parts of messages.
+    first_failure: Option<(usize, Vec<Test>)>,
     go: go::Reader,
     libtest: libtest::Reader,
     pytest: python::Pytest,
@@ -93,47 +127,102 @@ pub(crate) struct Report {
 }
 
 impl Report {
-    fn read(&mut self, format: Format, read: impl FnOnce(&mut Report)) {
-        if self.format.is_none_or(|it| it == format) {
-            read(self);
-            self.format = self.results.has_failed.then_some(format);
+    fn note_first_failure(&mut self) {
+        if self.first_failure.is_none()
+            && let Some(index) = self.results.iter().position(|it| it.has_failed)
+        {
+            let others = self
+                .results
+                .iter()
+                .filter(|it| !it.has_failed && !it.is_inconsistent);
+            let earlier = others.flat_map(|it| it.all.iter().cloned());
+            self.first_failure = Some((index, earlier.collect()));
         }
     }
 
     pub(crate) fn push(&mut self, line: &str, now: Option<SimTime>) {
-        self.results.now = now;
-        self.read(Format::Go, |it| it.go.push(line, &mut it.results));
-        self.read(Format::Libtest, |it| it.libtest.push(line, &mut it.results));
-        self.read(Format::Pytest, |it| it.pytest.push(line, &mut it.results));
-        self.read(Format::Tap, |it| it.tap.push(line, &mut it.results));
-        self.read(Format::Unittest, |it| {
-            it.unittest.push(line, &mut it.results)
-        });
+        let all = &mut self.results;
+        all.iter_mut().for_each(|it| it.now = now);
+        self.go.push(line, &mut all[Format::Go as usize]);
+        self.libtest.push(line, &mut all[Format::Libtest as usize]);
+        self.pytest.push(line, &mut all[Format::Pytest as usize]);
+        self.tap.push(line, &mut all[Format::Tap as usize]);
+        self.unittest
+            .push(line, &mut all[Format::Unittest as usize]);
+        self.note_first_failure();
     }
 
     /// Reads a result of [`go_event`].
     pub(crate) fn push_go_event(&mut self, event: &Json, now: Option<SimTime>) {
-        self.results.now = now;
-        self.read(Format::GoJson, |it| go::push_event(event, &mut it.results));
+        let results = &mut self.results[Format::GoJson as usize];
+        results.now = now;
+        go::push_event(event, results);
+        self.note_first_failure();
+    }
+
+    /// Returns whether a runner has named a failed test and confirmed a failure, even if the report
+    /// yields no test.
+    pub(crate) fn has_failed(&self) -> bool {
+        (self.results.iter()).any(|it| it.has_failed && it.has_failed_totals)
+    }
+
+    /// Returns the results in the output, unless they cannot be trusted. Those of a command that is
+    /// still running need no totals.
+    fn printed(&self, has_exited: bool) -> Option<Results> {
+        let all = self.results.iter().enumerate();
+        let mut failed = all.filter(|(_, it)| it.has_failed_totals);
+        let Some((index, earlier)) = &self.first_failure else {
+            let mut merged = Results::default();
+            for results in self.results.iter().filter(|it| !it.is_inconsistent) {
+                results
+                    .all
+                    .iter()
+                    .for_each(|it| merged.add_test(it.clone()));
+                merged.running.extend(results.running.iter().cloned());
+            }
+            return failed.next().is_none().then_some(merged);
+        };
+        let mut own = self.results[*index].clone();
+        let is_doubtful = own.is_inconsistent
+            || (has_exited && own.is_open)
+            || failed.any(|(other, _)| other != *index);
+        earlier.iter().for_each(|it| own.add_test(it.clone()));
+        (!is_doubtful).then_some(own)
     }
 
     /// Returns the results. JUnit XML among the `documents` that the command wrote replaces its
-    /// output. A test without a result has failed, unless the command `has_passed`.
-    pub(crate) fn results(&self, documents: &[Vec<u8>], has_passed: bool) -> Vec<Test> {
+    /// output. A test without a result has failed, unless the command has passed.
+    pub(crate) fn results(&self, documents: &[Vec<u8>], exit: Option<Exit>) -> Vec<Test> {
         let mut results = Results::default();
         documents
             .iter()
             .for_each(|it| junit::read(it, &mut results));
         if results.all.is_empty() {
-            results = self.results.clone();
+            results = self.printed(exit.is_some()).unwrap_or_default();
         }
         for id in std::mem::take(&mut results.running) {
-            if !has_passed {
+            if exit != Some(Exit::Code(0)) {
                 results.add_late_failure(&id);
             }
         }
         results.all
     }
+}
+
+/// Returns the sum of the numbers in `totals` that have one of the `labels`, as in `2 failed` or
+/// `failures=2`.
+fn total(totals: &str, labels: &[&str]) -> usize {
+    let count = |part: &str| -> Option<usize> {
+        let part = part.trim_matches(['=', ' ', ')']);
+        let (number, label) = match part.split_once('=') {
+            Some((label, number)) => (number, label),
+            None => part.split_once(' ')?,
+        };
+        let label = label.split(" in ").next()?;
+        labels.contains(&label).then(|| number.parse().ok())?
+    };
+    let parts = totals.split([',', ';', '(', '.']);
+    parts.filter_map(count).fold(0, usize::saturating_add)
 }
 
 /// Splits a line into the number of its leading spaces and the rest.

@@ -1,9 +1,9 @@
 //! The output of pytest and unittest. Without `-v`, they name only the tests that fail.
 
-use super::{Results, TestStatus};
+use super::{Results, TestStatus, total};
 use crate::crash::pattern;
 use regex_lite::Regex;
-use std::sync::LazyLock;
+use std::{collections::BTreeSet, sync::LazyLock};
 
 /// A line of `pytest -v`, whose second form is that of pytest-xdist.
 static PYTEST_RESULT: LazyLock<Regex> = LazyLock::new(|| {
@@ -35,8 +35,9 @@ enum Section {
 #[derive(Default)]
 pub(super) struct Pytest {
     section: Section,
-    /// True if the tests are listed as they run. The summary may then have whole messages.
-    is_verbose: bool,
+    /// The tests that have been listed as failed in the current run, which the summary repeats.
+    listed: Vec<String>,
+    passed: usize,
 }
 
 impl Pytest {
@@ -45,13 +46,23 @@ impl Pytest {
         match (&self.section, heading) {
             (_, Some("FAILURES" | "ERRORS")) => {
                 (self.section, results.has_failed) = (Section::Messages, true);
+                results.is_open = true;
             }
             (_, Some("short test summary info")) => self.section = Section::Summary,
-            (Section::Summary, _) if PYTEST_TOTALS.is_match(line) => {
-                self.section = Section::Progress
+            _ if line.contains(" in ") && PYTEST_TOTALS.is_match(line) => {
+                let failed = total(line, &["failed", "error", "errors"]);
+                results.has_failed_totals |= failed > 0;
+                if self.section != Section::Messages || (failed > 0 && failed == results.failures) {
+                    let passed = total(line, &["passed", "xfailed", "xpassed"]);
+                    results.is_inconsistent |= self.passed > passed;
+                    results.close(failed);
+                    *self = Pytest::default();
+                }
             }
-            (Section::Summary, _) if !self.is_verbose => {
-                if let Some(failure) = PYTEST_FAILURE.captures(line) {
+            (Section::Summary, _) => {
+                if let Some(failure) = PYTEST_FAILURE.captures(line)
+                    && !self.listed.iter().any(|it| is_same_test(it, &failure[1]))
+                {
                     results.add_late_failure(&failure[1]);
                 }
             }
@@ -59,14 +70,19 @@ impl Pytest {
                 let Some(parts) = PYTEST_RESULT.captures(line) else {
                     return;
                 };
-                self.is_verbose = true;
                 let (id, status) = match parts.get(1) {
                     Some(id) => (id.as_str(), &parts[2]),
                     None => (&parts[4], &parts[3]),
                 };
                 match status {
-                    "PASSED" | "XFAIL" | "XPASS" => results.add(id, TestStatus::Passed),
-                    "FAILED" | "ERROR" => results.add(id, TestStatus::Failed),
+                    "PASSED" | "XFAIL" | "XPASS" => {
+                        self.passed += 1;
+                        results.add(id, TestStatus::Passed);
+                    }
+                    "FAILED" | "ERROR" => {
+                        self.listed.push(id.to_string());
+                        results.add(id, TestStatus::Failed);
+                    }
                     "SKIPPED" => results.add(id, TestStatus::Skipped),
                     _ => {}
                 }
@@ -76,8 +92,16 @@ impl Pytest {
     }
 }
 
+/// Returns whether a name from the summary is that of a `listed` test. A parameter can look like the
+/// start of the message, and a list can add the file that a test is inherited from.
+fn is_same_test(listed: &str, name: &str) -> bool {
+    (listed.strip_prefix(name)).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+}
+
 #[derive(Default)]
 pub(super) struct Unittest {
+    /// The tests that have been listed as failed, and have had no heading yet.
+    listed: BTreeSet<String>,
     /// True after the first failure's heading, which follows all results.
     is_in_messages: bool,
     /// True if the last line was the rule above a heading.
@@ -92,7 +116,13 @@ impl Unittest {
         {
             self.is_in_messages = true;
             // The parameters of a subtest follow the name.
-            results.add_late_failure(heading.split_inclusive(')').next().unwrap_or(heading));
+            let id = heading.split_inclusive(')').next().unwrap_or(heading);
+            self.listed.remove(id);
+            results.add_late_failure(id);
+        } else if line.starts_with("FAILED (") {
+            results.is_inconsistent |= !self.listed.is_empty();
+            results.close(total(line, &["failures", "errors", "unexpected successes"]));
+            *self = Unittest::default();
         } else if !self.is_in_messages
             && line.contains(") ... ")
             && let Some(parts) = UNITTEST_RESULT.captures(line)
@@ -103,6 +133,11 @@ impl Unittest {
                 _ => TestStatus::Failed,
             };
             results.add(&parts[1], status);
+            if status == TestStatus::Failed {
+                // The totals count the headings.
+                results.failures -= 1;
+                self.listed.insert(parts[1].to_string());
+            }
         }
     }
 }

@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 /// The indentation of a subtest.
 const INDENT: usize = 4;
 
-static PLAN: LazyLock<Regex> = LazyLock::new(|| pattern(r"^(TAP version \d+$|1\.\.\d+( #.*)?$)"));
+static PLAN: LazyLock<Regex> = LazyLock::new(|| pattern(r"^(TAP version \d+$|1\.\.(\d+)( #.*)?$)"));
 
 static DIRECTIVE: LazyLock<Regex> = LazyLock::new(|| pattern(r"(?i)\s#\s*(skip|todo)"));
 
@@ -20,6 +20,10 @@ pub(super) struct Reader {
     early: Vec<(String, TestStatus)>,
     /// The number of results so far at each depth. Subtests precede the result of their parent.
     counts: Vec<usize>,
+    /// The sum of the plans so far.
+    planned: usize,
+    /// The position of the last result in its stream, without subtests.
+    number: usize,
     /// The indentation of the current YAML block.
     block: Option<usize>,
     /// True if the last line was a result, which a YAML block may follow.
@@ -33,7 +37,11 @@ impl Reader {
             self.block.take_if(|it| *it == indent && text == "...");
         } else if std::mem::take(&mut self.follows_result) && indent > 0 && text == "---" {
             self.block = Some(indent);
-        } else if line.starts_with(['T', '1']) && PLAN.is_match(line) {
+        } else if line.starts_with(['T', '1'])
+            && let Some(plan) = PLAN.captures(line)
+        {
+            let count = plan.get(2).and_then(|it| it.as_str().parse().ok());
+            self.planned = self.planned.saturating_add(count.unwrap_or(0));
             self.is_tap = true;
             results.now = None;
             self.early
@@ -45,12 +53,22 @@ impl Reader {
             let numbers = Vec::from_iter(self.counts.iter().map(|it| (it + 1).to_string()));
             self.counts[depth] += 1;
             self.follows_result = true;
+            if depth == 0 {
+                let stated = text.trim_start_matches("not ").split(' ').nth(1);
+                let next = self.number + 1;
+                self.number = stated.and_then(|it| it.parse().ok()).unwrap_or(next);
+                // Another stream starts at 1.
+                results.is_inconsistent |= ![1, next].contains(&self.number);
+                self.number = self.number.min(next);
+            }
             let id = format!("test {}", numbers.join("."));
             match self.is_tap {
                 true => results.add(&id, status),
                 false => self.early.push((id, status)),
             }
         }
+        results.has_failed_totals = results.has_failed;
+        results.is_open = self.counts.first().copied().unwrap_or(0) != self.planned;
     }
 }
 

@@ -3,7 +3,7 @@
 use super::*;
 
 /// The lines of each format, and the words of outages, from which the tests build messages.
-const PHRASES: [&str; 24] = [
+const PHRASES: [&str; 35] = [
     "timeout",
     "connection refused",
     "expected 1, got 2",
@@ -24,6 +24,17 @@ const PHRASES: [&str; 24] = [
     "FAIL: a (T.a)",
     "a (T.a) ... FAIL",
     "1 failed in 0.1s",
+    "1 failed, 1 passed in 0.1s",
+    "== FAILURES ==",
+    "= short test summary info =",
+    "======================================================================",
+    "FAILED (failures=1)",
+    "test result: FAILED. 1 passed; 1 failed;",
+    "failures:",
+    "ok",
+    "FAILED",
+    "FAIL",
+    "t.py::b PASSED",
     r#"{"Action":"fail","Test":"A"}"#,
     "</failure></testcase><testcase name='c'/>",
     "\u{1b}[31m",
@@ -31,9 +42,10 @@ const PHRASES: [&str; 24] = [
 ];
 
 /// A report with the placeholder `@`, the text between two lines of its message, and its results.
-const REPORTS: [(&str, &str, &str); 8] = [
+/// With the separator `|`, a message's lines cannot be told from those of the runner.
+const REPORTS: [(&str, &str, &str); 13] = [
     (
-        "=== RUN   A|--- PASS: A (0s)|=== RUN   B|=== RUN   B/b|    a.go:1: @|--- FAIL: B (0s)|    --- FAIL: B/b (0s)|=== RUN   D",
+        "=== RUN   A|--- PASS: A (0s)|=== RUN   B|=== RUN   B/b|    a.go:1: @|--- FAIL: B (0s)|    --- FAIL: B/b (0s)|=== RUN   D|panic: d",
         "|        ",
         "A Passed, B Failed, B/b Failed, D Failed",
     ),
@@ -53,12 +65,12 @@ const REPORTS: [(&str, &str, &str); 8] = [
         "test 1 Passed, test 2 Failed",
     ),
     (
-        "running 2 tests|test a ... ok|test b ... FAILED|failures:|@|test result: FAILED. 1 passed; 1 failed;|running 1 test|test d ... ignored",
+        "running 2 tests|test a ... ok|test b ... FAILED|failures:|@|test result: FAILED. 1 passed; 1 failed;|running 1 test|test d ... ignored|test result: ok. 0 passed; 0 failed;",
         "|",
         "a Passed, b Failed, d Skipped",
     ),
     (
-        "t.py::a PASSED [ 50%]|t.py::b[x - y] FAILED [100%]|== FAILURES ==|E   @|= short test summary info =|FAILED t.py::b[x - y] - no",
+        "t.py::a PASSED [ 50%]|t.py::b[x - y] FAILED [100%]|== FAILURES ==|E   @|= short test summary info =|FAILED t.py::b[x - y] - no|= 1 failed, 1 passed in 0.1s =",
         "|E   ",
         "t.py::a Passed, t.py::b[x - y] Failed",
     ),
@@ -72,10 +84,39 @@ const REPORTS: [(&str, &str, &str); 8] = [
         "|",
         "a (T.a) Passed, b (T.b) Failed",
     ),
+    (
+        "running 2 tests|test a ... ok|test b ... |@|FAILED|failures:|test result: FAILED. 1 passed; 1 failed;",
+        "|",
+        "a Passed, b Failed",
+    ),
+    (
+        ".|@|F|== FAILURES ==|= short test summary info =|FAILED t.py::b - no|1 failed, 1 passed in 0.1s",
+        "|",
+        "t.py::b Failed",
+    ),
+    (
+        "t.py::a PASSED|t.py::b FAILED|== FAILURES ==|= short test summary info =|FAILED t.py::b - no|@|1 failed, 1 passed in 0.1s",
+        "|",
+        "t.py::a Passed, t.py::b Failed",
+    ),
+    (
+        "@|======================================================================|FAIL: b (T.b)|FAILED (failures=1)",
+        "|",
+        "b (T.b) Failed",
+    ),
+    ("1..2|ok 1|@|not ok 2", "|", "test 1 Passed, test 2 Failed"),
 ];
 
-fn messages() -> impl Iterator<Item = [&'static str; 3]> {
-    PHRASES.into_iter().flat_map(|a| PHRASES.map(|b| [a, b, a]))
+/// Returns each phrase, and random sequences of them.
+fn messages() -> impl Iterator<Item = Vec<&'static str>> {
+    let mut rng = squall_history::stream(1, "words");
+    let random = (0..300).map(move |n| Vec::from_iter((0..2 + n % 4).map(|_| *rng.pick(&PHRASES))));
+    PHRASES.into_iter().map(|it| vec![it]).chain(random)
+}
+
+/// Returns the failed tests among `statuses`.
+fn failures(statuses: &str) -> Vec<&str> {
+    Vec::from_iter(statuses.split(", ").filter(|it| it.ends_with("Failed")))
 }
 
 fn statuses(output: &str, documents: &[Vec<u8>]) -> String {
@@ -86,7 +127,7 @@ fn statuses(output: &str, documents: &[Vec<u8>]) -> String {
             None => report.push(line, None),
         }
     }
-    let all = report.results(documents, false).into_iter();
+    let all = report.results(documents, Some(Exit::Code(1))).into_iter();
     Vec::from_iter(all.map(|it| format!("{} {:?}", it.id, it.status))).join(", ")
 }
 
@@ -95,13 +136,43 @@ fn a_message_cannot_change_a_status() {
     for message in messages() {
         for (report, separator, expected) in REPORTS {
             let output = report.replace('@', &message.join(separator));
-            assert_eq!(statuses(&output, &[]), expected, "{output}");
+            let found = statuses(&output, &[]);
+            if separator != "|" {
+                assert_eq!(found, expected, "{output}");
+            } else if !found.is_empty() {
+                assert_eq!(failures(&found), failures(expected), "{output}");
+            }
         }
         let text = Json::from(message.join("\n"));
         let output = format!(
             r#"{{"Action":"output","Test":"B","Output":{text}}}|{{"Action":"fail","Test":"B"}}"#
         );
         assert_eq!(statuses(&output, &[]), "B Failed");
+    }
+}
+
+#[test]
+fn an_ordinary_message_leaves_the_tests_apart() {
+    for (report, _, expected) in REPORTS {
+        assert_eq!(statuses(&report.replace('@', "timeout"), &[]), expected);
+    }
+}
+
+#[test]
+fn a_report_that_contradicts_itself_has_no_tests() {
+    for output in [
+        // A message closes the run with the right totals, and starts another.
+        "running 1 test|test b ... FAILED|failures:|test result: FAILED. 0 passed; 1 failed;|\
+         running 1 test|test a ... FAILED|failures:|test result: FAILED. 0 passed; 1 failed;",
+        "= short test summary info =|FAILED t.py::a|= short test summary info =|FAILED t.py::b|1 failed in 1s",
+        "=== RUN   A|--- PASS: A (0s)|=== RUN   B|--- FAIL: A (0s)|--- FAIL: B (0s)|FAIL",
+        "=== RUN   B|=== RUN   C|--- FAIL: B (0s)|FAIL",
+        // The runner dies in a test that it does not name.
+        "running 2 tests|test a ... FAILED",
+        "--- FAIL: A (0s)|exit status 1|FAIL\tp 1s|FAIL",
+        "1..3|not ok 1",
+    ] {
+        assert_eq!(statuses(output, &[]), "", "{output}");
     }
 }
 
