@@ -42,16 +42,19 @@ use crate::{
     sweep::{
         SweepOptions,
         launcher::{Launcher, Request},
+        seed::ParamChoice,
         settings::Settings,
     },
 };
 use selection::ScenarioSet;
+use squall_scenario::Plan;
 use std::{
     path::{Path, PathBuf},
     sync::atomic::{AtomicBool, AtomicUsize, Ordering},
     time::Duration,
 };
 use store::Store;
+use trial::Step;
 
 /// The options of [`score`].
 #[derive(Clone, Debug)]
@@ -239,6 +242,26 @@ fn first_seeds(options: &ScoreOptions) -> Result<Vec<u64>, ScoreError> {
     Ok((0..bases).map(first_seed).collect())
 }
 
+/// Returns the request for a run with these planted `bugs`, or with this value of the parameter.
+fn request(
+    step: Step<'_>,
+    bugs: &[String],
+    param: Option<ParamChoice>,
+    systems: &Systems,
+) -> Result<Request, Error> {
+    let Some(mut probe) = step.probe.cloned() else {
+        return Ok(Request::of(step.entry, step.seed, bugs, param));
+    };
+    let mut scenario = systems.parse_plan(&probe.plan)?.into_scenario();
+    scenario.bugs.extend_from_slice(bugs);
+    if let Some(ParamChoice { name, actual, .. }) = param {
+        scenario.set_param(&name, &actual).map_err(Error::Usage)?;
+    }
+    let plan = Plan::try_from(scenario).expect("a plan may have any bugs and parameters");
+    probe.plan = plan.to_yaml_text();
+    Ok(Request::of_probe(step.entry, &probe))
+}
+
 /// The unfinished trials, and the state that the threads which run them share.
 struct Queue<'a> {
     /// Each trial, with the index of its set in `sets` and `stores`.
@@ -318,10 +341,10 @@ impl Queue<'_> {
                 result => result?,
             };
             while !is_finished && !is_stopped() {
-                trial.advance(&scenarios, |entry, seed, bugs| {
+                trial.advance(&scenarios, |step, bugs| {
                     let param = set.param.as_ref().map(|it| it.choice(&bug, bugs.first()));
                     let bugs = if param.is_some() { &[] } else { bugs };
-                    match launcher.run(&Request::of(entry, seed, bugs, param), false) {
+                    match launcher.run(&request(step, bugs, param, systems)?, false) {
                         Err(Error::Interrupted) => Ok(None),
                         run => Ok(Some(run?.record)),
                     }

@@ -1,7 +1,10 @@
 //! Tests of the probes that break a service.
 
 use super::{AUTO, Project};
-use serde_json::Value;
+use crate::support::broken_store;
+use serde_json::{Value, json};
+use squall::engine::{Exit, Systems, run, scenario};
+use std::sync::{Arc, atomic::AtomicBool};
 
 const CHAINS: &str = "format: 1\nname: s\nworkloads: all\nduration: 1s\nswarm: { chains: [soak] }";
 
@@ -63,4 +66,59 @@ fn a_service_with_a_few_small_slots_must_declare_them() {
 fn a_crash_after_a_restart_fails_a_scenario_that_has_no_restart() {
     let project = Project::new("args: [exits-again]", &format!("{AUTO}\nduration: 1s"));
     project.expect("sweep s.yaml --count 1", 1, &["seed probe-calibration-"]);
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn a_failed_probe_detects_a_bug_and_catches_a_canary() {
+    let project = project(
+        "args: ['{param.bug}']\nparams: { bug: [none, jams] }\n\
+         workload_options: { register: { keys: 1 } }",
+    );
+    let score = project.expect("score s.yaml --bases 1 --jobs 1 --json", 0, &[]);
+    let score: Value = serde_json::from_str(&score).unwrap();
+    let trial = &score["score"]["bugs"][0]["trials"][0];
+    assert_eq!(trial["runs"], 1);
+    assert_eq!(trial["detection"]["probe"], "probe-value-size");
+    assert_eq!(
+        trial["detection"]["command"],
+        "squall run --system system.yaml s.yaml --set 'bug=jams'"
+    );
+
+    let canary = "params: { bug: jams }\nexpect: { violation: liveness, within_seeds: 1 }";
+    project.write("s.yaml", &format!("{CHAINS}\n{AUTO}\n{canary}\n"));
+    project.expect("run s.yaml", 0, &["seed probe-value-size"]);
+    let sweep = project.expect("sweep s.yaml --jobs 1 --json", 0, &[]);
+    assert_eq!(serde_json::from_str::<Value>(&sweep).unwrap()["runs"], 1);
+}
+
+#[test]
+fn run_seeds_stops_at_a_probe_that_fails_again() {
+    let systems = Systems::new(vec![Arc::new(squall_primary_backup::PrimaryBackup)]);
+    let parse = |text: &str| scenario::parse("s", text, &systems).unwrap();
+    let healthy =
+        "format: 1\nname: s\nsystem: primary-backup\nworkloads: [tickets: {}]\nduration: 1s";
+    let reports = tempfile::tempdir().unwrap();
+    let options = run::SeedsOptions {
+        seeds: 5..7,
+        reports: reports.path().to_path_buf(),
+        ..Default::default()
+    };
+    let canary = "expect: { violation: tickets, within_seeds: 9 }\n";
+    for (probe, expected) in [
+        (broken_store("s", ""), (Exit::Violation, 1, Some(0))),
+        (broken_store("s", canary), (Exit::Ok, 1, Some(0))),
+        (healthy.to_string(), (Exit::Ok, 2, None)),
+    ] {
+        let plan = parse(&probe).plan(0).to_yaml_text();
+        let probe = json!({ "seed": "probe-keys", "kind": "", "about": "", "plan": plan });
+        let stored = json!({ "calibration": "{}", "failed_probes": [probe] });
+        let mut loaded = parse(healthy);
+        let measurements = serde_json::from_value(stored).unwrap();
+        loaded.scenario.set_measurements(&measurements).unwrap();
+        let cancel = AtomicBool::new(false);
+        let outcome = run::run_seeds(&loaded, &options, &systems, &cancel, &|_| {}).unwrap();
+        let seed = outcome.finding.map(|it| it.seed);
+        assert_eq!((outcome.exit, outcome.done, seed), expected);
+    }
 }

@@ -126,8 +126,8 @@ pub struct SeedsOutcome {
 /// Unlike a sweep, this sets no time or memory limit on a run, reads no known failures and writes no
 /// records. The result does not depend on the number of jobs.
 ///
-/// A probe that broke the service while the scenario was loaded runs first. If it fails again, the
-/// outcome has only that run, whose finding has the seed 0.
+/// A probe that broke the service while the scenario was loaded runs first. If it fails again, or
+/// catches a canary, the outcome has only that run, whose finding has the seed 0.
 ///
 /// ```no_run
 /// use squall_engine::{Error, Systems, run, scenario};
@@ -159,7 +159,7 @@ pub fn run_seeds(
     once.seeds = 0..1;
     for probe in loaded.failed_probes(systems)? {
         let outcome = search.run(&probe, &once, systems, cancel, on_event, &on_result)?;
-        if outcome.exit != Exit::Ok {
+        if outcome.exit != Exit::Ok || probe.scenario.expect != Expect::Valid {
             return Ok(outcome);
         }
     }

@@ -4,6 +4,7 @@ use super::selection::ScenarioSet;
 use crate::{Error, sweep::schedule::ScenarioEntry};
 use serde::{Deserialize, Serialize};
 use squall_report::{CommandLine, RunStatus, internal::RunResult};
+use squall_scenario::probe::FailedProbe;
 use std::time::Duration;
 
 /// The distance between the first seeds of two bases. A trial uses at most this many seeds.
@@ -41,6 +42,9 @@ pub struct FailedRun {
     pub scenario: String,
     /// The seed.
     pub seed: u64,
+    /// The name of the probe that the run repeats, in place of a seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub probe: Option<String>,
     /// The run's status.
     pub verdict: RunStatus,
     /// The failure's [fingerprint](squall_report::Record::fingerprint). For a violation it starts with
@@ -54,12 +58,22 @@ pub struct FailedRun {
     pub command: String,
 }
 
+/// A run of a trial.
+#[derive(Clone, Copy)]
+pub(super) struct Step<'a> {
+    pub(super) entry: &'a ScenarioEntry,
+    pub(super) seed: u64,
+    /// The probe to repeat, in place of the seed.
+    pub(super) probe: Option<&'a FailedProbe>,
+}
+
 impl FailedRun {
-    fn new(record: &RunResult, seed: u64) -> FailedRun {
+    fn new(record: &RunResult, step: Step<'_>) -> FailedRun {
         let fingerprint = record.fingerprint.clone().unwrap_or_default();
         FailedRun {
             scenario: record.scenario.clone(),
-            seed,
+            seed: step.seed,
+            probe: step.probe.map(|it| it.seed.clone()),
             verdict: record.verdict,
             fingerprint: squall_judge::former_fingerprint(&fingerprint).into_owned(),
             standard_fingerprint: fingerprint,
@@ -80,6 +94,8 @@ impl FailedRun {
         };
         let seed = self.seed;
         let command = match self.verdict {
+            // The probes come first, unless a seed is given.
+            _ if self.probe.is_some() => CommandLine::new("run").path(&entry.path),
             RunStatus::Invalid | RunStatus::Unknown => CommandLine::new("run")
                 .path(&entry.path)
                 .option("--seed", seed),
@@ -100,7 +116,7 @@ impl FailedRun {
     fn set_control_command(&mut self, set: &ScenarioSet, bug: &str) {
         let mut entries = set.entries.iter();
         let entry = entries.find(|entry| entry.expected.scenario == self.scenario);
-        let (Some(entry), Some(param)) = (entry, &set.param) else {
+        let (Some(entry), Some(param), None) = (entry, &set.param, &self.probe) else {
             return self.set_command(set, None);
         };
         let with = |command: CommandLine, value: &str| {
@@ -134,17 +150,36 @@ impl Trial {
             || self.runs >= SEEDS_PER_BASE * set.entries.len() as u64
     }
 
+    /// Returns the next run. As in a sweep, the probes that broke the service come first.
+    fn next_step<'a>(&self, scenarios: &'a [ScenarioEntry]) -> Step<'a> {
+        let seed = self.first_seed;
+        let probes = Vec::from_iter(scenarios.iter().flat_map(|entry| {
+            (entry.failed_probes()).map(move |it| Step {
+                entry,
+                seed,
+                probe: Some(it),
+            })
+        }));
+        let Some(index) = self.runs.checked_sub(probes.len() as u64) else {
+            return probes[self.runs as usize];
+        };
+        let count = scenarios.len() as u64;
+        Step {
+            entry: &scenarios[(index % count) as usize],
+            seed: seed + index / count,
+            probe: None,
+        }
+    }
+
     /// Executes the trial's next run with `run`, and its control run if it has a violation. If
     /// either is cancelled, the trial does not change.
     pub(super) fn advance(
         &mut self,
         scenarios: &[ScenarioEntry],
-        mut run: impl FnMut(&ScenarioEntry, u64, &[String]) -> Result<Option<RunResult>, Error>,
+        mut run: impl FnMut(Step<'_>, &[String]) -> Result<Option<RunResult>, Error>,
     ) -> Result<(), Error> {
-        let count = scenarios.len() as u64;
-        let entry = &scenarios[(self.runs % count) as usize];
-        let seed = self.first_seed + self.runs / count;
-        let Some(record) = run(entry, seed, std::slice::from_ref(&self.bug))? else {
+        let step = self.next_step(scenarios);
+        let Some(record) = run(step, std::slice::from_ref(&self.bug))? else {
             return Ok(());
         };
         let mut cpu_s = record.cpu_s;
@@ -152,17 +187,17 @@ impl Trial {
             RunStatus::Valid => {}
             RunStatus::Unknown if record.is_empty_run() => {}
             RunStatus::Invalid => {
-                let Some(control) = run(entry, seed, &[])? else {
+                let Some(control) = run(step, &[])? else {
                     return Ok(());
                 };
                 cpu_s += control.cpu_s;
                 if control.verdict == RunStatus::Valid || control.is_empty_run() {
-                    self.detection = Some(FailedRun::new(&record, seed));
+                    self.detection = Some(FailedRun::new(&record, step));
                 } else {
-                    self.failed_controls.push(FailedRun::new(&control, seed));
+                    self.failed_controls.push(FailedRun::new(&control, step));
                 }
             }
-            _ => self.errors.push(FailedRun::new(&record, seed)),
+            _ => self.errors.push(FailedRun::new(&record, step)),
         }
         self.runs += 1;
         // Whole microseconds are unchanged by being stored as JSON and read again.
@@ -227,7 +262,7 @@ mod tests {
     fn trial_with(statuses: &[Option<RunStatus>]) -> (Trial, Vec<String>) {
         let (mut trial, mut requested) = (Trial::new("bug", 10), Vec::new());
         while requested.len() < statuses.len() {
-            let run = |entry: &ScenarioEntry, seed: u64, bugs: &[String]| {
+            let run = |Step { entry, seed, .. }: Step<'_>, bugs: &[String]| {
                 let (name, status) = (&entry.expected.scenario, statuses[requested.len()]);
                 requested.push(format!("{name}{seed}{}", "+".repeat(bugs.len())));
                 Ok(status.map(|status| {

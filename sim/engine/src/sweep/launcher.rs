@@ -78,7 +78,7 @@ impl Request {
     }
 
     /// Returns the request that repeats a probe of `entry`.
-    pub(super) fn of_probe(entry: &ScenarioEntry, probe: &FailedProbe) -> Request {
+    pub(crate) fn of_probe(entry: &ScenarioEntry, probe: &FailedProbe) -> Request {
         let source = Source::Planned {
             plan: probe.plan.clone(),
             scenario: probe.plan.clone(),

@@ -42,7 +42,7 @@ pub(crate) struct ScenarioEntry {
 }
 
 impl ScenarioEntry {
-    fn failed_probes(&self) -> impl Iterator<Item = &FailedProbe> {
+    pub(crate) fn failed_probes(&self) -> impl Iterator<Item = &FailedProbe> {
         self.measurements.iter().flat_map(|it| it.failed_probes())
     }
 }
@@ -109,6 +109,7 @@ pub(super) fn schedule(
     // All seeds of a canary belong to one shard, because the first violation makes the rest
     // unnecessary.
     let rounds = canaries.iter().filter_map(|entry| entry.within_seeds).max();
+    let canary_keys = Vec::from_iter(canaries.iter().map(|entry| &entry.expected.scenario));
     let canary_runs = (0..rounds.unwrap_or(0)).flat_map(move |round| {
         let numbered = canaries.iter().copied().zip(0..);
         numbered
@@ -142,11 +143,17 @@ pub(super) fn schedule(
     let probes = entries
         .iter()
         .flat_map(|entry| entry.failed_probes().map(move |it| (entry, it)));
-    let probe_runs = probes.zip(0..).map(|((entry, probe), i)| ScheduledRun {
-        entry,
-        seed: None,
-        probe: Some(probe),
-        shard_key: i,
+    let probe_runs = probes.zip(0..).map(move |((entry, probe), i)| {
+        // A probe can catch a canary, and so shares the shard of its seeds.
+        let canary = canary_keys
+            .iter()
+            .position(|it| **it == entry.expected.scenario);
+        ScheduledRun {
+            entry,
+            seed: None,
+            probe: Some(probe),
+            shard_key: canary.map_or(i, |key| key as u64),
+        }
     });
     probe_runs
         .chain(plan_runs)

@@ -121,7 +121,9 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
         Ok(call.probe(request).map_err(|error| error.to_string()))
     })?;
     let seeds = select_seeds(scenario, &loaded)?;
-    run_failed_probes(&loaded, call, *seeds.start(), systems)?;
+    if run_failed_probes(&loaded, call, *seeds.start(), systems)? == TestResult::Caught {
+        return Ok(());
+    }
     let settings = regression::settings(&loaded, &path);
     let attempts = settings.as_ref().map_or(1, |settings| settings.attempts);
     let mut records = Vec::new();
@@ -207,13 +209,14 @@ fn run_test(scenario: &Scenario, call: &TestCall, systems: &Systems) -> Result<(
     Ok(())
 }
 
-/// Repeats the probes that broke the service. They are the same for every `seed`.
+/// Repeats the probes that broke the service, up to one that catches a canary. They are the same for
+/// every `seed`.
 fn run_failed_probes(
     loaded: &LoadedScenario,
     call: &TestCall,
     seed: u64,
     systems: &Systems,
-) -> Result<(), TestFailure> {
+) -> Result<TestResult, TestFailure> {
     for LoadedScenario { scenario, source } in loaded.failed_probes(systems)? {
         let dir = reports_dir(call).join(&scenario.name);
         let repeat = repeat_command(call, seed);
@@ -228,16 +231,20 @@ fn run_failed_probes(
             error,
             repeat: repeat.clone(),
         })?;
-        if result.record.test_result() == TestResult::Failed {
-            return Err(TestFailure::Probe {
-                about: scenario.about,
-                text: result.text,
-                report: result.report,
-                repeat,
-            });
+        match result.record.test_result() {
+            TestResult::Met => {}
+            TestResult::Caught => return Ok(TestResult::Caught),
+            TestResult::Failed => {
+                return Err(TestFailure::Probe {
+                    about: scenario.about,
+                    text: result.text,
+                    report: result.report,
+                    repeat,
+                });
+            }
         }
     }
-    Ok(())
+    Ok(TestResult::Met)
 }
 
 fn select_seeds(

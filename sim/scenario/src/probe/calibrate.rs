@@ -10,7 +10,7 @@ use super::{
     sites,
 };
 use crate::{
-    Calibration, Expect, PlannedTarget, Profile, Scenario, SiteCause, Span, Target,
+    Calibration, PlannedTarget, Profile, Scenario, SiteCause, Span, Target,
     faults::{
         Fault,
         build::{self, CrashState, Direction, INSTANT},
@@ -45,7 +45,7 @@ pub(super) fn calibrate(scenario: &Scenario, run: &mut Runner<'_>) -> (Calibrati
         base: Draft::new(scenario),
         run,
         has_chains: scenario.swarm_shape.chains.is_some(),
-        expects_violation: scenario.expect != Expect::Valid,
+        scenario,
         wait: WAIT.max(assumed * 2),
         values: Calibration {
             startup: assumed,
@@ -84,8 +84,7 @@ struct Probes<'p, 'r> {
     base: Draft,
     run: &'p mut Runner<'r>,
     has_chains: bool,
-    /// True for a canary, whose runs are the only ones that count.
-    expects_violation: bool,
+    scenario: &'p Scenario,
     wait: Duration,
     values: Calibration,
     notes: Vec<String>,

@@ -1,9 +1,7 @@
 //! Turns the probes that break the service into plans, which commands run besides the seeds.
 
 use super::observed::{LAG, LAST, Observed, Runner, SPINNING, Stop};
-use crate::{
-    Expect, Plan, Scenario, ScheduledFault, faults::build::whole_micros, model::FailedProbe,
-};
+use crate::{Plan, Scenario, ScheduledFault, faults::build::whole_micros, model::FailedProbe};
 use std::time::Duration;
 
 /// The time without an acknowledged write after which a service may be stuck.
@@ -16,17 +14,29 @@ const MARGIN: Duration = Duration::from_secs(1);
 const POWER_LOSSES: [&str; 2] = ["disk-lose-unsynced", "disk-torn-write"];
 
 impl FailedProbe {
-    /// Describes the probe `name`, in which `plan` had a violation of this `kind`.
-    pub(super) fn new(name: &str, plan: &Plan, kind: &str, about: String) -> FailedProbe {
+    /// Describes the probe `name` of `tested`, in which `plan` had a violation of this `kind`. Returns
+    /// `None` if `tested` is a canary for another checker, whose seeds would ignore the violation too.
+    pub(super) fn new(
+        tested: &Scenario,
+        name: &str,
+        plan: &Plan,
+        kind: &str,
+        about: String,
+    ) -> Option<FailedProbe> {
         let (mut scenario, seed) = (plan.clone().into_scenario(), format!("probe-{name}"));
+        // A probe has no planted bug, so it cannot catch a canary that enables one.
+        if let Some(checker) = tested.expect.checker().filter(|_| tested.bugs.is_empty()) {
+            (kind.split('/').next() == Some(checker)).then_some(())?;
+            scenario.expect = tested.expect.clone();
+        }
         (scenario.seed, scenario.about) = (Some(seed.clone()), about.clone());
         let plan = Plan::try_from(scenario).expect("a plan needs no particular name");
-        FailedProbe {
+        Some(FailedProbe {
             seed,
             kind: kind.to_string(),
             about,
             plan: plan.to_yaml_text(),
-        }
+        })
     }
 }
 
@@ -47,8 +57,7 @@ pub(super) fn collect<T>(
             return Ok(observed);
         }
         let is_new = |run: &Observed| run.failure().is_none_or(|it| !kinds.contains(&it));
-        if scenario.expect == Expect::Valid
-            && is_new(&observed)
+        if is_new(&observed)
             && let Some(short) = suspect_part(scenario, plan, stop, &observed)
             && let Some(whole) = match observed.is_spinning {
                 true => Some(observed.clone()),
@@ -57,7 +66,8 @@ pub(super) fn collect<T>(
             && let Some(kind) = whole.failure()
         {
             let about = format!("a probe run breaks the service ({kind})");
-            failed.push(FailedProbe::new(
+            failed.extend(FailedProbe::new(
+                scenario,
                 &format!("{purpose}-{count}"),
                 &short,
                 &kind,

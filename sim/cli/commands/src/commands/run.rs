@@ -161,33 +161,32 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         };
         let probes = || run_failed_probes(&loaded, args, systems);
         // One given seed is how a sweep's run is reproduced, so no other failure may hide it.
-        let steps: [&dyn Fn() -> Result<Exit, Error>; 2] =
-            match single.is_some() && args.seeds.is_given() {
-                true => [&seeds, &probes],
-                false => [&probes, &seeds],
+        if single.is_some() && args.seeds.is_given() {
+            return match seeds()? {
+                Exit::Ok => Ok(probes()?.unwrap_or(Exit::Ok)),
+                exit => Ok(exit),
             };
-        match steps[0]()? {
-            Exit::Ok => steps[1](),
-            exit => Ok(exit),
         }
+        probes()?.map_or_else(seeds, Ok)
     })
 }
 
-/// Repeats the probes that broke the service, up to the first whose failure is not known.
+/// Repeats the probes that broke the service, up to the first that catches a canary or whose failure
+/// is not known. Returns the exit code for that one.
 fn run_failed_probes(
     loaded: &LoadedScenario,
     args: &Args,
     systems: &Systems,
-) -> Result<Exit, Error> {
+) -> Result<Option<Exit>, Error> {
     for probe in loaded.failed_probes(systems)? {
         let exit = run_seeds(&probe, 0..1, args, systems)?;
-        if exit != Exit::Ok {
+        if exit != Exit::Ok || probe.scenario.expect.checker().is_some() {
             let about = &probe.scenario.about;
             args.output.print_note(&format!("note: {about}"));
-            return Ok(exit);
+            return Ok(Some(exit));
         }
     }
-    Ok(Exit::Ok)
+    Ok(None)
 }
 
 /// Prints the report of a failed probe, which has been saved already.

@@ -111,9 +111,9 @@ impl Probes<'_, '_> {
 
     fn record(&mut self, name: &str, breakage: &Breakage, about: String) {
         let Breakage { plan, kind, .. } = breakage;
-        match self.expects_violation {
-            true => self.note(about),
-            false => (self.values.failed_probes).push(FailedProbe::new(name, plan, kind, about)),
+        match FailedProbe::new(self.scenario, name, plan, kind, about.clone()) {
+            Some(probe) => self.values.failed_probes.push(probe),
+            None => self.note(about),
         }
     }
 
