@@ -56,6 +56,7 @@ fn a_rust_thread_fails_only_if_nothing_catches_its_panic() {
         "catches",
         "echoes",
         "caller",
+        "dies silently",
     ];
     insta::assert_snapshot!(node.results(program, &modes), @r"
     dies: no-panic/thread-crash/panic-885e/in-node.rs.6
@@ -65,7 +66,10 @@ fn a_rust_thread_fails_only_if_nothing_catches_its_panic() {
     catches: valid
     echoes: valid
     caller: valid
+    dies silently: no-panic/thread-crash/panic-885e/in-node.fail
     ");
+    let child = "echo ready; sleep 1; {system_dir}/node main silently; sleep 99";
+    assert!(node.result(child, "").starts_with("no-panic/child-crash/"));
     let expected = "expected_failures: [{ kind: thread-crash, matches: lost count }]";
     assert_eq!(
         node.result("{system_dir}/node dies; exit", expected),
@@ -76,14 +80,28 @@ fn a_rust_thread_fails_only_if_nothing_catches_its_panic() {
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn a_stripped_rust_program_needs_no_symbols() {
-    let node = Node::build("rustc --edition 2021 -O -C strip=symbols node.rs");
-    let modes = ["dies", "dies 2>/dev/null", "catches", "echoes", "caller"];
+    let node = Node::build("rustc --edition 2021 -O -C lto -C strip=symbols node.rs");
+    let modes = [
+        "dies",
+        "dies 2>/dev/null",
+        "catches",
+        "echoes",
+        "caller",
+        "dies silently",
+        "scoped",
+        "resumes",
+        "catches silently",
+    ];
     insta::assert_snapshot!(node.results("{system_dir}/node", &modes), @r"
     dies: no-panic/thread-crash/panic-885e/in-node.rs.6
     dies 2>/dev/null: no-panic/thread-crash/panic-885e/in-node.rs.6
     catches: valid
     echoes: valid
     caller: valid
+    dies silently: no-panic/thread-crash/panic-885e
+    scoped: no-panic/thread-crash/panic-885e/in-node.rs.6
+    resumes: no-panic/thread-crash/panic-885e
+    catches silently: valid
     ");
 }
 
@@ -98,6 +116,18 @@ fn a_python_thread_fails_unless_it_logs_its_exception_itself() {
     dies: no-panic/thread-crash/keyerror-d79b/in-node.fail
     noisy: no-panic/thread-crash/keyerror-d79b/in-node.fail
     main: no-panic/thread-crash/keyerror-d79b/in-node.fail
+    catches: valid
+    ");
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn a_java_thread_fails_unless_it_logs_its_exception_itself() {
+    let node = Node::build("javac Node.java");
+    let java = "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp {system_dir} Node";
+    insta::assert_snapshot!(node.results(java, &["dies", "main", "catches"]), @r"
+    dies: no-panic/thread-crash/number-format-exception-81d0/in-Node.fail
+    main: no-panic/thread-crash/number-format-exception-81d0/in-Node.fail
     catches: valid
     ");
 }

@@ -1,6 +1,6 @@
 //! The description of a program to run, and of how it ended.
 
-use crate::traffic::Traffic;
+use crate::traffic::{Outage, Traffic};
 use squall_machine::DiskGuarantees;
 use std::{
     collections::BTreeMap,
@@ -194,6 +194,18 @@ pub enum ProcessEvent<'a> {
         /// True if the thread was started for an incoming connection, which had just broken.
         has_lost_caller: bool,
     },
+    /// A Rust panic has unwound a thread of the process to its end.
+    #[doc(hidden)]
+    ThreadPanicked {
+        /// The last report of a panic that the thread wrote, which may be empty.
+        report: &'a str,
+        /// The thread's name.
+        name: &'a str,
+        /// The function that panicked, if the executable names it.
+        function: Option<&'a str>,
+        /// As for `ThreadDied`.
+        has_lost_caller: bool,
+    },
     /// The process replaced its program.
     Executed {
         /// The path at which the process sees its new executable.
@@ -218,9 +230,23 @@ pub struct ProcessEnd<'a> {
     /// The unavailable calls of the whole program, or of the command that the process belongs to.
     pub unavailable: &'a UnavailableCalls,
     pub(crate) signals_from_others: u64,
+    pub(crate) has_panicked: bool,
+    pub(crate) outage: Option<Outage>,
 }
 
 impl ProcessEnd<'_> {
+    /// Returns whether the exit code is the result of a Go or Rust panic, whatever that printed.
+    #[doc(hidden)]
+    pub fn has_panicked(&self) -> bool {
+        self.has_panicked
+    }
+
+    /// Returns the outage that the traffic of a failed child process shows just before its end.
+    #[doc(hidden)]
+    pub fn outage(&self) -> Option<Outage> {
+        self.outage
+    }
+
     /// Returns whether another process or a fault has sent `signal` to this one.
     pub fn was_sent(&self, signal: i32) -> bool {
         (1..=64).contains(&signal) && self.signals_from_others >> (signal - 1) & 1 == 1

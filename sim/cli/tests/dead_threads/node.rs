@@ -8,6 +8,12 @@ fn fail() {
 
 fn main() {
     let mode = std::env::args().nth(1).unwrap();
+    if std::env::args().any(|it| it == "silently") {
+        panic::set_hook(Box::new(|_| {}));
+    }
+    if mode == "main" {
+        fail();
+    }
     let listener = net::TcpListener::bind("0.0.0.0:80").unwrap();
     println!("ready");
     thread::sleep(Duration::from_millis(200));
@@ -15,6 +21,7 @@ fn main() {
         let mode = mode.clone();
         move || match &*mode {
             "catches" => drop(panic::catch_unwind(fail)),
+            "resumes" => panic::resume_unwind(Box::new(1)),
             "echoes" => eprintln!("thread '<unnamed>' panicked at a.rs:1:1:\nquoted"),
             "scoped" => thread::scope(|_| fail()),
             "caller" => drop(net::TcpStream::connect("127.0.0.1:80")),

@@ -1,4 +1,5 @@
-//! Decides from the standard error and the exit of one process whether it crashed.
+//! Decides from the exit of one process, and from its runtime's report, whether it crashed. Only the
+//! signal and the type of an error classify a crash. Its message does not.
 
 use crate::output::{Cause, OutputSummary, generalize, shorten};
 use regex_lite::Regex;
@@ -19,6 +20,8 @@ const SIGNALS: [(i32, &str); 6] = [
     (11, "SIGSEGV"),
 ];
 
+const SIGABRT: i32 = 6;
+
 /// SIGINT, SIGQUIT and SIGTERM, which runtimes turn into exceptions and stack dumps.
 pub(crate) const STOP_SIGNALS: [i32; 3] = [2, 3, 15];
 
@@ -29,29 +32,9 @@ pub(crate) fn pattern(text: &str) -> Regex {
     Regex::new(text).expect("the pattern is valid")
 }
 
-/// The messages of each [`Nature`], in order of precedence.
-static NATURES: LazyLock<[(Nature, Regex); 3]> = LazyLock::new(|| {
-    let bug = concat!(
-        r"\b(Attribute|Index|Key|Name|NotImplemented|Reference|Type|UnboundLocal|ZeroDivision)",
-        r"Error|NullPointer|OutOfBounds|runtime error|out of bounds|with overflow|concurrent map",
-    );
-    let network = concat!(
-        r"(?i)connect|refused|time(d )?out|deadline|broken ?pipe|unreachable|unavailable|",
-        r"\bEOF|\bECONN|\bEPIPE|ETIMEDOUT|socket|fetch failed|incomplete ?read",
-    );
-    [
-        (
-            Nature::Assertion,
-            pattern(r"(?i)\bassert(ion)?(\b|error|failed)"),
-        ),
-        (Nature::Network, pattern(network)),
-        (Nature::Bug, pattern(bug)),
-    ]
-});
-
-/// The starts of the errors whose type, or whose text from the runtime, shows a bug in a client.
+/// The starts of the errors whose type, or whose text from the runtime, shows a bug.
 /// `TypeError` is missing, because JavaScript's `fetch` throws it during an outage.
-static CLIENT_NATURES: LazyLock<[(Nature, Regex); 2]> = LazyLock::new(|| {
+static NATURES: LazyLock<[(Nature, Regex); 2]> = LazyLock::new(|| {
     let assertion =
         r"^([\w.]*Assertion(Failed)?Error\b|assertion (`.*` )?failed|Assertion .*failed)";
     let bug = concat!(
@@ -64,6 +47,10 @@ static CLIENT_NATURES: LazyLock<[(Nature, Regex); 2]> = LazyLock::new(|| {
         (Nature::Bug, pattern(bug)),
     ]
 });
+
+/// A `TypeError`, other than those of `fetch`.
+static TYPE_ERROR: LazyLock<[Regex; 2]> =
+    LazyLock::new(|| [r"^TypeError\b", r"^TypeError: (fetch failed|terminated)$"].map(pattern));
 
 /// The line that C's `assert` or a C++ exception prints before an abort.
 static ABORT_REASON: LazyLock<Regex> =
@@ -79,8 +66,6 @@ pub(crate) enum Nature {
     Assertion,
     /// A signal such as SIGSEGV, or an error of the language such as a bad index.
     Bug,
-    /// An unhandled error that an unreachable peer can cause.
-    Network,
     /// Any other panic or exception.
     Unhandled,
     /// Only an exit code other than 0.
@@ -88,8 +73,16 @@ pub(crate) enum Nature {
 }
 
 impl Nature {
-    /// Classifies the message of a panic or an exception.
-    pub(crate) fn of_error(message: &str) -> Nature {
+    /// Classifies a node's panic or exception.
+    fn of_error(message: &str) -> Nature {
+        match TYPE_ERROR.each_ref().map(|it| it.is_match(message)) {
+            [true, false] => Nature::Bug,
+            _ => Nature::of_client_error(message),
+        }
+    }
+
+    /// Classifies a client's panic or exception.
+    pub(crate) fn of_client_error(message: &str) -> Nature {
         let known = NATURES.iter().find(|(_, it)| it.is_match(message));
         known.map_or(Nature::Unhandled, |(nature, _)| *nature)
     }
@@ -105,15 +98,16 @@ pub(crate) struct Crash {
     /// The error, with its cause and function.
     pub(crate) identity: Identity,
     pub(crate) output: Vec<String>,
+    exit: Exit,
 }
 
 impl Crash {
-    /// Returns the nature of a client's crash. Its traffic shows an outage, and its words do not.
+    /// Returns the nature of a client's crash. An abort is how some clients end with an exception.
     pub(crate) fn client_nature(&self) -> Nature {
+        let may_be_exception = matches!(self.exit, Exit::Code(_) | Exit::Signal(SIGABRT));
         match &self.identity.subject {
-            Subject::Error(message) if self.nature != Nature::ErrorExit => {
-                let known = CLIENT_NATURES.iter().find(|(_, it)| it.is_match(message));
-                known.map_or(Nature::Unhandled, |(nature, _)| *nature)
+            Subject::Error(message) if may_be_exception && self.nature != Nature::ErrorExit => {
+                Nature::of_client_error(message)
             }
             _ => self.nature,
         }
@@ -146,11 +140,11 @@ impl ErrorLog {
         if end.exit == Exit::Code(0) || SIGNALS.iter().any(|(signal, _)| end.was_sent(*signal)) {
             return None;
         }
-        let (default, mut message) = self.reason(end.exit)?;
-        let known = NATURES
-            .iter()
-            .find(|(_, it)| default != Nature::ErrorExit && it.is_match(&message));
-        let nature = known.map_or(default, |(nature, _)| *nature);
+        let (default, mut message) = self.reason(end.exit, end.has_panicked())?;
+        let nature = match default {
+            Nature::Unhandled => Nature::of_error(&message),
+            known => known,
+        };
         let was_stopped = STOP_SIGNALS.iter().any(|signal| end.was_sent(*signal));
         if was_stopped && !matches!(nature, Nature::Assertion | Nature::Bug) {
             return None;
@@ -173,10 +167,11 @@ impl ErrorLog {
             nature,
             identity,
             output,
+            exit: end.exit,
         })
     }
 
-    fn reason(&self, exit: Exit) -> Option<(Nature, String)> {
+    fn reason(&self, exit: Exit, has_panicked: bool) -> Option<(Nature, String)> {
         Some(match (exit, self.summary.cause(exit)) {
             (Exit::Signal(signal), cause) => {
                 let (_, name) = SIGNALS.iter().find(|(known, _)| *known == signal)?;
@@ -192,6 +187,7 @@ impl ErrorLog {
             (Exit::Code(code), Cause::Panic(message)) if PANIC_CODES.contains(&code) => {
                 (Nature::Unhandled, message)
             }
+            (_, Cause::Error(message)) if has_panicked => (Nature::Unhandled, message),
             (_, Cause::Exception(message)) => (Nature::Unhandled, message),
             (_, Cause::Panic(message) | Cause::Error(message)) => (Nature::ErrorExit, message),
         })
@@ -200,10 +196,10 @@ impl ErrorLog {
 
 #[cfg(test)]
 mod tests {
-    use super::{Crash, Identity, Nature::*};
+    use super::{Crash, Exit, Identity, Nature, Nature::*};
 
     #[test]
-    fn only_the_type_of_an_error_classifies_the_crash_of_a_client() {
+    fn only_the_type_of_an_error_classifies_a_crash() {
         for (kind, expected) in [
             ("AssertionError", Assertion),
             ("assertion `left == right` failed", Assertion),
@@ -214,11 +210,13 @@ mod tests {
         ] {
             for words in ["timeout", "assertion failed", "KeyError", "out of bounds"] {
                 let crash = Crash {
-                    nature: Network,
+                    nature: Unhandled,
+                    exit: Exit::Code(1),
                     identity: Identity::error(format!("{kind}: {words}"), None, None),
                     output: vec![],
                 };
                 assert_eq!(crash.client_nature(), expected);
+                assert_eq!(Nature::of_error(&format!("{kind}: {words}")), expected);
             }
         }
     }

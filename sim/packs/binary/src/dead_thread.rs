@@ -62,6 +62,15 @@ impl DeadThread {
             .or_else(|| python(report))
     }
 
+    /// Describes a Rust thread that has died of a panic without the runtime's report.
+    pub(crate) fn unreported(name: &str, function: Option<&str>) -> DeadThread {
+        let function = function.map(str::to_string);
+        let line = format!(
+            "thread '{name}' ended by unwinding, after a custom panic hook or `resume_unwind`"
+        );
+        DeadThread::new(("a panic", "panic"), (function.clone(), function), &[&line])
+    }
+
     fn new(
         (error, kind): (&str, &str),
         (place, function): (Option<String>, Option<String>),

@@ -13,11 +13,11 @@ use crate::{
 use squall_env::{Env, LocalInstant};
 use squall_history::{
     Incident, IncidentKind,
-    internal::{Identity, Subject, error_incident},
+    internal::{Subject, error_incident},
 };
 use squall_machine::Process;
 use squall_run::{Lifecycle, SimEnv, protocol::Readiness};
-use squall_supervisor::{ProcessEnd, ProcessEvent, ProcessObserver};
+use squall_supervisor::{Outage, ProcessEnd, ProcessEvent, ProcessObserver};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
@@ -207,13 +207,21 @@ impl Monitor {
                 is_main,
                 has_lost_caller,
             } => {
-                if let Some(thread) = DeadThread::of(report).filter(|_| !monitor.is_test) {
+                if let Some(thread) = DeadThread::of(report) {
                     let is_done = has_lost_caller || stopping.contains(&pid);
-                    let is_excused = monitor.excuses_death(&thread.error, is_done);
-                    let mut incident = thread.into_incident();
-                    incident.is_expected = is_excused;
-                    monitor.on_thread_death(pid, incident, is_main);
+                    monitor.on_thread_death(pid, thread, is_main, is_done);
                 }
+            }
+            ProcessEvent::ThreadPanicked {
+                report,
+                name,
+                function,
+                has_lost_caller,
+            } => {
+                let thread = DeadThread::of(report);
+                let thread = thread.unwrap_or_else(|| DeadThread::unreported(name, function));
+                let is_done = has_lost_caller || stopping.contains(&pid);
+                monitor.on_thread_death(pid, thread, false, is_done);
             }
             ProcessEvent::Ended(end) => {
                 monitor.has_ended().entry(pid).and_modify(|it| *it = true);
@@ -279,22 +287,19 @@ impl Monitor {
         }
     }
 
-    /// Returns whether the crash may only be a reaction to a peer that is down or still starting.
-    fn may_follow_outage(&self, crash: &Crash) -> bool {
+    /// Returns whether a crash may only be a reaction to a peer that is down or still starting.
+    /// `outage` is the one that the traffic of a node's process shows.
+    fn may_follow_outage(&self, nature: Nature, outage: Option<Outage>) -> bool {
         let is_starting = !self.ready.is_set();
-        match (self.nature(crash), &self.host) {
+        match (nature, &self.host) {
             (Nature::Assertion | Nature::Bug, _) => false,
-            (Nature::Unhandled, Host::Node(..)) => is_starting || self.disruption().has_occurred,
             (_, Host::Client) => is_starting || self.period().has_met_outage(&process()),
-            (Nature::Network | Nature::ErrorExit, Host::Node(..)) => {
-                // A node that has yet to start refuses connections even without faults.
+            (Nature::Unhandled | Nature::ErrorExit, Host::Node(..)) => {
                 is_starting
-                    || crash
-                        .identity
-                        .to_string()
-                        .to_lowercase()
-                        .contains("refused")
-                    || process().was_run_disturbed()
+                    || self.disruption().has_occurred
+                    // A node that has yet to start refuses connections even without faults.
+                    || outage == Some(Outage::Refused)
+                    || (outage.is_some() && process().was_run_disturbed())
             }
         }
     }
@@ -304,12 +309,7 @@ impl Monitor {
     /// `is_done` is true if the thread's connection has broken, or its process is stopping.
     fn excuses_death(&self, error: &str, is_done: bool) -> bool {
         let Host::Node(node, _) = &self.host else {
-            let crash = Crash {
-                nature: Nature::of_error(error),
-                identity: Identity::error(error.to_string(), None, None),
-                output: vec![],
-            };
-            return self.may_follow_outage(&crash);
+            return self.may_follow_outage(Nature::of_client_error(error), None);
         };
         let has_no_work_left = is_done || node.was_signalled() || node.is_leaving();
         node.is_disk_damaged()
@@ -317,7 +317,19 @@ impl Monitor {
             || (has_no_work_left && !is_bug(error))
     }
 
-    fn on_thread_death(self: &Arc<Self>, pid: u32, incident: Incident, is_main: bool) {
+    fn on_thread_death(
+        self: &Arc<Self>,
+        pid: u32,
+        thread: DeadThread,
+        is_main: bool,
+        is_done: bool,
+    ) {
+        if self.is_test {
+            return;
+        }
+        let is_excused = self.excuses_death(&thread.error, is_done);
+        let mut incident = thread.into_incident();
+        incident.is_expected = is_excused;
         if !is_main && !matches!(self.host, Host::Node(_, Restart::Always)) {
             return self.record(incident);
         }
@@ -343,8 +355,9 @@ impl Monitor {
         };
         // A sanitizer or a wrapper script exits with an error after the actual failure.
         let is_consequence = crash.nature == Nature::ErrorExit && self.has_failed();
-        let is_expected =
-            is_consequence || self.has_disk_failed() || self.may_follow_outage(&crash);
+        let is_expected = is_consequence
+            || self.has_disk_failed()
+            || self.may_follow_outage(self.nature(&crash), end.outage());
         let mut identity = crash.identity;
         if let (Subject::Error(message), Some(name), false) = (
             &mut identity.subject,

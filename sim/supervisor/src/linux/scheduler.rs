@@ -10,7 +10,7 @@ use super::{
     end::End,
     kernel::{Call, Kernel, NANOS_PER_SECOND, OnSignal, Readings, Stop, Thread, Wait},
     objects::Edges,
-    tracee::{Instruction, Trap, Watchdog, cpuid, host_limits, prepare_thread},
+    tracee::{Instruction, Trap, Unwinder, Watchdog, cpuid, host_limits, prepare_thread},
 };
 use crate::program::{Exit, UnavailableCalls};
 use futures_util::FutureExt;
@@ -451,6 +451,8 @@ impl Scheduler {
             timing,
             cpu,
             entropy,
+            process,
+            output,
             ..
         } = &mut self.kernel;
         let thread = &mut threads[*current];
@@ -462,6 +464,13 @@ impl Scheduler {
         };
         clock.publish(&tracee.pages, readings);
         let breakpoints = processes[&owner].sites.as_ref().map(|it| &it.breakpoints);
+        let (vitals, executable) = (&mut thread.vitals, &processes[&thread.pid].executable);
+        let mut on_panic = |traced: &_| {
+            if output.observer.is_some() {
+                let unwinder = Unwinder::new(tracee, executable).deep();
+                process.unwatched(|| vitals.note_panic(unwinder.thread(traced)));
+            }
+        };
         let trap = tracee
             .run(
                 &mut thread.traced,
@@ -472,6 +481,7 @@ impl Scheduler {
                     .as_ref()
                     .and_then(Attachment::interposer)
                     .as_deref_mut(),
+                &mut on_panic,
             )
             .map_err(|end| match end {
                 End::Stuck(reason) => End::Stuck(format!("thread {} {reason}", thread.id)),

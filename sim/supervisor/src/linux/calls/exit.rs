@@ -23,7 +23,8 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     k.audit();
     k.enter(pid);
     let command = k.own_process().command;
-    let function = k.examine_exit(exit);
+    let (function, has_panicked) = k.examine_exit(exit);
+    let outage = (exit != Exit::Code(0)).then(|| k.recent_outage());
     let ends_program = k.processes_of(None) == [pid]
         || (is_main && (k.commands.is_program_a_command || k.commands.is_program_a_test))
         || (is_main && exit != Exit::Code(0) && !k.is_stopping);
@@ -35,6 +36,8 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
         ends_program,
         unavailable: k.commands.current_unavailable(),
         signals_from_others: k.processes[&pid].signals.from_others,
+        has_panicked,
+        outage: outage.flatten(),
     };
     k.output.observe_end(pid, end);
     if end.ends_program {

@@ -80,6 +80,7 @@ pub(super) fn mmap(
                     k.process.log_code(path);
                 }
                 thread.trap_random(&file.file, offset, address as u64, len)?;
+                thread.trap_panics(&file.file, offset, address as u64, len)?;
                 if let Some(sites) = &mut k.own_process().sites {
                     sites.is_complete = false;
                 }

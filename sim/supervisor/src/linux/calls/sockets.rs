@@ -74,7 +74,7 @@ pub(super) fn socket(k: &mut Kernel, domain: Domain, kind: SocketKind, protocol:
     let socket = k.net.socket(socket_type(domain, kind, protocol), edges);
     let lacking = |errno| unavailable(errno, format!("{domain}, {kind}, {protocol}"));
     let mut socket = socket.map_err(lacking)?;
-    if let Some(traffic) = k.commands.traffic() {
+    if let Some(traffic) = k.traffic_for_socket() {
         socket.transport.record_outages(traffic);
     }
     open_socket(k, socket, kind.0)

@@ -230,6 +230,9 @@ pub(super) fn receive(k: &mut Kernel, request: Request) -> Reply {
 fn note_exchange(k: &mut Kernel, fd: i32, has_data: bool) {
     if let Ok(id) = k.file_id(fd) {
         k.thread().vitals.note_exchange(id, has_data);
+        if matches!(k.files.get(id).object, Object::Socket(_)) {
+            k.note_socket_state(!has_data);
+        }
     }
 }
 
@@ -443,7 +446,10 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
         _ => Err(Errno::EINVAL),
     };
     match (&k.files.get(id).object, sent) {
-        (Object::Socket(_), _) => k.thread().vitals.note_exchange(id, sent.is_ok()),
+        (Object::Socket(_), _) => {
+            k.thread().vitals.note_exchange(id, sent.is_ok());
+            k.note_socket_state(sent.is_err());
+        }
         (_, Ok(len)) => k.find_error_report(id, &bytes[..len]),
         (_, Err(_)) => {}
     }

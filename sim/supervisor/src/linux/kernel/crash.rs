@@ -12,6 +12,9 @@ use squall_machine::StackLog;
 /// The exit code of a Go program after a panic.
 const GO_PANIC: i32 = 2;
 
+/// Likewise for the main thread of a Rust program.
+const RUST_PANIC: i32 = 101;
+
 impl Kernel {
     /// Returns the thread that ran last, if it belongs to the current process.
     fn last_thread(&self) -> Option<&Thread> {
@@ -76,9 +79,15 @@ impl Kernel {
         }
     }
 
-    /// Logs the stack if the current process ends with a crash, and returns the failing function.
-    pub(crate) fn examine_exit(&mut self, exit: Exit) -> Option<String> {
-        let sample = self.failing_thread(exit)?;
+    /// Logs the stack if the current process ends with a crash. Returns the failing function, and
+    /// whether a panic has caused the exit code.
+    pub(crate) fn examine_exit(&mut self, exit: Exit) -> (Option<String>, bool) {
+        let Some(sample) = self.failing_thread(exit) else {
+            let has_unwound = self
+                .last_thread()
+                .is_some_and(|it| it.vitals.panic.is_some());
+            return (None, has_unwound && exit == Exit::Code(RUST_PANIC));
+        };
         // A signal from another process arrives in an arbitrary function.
         let sent = self.own_process().signals.from_others;
         let is_own = CRASH_SIGNALS.iter().all(|it| sent & signal_bit(*it) == 0);
@@ -90,6 +99,6 @@ impl Kernel {
                 Box::new(|| resolve(vec![sample])),
             );
         }
-        function.flatten()
+        (function.flatten(), exit == Exit::Code(GO_PANIC))
     }
 }

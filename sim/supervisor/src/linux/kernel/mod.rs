@@ -12,6 +12,7 @@ mod edge_names;
 mod family;
 mod faults;
 mod input;
+mod outages;
 mod output;
 mod preemption;
 mod process;

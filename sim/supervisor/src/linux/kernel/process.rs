@@ -1,12 +1,15 @@
 //! A live process of the program.
 
 use super::{actions::Signals, edge_names::EdgeNames, sampling::Sites, timers::Timer};
-use crate::linux::{
-    objects::{Descriptors, Directory},
-    sys::spawn::STACK_LIMIT,
-    tracee::{Sample, Tracee},
+use crate::{
+    linux::{
+        objects::{Descriptors, Directory},
+        sys::spawn::STACK_LIMIT,
+        tracee::{Sample, Tracee},
+    },
+    traffic::Traffic,
 };
-use std::{collections::BTreeMap, sync::Arc};
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 pub(crate) struct UserProcess {
     pub(crate) tracee: Arc<Tracee>,
@@ -36,6 +39,10 @@ pub(crate) struct UserProcess {
     pub(crate) edge_names: EdgeNames,
     /// The last crash signal that the process has sent to itself, and the stack of the sender.
     pub(super) raised: Option<(i32, Sample)>,
+    /// The record of the sockets that the process has created as a child of the program.
+    pub(super) traffic: Option<Traffic>,
+    /// The time in the run of its last transfer on a socket, if that found the socket broken.
+    pub(super) broken_at: Option<Duration>,
 }
 
 impl UserProcess {
@@ -70,6 +77,8 @@ impl UserProcess {
             sites: None,
             edge_names: EdgeNames::default(),
             raised: None,
+            traffic: None,
+            broken_at: None,
         }
     }
 }

@@ -3,12 +3,13 @@
 //! Rust, Python and Java print a fixed report for such an error, but a program can print the same
 //! text. A report therefore counts only if it is written as the runtime writes it, and its thread
 //! then ends. A thread that uses a socket or reads a pipe after a report has not died of it. Rust
-//! also reports the panics that will be caught, so there the thread's stack decides.
+//! also reports the panics that will be caught, and a program can replace its report. There, the
+//! stack at the start of the unwinding decides, and a report only supplies the message.
 
 use super::{
     state::Kernel,
     thread::Thread,
-    vitals::{Origin, PYTHON_FRAME, Report, TRACEBACK, contains},
+    vitals::{Origin, PYTHON_FRAME, Panic, Report, TRACEBACK, contains},
 };
 use crate::{
     linux::{
@@ -27,8 +28,10 @@ impl Kernel {
             return self.continue_reports(file, bytes);
         };
         let stack = match origin {
-            Origin::Rust(_) | Origin::PythonMain => self.whole_stack(),
-            Origin::Thread | Origin::BufferedThread | Origin::JavaMain => Backtrace::default(),
+            Origin::PythonMain => self.whole_stack(),
+            Origin::Rust | Origin::Thread | Origin::BufferedThread | Origin::JavaMain => {
+                Backtrace::default()
+            }
         };
         let at = self.clock.now();
         let vitals = &mut self.thread().vitals;
@@ -84,17 +87,20 @@ impl Kernel {
 
     /// Reports `thread`, which has exited, if it died of an error.
     pub(crate) fn examine_thread_exit(&mut self, thread: &mut Thread) {
+        let panic = thread.vitals.panic.take();
+        let is_fatal = panic.as_ref().and_then(|it| it.is_fatal);
+        if let Some(panic) = panic.filter(|_| is_fatal == Some(true)) {
+            return self.report_panic(thread, &panic);
+        }
         let Some(report) = thread.vitals.report.take() else {
             return;
         };
         let is_last_act = self.is_last_act(&report);
         let has_died = match report.origin {
-            Origin::Rust(is_own_start) => {
-                // Since Rust 1.91, a report has the id of its thread.
+            // A packed executable has no trap. Since Rust 1.91, a report has the id of its thread.
+            Origin::Rust => {
                 let has_own_id = report.contains(format!("' ({}) panicked", thread.id).as_bytes());
-                let is_own = has_own_id || (is_own_start && report.contains(b"' panicked at "));
-                let is_fatal = || report.stack.is_in_fatal_panic(is_own);
-                (self.process.unwatched(is_fatal)).unwrap_or(is_last_act && has_own_id)
+                is_fatal.is_none() && is_last_act && has_own_id
             }
             Origin::Thread | Origin::JavaMain => is_last_act,
             Origin::BufferedThread => is_last_act && report.has_python_error(),
@@ -115,7 +121,7 @@ impl Kernel {
         let is_due = |it: &mut Box<Report>| match it.origin {
             Origin::JavaMain => it.contains(b"\n\tat "),
             Origin::PythonMain => it.contains(PYTHON_FRAME),
-            Origin::Rust(_) | Origin::Thread | Origin::BufferedThread => false,
+            Origin::Rust | Origin::Thread | Origin::BufferedThread => false,
         };
         if let Some(report) = self.thread().vitals.report.take_if(is_due)
             && self.is_last_act(&report)
@@ -128,6 +134,21 @@ impl Kernel {
 
     fn is_last_act(&self, report: &Report) -> bool {
         !report.has_continued && report.is_recent(self.clock.now())
+    }
+
+    fn report_panic(&mut self, thread: &Thread, panic: &Panic) {
+        let report = thread.vitals.report.as_ref();
+        let report = report.filter(|it| it.origin == Origin::Rust);
+        let function = self.process.unwatched(|| panic.stack.failing_function());
+        let event = ProcessEvent::ThreadPanicked {
+            report: &String::from_utf8_lossy(report.map_or(&[][..], |it| &it.text)),
+            name: &thread.settings.name.to_string(),
+            function: function.as_deref(),
+            has_lost_caller: panic.has_lost_caller || report.is_some_and(|it| it.has_lost_caller),
+        };
+        if let Some(observer) = &mut self.output.observer {
+            observer(self.pid, event);
+        }
     }
 
     fn report_death(&mut self, report: &Report) {

@@ -1,5 +1,5 @@
-//! The evidence that each thread keeps about its own death: the report of an error that it has
-//! written, and its transfers since.
+//! The evidence that each thread keeps about its own death: its panics, the report of an error that
+//! it has written, and its transfers since.
 
 use super::clock::NANOS_PER_SECOND;
 use crate::linux::{objects::FileId, tracee::Backtrace};
@@ -18,8 +18,8 @@ pub(super) const PYTHON_FRAME: &[u8] = b"  File \"";
 /// The kind of a report.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Origin {
-    /// A panic. The flag is true if the write starts as only the runtime's do.
-    Rust(bool),
+    /// A panic, which the thread may survive.
+    Rust,
     /// A thread of Java, or of Python with unbuffered output.
     Thread,
     /// A thread of Python with buffered output, where any thread may flush the lines of another.
@@ -35,8 +35,7 @@ impl Origin {
     pub(super) fn of(bytes: &[u8]) -> Option<(Origin, &[u8])> {
         let text = bytes.strip_prefix(b"\n").unwrap_or(bytes);
         if text.starts_with(b"thread '") {
-            let is_own_start = text.len() < bytes.len() || text == b"thread '";
-            return Some((Origin::Rust(is_own_start), text));
+            return Some((Origin::Rust, text));
         }
         if bytes.starts_with(b"Exception ignored in thread started by") {
             return Some((Origin::Thread, bytes));
@@ -74,10 +73,19 @@ pub(super) struct Report {
     pub(super) has_lost_caller: bool,
 }
 
+/// The last Rust panic of a thread, or the one that ends it.
+pub(super) struct Panic {
+    pub(super) stack: Backtrace,
+    /// `None` if the stack does not show this.
+    pub(super) is_fatal: Option<bool>,
+    pub(super) has_lost_caller: bool,
+}
+
 /// The evidence about a thread's death.
 #[derive(Default)]
 pub(crate) struct Vitals {
     pub(super) report: Option<Box<Report>>,
+    pub(super) panic: Option<Box<Panic>>,
     /// The last connection that the thread accepted, until it starts another thread.
     accepted: Option<FileId>,
     /// The connection that the thread was started for.
@@ -87,6 +95,22 @@ pub(crate) struct Vitals {
 }
 
 impl Vitals {
+    /// Notes that a Rust panic starts to unwind `stack`.
+    pub(crate) fn note_panic(&mut self, stack: Backtrace) {
+        // A destructor can catch a further panic.
+        if self
+            .panic
+            .as_ref()
+            .is_none_or(|it| it.is_fatal != Some(true))
+        {
+            self.panic = Some(Box::new(Panic {
+                is_fatal: stack.is_fatal_panic(),
+                stack,
+                has_lost_caller: self.has_lost_caller,
+            }));
+        }
+    }
+
     pub(crate) fn note_accept(&mut self, connection: FileId) {
         self.accepted = Some(connection);
     }
@@ -139,7 +163,7 @@ mod tests {
         for (write, expected) in [
             (
                 "\nthread 'a' (7) panicked at a.rs:1:1:\n",
-                Some(Origin::Rust(true)),
+                Some(Origin::Rust),
             ),
             ("Exception in thread ", Some(Origin::Thread)),
             (

@@ -131,6 +131,7 @@ impl Stopwatch {
 impl Tracee {
     /// Resumes `thread` and waits for its next trap. Fails if `watchdog` expires first.
     /// The return from a signal handler is a trap only if `traps_returns` is true.
+    /// `on_panic` is called when a Rust panic starts to unwind, which does not end the turn.
     pub(crate) fn run(
         &self,
         thread: &mut TracedThread,
@@ -138,10 +139,18 @@ impl Tracee {
         traps_returns: bool,
         breakpoints: Option<&Breakpoints>,
         debugger: Option<&mut impl Interposer>,
+        on_panic: &mut dyn FnMut(&TracedThread),
     ) -> Result<Trap, End> {
         let mut stopwatch = Stopwatch::NEW;
         let timers = (&mut stopwatch, &mut *watchdog);
-        let trap = self.run_to_trap(thread, timers, traps_returns, breakpoints, debugger);
+        let trap = self.run_to_trap(
+            thread,
+            timers,
+            traps_returns,
+            breakpoints,
+            debugger,
+            on_panic,
+        );
         if matches!(trap, Ok(_) | Err(End::Exited(_))) {
             let is_at_site = matches!(trap, Ok(Trap::Breakpoint(_) | Trap::Edge));
             watchdog.end_turn(thread.tid, stopwatch.used, is_at_site)?;
@@ -156,6 +165,7 @@ impl Tracee {
         traps_returns: bool,
         breakpoints: Option<&Breakpoints>,
         mut debugger: Option<&mut impl Interposer>,
+        on_panic: &mut dyn FnMut(&TracedThread),
     ) -> Result<Trap, End> {
         let how = if self.has_outer_filter {
             Resume::ToSkippedSyscall
@@ -218,6 +228,12 @@ impl Tracee {
                             breakpoints.and_then(|it| it.site_at(thread.regs.rip - 1))
                     {
                         return Ok(Trap::Breakpoint(site.address));
+                    }
+                    if (number, info.code) == (libc::SIGSEGV, libc::SI_KERNEL)
+                        && thread.pass_panic_trap(&self.memory)?
+                    {
+                        on_panic(thread);
+                        continue;
                     }
                     match self.intercepted_instruction(thread, &info) {
                         Some(trap) => return Ok(trap),

@@ -6,10 +6,13 @@ use crate::linux::{
     sys::trace::{self, Event, Resume, SignalInfo},
 };
 use libc::user_regs_struct;
-use nix::{sys::ptrace, unistd::Pid};
+use nix::{errno::Errno, sys::ptrace, unistd::Pid};
 
 /// The value of `orig_rax` that makes the kernel skip a system call.
 pub(super) const NO_CALL: u64 = u64::MAX;
+
+/// The instruction that replaces one which the supervisor executes. It faults as `rdtsc` does.
+pub(super) const HLT: u8 = 0xf4;
 
 /// The length of the `syscall` instruction in bytes.
 pub(super) const SYSCALL_LEN: u64 = 2;
@@ -142,6 +145,24 @@ impl TracedThread {
     pub(super) fn store_registers(&self) -> Result<(), End> {
         assert!(self.has_all_registers, "the registers must be loaded");
         ptrace::setregs(self.tid, self.regs).map_err(End::failed("set registers"))
+    }
+
+    /// Returns the general register that has this number in machine code.
+    pub(super) fn register(&mut self, number: usize) -> &mut u64 {
+        let r = &mut self.regs;
+        let all = [
+            &mut r.rax, &mut r.rcx, &mut r.rdx, &mut r.rbx, &mut r.rsp, &mut r.rbp, &mut r.rsi,
+            &mut r.rdi, &mut r.r8, &mut r.r9, &mut r.r10, &mut r.r11, &mut r.r12, &mut r.r13,
+            &mut r.r14, &mut r.r15,
+        ];
+        all.into_iter().nth(number).expect("there are 16 registers")
+    }
+
+    pub(super) fn write_code(&self, address: u64, byte: u8) -> Result<(), Errno> {
+        let aligned = (address & !7) as ptrace::AddressType;
+        let mut word = ptrace::read(self.tid, aligned)?.to_le_bytes();
+        word[address as usize % 8] = byte;
+        ptrace::write(self.tid, aligned, i64::from_le_bytes(word))
     }
 
     pub(super) fn resume(&self, how: Resume, signal: i32) -> Result<(), End> {

@@ -310,6 +310,7 @@ fn a_failed_child_is_a_violation_unless_it_is_explained_or_listed() {
         ("worker-segfault", "restart: always", "", "child-crash"),
         ("worker-segfault", listed, "", ""),
         ("worker-panic", listed, PAUSE, "child-crash"),
+        ("worker-abort", "", PAUSE, "child-crash"),
         ("worker-offline", "", "", "child-crash"),
         ("worker-offline", "", PAUSE, ""),
         ("worker-killed", "", "", ""),

@@ -93,8 +93,18 @@ static void start_worker(void) {
     if (!freopen("worker.log", "w", stderr)) exit(1);
     usleep(300000);
     if (is("worker-segfault")) raise(SIGSEGV);
-    if (is("worker-panic")) fputs("panic: bad page\n", stderr);
-    if (is("worker-offline")) fputs("panic: connection reset\n", stderr);
+    if (is("worker-panic")) fputs("panic: connection refused\n", stderr);
+    if (is("worker-abort")) fputs("panic: connection refused\n", stderr), abort();
+    if (is("worker-offline")) {
+        // It gives up on a request, which the server cannot answer because it is incomplete.
+        struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(80), .sin_addr = {htonl(INADDR_LOOPBACK)}};
+        int fd = socket(AF_INET, SOCK_STREAM, 0);
+        if (connect(fd, (void *)&address, sizeof address)) exit(1);
+        dprintf(fd, "GET /count HTTP/1.1\r\n");
+        usleep(100000);
+        close(fd);
+        fputs("panic: bad page\n", stderr);
+    }
     if (is("worker-overflow")) fputs("a.c:1:2: runtime error: overflow\n", stderr);
     exit(2);
 }

@@ -9,6 +9,7 @@ mod instructions;
 mod landing_pads;
 mod module;
 mod names;
+mod panics;
 mod random;
 mod sites;
 mod source;

@@ -10,14 +10,14 @@ use super::{
 use crate::linux::{
     end::End,
     sys::{faulting::can_intercept_cpuid, pages::PAGE},
-    tracee::{memory::Memory, thread::TracedThread},
+    tracee::{
+        memory::Memory,
+        thread::{HLT, TracedThread},
+    },
 };
 use iced_x86::{Code, Register};
-use nix::{errno::Errno, sys::ptrace};
 use once_cell::race::OnceBool;
 use std::fs::File;
-
-const HLT: u8 = 0xf4;
 
 /// The length of the longest instruction in bytes.
 const INSTRUCTION_MAX: usize = 15;
@@ -82,13 +82,6 @@ impl TracedThread {
             .map_err(End::failed("patch a program's code"))
     }
 
-    fn write_code(&self, address: u64, byte: u8) -> Result<(), Errno> {
-        let aligned = (address & !7) as ptrace::AddressType;
-        let mut word = ptrace::read(self.tid, aligned)?.to_le_bytes();
-        word[address as usize % 8] = byte;
-        ptrace::write(self.tid, aligned, i64::from_le_bytes(word))
-    }
-
     /// Completes `instruction` successfully, with as many of `bits` as its destination holds.
     pub(crate) fn finish_random(
         &mut self,
@@ -97,14 +90,10 @@ impl TracedThread {
     ) -> Result<(), End> {
         const ARITHMETIC_FLAGS: u64 = 0x8d5;
         const CARRY_FLAG: u64 = 1;
-        let (r, (random, kept)) = (&mut self.regs, instruction.masks);
-        let registers = [
-            &mut r.rax, &mut r.rcx, &mut r.rdx, &mut r.rbx, &mut r.rsp, &mut r.rbp, &mut r.rsi,
-            &mut r.rdi, &mut r.r8, &mut r.r9, &mut r.r10, &mut r.r11, &mut r.r12, &mut r.r13,
-            &mut r.r14, &mut r.r15,
-        ];
-        let destination = &mut *registers[instruction.register];
+        let (random, kept) = instruction.masks;
+        let destination = self.register(instruction.register);
         *destination = *destination & kept | bits & random;
+        let r = &mut self.regs;
         r.eflags = r.eflags & !ARITHMETIC_FLAGS | CARRY_FLAG;
         r.rip += instruction.len as u64;
         self.store_registers()

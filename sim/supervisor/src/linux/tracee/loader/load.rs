@@ -186,8 +186,9 @@ impl Loader<'_> {
             [segment.p_filesz, segment.p_memsz].map(|len| relocate(pages_of(segment, len), bias));
         self.map(stored.clone(), access, MAP_PRIVATE, Some((fd, offset)))?;
         if self.will_run && access & PROT_EXEC != 0 {
-            self.main
-                .trap_random(&elf.file, offset, stored.start, stored.end - stored.start)?;
+            let (start, len) = (stored.start, stored.end - stored.start);
+            self.main.trap_random(&elf.file, offset, start, len)?;
+            self.main.trap_panics(&elf.file, offset, start, len)?;
         }
         if segment.p_memsz > segment.p_filesz && access & PROT_WRITE != 0 {
             let end = (segment.p_vaddr + segment.p_filesz).wrapping_add(bias);

@@ -1,8 +1,15 @@
-//! Decides from the stack of a thread that reports an error whether anything will catch that error.
+//! Decides from the stack of a thread that has an error whether anything will catch that error.
 
 use super::unwind::{Backtrace, Code};
 
+/// The most frames that lead to the outermost handler of a Rust thread, in a debug build.
+const START_FRAMES_MAX: usize = 12;
+
 impl Code {
+    fn is_runtime(&self) -> bool {
+        matches!(self, Code::File(file, _) if file.is_runtime)
+    }
+
     fn symbol(&self) -> Option<&str> {
         match self {
             Code::File(file, address) => file.module.symbol_at(*address),
@@ -16,19 +23,17 @@ impl Code {
 }
 
 impl Backtrace {
-    /// Returns whether the thread is in a Rust panic that ends it, or `None` if its stack does not
-    /// lead to the start of a Rust thread. Without symbols, `seems_to_panic` decides whether it panics.
-    pub(crate) fn is_in_fatal_panic(&self, seems_to_panic: bool) -> Option<bool> {
-        let handlers = self.frames.iter().filter(|it| it.catches()).count();
-        if handlers == 0 {
-            return None;
-        }
-        let symbols = Vec::from_iter(self.frames.iter().filter_map(Code::symbol));
-        let count = |part: &str| symbols.iter().filter(|it| it.contains(part)).count();
-        let is_panicking = count("panic_with_hook") > 0 || (count("3std") == 0 && seems_to_panic);
-        // The outermost handler passes the panic to `join`. A scope resumes the one that it catches.
-        let scopes = symbols.iter().filter(|it| is_scope(it)).count();
-        Some(is_panicking && !self.is_truncated && handlers <= 1 + scopes)
+    /// Returns whether the Rust panic that starts with this stack ends a spawned thread, or `None` if
+    /// the stack does not lead to a handler.
+    pub(crate) fn is_fatal_panic(&self) -> Option<bool> {
+        let start = &self.frames[self.frames.iter().position(Code::catches)?..];
+        // The outermost handler passes the panic to `join`, unless other code has started the thread.
+        let mut symbols = start.iter().filter(|it| !it.is_runtime()).map(Code::symbol);
+        let is_rust_thread = symbols.any(|symbol| match symbol {
+            Some(name) => name.contains("thread_start"),
+            None => start.len() <= START_FRAMES_MAX,
+        });
+        Some(is_rust_thread && !self.is_truncated && !start[1..].iter().any(Code::catches))
     }
 
     /// Returns whether the Python interpreter prints a traceback after its program has ended.
@@ -41,12 +46,4 @@ impl Backtrace {
         });
         found == Some(true)
     }
-}
-
-/// Returns whether `symbol` is `std::thread::scope` itself, and not one of its closures.
-fn is_scope(symbol: &str) -> bool {
-    symbol.contains("6scoped5scope")
-        && format!("{:#}", rustc_demangle::demangle(symbol))
-            .strip_prefix("std::thread::scoped::scope")
-            .is_some_and(|rest| rest.is_empty() || (rest.starts_with("::<") && rest.ends_with('>')))
 }
