@@ -112,7 +112,8 @@ fn run_seeds_stops_at_a_probe_that_fails_again() {
     ] {
         let plan = parse(&probe).plan(0).to_yaml_text();
         let probe = json!({ "seed": "probe-keys", "kind": "", "about": "", "plan": plan });
-        let stored = json!({ "calibration": "{}", "failed_probes": [probe] });
+        let values = "{ startup: 1s, latency: 10ms, restart: 1s }";
+        let stored = json!({ "calibration": values, "failed_probes": [probe] });
         let mut loaded = parse(healthy);
         let measurements = serde_json::from_value(stored).unwrap();
         loaded.scenario.set_measurements(&measurements).unwrap();

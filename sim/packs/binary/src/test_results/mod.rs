@@ -90,7 +90,7 @@ impl Results {
     }
 
     /// Ends a run whose totals report this number of `failures`. A second run with failures cannot be
-    /// told from a message that imitates the end of the first.
+    /// distinguished from a message that imitates the end of the first.
     fn close(&mut self, failures: usize) {
         let has_failed = failures > 0;
         self.is_inconsistent |=

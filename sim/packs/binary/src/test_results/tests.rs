@@ -42,7 +42,7 @@ const PHRASES: [&str; 35] = [
 ];
 
 /// A report with the placeholder `@`, the text between two lines of its message, and its results.
-/// With the separator `|`, a message's lines cannot be told from those of the runner.
+/// With the separator `|`, a message's lines look like those of the runner.
 const REPORTS: [(&str, &str, &str); 13] = [
     (
         "=== RUN   A|--- PASS: A (0s)|=== RUN   B|=== RUN   B/b|    a.go:1: @|--- FAIL: B (0s)|    --- FAIL: B/b (0s)|=== RUN   D|panic: d",

@@ -18,7 +18,8 @@ const RUNTIME_FILES: &str = "ld libasan libc libc++ libc++abi libcrypto libdl li
 /// The functions through which a statically linked or inlined runtime reports its caller's error.
 const RUNTIME_FUNCTIONS: &str = "_Exit _exit _int_free _int_malloc _start abort calloc exit free \
     gsignal kill malloc malloc_printerr memcpy memmove memset panic_abort panic_unwind \
-    pthread_kill raise realloc rust_begin_unwind rust_panic snprintf sprintf strcat strcpy strlen strncpy syscall";
+    pthread_kill raise realloc rust_begin_unwind rust_panic snprintf sprintf strcat strcpy strlen \
+    strncpy syscall";
 
 fn lists(list: &str, name: &str, separators: &[char]) -> bool {
     let root = name.split(separators).next();

@@ -79,7 +79,7 @@ impl TracedThread {
         Ok(())
     }
 
-    /// Executes the instruction that a trap has replaced. Returns false if the thread is at no such trap.
+    /// Executes the instruction that a trap has replaced. Returns false if there is none.
     pub(crate) fn pass_panic_trap(&mut self, memory: &Memory) -> Result<bool, End> {
         let code = memory.read(self.regs.rip, LEN).unwrap_or_default();
         let [HLT, register @ 0..16, operand @ ..] = code.as_slice() else {
