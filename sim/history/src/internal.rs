@@ -1,6 +1,7 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
 pub use crate::{
+    access::Access,
     command_results::{CommandResults, command_results, executions},
     error_level::{ErrorCount, ErrorLevel, ErrorSample},
     execution::{

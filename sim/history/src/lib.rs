@@ -28,6 +28,7 @@
 //! # Ok::<(), squall_history::ReadError>(())
 //! ```
 
+mod access;
 pub mod assertions;
 pub mod calls;
 mod codec;

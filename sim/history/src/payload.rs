@@ -8,6 +8,7 @@
 //!   Get { key } ──Op::new──► Op (verb, may_write, ...) ──get::<Get>()──► Get { key }
 //! ```
 
+use crate::access::Access;
 use serde::{Deserialize, Serialize, Serializer};
 use serde_json::Value as Json;
 use std::{
@@ -70,6 +71,19 @@ pub trait OpRequest: Payload {
     /// such as padding that the history abbreviates. The default is 0.
     fn omitted_bytes(&self) -> usize {
         0
+    }
+
+    /// Returns the keys that the request names one by one.
+    #[doc(hidden)]
+    fn named_keys(&self) -> Vec<&str> {
+        Vec::new()
+    }
+
+    /// Returns what the operation did to `key`, in order. `output` is its response if it succeeded.
+    /// The list must have every change that the operation may have made to the key.
+    #[doc(hidden)]
+    fn accesses_to<'o>(&'o self, _key: &str, _output: Option<&'o Output>) -> Vec<Access<&'o str>> {
+        Vec::new()
     }
 }
 
@@ -164,6 +178,22 @@ impl Op {
     /// Returns the part of the state that the operation uses, if it can be checked on its own.
     pub fn independent_part(&self) -> Option<String> {
         self.0.independent_part()
+    }
+
+    /// Returns the keys that the request names one by one.
+    #[doc(hidden)]
+    pub fn named_keys(&self) -> Vec<&str> {
+        self.0.named_keys()
+    }
+
+    /// Returns what the operation did to `key`. `output` is its response if it succeeded.
+    #[doc(hidden)]
+    pub fn accesses_to<'o>(
+        &'o self,
+        key: &str,
+        output: Option<&'o Output>,
+    ) -> Vec<Access<&'o str>> {
+        self.0.accesses_to(key, output)
     }
 
     /// Estimates the size of the request on the network, in bytes.

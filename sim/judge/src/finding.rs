@@ -1,13 +1,13 @@
 //! A violation, with the fields that identify it.
 
-use crate::{Verdict, Witness};
+use crate::{Verdict, Witness, symptom::Symptom};
 use squall_history::{
     Party,
     internal::{Identity, Subject},
 };
 
 /// One violation. Its fingerprint depends on `checker`, `kind`, `subject`, `cause` and `function`,
-/// and never on the text in `witness`.
+/// and never on `symptom` or the text in `witness`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Finding {
@@ -23,6 +23,8 @@ pub struct Finding {
     pub cause: Option<String>,
     /// The function that crashed.
     pub function: Option<String>,
+    /// The way in which a result is wrong, if that can be proved.
+    pub symptom: Option<Symptom>,
     /// The evidence that reports show.
     pub witness: Witness,
 }
@@ -37,6 +39,7 @@ impl Finding {
             subject: None,
             cause: None,
             function: None,
+            symptom: Symptom::stated(checker, &witness),
             witness,
         }
     }

@@ -66,6 +66,7 @@ mod results;
 mod sink;
 mod slack;
 mod stall;
+mod symptom;
 mod tolerance;
 mod unwritable;
 mod verdict;

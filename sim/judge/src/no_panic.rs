@@ -11,7 +11,7 @@ mod rule;
 mod rule_tests;
 mod test_results;
 
-use crate::{Checker, Verdict, Witness, finding::Finding, sink::Sink};
+use crate::{Checker, Verdict, Witness, finding::Finding, sink::Sink, symptom::symptom_of};
 use rule::{Evidence, Rule};
 use squall_history::{Entry, IncidentKind, View, internal::Identity};
 
@@ -58,7 +58,8 @@ pub fn program_findings(history: &[Entry]) -> Vec<Finding> {
 pub fn finding_of(checker: &'static str, witness: &Witness, history: &[Entry]) -> Finding {
     let plain = Finding::new(checker, witness.clone());
     if checker != NO_PANIC {
-        return plain;
+        let symptom = symptom_of(checker, witness, history);
+        return Finding { symptom, ..plain };
     }
     let mut all = program_findings(history).into_iter();
     all.find(|it| it.witness == *witness)

@@ -1,11 +1,12 @@
 //! Requests, and their effects on keys.
 
+mod accesses;
 pub(super) mod call;
 
 use super::kv::KvRequest;
 use super::{CompletedOp, LeaseOp, MemberOp, OpEnd, StreamEvent, WaitQueueOp, output::Output};
 use serde::{Deserialize, Serialize};
-use squall_history::OpRequest;
+use squall_history::{OpRequest, internal::Access};
 use std::time::Duration;
 
 /// A client's request to the system under test.
@@ -462,6 +463,18 @@ impl OpRequest for Op {
 
     fn omitted_bytes(&self) -> usize {
         serde_json::to_value(self).map_or(0, |json| super::padding::omitted_bytes(&json))
+    }
+
+    fn named_keys(&self) -> Vec<&str> {
+        self.sent().keys()
+    }
+
+    fn accesses_to<'o>(
+        &'o self,
+        key: &str,
+        output: Option<&'o squall_history::Output>,
+    ) -> Vec<Access<&'o str>> {
+        accesses::accesses(self, key, output.and_then(|it| it.get()))
     }
 }
 
