@@ -59,6 +59,7 @@ mod setup;
 mod stacks;
 mod support;
 mod sweep;
+mod symptoms;
 mod system_files;
 mod targets;
 mod test_command;

@@ -4,7 +4,10 @@ use crate::{Error, input, later::find_violation, run::CheckedRun};
 use serde::{Deserialize, Serialize};
 use squall_history::{OpId, SimTime};
 use squall_input::internal::atomic;
-use squall_judge::{Verdict, Witness, internal::finding_of};
+use squall_judge::{
+    Verdict, Witness,
+    internal::{finding_of, symptom_of},
+};
 use squall_report::{
     KnownFailures, RunStatus, fingerprint,
     internal::{RunFinding, RunResult, run::cause_of},
@@ -100,14 +103,14 @@ impl Target {
 
     /// Returns true if a violation of the right checker is this one. A stored cause may lack the last
     /// parts of the current one.
-    fn matches(&self, kind: &str, cause: Option<&str>, summary: &str) -> bool {
+    fn matches(&self, kind: &str, cause: Option<&str>, mentions: impl Fn(&str) -> bool) -> bool {
         let has_cause = |wanted: &String| {
             let rest = cause.and_then(|cause| cause.strip_prefix(wanted));
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
         kind == self.violation.kind
             && self.cause.iter().all(has_cause)
-            && !self.known_witnesses.iter().any(|it| summary.contains(it))
+            && !self.known_witnesses.iter().any(|it| mentions(it))
     }
 
     /// Returns whether the result of a run has this violation.
@@ -115,14 +118,16 @@ impl Target {
         let mut own = result
             .violations()
             .filter(|it| it.checker == self.violation.checker);
-        own.any(|it| self.matches(&it.kind, cause_in(it), &it.summary))
+        own.any(|it| self.matches(&it.kind, cause_in(it), |text| it.mentions(text)))
     }
 
     pub(crate) fn find(&self, checked: &CheckedRun) -> Option<Witness> {
         let (checker, first) = witnesses(checked).find(|(it, _)| *it == self.violation.checker)?;
         let matches = |witness: &Witness| {
-            let cause = cause_of(&finding_of(checker, witness, &checked.run.history));
-            self.matches(witness.kind, cause.as_deref(), &witness.summary)
+            let finding = finding_of(checker, witness, &checked.run.history);
+            let stated = finding.symptom.as_ref().map_or("", |it| &it.summary);
+            let mentions = |text: &str| witness.summary.contains(text) || stated.contains(text);
+            self.matches(witness.kind, cause_of(&finding).as_deref(), mentions)
         };
         match matches(first) {
             true => Some(first.clone()),
@@ -219,7 +224,11 @@ impl Selection {
             }
             Selection::Earliest => witnesses(checked).min_by_key(|(_, witness)| witness.at),
             Selection::Matching(target) => {
-                return Some(Failure::new(target.clone(), &target.find(checked)?));
+                return Some(Failure::new(
+                    target.clone(),
+                    &target.find(checked)?,
+                    checked,
+                ));
             }
         }?;
         let finding = finding_of(checker, witness, &checked.run.history);
@@ -229,7 +238,7 @@ impl Selection {
         });
         // Each assertion is a separate bug.
         target.cause = finding.assertion().and_then(|_| cause_of(&finding));
-        Some(Failure::new(target, witness))
+        Some(Failure::new(target, witness, checked))
     }
 }
 
@@ -249,18 +258,19 @@ pub(crate) struct Failure {
     pub(crate) target: Target,
     /// The time at which the checker could first detect the violation.
     pub(crate) at: SimTime,
-    /// A one-line summary of the violation, from the checker.
+    /// A one-line summary of the violation: its symptom, or else the checker's words.
     pub(crate) summary: String,
     /// The operations that the checker gave as evidence of the violation.
     pub(crate) ops: Vec<OpId>,
 }
 
 impl Failure {
-    fn new(target: Target, witness: &Witness) -> Failure {
+    fn new(target: Target, witness: &Witness, checked: &CheckedRun) -> Failure {
+        let symptom = symptom_of(&target.violation.checker, witness, &checked.run.history);
         Failure {
             target,
             at: witness.at,
-            summary: single_line(&witness.summary),
+            summary: single_line(symptom.as_ref().map_or(&witness.summary, |it| &it.summary)),
             ops: witness.ops.clone(),
         }
     }

@@ -1,8 +1,9 @@
 //! The report model for `squall check`, which checks a recorded history.
 
+use crate::symptoms::Symptoms;
 use squall_judge::{Verdict, VerdictKind, worst_verdict};
 use squall_linear::{CheckResult, HistoryVerdict, RawHistory};
-use std::time::Duration;
+use std::{ops::Deref, time::Duration};
 
 /// The result of checking a recorded history.
 #[derive(Clone, Debug)]
@@ -48,6 +49,37 @@ pub struct ModelCheck<'h> {
     pub took: (Duration, Duration),
     /// The peak memory use of the process, in MiB.
     pub peak_mb: f64,
+}
+
+/// A report with the symptoms of its violations, which is what the formats render.
+pub(crate) struct DetailedCheck<'c> {
+    pub(crate) report: &'c CheckReport<'c>,
+    pub(crate) symptoms: &'c Symptoms,
+}
+
+impl<'c> Deref for DetailedCheck<'c> {
+    type Target = CheckReport<'c>;
+
+    fn deref(&self) -> &CheckReport<'c> {
+        self.report
+    }
+}
+
+impl DetailedCheck<'_> {
+    /// Returns a summary for each checker, or for the model.
+    pub(crate) fn findings(&self) -> Vec<CheckSummary> {
+        let mut all = self.summaries();
+        for finding in &mut all {
+            match (self.symptoms.get(&finding.checker), finding.kind.as_deref()) {
+                (Some(symptom), Some("no-order")) => finding.why.clone_from(&symptom.summary),
+                (Some(symptom), _) if symptom.summary != finding.why => {
+                    finding.why = format!("{}\n{}", symptom.summary, finding.why);
+                }
+                _ => {}
+            }
+        }
+        all
+    }
 }
 
 /// The reason given for the `unknown` verdict of a truncated history.
@@ -146,8 +178,7 @@ impl CheckReport<'_> {
         }
     }
 
-    /// Returns a summary for each checker, or for the model.
-    pub(crate) fn findings(&self) -> Vec<CheckSummary> {
+    fn summaries(&self) -> Vec<CheckSummary> {
         let (verdicts, stopped) = match &self.by {
             CheckedBy::Model(by) => return vec![by.finding()],
             CheckedBy::Checkers {

@@ -20,7 +20,10 @@ use squall_history::{
     assertions::escape,
     stacks::{DumpReason, StackDump},
 };
-use squall_judge::{current_kind, former_kind, internal::finding_of};
+use squall_judge::{
+    current_kind, former_kind,
+    internal::{Symptom, finding_of},
+};
 
 /// The version of the JSON format in which a summary is stored.
 const FORMAT: u32 = 1;
@@ -36,6 +39,9 @@ pub(crate) struct Violation {
     /// The violated rule in plain words, if it is known.
     pub(crate) rule: Option<String>,
     pub(crate) summary: String,
+    /// The way in which a result is wrong, if that was proved. Earlier releases did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    symptom: Option<Symptom>,
     /// The part of the fingerprint that follows the kind. Earlier releases did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cause: Option<String>,
@@ -52,6 +58,13 @@ pub(crate) struct Violation {
 }
 
 impl Violation {
+    /// Returns the sentence that people read: that of the symptom, or else the summary.
+    pub(crate) fn reason(&self) -> &str {
+        self.symptom
+            .as_ref()
+            .map_or(&self.summary, |it| &it.summary)
+    }
+
     /// Returns whether `fingerprint` starts with this violation's checker and kind.
     fn has(&self, fingerprint: &str) -> bool {
         let cause = || (self.cause.clone()).unwrap_or_else(|| of_summary(&self.summary));
@@ -117,6 +130,11 @@ impl FailureSummary {
             suspects.truncate(SUSPECTS_MAX);
             name_functions(&mut suspects, history, witness);
             let finding = finding_of(checker, witness, history);
+            // The story ends at the violation, so it keeps the operations of the witness.
+            let mut shown = witness.clone();
+            if let Some(symptom) = &finding.symptom {
+                shown.summary.clone_from(&symptom.summary);
+            }
             violations.push(Violation {
                 checker: checker.to_string(),
                 kind: witness.kind.to_string(),
@@ -126,9 +144,10 @@ impl FailureSummary {
                     .filter(|it| !it.trim().is_empty())
                     .or_else(|| rule(checker, witness.kind)),
                 summary: witness.summary.clone(),
+                symptom: finding.symptom.clone(),
                 cause: cause_of(&finding),
                 at_ns: witness.at.0,
-                story: narrative(history, witness, &impacts, &suspects, &involved),
+                story: narrative(history, &shown, &impacts, &suspects, &involved),
                 suspects,
                 faults,
                 lost_file_operations: None,

@@ -9,4 +9,5 @@ pub use crate::{
     plain::escape_for_log,
     result::{FindingClass, RunFinding, RunResult},
     sweep::SweepResults,
+    symptoms::{Symptoms, symptoms_of},
 };

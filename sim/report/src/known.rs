@@ -31,7 +31,7 @@ impl RunResult {
         let texts = (known.entries.iter())
             .filter(|entry| entry.names(&self.scenario, self.group()))
             .flat_map(|entry| &entry.witnesses)
-            .filter(|text| !self.main_reason().contains(*text));
+            .filter(|text| !self.findings.first().is_some_and(|it| it.mentions(text)));
         Vec::from_iter(BTreeSet::from_iter(texts.cloned()))
     }
 }
@@ -53,7 +53,7 @@ pub struct KnownFailure {
     pub about: Option<String>,
     /// The name of the run's scenario.
     pub scenarios: Vec<String>,
-    /// Text that the summary of the violation contains.
+    /// Text that the summary or the symptom of the violation contains.
     pub witnesses: Vec<String>,
     /// The kind or id of a fault that took effect in the run.
     pub faults: Vec<String>,
@@ -97,7 +97,7 @@ impl KnownFailure {
         record: &RunResult,
     ) -> Option<&'static str> {
         let run_has = |known: &str| all.iter().any(|other| covers(known, &other.fingerprint));
-        let is_quoted = |text: &str| symptom.summary.contains(text);
+        let is_quoted = |text: &str| symptom.mentions(text);
         let took_effect = |fault: &str| record.fault_took_effect(fault);
         let occurred = |event: &str| record.events.get(event) > Some(&0);
         let conditions = [
@@ -221,7 +221,7 @@ impl KnownFailures {
                 matches.push(Match {
                     entry,
                     fingerprint: symptom.fingerprint.clone(),
-                    summary: symptom.summary.to_string(),
+                    summary: symptom.reason().to_string(),
                     may_hide_others: symptom.class == FindingClass::Undecided
                         || record.unexamined.contains(&symptom.checker),
                 });

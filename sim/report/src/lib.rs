@@ -70,6 +70,7 @@ mod stalls;
 mod states;
 mod suspects;
 mod sweep;
+mod symptoms;
 mod tally;
 mod test_failure;
 #[cfg(test)]

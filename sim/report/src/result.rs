@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use squall_history::{Entry, Latency, NodeId, OpCounts, Recovery, internal::Subject};
 use squall_judge::{
     EARLY_FAULTS, EMPTY_RUN, Verdict,
-    internal::{Finding, finding_of, row_of},
+    internal::{Finding, Symptom, finding_of, row_of},
 };
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -72,6 +72,9 @@ pub struct RunFinding {
     pub label: String,
     /// A human-readable description.
     pub summary: String,
+    /// The way in which a result is wrong, if that was proved. Earlier releases did not store it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub symptom: Option<Symptom>,
     /// The time of a violation, in virtual seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_s: Option<f64>,
@@ -96,6 +99,7 @@ impl RunFinding {
             fingerprint: format!("{checker}/{kind}"),
             label: checker.to_string(),
             summary,
+            symptom: None,
             at_s,
             is_later: false,
         }
@@ -112,6 +116,7 @@ impl RunFinding {
             .fingerprint
             .extend(cause::cause_of(found).map(|cause| format!("/{cause}")));
         (finding.subject, finding.function) = (found.subject.clone(), found.function.clone());
+        finding.symptom.clone_from(&found.symptom);
         finding
     }
 
@@ -149,6 +154,18 @@ impl RunFinding {
             true => row_of(&self.checker, &self.kind),
             false => &self.checker,
         }
+    }
+
+    /// Returns the sentence that people read: that of the symptom, or else the summary.
+    pub fn reason(&self) -> &str {
+        self.symptom
+            .as_ref()
+            .map_or(&self.summary, |it| &it.summary)
+    }
+
+    /// Returns whether the reason or the summary contains `text`.
+    pub fn mentions(&self, text: &str) -> bool {
+        self.summary.contains(text) || self.reason().contains(text)
     }
 
     /// Returns `CHECKER/KIND`.
@@ -467,9 +484,9 @@ impl RunResult {
         self.fingerprint.as_deref().unwrap_or(self.verdict.as_str())
     }
 
-    /// Returns the summary of the main finding, or an empty string.
+    /// Returns the reason of the main finding, or an empty string.
     pub fn main_reason(&self) -> &str {
-        self.findings.first().map_or("", |main| &main.summary)
+        self.findings.first().map_or("", RunFinding::reason)
     }
 
     /// Returns whether `checker` reached a verdict, and examined the whole run.

@@ -8,13 +8,17 @@ use super::{
     source::to_calls,
 };
 use crate::Error;
-use squall_history::{History, View};
-use squall_judge::check_each;
+use squall_history::{History, OpId, View};
+use squall_judge::{
+    check_each,
+    internal::{Symptom, symptom_of_model, symptom_of_operation},
+};
 use squall_linear::{
     Bank, CheckResult, HistoryVerdict, MODELS, NilReads, Options, RawHistory,
     formats::Loaded,
     txn::{self, Workload},
 };
+use squall_report::internal::symptoms_of;
 use squall_run::{Pack, PackModel, StreamingCheck, StreamingVerdict};
 use std::{
     fs::File,
@@ -97,7 +101,8 @@ pub(super) fn native(
             let result = session.search(NilReads::NilIsSeen, |options| {
                 general_model(session, &calls, options)
             })?;
-            session.model_outcome(input, result, Some(calls))
+            let symptom = general_symptom(session, &calls, &result, NilReads::NilIsSeen);
+            with_symptom(session.model_outcome(input, result, Some(calls)), symptom)
         }
     };
     // Freeing the view is slow for a long history, and must not count as an overrun.
@@ -126,6 +131,7 @@ fn all_checkers(
     let mut outcome = session.checkers_outcome(verdicts, None);
     if let Results::Checkers { verdicts, rows, .. } = &mut outcome.results {
         *rows = squall_judge::internal::rows(verdicts, history);
+        outcome.symptoms = symptoms_of(verdicts, history);
     }
     outcome
 }
@@ -152,7 +158,14 @@ fn system_model(
         HistoryVerdict::Unknown(_) => false,
     };
     let calls = needs_calls.then(|| pack.calls()(view)).flatten();
-    session.model_outcome(input, result, calls)
+    let symptom = match &result.verdict {
+        HistoryVerdict::Not(why) => {
+            let cited = Vec::from_iter(why.minimal.iter().map(|id| id.0));
+            symptom_of_operation(view, OpId(why.call.0), &cited)
+        }
+        _ => None,
+    };
+    with_symptom(session.model_outcome(input, result, calls), symptom)
 }
 
 /// Checks another tool's history with the selected model.
@@ -174,11 +187,35 @@ pub(super) fn foreign(session: &Session<'_>, loaded: Loaded) -> Result<CheckOutc
     })?;
     *session.state() = State::Finished;
     result.remarks.splice(0..0, calls.remarks.iter().cloned());
+    let symptom = general_symptom(session, &calls, &result, loaded.reads);
+    let symptom = symptom.filter(|_| records_checker.is_none());
     let calls = match records_checker {
         Some(checker) => (checker.describe)(&calls),
         None => calls,
     };
-    Ok(session.model_outcome(input, result, Some(calls)))
+    Ok(with_symptom(
+        session.model_outcome(input, result, Some(calls)),
+        symptom,
+    ))
+}
+
+fn general_symptom(
+    session: &Session<'_>,
+    calls: &RawHistory,
+    result: &CheckResult,
+    reads: NilReads,
+) -> Option<Symptom> {
+    let model = session.options.model.as_deref()?;
+    let initial = session.options.initial.clone().unwrap_or_default();
+    symptom_of_model(model, calls, &result.verdict, &initial, reads)
+}
+
+/// Adds the symptom of a model's violation to its outcome.
+fn with_symptom(mut outcome: CheckOutcome, symptom: Option<Symptom>) -> CheckOutcome {
+    if let (Results::Model(by), Some(symptom)) = (&outcome.results, symptom) {
+        outcome.symptoms.insert(by.model.clone(), symptom);
+    }
+    outcome
 }
 
 fn general_model(

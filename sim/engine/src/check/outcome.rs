@@ -4,7 +4,7 @@ use crate::Exit;
 use squall_history::History;
 use squall_judge::{Verdict, VerdictKind};
 use squall_linear::{CheckResult, RawHistory};
-use squall_report::{CheckReport, CheckedBy, ModelCheck};
+use squall_report::{CheckReport, CheckedBy, ModelCheck, internal::Symptoms};
 use std::{fmt, time::Duration};
 
 /// The result of [`check`](fn@crate::check::check).
@@ -14,6 +14,7 @@ use std::{fmt, time::Duration};
 pub struct CheckOutcome {
     pub(super) file: String,
     pub(super) results: Results,
+    pub(super) symptoms: Symptoms,
     pub(super) cancelled: bool,
     /// The parsed history. It is never read; holding it lets the caller decide when to free it.
     pub(super) _history: Option<History>,
@@ -89,6 +90,12 @@ impl CheckOutcome {
         };
         let file = self.file.clone();
         CheckReport { file, by }
+    }
+
+    /// Returns the symptoms of the violations.
+    #[doc(hidden)]
+    pub fn symptoms(&self) -> &Symptoms {
+        &self.symptoms
     }
 
     /// Returns the exit code for the overall verdict.

@@ -141,6 +141,7 @@ impl Session<'_> {
         CheckOutcome {
             file: self.path.display().to_string(),
             results,
+            symptoms: Default::default(),
             cancelled: self.limits.is_cancelled(),
             _history: None,
         }

@@ -40,7 +40,7 @@ macro_rules! convert {
 impl RunResult {
     /// Returns the released form, which lacks the system and most of the coverage.
     pub fn to_record(&self) -> Record {
-        let entry = |key: &str, it: &RunFinding| (key.to_string(), it.summary.clone());
+        let entry = |key: &str, it: &RunFinding| (key.to_string(), it.reason().to_string());
         let mut reasons = self.notes.clone();
         let listed = self.findings.iter().filter(|it| it.label != UNEXAMINED);
         reasons.extend(listed.map(|it| entry(&it.label, it)));

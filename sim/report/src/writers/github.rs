@@ -2,7 +2,8 @@
 
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    CheckReport, CheckedBy, Sweep,
+    CheckedBy, Sweep,
+    check::DetailedCheck,
     plain::{count, one_line, printable},
 };
 use squall_judge::VerdictKind;
@@ -133,7 +134,7 @@ fn sweep(sweep: &Sweep) -> String {
 
 /// Returns an annotation for each verdict other than `valid`, followed by a notice for each remark
 /// about the history.
-fn check(check: &CheckReport<'_>) -> String {
+fn check(check: &DetailedCheck<'_>) -> String {
     let annotations = check.findings().into_iter().filter_map(|finding| {
         let command = match finding.verdict {
             VerdictKind::Valid => return None,

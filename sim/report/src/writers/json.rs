@@ -2,8 +2,9 @@
 
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    BinaryDetails, CheckReport, CheckedBy, ModelCheck, Record, RunReport, SelectedScenario, Sweep,
-    lost_operations::LostOperations, result::RunResult, tally::Frequency,
+    BinaryDetails, CheckedBy, ModelCheck, Record, RunReport, SelectedScenario, Sweep,
+    check::DetailedCheck, lost_operations::LostOperations, result::RunResult, symptoms::Symptoms,
+    tally::Frequency,
 };
 use serde_json::{Map, Value, json};
 use squall_history::Entry;
@@ -31,9 +32,10 @@ pub(super) const FORMAT: Format = Format {
 /// * An unknown verdict adds `why`.
 /// * A violation adds `kind`, `standard_kind`, `summary`, `details`, `at_ns` (virtual nanoseconds)
 ///   and `ops` (the ids of the witness's operations).
+/// * A wrong result may add `symptom`, with its `kind`, `summary` and `ops`.
 /// * A linearizability violation may add `surviving`. Each element has an `order` that explains
 ///   every response except the last, and the state that it `leaves`.
-pub(super) fn verdict_json(checker: &str, verdict: &Verdict) -> Value {
+pub(super) fn verdict_json(checker: &str, verdict: &Verdict, symptoms: &Symptoms) -> Value {
     let mut object = json!({ "verdict": verdict.as_str() });
     match verdict {
         Verdict::Valid => {}
@@ -45,6 +47,9 @@ pub(super) fn verdict_json(checker: &str, verdict: &Verdict) -> Value {
             object["details"] = witness.details.clone().into();
             object["at_ns"] = witness.at.0.into();
             object["ops"] = witness.ops.iter().map(|op| op.0).collect::<Vec<_>>().into();
+            if let Some(symptom) = symptoms.get(checker) {
+                object["symptom"] = json!(symptom);
+            }
             if !witness.surviving.is_empty() {
                 object["surviving"] = witness.surviving.iter().map(surviving).collect();
             }
@@ -140,6 +145,11 @@ fn sweep(sweep: &Sweep) -> String {
             "seed": group.cheapest.seed,
             "commands": strings(&sweep.commands(group.cheapest)),
         });
+        let symptoms = sweep.symptom_counts(&group);
+        if !symptoms.is_empty() {
+            let entry = |(kind, runs)| json!({ "kind": kind, "runs": runs });
+            all["symptoms"] = symptoms.into_iter().map(entry).collect();
+        }
         let stacks = sweep.diagnosis(&group).stacks;
         if !stacks.is_empty() {
             all["stacks"] = json!(stacks);
@@ -248,11 +258,16 @@ fn ms(time: Duration) -> f64 {
     (time.as_secs_f64() * 1e6).round() / 1e3
 }
 
-fn check(check: &CheckReport<'_>) -> String {
+fn check(check: &DetailedCheck<'_>) -> String {
     let mut object =
         json!({ "squall_check": 1, "file": check.file, "verdict": check.verdict().as_str() });
     match &check.by {
-        CheckedBy::Model(by) => by_model(by, &mut object),
+        CheckedBy::Model(by) => {
+            by_model(by, &mut object);
+            if let Some(symptom) = check.symptoms.get(by.model) {
+                object["symptom"] = json!(symptom);
+            }
+        }
         CheckedBy::Checkers {
             verdicts,
             stopped,
@@ -261,7 +276,7 @@ fn check(check: &CheckReport<'_>) -> String {
             object["format"] = "squall".into();
             object["checkers"] = verdicts
                 .iter()
-                .map(|(name, v)| ((*name).to_string(), verdict_json(name, v)))
+                .map(|(name, v)| ((*name).to_string(), verdict_json(name, v, check.symptoms)))
                 .collect();
             // `at`, in seconds, is the deprecated predecessor of `at_ns`.
             for (name, verdict) in *verdicts {

@@ -3,9 +3,11 @@
 
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    CheckReport, CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
+    CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
+    check::DetailedCheck,
     coverage::assessment::Shortfall,
     plain::{count, one_line, xml},
+    sweep::SweepResults,
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use squall_judge::{VerdictKind, former_fingerprint};
@@ -84,6 +86,11 @@ fn failure_case(sweep: &Sweep, record: &Record) -> TestCase {
     let mut status = failed(kind, &former_fingerprint(fingerprint), fingerprint);
     status.set_description(cut(&why));
     let mut case = case(&record.scenario, format!("seed {}", record.seed), status);
+    let result = sweep.failed_result(&record.scenario, &record.seed);
+    if let Some(symptom) = result.and_then(|it| it.findings.first()?.symptom.as_ref()) {
+        case.status
+            .set_message(format!("{fingerprint}: {}", symptom.kind.label()));
+    }
     if !commands.is_empty() {
         case.set_system_out(commands.join("\n"));
     }
@@ -286,7 +293,7 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
 
 /// Writes the result of checking a history file as JUnit XML, with a suite for the file and a case
 /// for each checker.
-fn check(check: &CheckReport<'_>) -> String {
+fn check(check: &DetailedCheck<'_>) -> String {
     let file = one_line(&check.file, MESSAGE_MAX);
     let mut suite = TestSuite::new(file.clone());
     for finding in check.findings() {

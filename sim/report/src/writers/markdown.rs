@@ -2,7 +2,8 @@
 
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
-    CheckReport, CheckedBy, Sweep,
+    CheckedBy, Sweep,
+    check::DetailedCheck,
     plain::{escape_markdown, one_line, printable},
 };
 
@@ -134,7 +135,7 @@ fn known_failures(sweep: &Sweep) -> String {
 }
 
 /// Returns a table row for each checker, followed by any remarks about the history.
-fn check(check: &CheckReport<'_>) -> String {
+fn check(check: &DetailedCheck<'_>) -> String {
     let mut out = format!(
         "## squall\n\n{}: {}\n\n| checker | verdict | reason |\n| --- | --- | --- |\n",
         cell(&check.file),

@@ -26,7 +26,8 @@ pub use replay_field::with_replay_command;
 mod tests;
 
 use crate::{
-    BinaryDetails, CheckReport, FailureSummary, Record, RunReport, Sweep, node_log::host_log,
+    BinaryDetails, CheckReport, FailureSummary, Record, RunReport, Sweep, check::DetailedCheck,
+    node_log::host_log, symptoms::Symptoms,
 };
 use squall_history::{Entry, NodeId, Party};
 use squall_wire::TraceEvent;
@@ -124,7 +125,7 @@ struct CheckWriter {
     /// before its explanation is computed.
     head: Option<fn(&CheckReport<'_>) -> String>,
     /// Writes the part of the report that follows `head`.
-    rest: fn(&CheckReport<'_>) -> String,
+    rest: fn(&DetailedCheck<'_>) -> String,
     /// Whether the output describes each operation of a linearization order. If false, the
     /// operations' numbers are enough.
     shows_calls: bool,
@@ -316,8 +317,18 @@ impl Format {
     /// Renders the rest of the report on a checked history, to be printed after
     /// [`Format::check_head`].
     pub fn check_rest(&self, check: &CheckReport<'_>) -> Result<String, UnsupportedReport> {
+        self.check_rest_with(check, &Symptoms::new())
+    }
+
+    /// Like [`Format::check_rest`], with the symptoms of the violations.
+    #[doc(hidden)]
+    pub fn check_rest_with(
+        &self,
+        report: &CheckReport<'_>,
+        symptoms: &Symptoms,
+    ) -> Result<String, UnsupportedReport> {
         self.check
-            .map(|writes| (writes.rest)(check))
+            .map(|writes| (writes.rest)(&DetailedCheck { report, symptoms }))
             .ok_or(self.cannot_write(ReportKind::Check))
     }
 

@@ -1,10 +1,16 @@
 //! The `verdicts` format: each checker's verdict and full witness, as pretty-printed JSON.
 
 use super::{Format, SavedFiles, json::verdict_json};
-use crate::{BinaryDetails, RunReport, cause, fingerprint, lost_operations::LostOperations};
+use crate::{
+    BinaryDetails, RunReport, cause, fingerprint, lost_operations::LostOperations,
+    symptoms::Symptoms,
+};
 use serde_json::{Map, Value, json};
 use squall_history::Entry;
-use squall_judge::{Verdict, former_fingerprint, internal::findings};
+use squall_judge::{
+    Verdict, former_fingerprint,
+    internal::{Finding, findings},
+};
 
 pub(super) const FORMAT: Format = Format {
     run: Some(|report, history| write(report, history, &BinaryDetails::default(), None)),
@@ -24,10 +30,13 @@ pub(super) fn write(
     details: &BinaryDetails,
     lost: Option<&LostOperations>,
 ) -> String {
-    let entry =
-        |(name, verdict): &(&str, Verdict)| ((*name).to_string(), verdict_json(name, verdict));
-    let checkers: Map<String, Value> = report.verdicts.iter().map(entry).collect();
     let findings = findings(&report.verdicts, history);
+    let symptom = |it: &Finding| Some((it.checker.to_string(), it.symptom.clone()?));
+    let symptoms: Symptoms = findings.iter().filter_map(symptom).collect();
+    let entry = |(name, verdict): &(&str, Verdict)| {
+        ((*name).to_string(), verdict_json(name, verdict, &symptoms))
+    };
+    let checkers: Map<String, Value> = report.verdicts.iter().map(entry).collect();
     let fingerprint = cause::of_run(fingerprint(&report.verdicts), &report.verdicts, &findings);
     let mut all = json!({
         "format": VERSION,

@@ -17,7 +17,9 @@ use squall_engine::{
 };
 use squall_input::units;
 use squall_linear::{InitialState, formats, txn::Level};
-use squall_report::{CheckReport, CommandLine, Format, ReportKind, internal::run::system_label};
+use squall_report::{
+    CheckReport, CommandLine, Format, ReportKind, internal::Symptoms, internal::run::system_label,
+};
 use std::{
     io::Write as _,
     panic::{AssertUnwindSafe, catch_unwind},
@@ -228,7 +230,12 @@ impl Input {
 
 /// Returns `report` as a JSON object, with the name of its system.
 pub(super) fn to_json(report: &CheckReport<'_>, system: &str) -> Result<Value, Error> {
-    let text = Format::JSON.check_head(report)? + &Format::JSON.check_rest(report)?;
+    json_with(report, &Symptoms::new(), system)
+}
+
+fn json_with(report: &CheckReport<'_>, symptoms: &Symptoms, system: &str) -> Result<Value, Error> {
+    let rest = Format::JSON.check_rest_with(report, symptoms)?;
+    let text = Format::JSON.check_head(report)? + &rest;
     let mut object: Value = serde_json::from_str(&text).expect("this format is one JSON object");
     object["system"] = system.into();
     Ok(object)
@@ -301,12 +308,13 @@ impl Printer {
     /// Prints the parts of the report that have not been printed yet, and returns the exit code.
     fn print(&self, outcome: &CheckOutcome) -> Result<Exit, Error> {
         self.print_head(outcome)?;
-        let report = self.report(outcome);
+        let (report, symptoms) = (self.report(outcome), outcome.symptoms());
         match &self.system {
             Some((system, file)) if self.format.name == Format::JSON.name => {
-                println!("{}", to_json(&report, file.as_ref().unwrap_or(system))?)
+                let system = file.as_ref().unwrap_or(system);
+                println!("{}", json_with(&report, symptoms, system)?)
             }
-            _ => print!("{}", self.format.check_rest(&report)?),
+            _ => print!("{}", self.format.check_rest_with(&report, symptoms)?),
         }
         Ok(outcome.exit())
     }

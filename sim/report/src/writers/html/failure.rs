@@ -137,7 +137,7 @@ pub(super) fn failure(sweep: &Sweep, position: usize, group: &FailureGroup<'_>) 
                         @if let Some(rule) = &violation.rule {
                             dt { "Rule broken" } dd class="rule" { (flat(rule)) }
                         }
-                        dt { "Violation" } dd { strong { (flat(&violation.summary)) } }
+                        dt { "Violation" } dd { strong { (flat(violation.reason())) } }
                         dt {
                             @if diagnosis.is_shrunk || violation.faults == 0 {
                                 "Trigger"
@@ -154,6 +154,9 @@ pub(super) fn failure(sweep: &Sweep, position: usize, group: &FailureGroup<'_>) 
                     } @else {
                         dt { "Problem" } dd class="rule" { (ending(record)) }
                         dt { "Reason" } dd class="detail" { (printable(record.main_reason())) }
+                    }
+                    @if let Some(symptoms) = sweep.describe_symptoms(group) {
+                        dt { "Symptoms" } dd { (symptoms) }
                     }
                     @if !diagnosis.stacks.is_empty() {
                         dt { "Where" }

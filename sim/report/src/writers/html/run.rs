@@ -97,7 +97,7 @@ fn heading(violation: &Violation, position: usize) -> Markup {
             button type="button" class="jump" data-at=(position) hidden { "Show on the timeline" }
         }
         @if let Some(rule) = &violation.rule { p { "Rule broken: " b { (flat(rule)) } } }
-        p { strong { (flat(&violation.summary)) } }
+        p { strong { (flat(violation.reason())) } }
     }
 }
 

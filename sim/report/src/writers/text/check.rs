@@ -2,10 +2,11 @@
 
 use crate::{
     CheckReport, CheckedBy, ModelCheck,
-    check::TRUNCATED,
+    check::{DetailedCheck, TRUNCATED},
     plain::{flat, printable},
+    symptoms::with_symptoms,
 };
-use squall_judge::Verdict;
+use squall_judge::{Verdict, internal::Symptom};
 use squall_linear::{
     Anomaly, Counterexample, HistoryVerdict, RawCall, RawHistory, RawOutcome, Value, draw_calls,
 };
@@ -44,18 +45,18 @@ pub(super) fn head(check: &CheckReport<'_>) -> String {
 }
 
 /// Returns the explanation that follows the verdict line.
-pub(super) fn rest(check: &CheckReport<'_>) -> String {
+pub(super) fn rest(check: &DetailedCheck<'_>) -> String {
     let mut out = String::new();
     match &check.by {
-        CheckedBy::Model(by) => by_model(&mut out, by),
+        CheckedBy::Model(by) => by_model(&mut out, by, check.symptoms.get(by.model)),
         CheckedBy::Checkers {
             verdicts, stopped, ..
-        } => by_checkers(&mut out, verdicts, *stopped),
+        } => by_checkers(&mut out, &with_symptoms(verdicts, check.symptoms), *stopped),
     }
     printable(&out)
 }
 
-fn by_model(out: &mut String, by: &ModelCheck<'_>) {
+fn by_model(out: &mut String, by: &ModelCheck<'_>, symptom: Option<&Symptom>) {
     let results = by.judged;
     for remark in &results.remarks {
         say!(out, "note: {}", flat(&remark.to_string()));
@@ -70,6 +71,9 @@ fn by_model(out: &mut String, by: &ModelCheck<'_>) {
         out,
         "{read:.1} ms to read, {check:.1} ms to check (CPU){cut}"
     );
+    if let Some(symptom) = symptom {
+        say!(out, "\n{}.", flat(&symptom.summary));
+    }
     match (&results.verdict, by.history) {
         (HistoryVerdict::Linearizable(orders), _) if by.witness && orders.is_empty() => {
             say!(

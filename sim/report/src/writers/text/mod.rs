@@ -20,6 +20,7 @@ use crate::{
     stacks::{StackLimits, format_stacks},
     stalls::suspect_stalls,
     sweep::SEEDS_FOR_SOMETIMES,
+    symptoms::{symptoms_of, with_symptoms},
 };
 use squall_history::{
     EffectChange, EffectResult, Entry, EntryKind, IncidentKind, LEADER_INFERRED,
@@ -154,7 +155,8 @@ pub(super) fn run_detailed(
 
     let mut table = Builder::default();
     table.push_record(["checker", "verdict", "why"]);
-    let rows = rows(&r.verdicts, history);
+    let verdicts = with_symptoms(&r.verdicts, &symptoms_of(&r.verdicts, history));
+    let rows = rows(&verdicts, history);
     for (name, verdict) in &rows {
         let why = match verdict {
             Verdict::Valid => "",
@@ -173,7 +175,7 @@ pub(super) fn run_detailed(
             writeln!(out, "  {}", flat(line)).expect(infallible);
         }
     }
-    let mut pictures: Vec<String> = sorted_violations(r)
+    let mut pictures: Vec<String> = by_time(&verdicts)
         .into_iter()
         .filter_map(|(_, witness)| picture(history, witness, r.columns))
         .collect();

@@ -178,6 +178,7 @@ fn failure(sweep: &Sweep, group: &FailureGroup<'_>) -> String {
             .main_reason()
             .replace('\n', if is_checked { "\\n" } else { "\n" }),
     ));
+    out.extend(sweep.describe_symptoms(group).map(|it| field("seen", &it)));
     out.extend(sweep.notes_on(record).map(|note| field("note", note)));
     if !diagnosis.stacks.is_empty() {
         out += &field(
