@@ -42,7 +42,7 @@ pub fn symptom_of(checker: &str, witness: &Witness, history: &[Entry]) -> Option
     };
     let mut suspects = suspects.into_iter().take(SUSPECTS_MAX);
     let proved = suspects.find_map(|op| examine(&view, op, &preferred, &fits));
-    // A read at an old revision is outdated even if its keys have not changed since.
+    // A read that reports an old position is outdated even if its keys have not changed since.
     let is_outdated = (checker, witness.kind) == ("linearizable", "stale-read");
     let outdated = || Symptom::in_words_of(SymptomKind::StaleOrLost, witness);
     proved.or_else(|| is_outdated.then(outdated))

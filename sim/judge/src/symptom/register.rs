@@ -58,7 +58,7 @@ fn allows<V: Eq>(read: &Step<V>, value: &Option<V>) -> bool {
     }
 }
 
-/// Returns what is wrong with `read`. The register may stand for one `member` of a collection.
+/// Returns what is wrong with `read`. The register may represent one `member` of a collection.
 pub(super) fn diagnose<V: Clone + Ord>(
     object: &Object<'_, V>,
     read: &Step<V>,
@@ -68,7 +68,9 @@ pub(super) fn diagnose<V: Clone + Ord>(
     if register.sources(read).next().is_none() && !register.may_be_initial(read) {
         return register.without_source(read);
     }
-    let miss = register.miss(read)?;
+    let Some(miss) = register.miss(read) else {
+        return register.lost_update(read);
+    };
     let proof = register.stale(&miss).or_else(|| register.lost(&miss));
     let proof = proof.or_else(|| {
         register.repeats(read).take(REPEATS_MAX).find_map(|repeat| {
@@ -268,6 +270,30 @@ impl<'s, V: Clone + Ord> Register<'s, V> {
             };
             let text = format!("{}; {end}", self.describe(miss, missed));
             Some(miss.proof(SymptomKind::LostWrite, text, &[missed, step]))
+        })
+    }
+
+    /// Two conditional writes replaced a value that the register held only once. Whichever came
+    /// second overwrote the other without seeing it.
+    fn lost_update(&self, read: &'s Step<V>) -> Option<Proof> {
+        let (steps, found) = (&self.object.steps, state(read).filter(|_| is_read(read))?);
+        let source = self.only_source(read);
+        let is_only_initial =
+            !self.writes.contains_key(found) && !matches!(self.object.initial, Initial::Unknown);
+        let is_update = |pair: &&[Step<V>]| {
+            pair[0].access == read.access
+                && pair[0].op.id == pair[1].op.id
+                && matches!(&pair[1].access, Access::Write(_))
+                && source.is_none_or(|it| it.op.id != pair[0].op.id)
+        };
+        let updates = steps.windows(2).filter(is_update).map(|pair| &pair[0]);
+        let (own, others): (Vec<_>, Vec<_>) = updates.partition(|it| it.op.id == read.op.id);
+        let other = others.into_iter().find(|it| it.may_precede(read))?;
+        (!own.is_empty() && (source.is_some() || is_only_initial)).then(|| {
+            let (first, second) = (self.result(other), self.result(read));
+            let text = format!("{first} and {second}, so one overwrote the other unseen");
+            let cited = source.into_iter().chain([other, read]);
+            Proof::new(SymptomKind::LostWrite, text, cited)
         })
     }
 

@@ -54,6 +54,19 @@ fn states_each_symptom_with_its_operations() {
     }
 }
 
+#[test]
+fn two_overlapping_swaps_of_one_value_lose_a_write() {
+    let swap = |id: usize, to: i64| {
+        let pair = Value::list([Value::Int(1), Value::Int(to)]);
+        call(id, "cas", pair, RawOutcome::Ok(None), (id, id + 2))
+    };
+    let write = call(1, "write", Value::Int(1), RawOutcome::Ok(None), (0, 1));
+    let (calls, remarks) = (vec![write, swap(2, 2), swap(3, 3)], vec![]);
+    let symptom = check("register", &RawHistory { calls, remarks });
+    let symptom = symptom.flatten().unwrap();
+    assert_eq!((symptom.kind, symptom.ops), (LostWrite, vec![1, 2, 3]));
+}
+
 const SHAPES: [&str; 4] = ["register", "set", "counter", "unordered-queue"];
 
 fn call(id: usize, kind: &str, input: Value, end: RawOutcome, span: (usize, usize)) -> RawCall {
