@@ -56,7 +56,7 @@ fn a_sweep_and_its_saved_runs_name_a_stale_read() {
     assert!(read("reports/latest/report.html").contains("<dt>Symptoms</dt>"));
 
     // The checker's own words, which earlier releases printed, still match.
-    let list = "format: 1\nfailures:\n  - { fingerprint: [linearizable, durable], link: B-1, \
+    let list = "format: 1\nknown_failures:\n  - { fingerprint: [linearizable, durable], link: B-1, \
                 until: 2999-01-01, witness: [no order of the operations, final read] }\n";
     fs::write(dir.join("known.yaml"), list).unwrap();
     let shown = output(dir, &format!("{sweep} 2..3 --known-failures known.yaml"), 0);
