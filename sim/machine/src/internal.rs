@@ -2,4 +2,7 @@
 
 pub mod platform;
 
-pub use crate::net::{CutOff, CutOffKind};
+pub use crate::{
+    net::{CutOff, CutOffKind},
+    pause::Pauses,
+};

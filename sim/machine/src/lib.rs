@@ -84,6 +84,7 @@ pub mod internal;
 mod logs;
 mod machine;
 mod net;
+mod pause;
 mod preemption;
 mod process;
 mod process_table;

@@ -184,7 +184,7 @@ impl Queue {
     #[inline]
     pub(crate) fn rearm(&mut self, now: SimTime, pump: &Waker) -> Option<SimTime> {
         self.pump.get_or_insert_with(|| pump.clone());
-        let next = self.first().map(|key| key.at());
+        let next = self.next_time();
         if self.armed.is_some_and(|armed| armed <= now) {
             self.armed = None;
         }
@@ -195,6 +195,11 @@ impl Queue {
             }
             _ => None,
         }
+    }
+
+    /// Returns the time of the earliest event.
+    pub(crate) fn next_time(&mut self) -> Option<SimTime> {
+        self.first().map(Key::at)
     }
 }
 

@@ -75,6 +75,12 @@ impl Snapshot {
         Err(io::Error::new(io::ErrorKind::Unsupported, PROBLEM))
     }
 
+    /// Fails likewise.
+    #[doc(hidden)]
+    pub fn take_temporarily() -> io::Result<Snapshot> {
+        Snapshot::take()
+    }
+
     /// Forks this process and all programs.
     pub fn fork(&mut self) -> io::Result<Forked> {
         match self.0 {}

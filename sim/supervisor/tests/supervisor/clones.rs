@@ -36,7 +36,8 @@ fn isolated(name: &str, test: impl FnOnce()) {
 }
 
 /// Returns the output and calls of each of `clones` clones, or of a run from scratch if that is 0.
-fn transcripts(program: Program, clones: usize) -> Vec<String> {
+/// If `is_temporary`, each clone has its own snapshot, and the original continues after the last.
+fn transcripts(program: Program, clones: usize, is_temporary: bool) -> Vec<String> {
     let (log, file) = (CallLog::default(), tempfile::NamedTempFile::new().unwrap());
     let (watcher, path) = (Arc::new(log.clone()), file.path().to_owned());
     let body = move |machine| async move {
@@ -55,15 +56,23 @@ fn transcripts(program: Program, clones: usize) -> Vec<String> {
         if clones == 0 {
             return vec![finish.await];
         }
-        let (mut snapshot, mut transcripts) = (Snapshot::take().unwrap(), Vec::new());
+        let (mut snapshot, mut transcripts) = (None, Vec::new());
         for _ in 0..clones {
-            let Forked::Template(clone) = snapshot.fork().unwrap() else {
+            let own = snapshot.get_or_insert_with(|| match is_temporary {
+                true => Snapshot::take_temporarily().unwrap(),
+                false => Snapshot::take().unwrap(),
+            });
+            let Forked::Template(clone) = own.fork().unwrap() else {
                 drop(snapshot);
                 fs::write(path, finish.await).unwrap();
                 exit_clone(7);
             };
             assert_eq!(clone.wait().unwrap().code(), Some(7));
             transcripts.push(fs::read_to_string(&path).unwrap());
+            snapshot.take_if(|_| is_temporary);
+        }
+        if is_temporary {
+            transcripts.push(finish.await);
         }
         transcripts
     };
@@ -74,9 +83,11 @@ fn transcripts(program: Program, clones: usize) -> Vec<String> {
 
 fn assert_clones_are_exact(program: Program) {
     let lines = |text: &str| Vec::from_iter(text.lines().map(String::from));
-    let expected = lines(&transcripts(program.clone(), 0)[0]);
-    for transcript in transcripts(program, 2) {
-        assert_same_calls(&expected, &lines(&transcript));
+    let expected = lines(&transcripts(program.clone(), 0, false)[0]);
+    for is_temporary in [false, true] {
+        for transcript in transcripts(program.clone(), 2, is_temporary) {
+            assert_same_calls(&expected, &lines(&transcript));
+        }
     }
 }
 

@@ -13,7 +13,19 @@ use super::{
 };
 use backup::Backup;
 use running::Group;
-use std::{collections::BTreeMap, io, os::fd::AsRawFd, sync::Arc};
+use std::{
+    cell::RefCell,
+    collections::BTreeMap,
+    fs::File,
+    io,
+    os::{fd::AsRawFd, unix::fs::MetadataExt},
+    sync::Arc,
+};
+
+thread_local! {
+    /// The files to which this thread's snapshots have moved shared anonymous memory.
+    static MOVED_MEMORY: RefCell<Vec<File>> = const { RefCell::new(Vec::new()) };
+}
 
 /// Returns whether a [`Snapshot`] can be taken now, which it cannot while a process shares its
 /// memory with a child after `vfork`. The result depends only on the simulation. Call this from a
@@ -52,6 +64,8 @@ pub struct Snapshot {
     prepared: Option<Result<(), String>>,
     /// Shared with the clone that runs, if there is one.
     permit: Arc<()>,
+    /// True if the programs continue when this is dropped.
+    is_temporary: bool,
 }
 
 /// The side of a [`Snapshot::fork`] on which the caller continues.
@@ -82,12 +96,35 @@ impl Snapshot {
             backups: Vec::new(),
             prepared: None,
             permit: Arc::default(),
+            is_temporary: false,
         };
         programs::visit::<_, io::Result<()>>(|kernel| snapshot.add(kernel))
             .map_err(failed("save a program"))?;
+        for file in MOVED_MEMORY.take() {
+            let inode = file.metadata()?.ino();
+            if snapshot.processes.iter().any(|it| it.shares(inode)) {
+                snapshot.add_moved_memory(file)?;
+            }
+        }
         tracee::prepare_template()?;
         ROLE.set(Role::Template);
         Ok(snapshot)
+    }
+
+    /// Like [`take`](Self::take), but the programs continue when the snapshot is dropped. If that
+    /// fails, they stay frozen, and so the next snapshot fails.
+    #[doc(hidden)]
+    pub fn take_temporarily() -> io::Result<Snapshot> {
+        let mut snapshot = Snapshot::take()?;
+        snapshot.is_temporary = true;
+        Ok(snapshot)
+    }
+
+    fn add_moved_memory(&mut self, file: File) -> io::Result<()> {
+        let copy = file.try_clone();
+        MOVED_MEMORY.with_borrow_mut(|all| all.push(file));
+        self.backups.push(Backup::new(copy?)?);
+        Ok(())
     }
 
     fn add(&mut self, kernel: &Kernel) -> io::Result<()> {
@@ -159,9 +196,16 @@ impl Snapshot {
         for process in &mut self.processes {
             process.prepare(&mut files)?;
         }
-        for file in files.into_files() {
-            self.backups.push(Backup::new(file)?);
-        }
+        files
+            .into_files()
+            .try_for_each(|it| self.add_moved_memory(it))
+    }
+
+    fn resume(&mut self) -> io::Result<()> {
+        self.reset()?;
+        tracee::reclaim_core();
+        self.processes.iter().try_for_each(SavedProcess::resume)?;
+        ROLE.set(Role::Ordinary);
         Ok(())
     }
 
@@ -187,8 +231,13 @@ impl Snapshot {
 
 impl Drop for Snapshot {
     fn drop(&mut self) {
-        // When the template's programs end, their mappings are compared with the template's disks.
-        if self.prepared.is_some() && !self.has_clone() {
+        if self.has_clone() || ROLE.get() != Role::Template {
+            return;
+        }
+        if self.is_temporary {
+            _ = self.resume();
+        } else if self.prepared.is_some() {
+            // When the template's programs end, their mappings are compared with its disks.
             _ = self.reset();
         }
     }

@@ -42,7 +42,7 @@ pub(crate) use running::{Instruction, Interposer, Trap};
 pub(crate) use stack::{Backtrace, Sample, Unwinder, resolve};
 pub(crate) use startup::Launch;
 pub(crate) use thread::{CRASH_SIGNALS, TracedThread};
-pub(crate) use tracer::{prepare_clone, prepare_template, prepare_thread};
+pub(crate) use tracer::{prepare_clone, prepare_template, prepare_thread, reclaim_core};
 pub(crate) use watchdog::Watchdog;
 
 /// The id of a program's first process. The ids of later threads and processes count up from it.

@@ -170,6 +170,11 @@ pub(crate) fn prepare_template() -> Result<(), End> {
     Ok(())
 }
 
+/// Gives the thread of a template a core again, because its programs continue.
+pub(crate) fn reclaim_core() {
+    with_tracer(|tracer| tracer.claim = pin_to_core(&tracer.cores));
+}
+
 /// Gives the thread of a new clone its own core and timer.
 pub(crate) fn prepare_clone() -> Result<(), Errno> {
     with_tracer(|tracer| {

@@ -163,6 +163,8 @@ pub(super) struct SavedMemory {
     /// The address and length of each region with [`FORK_ADVICE`], that advice, and its opposite.
     advice: Vec<[u64; 4]>,
     shared_anonymous: Vec<Region>,
+    /// The inode numbers of the other shared mappings.
+    pub(super) shared_files: BTreeSet<u64>,
     /// The changed pages of private mappings of simulated files, by address. The process loses them
     /// when a clone truncates the file.
     private_pages: Vec<(u64, Vec<u8>)>,
@@ -184,7 +186,9 @@ impl SavedMemory {
             let is_shared = region.permissions.ends_with('s');
             if is_shared && region.name == "/dev/zero" {
                 saved.shared_anonymous.push(region);
-            } else if !is_shared && region.name.starts_with("/memfd:") {
+            } else if is_shared {
+                saved.shared_files.insert(region.inode);
+            } else if region.name.starts_with("/memfd:") {
                 saved.private_pages.extend(changed_pages(pid, &region)?);
             }
         }

@@ -51,7 +51,8 @@ impl SavedProcess {
         })
     }
 
-    /// Saves the rest, and prepares the process for forks. It cannot run its program afterwards.
+    /// Saves the rest, and prepares the process for forks. It cannot run its program afterwards,
+    /// unless it is [resumed](Self::resume).
     pub(crate) fn prepare(&mut self, files: &mut AnonymousFiles) -> io::Result<()> {
         let (pid, memory) = (self.pid, Memory::new(self.pid));
         block_signals(pid)?;
@@ -77,6 +78,21 @@ impl SavedProcess {
             trace::reap(pid);
         }
         released.map(|()| pid)
+    }
+
+    /// Undoes [`prepare`](Self::prepare), so that the process itself can continue.
+    pub(crate) fn resume(&self) -> io::Result<()> {
+        self.memory.restore(self.pid)?;
+        for thread in &self.threads {
+            share_core_with(thread.tid);
+            thread.restore(self.pid, thread.tid, &self.pages)?;
+        }
+        Ok(())
+    }
+
+    /// Returns whether the process maps the file with this inode number as shared memory.
+    pub(crate) fn shares(&self, inode: u64) -> bool {
+        self.memory.shared_files.contains(&inode)
     }
 
     /// Makes this thread the tracer of the fork `pid`, and gives the fork the original's threads.

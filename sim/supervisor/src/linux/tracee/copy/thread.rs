@@ -24,17 +24,16 @@ pub(super) struct SavedThread {
     is_before_call: bool,
 }
 
-fn pending_signals(thread: &TracedThread) -> io::Result<Vec<i32>> {
-    let mut sent = Vec::from_iter(thread.sent_signals.iter().map(|info| info.number));
-    if !sent.is_empty() {
-        // The kernel has discarded those that the program has since ignored.
-        let status = std::fs::read(format!("/proc/{}/status", thread.tid))?;
+/// Returns those of `signals` that are pending for a thread, or those that are not.
+fn select_signals(tid: Pid, mut signals: Vec<i32>, are_pending: bool) -> io::Result<Vec<i32>> {
+    if !signals.is_empty() {
+        let status = std::fs::read(format!("/proc/{tid}/status"))?;
         let status = String::from_utf8_lossy(&status);
         let set = status.lines().find_map(|line| line.strip_prefix("SigPnd:"));
         let set = u64::from_str_radix(set.unwrap_or("").trim(), 16).map_err(io::Error::other)?;
-        sent.retain(|number| set >> (number - 1) & 1 == 1);
+        signals.retain(|number| (set >> (number - 1) & 1 == 1) == are_pending);
     }
-    Ok(sent)
+    Ok(signals)
 }
 
 /// Keeps signals away from injected calls, except the `SIGCONT` that starts a copy.
@@ -46,12 +45,14 @@ pub(super) fn block_signals(tid: Pid) -> Result<(), End> {
 impl SavedThread {
     /// Saves what can be read without changing the thread.
     pub(super) fn new(thread: &TracedThread) -> io::Result<SavedThread> {
+        let sent = Vec::from_iter(thread.sent_signals.iter().map(|info| info.number));
         Ok(SavedThread {
             tid: thread.tid,
             regs: ptrace::getregs(thread.tid)?,
             vector_registers: trace::vector_registers(thread.tid)?,
             signal_mask: trace::signal_mask(thread.tid)?,
-            pending_signals: pending_signals(thread)?,
+            // The kernel has discarded those that the program has since ignored.
+            pending_signals: select_signals(thread.tid, sent, true)?,
             signal_stack: [0; 3],
             is_before_call: thread.is_before_call,
         })
@@ -66,7 +67,7 @@ impl SavedThread {
     }
 
     /// Gives the saved state to the thread `tid` of the process `pid`.
-    pub(super) fn restore(&self, pid: Pid, tid: Pid, pages: &SharedPages) -> Result<(), End> {
+    pub(super) fn restore(&self, pid: Pid, tid: Pid, pages: &SharedPages) -> io::Result<()> {
         if !matches!(self.signal_stack, [_, _, 0]) {
             let stack = self.signal_stack.map(u64::to_le_bytes);
             let set = |stack| inject::call(tid, Sysno::sigaltstack, &[stack]);
@@ -80,8 +81,9 @@ impl SavedThread {
             .and_then(|()| trace::set_vector_registers(tid, &self.vector_registers))
             .and_then(|()| trace::set_signal_mask(tid, self.signal_mask))
             .map_err(End::failed("restore a thread"))?;
-        for signal in &self.pending_signals {
-            trace::send_signal(pid, tid, *signal).map_err(End::failed("send a signal"))?;
+        // The original thread still has those that it blocked during the injected calls.
+        for signal in select_signals(tid, self.pending_signals.clone(), false)? {
+            trace::send_signal(pid, tid, signal).map_err(End::failed("send a signal"))?;
         }
         Ok(())
     }
