@@ -57,17 +57,22 @@ struct Monitor {
     /// history has `next` entries.
     seen: usize,
     next: usize,
+    /// The fewest entries between two calls.
+    step: usize,
 }
 
 impl Monitor {
-    /// The history length at which the callback is first called.
-    const FIRST: usize = 256;
+    /// The usual [`step`](Self::step). The first call comes after two of them.
+    const STEP: usize = 128;
+
+    /// The step in a run with commands. One execution has few entries, but may be a whole test suite.
+    const COMMAND_STEP: usize = 2;
 
     /// Returns the history length at which to call the callback next. The history grows by an
     /// eighth between calls, so rechecking all of it on every call costs about nine times as much
     /// in total as checking it once.
-    fn next_check(entries: usize) -> usize {
-        entries + (entries / 8).max(Monitor::FIRST / 2)
+    fn next_check(&self, entries: usize) -> usize {
+        entries + (entries / 8).max(self.step)
     }
 
     fn is_due(&self, entries: &[Entry]) -> bool {
@@ -415,12 +420,22 @@ impl Recorder {
     }
 
     /// Installs a callback that may stop the run early.
-    pub(crate) fn monitor(&self, should_continue: ContinueFn, schedule: MonitorSchedule) {
+    pub(crate) fn monitor(
+        &self,
+        should_continue: ContinueFn,
+        schedule: MonitorSchedule,
+        has_commands: bool,
+    ) {
+        let step = match has_commands {
+            true => Monitor::COMMAND_STEP,
+            false => Monitor::STEP,
+        };
         self.lock().monitor = Some(Monitor {
             should_continue,
             schedule,
             seen: 0,
-            next: Monitor::FIRST,
+            next: 2 * step,
+            step,
         });
     }
 
@@ -532,7 +547,7 @@ impl RecorderState {
             return;
         };
         let should_continue = (monitor.should_continue)(&self.history[monitor.seen..]);
-        (monitor.seen, monitor.next) = (entries, Monitor::next_check(entries));
+        (monitor.seen, monitor.next) = (entries, monitor.next_check(entries));
         if !should_continue {
             self.stop();
         }

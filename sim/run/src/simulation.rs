@@ -388,7 +388,7 @@ impl Simulation {
                 true => MonitorSchedule::BetweenPhases,
                 false => MonitorSchedule::Often,
             };
-            recorder.monitor(should_continue, schedule);
+            recorder.monitor(should_continue, schedule, plan.command_host().is_some());
         }
         let mut whole = std::pin::pin!(recorder.unless_stopped(with_background(
             director.direct(branch.overrides.clients_leave),

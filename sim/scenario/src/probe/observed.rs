@@ -4,7 +4,8 @@ use super::assertions::{Reached, summarize};
 use crate::{Plan, Scenario};
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    Effect, EffectChange, Entry, EntryKind, LEADER_INFERRED, NodeId, OpId, Party, SimTime,
+    CommandOp, Effect, EffectChange, Entry, EntryKind, LEADER_INFERRED, NodeId, OpId, Party,
+    SimTime,
     calls::{CallRecord, FileCall, site_pattern},
 };
 use std::{collections::BTreeMap, time::Duration};
@@ -23,6 +24,9 @@ pub(super) const SPINNING: &str = "a thread computes without end";
 
 /// The number of writes that show that a service works again.
 const WRITES_AFTERWARDS: usize = 10;
+
+/// Likewise, if every write is the execution of a command.
+const COMMANDS_AFTERWARDS: usize = 2;
 
 /// The limits of a bounded probe. Startup and restarts get further calls.
 const CALLS_MAX: u64 = 400_000;
@@ -58,9 +62,13 @@ impl Stop {
         if self.is_checked {
             return false;
         }
+        let enough = match run.has_other_writes {
+            true => WRITES_AFTERWARDS,
+            false => COMMANDS_AFTERWARDS,
+        };
         let has_result = run
             .effect(LAST)
-            .is_some_and(|(at, _)| run.writes_from(at + self.delay).count() >= WRITES_AFTERWARDS);
+            .is_some_and(|(at, _)| run.writes_from(at + self.delay).count() >= enough);
         let startup_calls = run.calls_until(run.acknowledged(1).unwrap_or(run.end));
         let latest = run.acknowledged(run.writes.len()).unwrap_or_default();
         has_result
@@ -119,6 +127,9 @@ pub struct Observed {
     effects: BTreeMap<String, (Duration, Option<NodeId>)>,
     system_calls: Vec<(Duration, u64)>,
     has_inferred_leader: bool,
+    /// True if some write is not the execution of a command.
+    #[serde(skip)]
+    has_other_writes: bool,
     #[serde(skip)]
     pending: BTreeMap<OpId, Duration>,
 }
@@ -154,6 +165,7 @@ impl Observed {
             match &entry.what {
                 EntryKind::Invoke { op, ask, .. } if ask.may_write() => {
                     self.pending.insert(*op, now);
+                    self.has_other_writes |= ask.get::<CommandOp>().is_none();
                 }
                 EntryKind::Ok { op, .. } => {
                     self.successes.push(now);
