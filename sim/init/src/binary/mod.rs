@@ -108,6 +108,9 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
     ))
 }
 
+/// The network for an existing test, whose own time limits may assume that the service is on localhost.
+const FAST_NETWORK: &str = ", network: { latency: 100us..400us }";
+
 /// The faults that make an existing test check durability.
 const UNSEEN_RESTART: &str = "  \
     # The test is frozen after each of its next three responses, so it notices only the writes\n  \
@@ -155,7 +158,8 @@ fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> V
             }
             "KINDS" if is_cluster => "partition, flap, reorder, ".to_string(),
             "UNSEEN" if service.test.is_some() => UNSEEN_RESTART.to_string(),
-            "PARTITION" | "KINDS" | "UNSEEN" => String::new(),
+            "NETWORK" if service.test.is_some() => FAST_NETWORK.to_string(),
+            "PARTITION" | "KINDS" | "UNSEEN" | "NETWORK" => String::new(),
             _ => return None,
         })
     };
