@@ -124,15 +124,11 @@ impl Case<'_, '_> {
             }
             passes_alone = !results.is_empty();
         }
-        let overlaps = |a: &ExecutionRecord| {
-            let mut all = facts.executions.iter();
-            all.any(|b| a.op != b.op && a.start < b.end && b.start < a.end)
-        };
         let mut earlier = facts
             .executions
             .iter()
             .filter(|it| it.start <= execution.end);
-        let may_race = passes_alone && earlier.any(overlaps);
+        let may_race = passes_alone && earlier.any(|it| facts.has_company(it));
         if !follows_fault {
             return Ok(if may_race {
                 Ruling::Race

@@ -1,7 +1,7 @@
 //! The facts about the original run that the experiments need.
 
 use squall_history::{
-    ClientId, CommandOp, Entry, EntryKind, Observation, SimTime,
+    ClientId, CommandOp, Effect, EffectChange, Entry, EntryKind, Observation, Party, SimTime,
     internal::{ExecutionRecord, ExecutionStatus, executions},
 };
 use squall_run::internal::{CLOCK_RESTORED, frozen_periods};
@@ -19,6 +19,8 @@ pub(super) struct Facts {
     pub(super) data_losses: Vec<SimTime>,
     pub(super) first_fault: Option<SimTime>,
     healed: Option<SimTime>,
+    /// The periods in which a node was down, or a fault did more than slow the clients' links.
+    service_faults: Vec<Range<SimTime>>,
     /// True if some command still met an outage when the time for the recovery had passed.
     pub(super) is_unserved: bool,
     /// The time that a slow recovery may take beyond `liveness.within`.
@@ -37,6 +39,7 @@ impl Facts {
             data_losses: Vec::new(),
             first_fault: None,
             healed: None,
+            service_faults: service_faults(history),
             is_unserved: false,
             overtime: plan.overtime(),
             host: plan.command_host(),
@@ -90,4 +93,53 @@ impl Facts {
             && self.alike(execution).next_back() == Some(execution)
             && !self.alike(execution).any(has_recovered)
     }
+
+    /// Returns whether another execution ran at the same time.
+    pub(super) fn has_company(&self, execution: &ExecutionRecord) -> bool {
+        let mut all = self.executions.iter();
+        all.any(|it| it.op != execution.op && it.start < execution.end && execution.start < it.end)
+    }
+
+    /// Returns whether no fault has affected the service itself since the command last passed.
+    pub(super) fn is_service_spared(&self, execution: &ExecutionRecord) -> bool {
+        let since = self.last_pass(execution);
+        (self.service_faults.iter()).all(|it| it.end < since || it.start > execution.end)
+    }
+}
+
+fn affects_service(effect: &Effect) -> bool {
+    let is_node = |party| matches!(party, Party::Node(_));
+    match &effect.change {
+        EffectChange::Shape { links, .. } => links.iter().any(|it| is_node(it.0) && is_node(it.1)),
+        EffectChange::Load { .. } => false,
+        _ => !effect.fault.is_heal() && (effect.is_start() || !effect.had_no_effect()),
+    }
+}
+
+fn service_faults(history: &[Entry]) -> Vec<Range<SimTime>> {
+    let (mut periods, mut active, mut down) = (Vec::new(), Vec::new(), Vec::new());
+    for Entry { t, what } in history {
+        match what {
+            EntryKind::Effect(effect) if effect.is_end() => {
+                let index = active.iter().position(|(it, _)| *it == &effect.fault);
+                periods.extend(index.map(|index| active.swap_remove(index).1..*t));
+            }
+            EntryKind::Effect(effect) if affects_service(effect) => match effect.is_start() {
+                true => active.push((&effect.fault, *t)),
+                false => periods.push(*t..*t),
+            },
+            EntryKind::Healed { .. } => periods.extend(active.drain(..).map(|it| it.1..*t)),
+            EntryKind::Node { node, saw } => match saw {
+                Observation::Stopped => down.push((node, *t)),
+                Observation::Booted { .. } => {
+                    periods.extend(down.extract_if(.., |it| it.0 == node).map(|it| it.1..*t));
+                }
+                _ => {}
+            },
+            _ => {}
+        }
+    }
+    let open = (active.iter().map(|it| it.1)).chain(down.iter().map(|it| it.1));
+    periods.extend(open.map(|start| start..SimTime::MAX));
+    periods
 }

@@ -168,7 +168,12 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                 && (from == all.len()
                     || self.cut_off(moment, false, Duration::ZERO)?.has_failed == Some(true))
             {
-                return Ok(Ruling::Outage);
+                return match all.get(from) {
+                    Some(next) if self.rejects_early_responses(moment, next)? => {
+                        self.judge_responses(next)
+                    }
+                    _ => Ok(Ruling::Outage),
+                };
             }
             if from < to {
                 // Most tests end with their last outage.
@@ -247,6 +252,33 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             }
             None => self.observe(Variation::HiddenFault, moment, trial),
         }
+    }
+
+    /// Returns whether a test that an outage fails anyway also fails if it misses only that outage,
+    /// and continues with the first responses after it.
+    fn rejects_early_responses(
+        &mut self,
+        outage: &Moment<'_>,
+        next: &Moment<'_>,
+    ) -> Result<bool, Halt> {
+        if next.next != Next::Responses {
+            return Ok(false);
+        }
+        let thaw = next.period.from;
+        let freeze = Freeze {
+            at: outage.at,
+            until: Some(thaw),
+            resets: false,
+        };
+        let trial = Trial {
+            faults_end: Some(next.until),
+            freeze: Some(freeze),
+            ..Trial::default()
+        };
+        let early = self.observe(Variation::HiddenFault, next, trial)?;
+        Ok(early.has_failed == Some(true)
+            && !early.has_outage_after_thaw()
+            && self.freeze(outage, thaw, false)?.passes())
     }
 
     /// Returns whether the error that the test got after its freeze awaits whichever test comes first,
@@ -468,8 +500,13 @@ impl<'i, 'l> Inquiry<'i, 'l> {
                 loses_reply: false,
                 port: None,
             };
-            let delayed = self.without_fault_but(Variation::Delay, moment, vec![cut])?;
-            if delayed.has_failed == Some(true) && self.without_fault(moment)?.passes() {
+            // If only the commands' links were slow, the run itself is that experiment.
+            let facts = self.case.facts;
+            let fails = (facts.is_service_spared(execution) && !facts.has_company(execution)) || {
+                let delayed = self.without_fault_but(Variation::Delay, moment, vec![cut])?;
+                delayed.has_failed == Some(true)
+            };
+            if fails && self.without_fault(moment)?.passes() {
                 return Ok(Ruling::Outage);
             }
         }
