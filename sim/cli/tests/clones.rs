@@ -10,6 +10,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     mem::MaybeUninit,
+    path::Path,
     process::Command,
 };
 
@@ -34,17 +35,22 @@ fn project(faults: &str) -> Project {
     project
 }
 
-/// Runs a command, and returns how often it opened the file `counted`.
 #[track_caller]
 fn opens(project: &Project, line: &str, clones: &str, code: i32) -> usize {
+    opens_and_output(project.path(), line, clones, code).0
+}
+
+/// Runs a command, and returns how often it opened the file `shared/counted`, and its output.
+#[track_caller]
+pub(crate) fn opens_and_output(dir: &Path, line: &str, clones: &str, code: i32) -> (usize, String) {
     let watcher = inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC).unwrap();
-    let file = project.path().join("shared/counted");
+    let file = dir.join("shared/counted");
     inotify::add_watch(&watcher, file, WatchFlags::OPEN | WatchFlags::CLOSE).unwrap();
     let mut command = Command::new(binary());
     command.args(line.split(' ')).arg("--system=system.yaml");
     let output = command
         .env("SQUALL_CLONES", clones)
-        .current_dir(project.path())
+        .current_dir(dir)
         .output()
         .unwrap();
     expect_exit(&output, code);
@@ -52,9 +58,8 @@ fn opens(project: &Project, line: &str, clones: &str, code: i32) -> usize {
     let mut buffer = [MaybeUninit::uninit(); 1024];
     let mut events = inotify::Reader::new(watcher, &mut buffer);
     let flags = std::iter::from_fn(|| events.next().ok().map(|event| event.events()));
-    flags
-        .filter(|flags| flags.contains(ReadFlags::OPEN))
-        .count()
+    let opens = flags.filter(|flags| flags.contains(ReadFlags::OPEN));
+    (opens.count(), text(&output.stdout))
 }
 
 fn records(project: &Project, reports: &str) -> BTreeMap<String, Record> {

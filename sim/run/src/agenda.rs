@@ -20,8 +20,6 @@ pub(crate) enum Action {
     EndPreemption(Arc<PreemptedNode>),
     /// Advances the unseen restart for which the commands are frozen.
     ContinueUnseen,
-    /// Ends the active faults, as an experiment requests.
-    EndFaults,
 }
 
 /// A fault that waits for an event.
@@ -95,7 +93,6 @@ impl Agenda {
             !matches!(
                 action,
                 Action::Fire(..)
-                    | Action::EndFaults
                     | Action::FollowUp(_, _, Effect::Load { .. } | Effect::RestoreLoad { .. })
             )
         })
@@ -153,8 +150,7 @@ impl Agenda {
 
     /// Returns whether any fault has a scheduled action.
     pub(crate) fn has_faults(&self) -> bool {
-        let mut actions = self.actions.values();
-        actions.any(|it| !matches!(it, Action::EndFaults))
+        !self.actions.is_empty()
     }
 
     /// Returns the events that can trigger the waiting faults.

@@ -4,7 +4,7 @@ use crate::{
     history_sink::HistorySink,
     recorder::Recorder,
     time_limits::is_quick_error,
-    trial::{CLOCK_RESTORED, Trial},
+    trial::{CLOCK_RESTORED, NO_TRIAL, Trial},
 };
 use squall_effect::{Exemption, Party};
 use squall_history::{
@@ -34,7 +34,7 @@ pub(crate) struct RunContext {
     pub(crate) plan: CurrentPlan,
     /// The host or link that is exempt from faults in this run, if any.
     pub(crate) spared: OnceLock<Exemption>,
-    /// The changes that an experiment makes to this run. They are set at time 0.
+    /// The changes that an experiment makes to this run. They are set at time 0, or in a pause.
     pub(crate) trial: OnceLock<Trial>,
     /// A token of which the trial's active freeze and cuts each hold a clone.
     pub(crate) trial_steps: Arc<()>,
@@ -115,7 +115,7 @@ impl RunContext {
     }
 
     pub(crate) fn trial(&self) -> &Trial {
-        self.trial.get().expect("the setup phase has ended")
+        self.trial.get().unwrap_or(&NO_TRIAL)
     }
 
     /// Returns whether the trial is freezing the commands or disrupting their traffic.

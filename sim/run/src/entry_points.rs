@@ -5,11 +5,13 @@ use crate::{
     call_survey::CallSurvey,
     capture::Capture,
     disk_survey::DiskSurvey,
+    finished::Run,
     membership::node_hosts,
     overrides::Overrides,
     pack::Pack,
+    pauses::{PauseFn, PauseSchedule},
     recorder::ContinueFn,
-    simulation::{Branch, ForkFn, Observer, Run, RunError, simulate},
+    simulation::{Branch, ForkFn, Observer, RunError, simulate},
     trace::Trace,
     trial::Trial,
 };
@@ -100,6 +102,7 @@ pub fn run_with(
         tap,
         disks: options.disks,
         fork: None,
+        pauses: None,
         survey: options.calls,
     };
     let (run, _) = simulate(branch, pack, observer)?;
@@ -192,4 +195,21 @@ pub fn run_template(plan: &Plan, pack: Arc<dyn Pack>, fork: ForkFn) -> Result<()
         ..Default::default()
     };
     simulate(Branch::new(plan.clone()), pack, observer).map(drop)
+}
+
+/// Runs `branch`, and calls `on_pause` in each pause. The first is within the period `first`.
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_with_pauses(
+    branch: Branch,
+    pack: Arc<dyn Pack>,
+    first: std::ops::Range<SimTime>,
+    on_pause: PauseFn,
+) -> Result<Run, RunError> {
+    let observer = Observer {
+        pauses: Some(PauseSchedule::new(first, on_pause)),
+        ..Default::default()
+    };
+    simulate(branch, pack, observer).map(|(run, _)| run)
 }

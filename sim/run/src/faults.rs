@@ -11,6 +11,7 @@ use crate::{
     agenda::{Action, Agenda},
     call_triggers::{CallTriggers, HeldCall},
     command_clients::STOP_FAULTS,
+    freezer::END_FAULTS,
     interpreter::Interpreter,
     lasting_faults::LastingFaults,
     overlap::{FaultHolds, Firing, stopped_party},
@@ -60,13 +61,9 @@ pub(crate) struct Faults<'r> {
 impl<'r> Faults<'r> {
     pub(crate) fn new(interpreter: &'r Interpreter) -> Faults<'r> {
         let context = &interpreter.context;
-        let mut agenda = Agenda::new(context.plan.planned_faults());
-        if let Some(at) = context.trial().faults_end {
-            agenda.schedule(at, Action::EndFaults);
-        }
         Faults {
             interpreter,
-            agenda,
+            agenda: Agenda::new(context.plan.planned_faults()),
             unseen: UnseenRestarts::new(context),
             bound: BTreeMap::new(),
             holds: FaultHolds::default(),
@@ -123,6 +120,8 @@ impl<'r> Faults<'r> {
                     self.handle_failpoint_hits();
                 } else if awaited.event == STOP_FAULTS {
                     self.stop_faults();
+                } else if awaited.event == END_FAULTS {
+                    self.end_faults_early();
                 } else if awaited.event == RESPONSES_ARRIVED
                     && (self.unseen.as_ref()).is_some_and(UnseenRestarts::is_awaiting_responses)
                 {
@@ -167,7 +166,6 @@ impl<'r> Faults<'r> {
                 Some(Action::AwaitReady(firing, node)) => self.await_ready(firing, node),
                 Some(Action::EndPreemption(preempted)) => preempted.finish(context),
                 Some(Action::ContinueUnseen) => self.continue_unseen(),
-                Some(Action::EndFaults) => self.end_faults_early(),
                 None => {}
             }
         }

@@ -1,17 +1,24 @@
-//! Freezes and thaws the commands' host, and performs the freeze and the cuts of a trial.
+//! Freezes and thaws the commands' host, and performs the steps of a trial.
 
 use crate::{
     context::RunContext,
     membership::Membership,
     trial::{COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze},
 };
-use futures_util::future::{join, join_all};
-use squall_history::{EntryKind, SimTime};
+use futures_util::future::{join_all, join3};
+use squall_history::{ClientId, EntryKind, Event, EventKind, Party, SimTime};
 use squall_machine::{
     HostId,
     internal::{CutOff, CutOffKind},
 };
-use std::{sync::atomic::Ordering::Relaxed, time::Duration};
+use std::{future::poll_fn, sync::atomic::Ordering::Relaxed, task::Poll, time::Duration};
+
+/// The event with which a trial ends the active faults. It is not recorded.
+pub(crate) const END_FAULTS: Event = Event::custom(&EventKind {
+    name: "end-faults",
+    subject: None,
+    about: "an experiment ended the faults",
+});
 
 /// The interval at which a freeze checks whether the nodes are ready.
 pub(crate) const READY_POLL: Duration = Duration::from_millis(50);
@@ -33,10 +40,19 @@ pub(crate) fn ready_deadline(context: &RunContext, start: SimTime) -> SimTime {
     start + least.max(within + context.plan.overtime())
 }
 
-/// Performs the freeze and the cuts of the run's trial.
+/// Performs the run's trial. A copy of a paused run receives its trial late, and is polled again at
+/// each of [`Trial::times`](crate::trial::Trial::times).
 pub(crate) async fn perform_trial(context: &RunContext, membership: &Membership) {
-    let (Some(host), trial) = (context.command_host(), context.trial()) else {
+    let Some(host) = context.command_host() else {
         return;
+    };
+    let trial = poll_fn(|_| context.trial.get().map_or(Poll::Pending, Poll::Ready)).await;
+    let end_faults = async {
+        if let Some(at) = trial.faults_end {
+            context.machine.sleep_until(at).await;
+            // No fault waits for this event, so its subject does not matter.
+            (context.recorder).announce(at, END_FAULTS, Party::Client(ClientId(1)));
+        }
     };
     let freezes = trial
         .freeze
@@ -44,7 +60,7 @@ pub(crate) async fn perform_trial(context: &RunContext, membership: &Membership)
         .map(|it| freeze(context, membership, host, it));
     let cuts = trial.cuts.iter().enumerate();
     let cuts = cuts.map(|(id, it)| cut(context, host, id, it));
-    join(join_all(freezes), join_all(cuts)).await;
+    join3(end_faults, join_all(freezes), join_all(cuts)).await;
 }
 
 async fn freeze(context: &RunContext, membership: &Membership, host: HostId, freeze: &Freeze) {

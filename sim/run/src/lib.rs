@@ -114,6 +114,7 @@ mod entry_points;
 mod error_level;
 mod events;
 mod faults;
+mod finished;
 mod freezer;
 mod graceful;
 mod heal;
@@ -137,6 +138,7 @@ mod op_queue;
 mod overlap;
 mod overrides;
 mod pack;
+mod pauses;
 mod preemptions;
 mod probe;
 mod process_faults;
@@ -177,6 +179,7 @@ pub use entry_points::{
     RunOptions, RunSnapshot, run, run_by_phases, run_captured, run_template, run_to,
     run_to_with_stacks, run_with,
 };
+pub use finished::{BranchEnd, Run};
 pub use history_sink::HistorySink;
 pub use io_tracker::{CLIENT_SIDE_ROUTING, NO_PEER_MESSAGES, RESTART_WITHOUT_DISK_READ};
 pub use lifecycle::Lifecycle;
@@ -191,7 +194,7 @@ pub use recorder::{ContinueFn, HISTORY_MAX};
 pub use service_events::Repetition;
 pub use service_events::{FinalReads, ServiceEvents, with_reported_events};
 pub use setup::setup_key;
-pub use simulation::{Branch, BranchEnd, ForkFn, Run, RunError};
+pub use simulation::{Branch, ForkFn, RunError};
 pub use squall_judge::{TEST_EMPTY, TEST_PASSED};
 pub use system::{AsSystem, Nodes, Suite, System, Transport};
 pub use target_tracker::TargetTracker;

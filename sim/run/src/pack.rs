@@ -223,6 +223,13 @@ pub trait Pack: Send + Sync {
         Err(std::io::ErrorKind::Unsupported.into())
     }
 
+    /// Like [`snapshot`](Self::snapshot), but during a run. The nodes continue when the function is
+    /// dropped.
+    #[doc(hidden)]
+    fn checkpoint(&self) -> std::io::Result<CloneFn> {
+        Err(std::io::ErrorKind::Unsupported.into())
+    }
+
     /// Returns whether runs should track network messages and disk reads. The default is false.
     /// Tracking is required for [`StreamSink::sends`] and for the events
     /// [`NO_PEER_MESSAGES`](crate::NO_PEER_MESSAGES) and

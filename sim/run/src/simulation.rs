@@ -9,6 +9,7 @@ use crate::{
     delivery_tap::DeliveryTap,
     director::Director,
     disk_survey::DiskSurvey,
+    finished::{BranchEnd, Run},
     freezer::perform_trial,
     heal::with_background,
     hosting::Hosting,
@@ -16,12 +17,13 @@ use crate::{
     membership::{Membership, node_hosts},
     overrides::Overrides,
     pack::Pack,
+    pauses::PauseSchedule,
     recorder::{ContinueFn, MonitorSchedule, Recorded, Recorder},
     setup::set_up,
     tee::tee,
     trial::Trial,
 };
-use squall_history::{History, ProbedState, SimTime, digest_of, stacks::DumpReason};
+use squall_history::{ProbedState, SimTime, digest_of, stacks::DumpReason};
 use squall_machine::{
     AbortKind, BusyWaits, DiskProfile, LinkProfile, Machine, MachineConfig, StackLog, Tap,
     cpu_clock, take_abort_if,
@@ -32,23 +34,6 @@ use std::{
     sync::{Arc, Mutex, OnceLock},
     time::Duration,
 };
-
-/// The result of running a plan.
-#[derive(Debug)]
-pub struct Run {
-    /// The history that was recorded during the run.
-    pub history: History,
-    /// The history's digest, which identifies the run.
-    pub digest: String,
-    /// The simulated duration of the run.
-    pub sim: Duration,
-    /// The CPU time that the run's thread used, plus the time to compute the digest.
-    pub cpu: Duration,
-    /// True if the history was truncated at [`HISTORY_MAX`](crate::HISTORY_MAX) entries.
-    pub overflowed: bool,
-    /// True if the caller stopped the run early. The history then has no `End` entry.
-    pub stopped: bool,
-}
 
 /// An error that prevents a plan from running to its end.
 #[derive(Debug, PartialEq, Eq)]
@@ -117,10 +102,6 @@ impl Branch {
     }
 }
 
-/// Receives the run of a copied OS process and its programs' memory in bytes, and ends that process.
-/// The run's CPU time covers only its programs. If the run fails, this function is dropped instead.
-pub type BranchEnd = Box<dyn FnOnce(Run, u64)>;
-
 /// Copies the OS process. It returns the run to continue with in a copy, and `None` in the original.
 pub type ForkFn = Box<dyn FnOnce() -> Option<(Branch, BranchEnd)> + Send>;
 
@@ -133,6 +114,7 @@ pub(crate) struct Observer {
     pub(crate) disks: Option<Arc<DiskSurvey>>,
     pub(crate) stacks: Option<Arc<StackLog>>,
     pub(crate) fork: Option<ForkFn>,
+    pub(crate) pauses: Option<Arc<Mutex<PauseSchedule>>>,
     pub(crate) survey: Option<Arc<CallSurvey>>,
 }
 
@@ -220,6 +202,7 @@ pub(crate) fn simulate(
             stacks: observer.stacks.clone(),
             tap: tap.clone(),
             until: observer.until,
+            pauses: observer.pauses.clone(),
             disks: observer.disks.clone(),
             survey: observer.survey.clone().inspect(|it| it.clear()),
             fork: fork
@@ -243,6 +226,7 @@ fn attempt(
         until,
         disks,
         fork,
+        pauses,
         survey,
     }: Observer,
 ) -> Result<(Run, Option<ProbedState>), RunError> {
@@ -302,9 +286,10 @@ fn attempt(
             disks,
             survey,
         };
-        match fork {
-            Some(fork) => simulation.fork(fork).await,
-            None => simulation.play(branch, until).await,
+        match (fork, pauses) {
+            (Some(fork), _) => simulation.fork(fork).await,
+            (_, Some(pauses)) => simulation.play_with_pauses(branch, pauses).await,
+            _ => simulation.play(branch, until).await,
         }
     });
     let ran = ran.or_else(|error| {
@@ -373,7 +358,9 @@ impl Simulation {
         if let Some(exemption) = branch.overrides.spared {
             _ = spared.set(exemption);
         }
-        _ = self.context.trial.set(branch.trial);
+        if branch.trial != Trial::default() {
+            _ = self.context.trial.set(branch.trial);
+        }
         let commands = CommandClients::start(&self.context, &*self.pack).await;
         let director = Director::new(
             self.context.clone(),
@@ -407,17 +394,30 @@ impl Simulation {
 
     /// Runs a scenario in each copy of the OS process that `fork` makes, and none in the original.
     async fn fork(&self, fork: ForkFn) -> Ending {
-        let machine = &self.context.machine;
-        machine.freeze();
+        self.context.machine.freeze();
         if let Some((branch, end)) = fork() {
-            let ending = self.play(branch, None).await;
-            if let Some((cpu, memory)) = machine.shut_down().await
-                && let Ok((run, _)) = ending.into_run(cpu)
-            {
-                end(run, memory);
-            }
+            self.end_copy(self.play(branch, None).await, end).await;
         }
         self.end(None)
+    }
+
+    /// Runs the scenario with pauses, in which the OS process may be copied.
+    async fn play_with_pauses(&self, branch: Branch, pauses: Arc<Mutex<PauseSchedule>>) -> Ending {
+        let (_pauses, end) = PauseSchedule::start(pauses, &self.context);
+        let ending = self.play(branch, None).await;
+        let Some(end) = end.take() else {
+            return ending;
+        };
+        self.end_copy(ending, end).await;
+        self.end(None)
+    }
+
+    async fn end_copy(&self, ending: Ending, end: BranchEnd) {
+        if let Some((cpu, memory)) = self.context.machine.shut_down().await
+            && let Ok((run, _)) = ending.into_run(cpu)
+        {
+            end(run, memory);
+        }
     }
 
     fn end(&self, holdings: Option<ProbedState>) -> Ending {

@@ -44,7 +44,33 @@ pub struct Trial {
     pub is_serial: bool,
 }
 
+/// The time within which a trial's freeze takes over from that of a restart which the trial leaves out.
+pub(crate) const HANDOVER: Duration = Duration::from_micros(10);
+
+/// The trial of an ordinary run.
+pub(crate) static NO_TRIAL: Trial = Trial {
+    faults_end: None,
+    freeze: None,
+    cuts: Vec::new(),
+    stop: None,
+    is_serial: false,
+};
+
 impl Trial {
+    /// Returns a time before which the run is certain to be the same as without the trial.
+    pub fn start(&self) -> SimTime {
+        match self.times().min().filter(|_| !self.is_serial) {
+            Some(first) => SimTime(first.0.saturating_sub(HANDOVER.as_nanos() as u64)),
+            None => SimTime(0),
+        }
+    }
+
+    /// Returns the times at which the changes begin.
+    pub(crate) fn times(&self) -> impl Iterator<Item = SimTime> {
+        let cuts = self.cuts.iter().map(|it| it.from);
+        (cuts.chain(self.faults_end)).chain(self.freeze.map(|it| it.at))
+    }
+
     pub(crate) fn skips_faults_at(&self, time: SimTime) -> bool {
         self.faults_end.is_some_and(|end| time >= end)
     }

@@ -13,7 +13,7 @@ use crate::{
     context::RunContext,
     freezer::{self, READY_POLL},
     membership::Membership,
-    trial::COMMANDS_FROZEN,
+    trial::{COMMANDS_FROZEN, HANDOVER},
 };
 use squall_effect::{Effect, Party};
 use squall_history::{
@@ -35,9 +35,6 @@ const DRAIN_POLL: Duration = Duration::from_millis(2);
 
 /// The longest wait for those responses. A request may block for ever.
 const DRAIN_MAX: Duration = Duration::from_secs(2);
-
-/// The time within which a trial's freeze takes over from that of a restart which the trial leaves out.
-const HANDOVER: Duration = Duration::from_micros(10);
 
 /// A restart whose time has come.
 pub(crate) struct UnseenRestart {

@@ -1,11 +1,13 @@
 //! Tests of the experiments that decide whether a failed command is a violation.
 
 use super::{INVALID, Project, RUN, UNKNOWN};
+use crate::clones::opens_and_output;
 use squall_history::stream;
 
 const RESTART: &str = "{ at: 1s, kill: { target: n1, restart_after: 500ms } }";
 const RESET: &str = "{ at: 1s, reset-connections: { target: n1, links: all } }";
 const PAUSE: &str = "{ at: 1s, pause: { target: n1, for: 400ms } }";
+const DELAY: &str = "{ at: 1s, delay: { target: n1, links: all, by: 300ms, for: 2s } }";
 
 /// Writes a key before the fault at 1 s, and reads it during the outage.
 const READ_BACK: &str = "sleep 0.6; s PUT $k; sleep 0.5; s GET $k";
@@ -50,6 +52,22 @@ fn a_lost_write_is_reported_with_its_experiments() {
 }
 
 #[test]
+fn experiments_continue_from_a_pause_and_agree_with_reruns() {
+    let project = project();
+    project.write("shared/counted", "x", 0o644);
+    let script = format!("[ $k != 1 ] || cat /shared/counted; {READ_BACK}");
+    let mounts = "mounts: { /shared: ./shared }";
+    set_up(&project, "forget", RESTART, &script, ("", mounts));
+    let [(reruns, expected), (few, report)] = ["0", "1"].map(|clones| {
+        let (opens, report) = opens_and_output(project.0.path(), RUN, clones, INVALID);
+        let lines = report.lines().filter(|it| !it.starts_with("cost"));
+        (opens, Vec::from_iter(lines.map(String::from)))
+    });
+    assert_eq!(report, expected);
+    assert_eq!((reruns, few), (5, 2));
+}
+
+#[test]
 #[ignore = "exhaustive; CI runs it"]
 fn experiments_find_the_cause_of_a_failure() {
     let project = project();
@@ -66,6 +84,8 @@ fn experiments_find_the_cause_of_a_failure() {
     let cache = ("guarantees: { durable: false }", "");
     let declared = ("", "outages: [later]");
     let complains = &*retrying(&format!("{READ_BACK} || ! echo later"));
+    let continues = "sleep 0.6; s PUT $k; sleep 0.5; s PUT other || bad=1; sleep 0.6; \
+                     s GET $k; [ ! $bad ]";
     let greets = "export GREET=1; s PUT $k";
     for (mode, fault, script, keys, code, part) in [
         ("good", RESTART, READ_BACK, none, 0, "a refused connection"),
@@ -97,6 +117,16 @@ fn experiments_find_the_cause_of_a_failure() {
             "ordinary response",
         ),
         ("stale", RESTART, complains, declared, 0, "declared"),
+        ("good", RESTART, continues, none, 0, "accepted"),
+        (
+            "stale",
+            RESTART,
+            continues,
+            none,
+            INVALID,
+            "ordinary response",
+        ),
+        ("good", DELAY, hurries, none, 0, "accepted"),
         ("good", RESTART, suite, none, 0, "accepted"),
         ("stale", RESTART, suite, none, INVALID, "failure of test 2"),
         ("good", RESET, charges, none, INVALID, "not a lost reply"),

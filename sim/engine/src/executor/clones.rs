@@ -4,16 +4,21 @@
 //! with all programs, and the clone sends back the history. A run that a clone cannot finish, for
 //! whatever reason, starts again from scratch.
 
+mod checkpoint;
 mod child;
+mod parent;
 mod template;
 
+pub(crate) use checkpoint::Checkpoint;
+
 use crate::budget::note_idle_programs;
+use parent::Failure;
 use squall_run::{Branch, Pack, Run, setup_key};
 use std::{
     sync::{Arc, Condvar, Mutex, MutexGuard, OnceLock, PoisonError},
     time::Duration,
 };
-use template::{Failure, Template};
+use template::Template;
 
 /// The number of idle templates that are kept when another one boots.
 const SPARE_TEMPLATES: usize = 1;
@@ -46,6 +51,7 @@ struct Pool {
     busy: Vec<String>,
     booting: usize,
     boot_time: Duration,
+    last_boot: Duration,
     run_time: Duration,
     failures: u32,
 }
@@ -63,6 +69,11 @@ impl Clones {
     /// Returns true if a booted cluster is waiting to be cloned.
     pub(super) fn has_template(&self) -> bool {
         !self.pool().idle.is_empty()
+    }
+
+    /// Returns the real time that the latest template took to boot, or zero if there was none.
+    pub(crate) fn last_boot(&self) -> Duration {
+        self.pool().last_boot
     }
 
     /// Makes all later runs start from scratch, and reports the reason once.
@@ -146,6 +157,7 @@ impl Clones {
         let mut pool = self.pool();
         pool.booting -= 1;
         pool.boot_time += took;
+        pool.last_boot = took;
         template
     }
 

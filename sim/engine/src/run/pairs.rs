@@ -15,6 +15,7 @@
 
 mod account;
 mod case;
+mod checkpoints;
 mod facts;
 mod inquiry;
 mod lab;
@@ -23,6 +24,7 @@ mod moments;
 pub(crate) use lab::TrialJob;
 
 use crate::{Error, Systems, further_runs};
+use checkpoints::{Checkpoints, pause_period};
 use facts::Facts;
 use inquiry::{Finding, Inquiry};
 use lab::Lab;
@@ -32,7 +34,7 @@ use squall_history::{
 };
 use squall_run::{Overrides, Run};
 use squall_scenario::Plan;
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, time::Duration};
 
 /// The number of one command's explained failures that keep their output.
 const OUTPUTS_MAX: u32 = 16;
@@ -62,12 +64,29 @@ pub(super) fn decide(
     let facts = Facts::of(plan, &run.history);
     let mut lab = Lab::new(plan, overrides, systems);
     let (mut tallies, mut notices) = (BTreeMap::<&str, Tally>::new(), Vec::new());
-    for execution in &facts.executions {
+    let is_undecided = |it: &&ExecutionRecord| it.status == ExecutionStatus::Undecided;
+    let undecided = || facts.executions.iter().filter(is_undecided);
+    let pack = systems.get(&plan.system)?;
+    if pack.may_share_process() && systems.clones().is_enabled() {
+        let periods = undecided().map(|it| pause_period(it, &facts.frozen));
+        let reruns = systems.clones().last_boot().div_duration_f64(run.cpu) as u32;
+        lab.checkpoints = Some(Checkpoints::new(
+            plan,
+            overrides,
+            pack,
+            periods.collect(),
+            reruns,
+        ));
+    }
+    for execution in undecided() {
         let tally = tallies.entry(&execution.command.name).or_default();
-        if execution.status != ExecutionStatus::Undecided || tally.is_closed {
+        let finding = (!tally.is_closed).then(|| examine(&mut lab, &facts, execution));
+        lab.checkpoints
+            .iter_mut()
+            .for_each(Checkpoints::next_execution);
+        let Some(finding) = finding.transpose()? else {
             continue;
-        }
-        let finding = examine(&mut lab, &facts, execution)?;
+        };
         let mut incident = account::incident(execution, &finding, &facts);
         tally.explained += u32::from(finding.ruling.is_explained());
         tally.unclear += u32::from(finding.ruling == Ruling::Unclear);
@@ -80,7 +99,11 @@ pub(super) fn decide(
         let host = Party::Client(execution.client);
         notices.push(Notice::Incident { host, incident });
     }
-    run.cpu += lab.cpu;
+    run.cpu += lab.cpu
+        + lab
+            .checkpoints
+            .as_mut()
+            .map_or(Duration::ZERO, Checkpoints::stop);
     further_runs::append(run, notices);
     Ok(())
 }

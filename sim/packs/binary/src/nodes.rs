@@ -192,14 +192,11 @@ impl Nodes for BinaryNodes {
     }
 
     fn snapshot(&self) -> std::io::Result<squall_run::CloneFn> {
-        let mut snapshot = Snapshot::take()?;
-        Ok(Box::new(move |on_start| {
-            let Forked::Template(clone) = snapshot.fork()? else {
-                return Ok(true);
-            };
-            on_start(clone.id());
-            clone.wait().map(|_| false)
-        }))
+        Snapshot::take().map(into_clone_fn)
+    }
+
+    fn checkpoint(&self) -> std::io::Result<squall_run::CloneFn> {
+        Snapshot::take_temporarily().map(into_clone_fn)
     }
 
     fn may_share_process(&self) -> bool {
@@ -318,4 +315,14 @@ fn restrict_faults(document: &Document, has_admin: bool, limits: &mut BinarySyst
         let reason = "the system file has no `leadership`, so the leader is unknown";
         unsupported.extend(KnownLeader.faults(reason));
     }
+}
+
+fn into_clone_fn(mut snapshot: Snapshot) -> squall_run::CloneFn {
+    Box::new(move |on_start| {
+        let Forked::Template(clone) = snapshot.fork()? else {
+            return Ok(true);
+        };
+        on_start(clone.id());
+        clone.wait().map(|_| false)
+    })
 }

@@ -87,8 +87,8 @@ struct State {
     results: BTreeMap<String, Results>,
     /// The start of each execution that is running.
     running: BTreeMap<OpId, SimTime>,
-    /// The number of executions that count towards the end of a trial.
-    counted: u32,
+    /// The start of each execution that has ended after time 0.
+    ended: Vec<SimTime>,
 }
 
 pub(super) struct Executor {
@@ -258,14 +258,16 @@ impl Executor {
     fn ends_trial(&self, attempt: &Attempt<'_>) -> bool {
         let mut state = lock(&self.state);
         state.running.remove(&attempt.op);
+        if attempt.command.phase.is_initial() {
+            return false;
+        }
+        state.ended.push(attempt.start);
         match self.context.trial().stop {
-            _ if attempt.command.phase.is_initial() => false,
             None => false,
             Some(Stop::After(op)) => op == attempt.op,
             Some(Stop::AfterExecutions { from, count }) => {
-                state.counted += u32::from(attempt.start >= from);
                 self.context.now() >= from
-                    && state.counted >= count
+                    && state.ended.iter().filter(|start| **start >= from).count() >= count as usize
                     && state.running.values().all(|start| *start >= from)
             }
         }

@@ -2,10 +2,11 @@
 
 use crate::{
     entry_points::{RunOptions, run_with},
+    finished::Run,
     overrides::Overrides,
     pack::Pack,
     recorder::ContinueFn,
-    simulation::{Run, RunError},
+    simulation::RunError,
 };
 use squall_history::SimTime;
 use squall_scenario::Plan;

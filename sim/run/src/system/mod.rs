@@ -168,6 +168,10 @@ impl<T: AsSystem> Pack for T {
         self.as_system().nodes.snapshot()
     }
 
+    fn checkpoint(&self) -> std::io::Result<CloneFn> {
+        self.as_system().nodes.checkpoint()
+    }
+
     fn may_share_process(&self) -> bool {
         self.as_system().nodes.may_share_process() && !self.as_system().transport.runs_user_code()
     }

@@ -76,6 +76,13 @@ pub trait Nodes: Send + Sync {
         Err(std::io::ErrorKind::Unsupported.into())
     }
 
+    /// Like [`snapshot`](Self::snapshot), but during a run. The nodes continue when the function is
+    /// dropped.
+    #[doc(hidden)]
+    fn checkpoint(&self) -> std::io::Result<CloneFn> {
+        Err(std::io::ErrorKind::Unsupported.into())
+    }
+
     /// Initializes immutable data that all runs share.
     fn prepare(&self) {}
 

@@ -53,7 +53,7 @@ pub(super) fn connect(
     socket: UnixStream,
     pack: Arc<dyn Pack>,
 ) -> (Branch, BranchEnd) {
-    let (socket, guard) = (Arc::new(socket), ExitOnDrop);
+    let socket = Arc::new(socket);
     if is_monitored {
         let socket = socket.clone();
         branch.should_continue = Some(Box::new(move |entries: &[Entry]| {
@@ -62,6 +62,12 @@ pub(super) fn connect(
             (&*socket).read_exact(&mut reply).is_ok() && reply != [0]
         }));
     }
+    (branch, report_end(socket, pack))
+}
+
+/// Returns the function that sends the finished run to `socket`, and ends the clone.
+pub(super) fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
+    let guard = ExitOnDrop;
     let end = move |run: Run, memory: u64| {
         let (_guard, lines) = (guard, history::encode(&run.history));
         let message = match history::decode(&lines, &*pack) {
@@ -79,5 +85,5 @@ pub(super) fn connect(
         send(&socket, &message);
         exit(0)
     };
-    (branch, Box::new(end))
+    Box::new(end)
 }

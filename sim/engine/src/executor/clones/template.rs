@@ -1,39 +1,20 @@
 //! A simulation that is frozen at the end of its setup phase, and forks a clone for each run.
 
-use super::child::{self, Message};
-use crate::history;
-use rustix::process::{Pid, Signal, kill_process};
-use squall_run::{Branch, BranchEnd, ContinueFn, Pack, Run, run_template};
+use super::{
+    child,
+    parent::{Failure, follow, impossible, socket_pair},
+};
+use squall_run::{Branch, BranchEnd, Pack, Run, run_template};
 use squall_scenario::Plan;
 use std::{
-    fmt,
-    io::{self, BufRead, BufReader, ErrorKind, Write},
+    io,
     os::unix::net::UnixStream,
     sync::{
         Arc,
         mpsc::{self, Receiver, Sender},
     },
     thread::{self, JoinHandle},
-    time::Duration,
 };
-
-/// The interval at which a clone that sends nothing is checked for a deadlock.
-const CHECK_INTERVAL: Duration = Duration::from_secs(1);
-
-/// The reason why a clone gave no run.
-#[derive(Clone)]
-pub(super) enum Failure {
-    /// The setup phase failed, as it will in a run from scratch.
-    Setup,
-    /// This clone was aborted, or died.
-    Unfinished,
-    /// No clone can work, for this reason.
-    Impossible(String),
-}
-
-fn impossible(reason: impl fmt::Display) -> Failure {
-    Failure::Impossible(reason.to_string())
-}
 
 struct Request {
     branch: Branch,
@@ -95,8 +76,7 @@ impl Template {
 
     /// Runs `branch` in a new clone. Returns the run, and its programs' memory in bytes.
     pub(super) fn run(&mut self, mut branch: Branch) -> Result<(Run, u64), Failure> {
-        let (own_end, socket) = UnixStream::pair().map_err(impossible)?;
-        (own_end.set_read_timeout(Some(CHECK_INTERVAL))).map_err(impossible)?;
+        let (own_end, socket) = socket_pair()?;
         let should_continue = branch.should_continue.take();
         _ = self.requests.send(Some(Request {
             branch,
@@ -106,9 +86,7 @@ impl Template {
         let Status::Forked(pid) = self.next_status()? else {
             return Err(impossible("the frozen simulation has ended"));
         };
-        let result = self.follow(pid, &own_end, should_continue);
-        // Clones hold copies of this descriptor, so closing it would have no effect.
-        _ = own_end.shutdown(std::net::Shutdown::Both);
+        let result = follow(&*self.pack, pid, own_end, should_continue);
         self.next_status()?;
         result
     }
@@ -117,53 +95,6 @@ impl Template {
         match self.statuses.recv().map_err(impossible)? {
             Status::Failed(error) => Err(impossible(error)),
             status => Ok(status),
-        }
-    }
-
-    /// Handles the messages of the clone `pid` until its run ends.
-    fn follow(
-        &self,
-        pid: u32,
-        mut socket: &UnixStream,
-        mut should_continue: Option<ContinueFn>,
-    ) -> Result<(Run, u64), Failure> {
-        let mut reader = BufReader::new(socket);
-        let decode = |lines: &str| history::decode(lines, &*self.pack).map_err(impossible);
-        loop {
-            match receive(pid, &mut reader).ok_or(Failure::Unfinished)? {
-                Message::Entries(lines) => {
-                    let entries = decode(&lines)?;
-                    let proceed = should_continue.as_mut().is_none_or(|check| check(&entries));
-                    _ = socket.write_all(&[u8::from(proceed)]);
-                }
-                Message::Finished {
-                    history,
-                    digest,
-                    sim,
-                    cpu,
-                    overflowed,
-                    stopped,
-                    memory,
-                } => {
-                    let history = decode(&history)?;
-                    return Ok((
-                        Run {
-                            history,
-                            digest,
-                            sim,
-                            cpu,
-                            overflowed,
-                            stopped,
-                        },
-                        memory,
-                    ));
-                }
-                Message::Unreadable => {
-                    return Err(impossible(
-                        "the history cannot be read back from its JSON form",
-                    ));
-                }
-            }
         }
     }
 }
@@ -199,24 +130,4 @@ fn serve(
         _ = socket.shutdown(std::net::Shutdown::Write);
         is_clone?;
     }
-}
-
-/// Reads the next message of the clone `pid`, or returns `None` if the clone ends without one.
-fn receive(pid: u32, reader: &mut impl BufRead) -> Option<Message> {
-    let mut line = Vec::new();
-    while let Err(error) = reader.read_until(b'\n', &mut line) {
-        if error.kind() != ErrorKind::WouldBlock {
-            return None;
-        }
-        if is_deadlocked(pid) {
-            _ = kill_process(Pid::from_raw(pid.try_into().ok()?)?, Signal::KILL);
-        }
-    }
-    serde_json::from_slice(&line).ok()
-}
-
-/// Returns whether a clone waits for a lock. Another thread must have held it during the fork, and
-/// that thread does not exist in the clone.
-fn is_deadlocked(pid: u32) -> bool {
-    squall_machine::internal::platform::current().waits_for_lock(pid)
 }

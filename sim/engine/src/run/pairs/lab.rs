@@ -1,5 +1,6 @@
 //! Runs the trials of one plan, each at most once.
 
+use super::checkpoints::Checkpoints;
 use crate::{Error, Systems, executor::Job, further_runs, overrides_def::OverridesDef};
 use serde::{Deserialize, Serialize};
 use squall_history::{
@@ -7,7 +8,7 @@ use squall_history::{
     internal::{ExecutionRecord, executions},
 };
 use squall_run::{
-    Overrides,
+    Overrides, Run,
     internal::{Trial, frozen_periods},
 };
 use squall_scenario::Plan;
@@ -26,6 +27,17 @@ pub(crate) struct Outcome {
     cpu: Duration,
 }
 
+impl Outcome {
+    fn of(run: Run) -> Outcome {
+        let thawed = frozen_periods(&run.history).pop().map(|it| it.end);
+        Outcome {
+            executions: executions(&run.history).collect(),
+            thawed: thawed.filter(|it| *it != SimTime::MAX),
+            cpu: run.cpu,
+        }
+    }
+}
+
 /// A rerun with the changes of a trial.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct TrialJob {
@@ -39,13 +51,7 @@ impl Job for TrialJob {
     type Output = Outcome;
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<Outcome, Error> {
-        let run = further_runs::simulate(plan, self.overrides, self.trial, systems)?;
-        let thawed = frozen_periods(&run.history).pop().map(|it| it.end);
-        Ok(Outcome {
-            executions: executions(&run.history).collect(),
-            thawed: thawed.filter(|it| *it != SimTime::MAX),
-            cpu: run.cpu,
-        })
+        further_runs::simulate(plan, self.overrides, self.trial, systems).map(Outcome::of)
     }
 }
 
@@ -63,6 +69,8 @@ pub(super) struct Lab<'l> {
     overrides: Overrides,
     systems: &'l Systems,
     done: Vec<(Trial, Option<Rc<Outcome>>)>,
+    /// This is `None` if the run cannot be cloned.
+    pub(super) checkpoints: Option<Checkpoints<'l>>,
     /// The commands that have failed only because a freeze cost them their connections or their time.
     pub(super) fragile: BTreeSet<String>,
     /// The CPU time of all trials.
@@ -76,6 +84,7 @@ impl<'l> Lab<'l> {
             overrides,
             systems,
             done: Vec::new(),
+            checkpoints: None,
             fragile: BTreeSet::new(),
             cpu: Duration::ZERO,
         }
@@ -97,7 +106,10 @@ impl<'l> Lab<'l> {
             trial: trial.clone(),
             overrides: self.overrides,
         };
-        let result = further_runs::launch(job, self.plan, self.systems);
+        let result = match self.checkpoints.as_mut().and_then(|it| it.run(trial)) {
+            Some(run) => Ok(Outcome::of(run)),
+            None => further_runs::launch(job, self.plan, self.systems),
+        };
         if let Err(Error::Interrupted) = result {
             return Err(Halt::Interrupted);
         }

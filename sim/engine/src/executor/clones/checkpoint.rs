@@ -1,0 +1,152 @@
+//! A paused run, which forks a clone for each trial and can then advance to a later time.
+
+use super::{
+    child,
+    parent::{follow, socket_pair},
+};
+use squall_history::SimTime;
+use squall_run::{
+    Branch, Pack, Run,
+    internal::{Resumption, Trial, run_with_pauses},
+};
+use std::{
+    ops::Range,
+    os::unix::net::UnixStream,
+    sync::{
+        Arc,
+        mpsc::{self, Receiver, Sender},
+    },
+    thread::{self, JoinHandle},
+    time::Duration,
+};
+
+enum Request {
+    Advance(Range<SimTime>),
+    Fork(Trial, UnixStream),
+    Stop,
+}
+
+enum Status {
+    /// The run is waiting for a request, and has no clone.
+    Paused(SimTime),
+    /// A clone with this process id is running.
+    Forked(u32),
+    /// The run has ended, or cannot continue.
+    Ended,
+}
+
+/// The handle to a paused run. Dropping it ends the run and waits for its programs to exit.
+pub(crate) struct Checkpoint {
+    requests: Sender<Request>,
+    statuses: Receiver<Status>,
+    /// The thread returns the CPU time of the run.
+    thread: Option<JoinHandle<Duration>>,
+    pack: Arc<dyn Pack>,
+    /// The time of the pause, unless the run has ended.
+    time: Option<SimTime>,
+}
+
+impl Checkpoint {
+    /// Runs `branch` until a time in `period`, or a later one if it has no event then.
+    pub(crate) fn start(branch: Branch, pack: Arc<dyn Pack>, period: Range<SimTime>) -> Checkpoint {
+        let ((requests, inbox), (outbox, statuses)) = (mpsc::channel(), mpsc::channel());
+        let (own_pack, clone_pack, last_status) = (pack.clone(), pack.clone(), outbox.clone());
+        let mut channels = Some((inbox, outbox));
+        let on_pause = move |now| {
+            let resumption = (channels.as_ref())
+                .and_then(|(inbox, outbox)| serve(now, inbox, outbox, &clone_pack));
+            if let Some(Resumption::Trial(..)) = resumption {
+                // This is a clone, in which the channels' locks may be held.
+                std::mem::forget(channels.take());
+            }
+            resumption.unwrap_or(Resumption::Stop)
+        };
+        let thread = thread::spawn(move || {
+            let run = run_with_pauses(branch, own_pack, period, Box::new(on_pause));
+            // A simulation that is stuck never drops its sender.
+            _ = last_status.send(Status::Ended);
+            run.map_or(Duration::ZERO, |it| it.cpu)
+        });
+        let mut checkpoint = Checkpoint {
+            requests,
+            statuses,
+            thread: Some(thread),
+            pack,
+            time: None,
+        };
+        checkpoint.await_status();
+        checkpoint
+    }
+
+    /// Continues the run until a time in `period`, unless it has already reached that.
+    pub(crate) fn advance(&mut self, period: Range<SimTime>) {
+        if self.time.is_some_and(|now| now < period.start) {
+            _ = self.requests.send(Request::Advance(period));
+            self.await_status();
+        }
+    }
+
+    /// Performs `trial` in a clone. Returns `None` if the trial starts too early, or the clone fails.
+    pub(crate) fn run(&mut self, trial: &Trial) -> Option<Run> {
+        self.time.filter(|now| *now < trial.start())?;
+        let (own_end, socket) = socket_pair().ok()?;
+        _ = self.requests.send(Request::Fork(trial.clone(), socket));
+        let pid = self.await_status()?;
+        let result = follow(&*self.pack, pid, own_end, None);
+        self.await_status();
+        result.ok().map(|(run, _)| run)
+    }
+
+    /// Receives the next status, and returns the id of the new clone, if there is one.
+    fn await_status(&mut self) -> Option<u32> {
+        match self.statuses.recv() {
+            Ok(Status::Forked(pid)) => return Some(pid),
+            Ok(Status::Paused(now)) => self.time = Some(now),
+            Ok(Status::Ended) | Err(_) => self.time = None,
+        }
+        None
+    }
+
+    /// Ends the run, and returns its CPU time without that of the clones.
+    pub(crate) fn stop(&mut self) -> Duration {
+        _ = self.requests.send(Request::Stop);
+        self.time = None;
+        let thread = self.thread.take();
+        thread.and_then(|it| it.join().ok()).unwrap_or_default()
+    }
+}
+
+impl Drop for Checkpoint {
+    fn drop(&mut self) {
+        self.stop();
+    }
+}
+
+/// Handles the requests during one pause. Returns `None` if the run should end.
+fn serve(
+    now: SimTime,
+    requests: &Receiver<Request>,
+    statuses: &Sender<Status>,
+    pack: &Arc<dyn Pack>,
+) -> Option<Resumption> {
+    let mut snapshot = None;
+    loop {
+        _ = statuses.send(Status::Paused(now));
+        let (trial, socket) = match requests.recv().ok()? {
+            Request::Advance(period) => return Some(Resumption::Pause(period)),
+            Request::Fork(trial, socket) => (trial, socket),
+            Request::Stop => return None,
+        };
+        // A snapshot that cannot be taken, for example during a `vfork`, leaves the run as it was.
+        let Ok(fork) = snapshot.get_or_insert_with(|| pack.checkpoint()) else {
+            continue;
+        };
+        let is_clone = fork(&|pid| _ = statuses.send(Status::Forked(pid)));
+        if let Ok(true) = is_clone {
+            let end = child::report_end(Arc::new(socket), pack.clone());
+            return Some(Resumption::Trial(trial, end));
+        }
+        _ = socket.shutdown(std::net::Shutdown::Write);
+        is_clone.ok()?;
+    }
+}

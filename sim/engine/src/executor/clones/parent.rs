@@ -1,0 +1,117 @@
+//! The original process's side of a run in a clone.
+
+use super::child::Message;
+use crate::history;
+use rustix::process::{Pid, Signal, kill_process};
+use squall_run::{ContinueFn, Pack, Run};
+use std::{
+    fmt,
+    io::{BufRead, BufReader, ErrorKind, Write},
+    os::unix::net::UnixStream,
+    time::Duration,
+};
+
+/// The interval at which a clone that sends nothing is checked for a deadlock.
+const CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// The reason why a clone gave no run.
+#[derive(Clone)]
+pub(super) enum Failure {
+    /// The setup phase failed, as it will in a run from scratch.
+    Setup,
+    /// This clone was aborted, or died.
+    Unfinished,
+    /// No clone can work, for this reason.
+    Impossible(String),
+}
+
+pub(super) fn impossible(reason: impl fmt::Display) -> Failure {
+    Failure::Impossible(reason.to_string())
+}
+
+/// Returns this process's end of a connection, and the clone's.
+pub(super) fn socket_pair() -> Result<(UnixStream, UnixStream), Failure> {
+    let (own_end, socket) = UnixStream::pair().map_err(impossible)?;
+    (own_end.set_read_timeout(Some(CHECK_INTERVAL))).map_err(impossible)?;
+    Ok((own_end, socket))
+}
+
+/// Handles the messages of the clone `pid` until its run ends. Returns the run, and its programs'
+/// memory in bytes.
+pub(super) fn follow(
+    pack: &dyn Pack,
+    pid: u32,
+    socket: UnixStream,
+    should_continue: Option<ContinueFn>,
+) -> Result<(Run, u64), Failure> {
+    let result = read_run(pack, pid, &socket, should_continue);
+    // Clones hold copies of this descriptor, so closing it would have no effect.
+    _ = socket.shutdown(std::net::Shutdown::Both);
+    result
+}
+
+fn read_run(
+    pack: &dyn Pack,
+    pid: u32,
+    mut socket: &UnixStream,
+    mut should_continue: Option<ContinueFn>,
+) -> Result<(Run, u64), Failure> {
+    let mut reader = BufReader::new(socket);
+    let decode = |lines: &str| history::decode(lines, pack).map_err(impossible);
+    loop {
+        match receive(pid, &mut reader).ok_or(Failure::Unfinished)? {
+            Message::Entries(lines) => {
+                let entries = decode(&lines)?;
+                let proceed = should_continue.as_mut().is_none_or(|check| check(&entries));
+                _ = socket.write_all(&[u8::from(proceed)]);
+            }
+            Message::Finished {
+                history,
+                digest,
+                sim,
+                cpu,
+                overflowed,
+                stopped,
+                memory,
+            } => {
+                let history = decode(&history)?;
+                return Ok((
+                    Run {
+                        history,
+                        digest,
+                        sim,
+                        cpu,
+                        overflowed,
+                        stopped,
+                    },
+                    memory,
+                ));
+            }
+            Message::Unreadable => {
+                return Err(impossible(
+                    "the history cannot be read back from its JSON form",
+                ));
+            }
+        }
+    }
+}
+
+/// Reads the next message of the clone `pid`, or returns `None` if the clone ends without one.
+fn receive(pid: u32, reader: &mut impl BufRead) -> Option<Message> {
+    let mut line = Vec::new();
+    while let Err(error) = reader.read_until(b'\n', &mut line) {
+        if error.kind() != ErrorKind::WouldBlock {
+            return None;
+        }
+        if is_deadlocked(pid) {
+            _ = kill_process(Pid::from_raw(pid.try_into().ok()?)?, Signal::KILL);
+        }
+    }
+    serde_json::from_slice(&line).ok()
+}
+
+/// Returns whether a clone waits for a lock. Another thread must have held it during the fork, and
+/// that thread does not exist in the clone.
+fn is_deadlocked(pid: u32) -> bool {
+    squall_machine::internal::platform::current().waits_for_lock(pid)
+}
