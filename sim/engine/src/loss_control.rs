@@ -51,7 +51,7 @@ fn steps(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
         })
 }
 
-/// Adds to `run` the conclusions of its stalled trials, and the CPU time that they took. A trial stays
+/// Adds to `run` the conclusions of its stalled trials, and the CPU time that they took. A trial is
 /// undecided if one of its further runs cannot finish.
 pub(crate) fn decide(
     plan: &Plan,
@@ -93,7 +93,10 @@ pub(crate) fn decide(
                 }
             }
             Err(Error::Interrupted) => return Err(Error::Interrupted),
-            Err(_) => {}
+            Err(_) => {
+                let step = LossStep::Undecided;
+                notices.push(Notice::Loss { loss, step });
+            }
         }
     }
     further_runs::append(run, notices);

@@ -33,6 +33,8 @@ pub enum LossStep {
     Late(u64),
     /// The cluster survives this loss without faults, but not in a rerun that waited until this time.
     Stuck(u64),
+    /// One of the further runs could not finish.
+    Undecided,
 }
 
 impl LossStep {
@@ -96,6 +98,9 @@ impl Loss {
                 )
             }
             LossStep::NotTolerated => f.write_str("is needed for writes even without faults"),
+            LossStep::Undecided => {
+                write!(f, "was needed, and a run to find out why did not finish")
+            }
             LossStep::NotCaused => {
                 f.write_str("is not the cause: writes also fail before its loss")
             }

@@ -17,15 +17,14 @@ pub(crate) fn check_tolerance(view: &View<'_>) -> Verdict {
             continue;
         };
         match step {
-            LossStep::Began | LossStep::Survived(_) => {}
-            LossStep::Stalled(_) => undecided.push(loss),
-            LossStep::NotTolerated | LossStep::NotCaused | LossStep::Late(_) => {
-                undecided.retain(|it| *it != loss);
-            }
+            LossStep::Undecided => undecided.push(loss),
             LossStep::Stuck(wait) => {
                 let summary = summary(&loss, Duration::from_nanos(wait));
                 return Witness::new(LOST_TOLERANCE, entry.t, vec![], summary).into();
             }
+            // The engine concludes every stall. By itself one shows nothing, because many clusters
+            // need all their nodes.
+            _ => {}
         }
     }
     undecided.first().map_or(Verdict::Valid, |loss| {
@@ -58,7 +57,7 @@ mod tests {
     use squall_history::{Entry, NodeId, SimTime};
 
     #[test]
-    fn a_stalled_trial_is_unknown_until_it_is_concluded() {
+    fn only_the_conclusion_of_a_stalled_trial_counts() {
         use LossStep::*;
         let entry = |(lost, step): &(u32, LossStep)| {
             let loss = Loss {
@@ -73,11 +72,17 @@ mod tests {
         };
         for (steps, expected) in [
             (&[(2, Began), (2, Survived(1))][..], "valid"),
-            (&[(2, Stalled(1))], "unknown"),
+            (&[(2, Stalled(1))], "valid"),
+            (&[(2, Stalled(1)), (2, Undecided)], "unknown"),
             (&[(2, Stalled(1)), (2, NotTolerated)], "valid"),
             (&[(2, Stalled(1)), (2, Late(2))], "valid"),
             (
-                &[(2, Stalled(1)), (3, Stalled(1)), (2, NotCaused)],
+                &[
+                    (2, Stalled(1)),
+                    (3, Stalled(1)),
+                    (2, NotCaused),
+                    (3, Undecided),
+                ],
                 "unknown",
             ),
             (
