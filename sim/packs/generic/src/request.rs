@@ -1,12 +1,14 @@
 //! The operations that clients perform.
 
+mod accesses;
+
 use crate::{
     compat::{self, Verb, Workload},
     spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
-use squall_history::{NodeId, OpRequest, abbreviate};
+use squall_history::{NodeId, OpRequest, Output, abbreviate, internal::Access};
 use std::{collections::BTreeMap, fmt};
 
 /// One step of a transaction: a read of a list, or an append to it.
@@ -254,5 +256,13 @@ impl OpRequest for Request {
     /// A dequeue or a release may succeed without changing anything.
     fn changes_stored_state(&self) -> bool {
         self.accesses().any(|(op, ..)| op.action == Action::Store)
+    }
+
+    fn named_keys(&self) -> Vec<&str> {
+        self.accesses().map(|(_, key, _)| key).collect()
+    }
+
+    fn accesses_to<'o>(&'o self, key: &str, output: Option<&'o Output>) -> Vec<Access<&'o str>> {
+        accesses::accesses(self, key, output.and_then(|it| it.get()))
     }
 }
