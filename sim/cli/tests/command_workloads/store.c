@@ -2,6 +2,7 @@
  *   forget  a restart loses all keys       error   keys from before a restart give 500
  *   warmup  503 just after a restart       stale   404 just after a restart
  *   lazy    the first request after a restart gives 500, however late it comes
+ *   stuck   everything gives 500 between the first restart and the second
  * With `ADDRESS METHOD KEY`, its client. It prints the number, and exits with 1 for a 4xx response,
  * 2 for a 5xx response and 3 without a response, unless RETRY is set. With GREET, it first
  * exchanges a greeting on the same connection, which the server always accepts. */
@@ -88,6 +89,8 @@ int main(int argc, char **argv) {
             if (is_young && !strcmp(mode, "warmup"))
                 status = 503;
             else if (boots && !strcmp(mode, "lazy") && !requests++)
+                status = 500;
+            else if (boots == 1 && !strcmp(mode, "stuck"))
                 status = 500;
             else if (!strcmp(method, "POST") && size(key))
                 status = 409;

@@ -7,7 +7,7 @@ use squall_history::{
 use squall_judge::internal::is_rejection;
 use std::{collections::BTreeMap, time::Duration};
 
-/// The number of consecutive failed writes that is suspicious.
+/// The number of consecutive failed writes that is suspicious. One failed command is too.
 const FAILURES_MIN: usize = 3;
 
 /// A fault that has started on these hosts, and has not ended.
@@ -43,6 +43,9 @@ pub(super) struct Evidence {
     pub(super) last_success: Option<SimTime>,
     pub(super) last_failure: SimTime,
     is_cluster: bool,
+    has_seen_fault: bool,
+    /// True if a command has failed after a fault. Commands are slow, so none may have passed before.
+    has_failed_command: bool,
 }
 
 impl Evidence {
@@ -96,9 +99,14 @@ impl Evidence {
         };
         let took = at.since(invoked);
         if is_command || !code.is_some_and(|code| is_rejection(code, took)) {
-            let weight = if took >= self.hang { FAILURES_MIN } else { 1 };
+            let weight = if is_command || took >= self.hang {
+                FAILURES_MIN
+            } else {
+                1
+            };
             self.uncounted.push((invoked, weight));
             self.last_failure = at;
+            self.has_failed_command |= is_command && self.has_seen_fault;
         }
     }
 
@@ -135,7 +143,7 @@ impl Evidence {
             _ if effect.had_no_effect() => return,
             _ => {}
         }
-        self.changed = at;
+        (self.changed, self.has_seen_fault) = (at, true);
         if self.is_cluster && !matches!(effect.change, Change::Disk { .. }) {
             self.disrupted = Some(at);
         }
@@ -174,7 +182,7 @@ impl Evidence {
     /// Returns whether writes succeeded earlier, but now keep failing or hang.
     pub(super) fn is_failing(&self, now: SimTime) -> bool {
         let Some(success) = self.last_success else {
-            return false;
+            return self.has_failed_command && self.failures >= FAILURES_MIN;
         };
         // A command may run for a long time by design.
         let hangs = |&(invoked, is_command): &(SimTime, bool)| {

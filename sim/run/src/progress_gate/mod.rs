@@ -176,8 +176,15 @@ impl<'r> ProgressGate<'r> {
         } = self.interpreter;
         let (plan, now, last_failure) = (&context.plan, context.now(), self.evidence.last_failure);
         let held = now.since(hold.start);
+        // Commands pause for longer and longer while they fail, but they have not stopped.
+        let commands = self.interpreter.clients.commands.as_ref();
+        let will_retry = commands.is_some_and(|it| it.has_repeated() && it.may_send())
+            && load_factor.current().0 > 0
+            && (held < plan.liveness.within + plan.overtime()
+                || last_failure > hold.start + plan.liveness.within);
         if now.since(last_failure.max(hold.resumed)) > SILENCE_MAX
             && !self.evidence.has_pending_writes()
+            && !will_retry
         {
             self.evidence.forget(now);
             return self.end_hold(&hold, Admission::Fire);
@@ -216,7 +223,7 @@ impl<'r> ProgressGate<'r> {
     /// Returns the time without progress in which `fault` may be meant to strike at a recovery.
     fn allowance(&self, fault: &PlannedFault) -> Duration {
         let (plan, membership) = (&self.interpreter.context.plan, &self.interpreter.membership);
-        if !self.evidence.may_be_recovering() {
+        if !self.evidence.may_be_recovering() || fault.fault.unseen().is_some() {
             return Duration::ZERO;
         }
         let failovers = match fault.start {
