@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";
 
 /// The events that mark an omitted check of the recovery, each with that check and the reason.
-const SKIPS: [(&str, &str, &str); 4] = [
+const SKIPS: [(&str, &str, &str); 5] = [
     (
         "faults-not-held",
         "progress between faults",
@@ -34,6 +34,11 @@ const SKIPS: [(&str, &str, &str); 4] = [
         "loss-skipped-for-writes",
         "the loss of a node",
         "no write or command could be repeated",
+    ),
+    (
+        "unseen-restarts-untested",
+        "durability",
+        "no test passed across an unseen restart; vary `after_responses`",
     ),
 ];
 

@@ -52,6 +52,34 @@ fn a_lost_write_is_reported_with_its_experiments() {
 }
 
 #[test]
+fn a_restart_does_not_hide_one_failed_execution() {
+    let project = project();
+    let first = "{ at: 50ms, kill: { target: n1, restart_after: 10ms } }";
+    for second in [
+        "{ at: 2s, kill: { target: n1, restart_after: 10ms } }",
+        "{ at: 1200ms, restart: { target: n1, unseen: true } }",
+    ] {
+        let faults = format!("{first}, {second}");
+        set_up(&project, "stuck", &faults, "sleep 1; s PUT $k", ("", ""));
+        project.expect(RUN, INVALID, &["not-served"]);
+    }
+}
+
+#[test]
+fn a_pass_states_that_unseen_restarts_only_broke_logins() {
+    let (project, script) = (project(), "export GREET=1; sleep 0.4; s PUT $k; s GET $k");
+    for (mode, responses, code) in [("forget", 1, 0), ("forget", 2, INVALID), ("good", 2, 0)] {
+        let fault = format!(
+            "{{ at: 200ms, restart: {{ target: n1, unseen: true, after_responses: {responses} }} }}"
+        );
+        set_up(&project, mode, &fault, script, ("", ""));
+        let report = project.expect(RUN, code, &[]);
+        let is_stated = report.contains("no test passed across an unseen restart");
+        assert_eq!(is_stated, responses == 1, "{report}");
+    }
+}
+
+#[test]
 fn experiments_continue_from_a_pause_and_agree_with_reruns() {
     let project = project();
     project.write("shared/counted", "x", 0o644);

@@ -113,11 +113,13 @@ const FAST_NETWORK: &str = ", network: { latency: 100us..400us }";
 
 /// The faults that make an existing test check durability.
 const UNSEEN_RESTART: &str = "  \
-    # The test is frozen after each of its next three responses, so it notices only the writes\n  \
-    # that these restarts lose.\n  \
-    - { at: 11s, restart: { target: all, power_loss: true, unseen: true } }\n  \
-    - { at: 11s, restart: { target: all, power_loss: true, unseen: true } }\n  \
-    - { at: 11s, restart: { target: all, power_loss: true, unseen: true } }\n";
+    # The test is frozen during these restarts, so it notices only the writes that they lose. The\n  \
+    # later ones let more responses pass, in case each connection begins with a login.\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 1 } }\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 1 } }\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 2 } }\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 3 } }\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 4 } }\n";
 
 fn templates(service: &Service) -> impl Iterator<Item = &(&str, &str)> {
     FILES

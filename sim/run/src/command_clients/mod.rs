@@ -11,10 +11,14 @@ mod traffic;
 
 use crate::{
     context::RunContext, driver::Driver, due_time::faster, load_factor::LoadFactor, pack::Pack,
+    trial::frozen_periods,
 };
 use executor::{Ending, Executor};
 use futures_util::{StreamExt, stream::FuturesUnordered};
-use squall_history::{ClientId, CommandOp, Schedule, SimTime, stream};
+use squall_history::{
+    ClientId, CommandOp, Entry, EntryKind, Event, EventKind, Schedule, SimTime,
+    internal::executions, stream,
+};
 use squall_machine::SimEnv;
 use squall_scenario::workloads::{COMMANDS, OpSource, OpTiming};
 use std::{
@@ -40,6 +44,13 @@ const REQUESTS_MIN: u32 = 12;
 
 /// The most passes that this requires, and the number once the command has failed again after one.
 const PASSES: [u32; 2] = [4, 12];
+
+/// The event recorded if a run's unseen restarts have shown nothing about durability.
+const UNSEEN_UNTESTED: Event = Event::custom(&EventKind {
+    name: "unseen-restarts-untested",
+    subject: None,
+    about: "no test passed across an unseen restart",
+});
 
 /// Returns the time by which the service must have recovered.
 type Deadline<'d> = &'d (dyn Fn() -> SimTime + Sync);
@@ -75,6 +86,15 @@ pub(crate) struct CommandClients {
 
 fn is_repeated(phase: Schedule) -> bool {
     phase.is_load() && phase != Schedule::Singleton
+}
+
+fn are_unseen_restarts_untested(history: &[Entry]) -> bool {
+    let frozen = frozen_periods(history);
+    !frozen.is_empty()
+        && !executions(history).any(|it| {
+            let is_within = |at: SimTime| it.start < at && at < it.end;
+            it.passed_across_fault > 0 && frozen.iter().any(|period| is_within(period.start))
+        })
 }
 
 impl CommandClients {
@@ -371,6 +391,11 @@ impl CommandClients {
                 self.executor.require_success(command);
             }
             self.executor.require_contact(command);
+        }
+        let is_durable = self.context.plan.profile().guarantees.durable;
+        if is_durable && self.context.recorder.inspect(are_unseen_restarts_untested) {
+            let event = UNSEEN_UNTESTED;
+            self.context.record(EntryKind::Event { event, node: None });
         }
         let load = self.commands(Schedule::is_load);
         self.executor.require_requests(&match load.is_empty() {
