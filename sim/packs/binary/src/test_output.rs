@@ -57,6 +57,7 @@ pub(crate) fn summarize(lines: &[String]) -> Option<Failure> {
         .or_else(|| node(&lines))
         .or_else(|| exception(&lines))
         .or_else(|| unittest(indented))
+        .or_else(|| tap(&lines))
         .or_else(|| Some(Failure::new(None, lines.last()?)))
 }
 
@@ -115,6 +116,15 @@ fn node(lines: &[&str]) -> Option<Failure> {
     })
 }
 
+/// Returns the first failed test in other TAP output.
+fn tap(lines: &[&str]) -> Option<Failure> {
+    let mut tests = lines
+        .iter()
+        .filter_map(|it| TAP_FAILURE.captures(it)?.get(1));
+    let test = tests.find(|it| !it.as_str().contains(" # TODO"))?;
+    Some(Failure::new(Some(test.as_str()), ""))
+}
+
 fn exception(lines: &[&str]) -> Option<Failure> {
     let has_trace = lines
         .iter()
@@ -138,6 +148,7 @@ mod tests {
     #[test]
     fn finds_the_failure_of_each_test_runner() {
         for (output, expected) in [
+            ("1..2|not ok 1 - add|ok 2 - read", "add failed"),
             (
                 "__ a __|E   OSError|raise|E   KeyError: 1|E   more|__ b __|E   no|2 failed",
                 "KeyError: 1",
