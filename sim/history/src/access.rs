@@ -1,4 +1,4 @@
-//! What an operation did to one key, in terms that are the same for every service.
+//! The effect of an operation on one key, in terms that are the same for every service.
 
 /// One step of an operation on one key. `V` is the type of the values.
 ///
@@ -8,7 +8,7 @@
 pub enum Access<V> {
     /// Sets a register, or deletes it.
     Write(Option<V>),
-    /// Would have set a register, but the response says that its condition did not hold.
+    /// Would have set a register, but the response shows that its condition did not hold.
     Rejected(Option<V>),
     /// Found this value in a register, or none.
     Read(Option<V>),

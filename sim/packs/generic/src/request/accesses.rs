@@ -7,7 +7,7 @@ use crate::{
 };
 use squall_history::internal::Access;
 
-/// Returns what `request` did to `key`. The operation that inspects a key tells what kind it is.
+/// Returns what `request` did to `key`. The operation that inspects a key determines its kind.
 pub(super) fn accesses<'o>(
     request: &'o Request,
     key: &str,
