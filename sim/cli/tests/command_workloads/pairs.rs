@@ -92,7 +92,8 @@ fn experiments_continue_from_a_pause_and_agree_with_reruns() {
         (opens, Vec::from_iter(lines.map(String::from)))
     });
     assert_eq!(report, expected);
-    assert_eq!((reruns, few), (5, 2));
+    // Both counts include the run itself, and the rerun that saves it.
+    assert_eq!((reruns, few), (6, 3));
 }
 
 #[test]

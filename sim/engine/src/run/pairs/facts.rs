@@ -100,6 +100,12 @@ impl Facts {
         all.any(|it| it.op != execution.op && it.start < execution.end && execution.start < it.end)
     }
 
+    /// Returns the last time within `period` at which a fault ended or a node started.
+    pub(super) fn last_recovery(&self, period: Range<SimTime>) -> Option<SimTime> {
+        let ends = self.service_faults.iter().map(|it| it.end);
+        ends.filter(|at| period.contains(at)).max()
+    }
+
     /// Returns whether no fault has affected the service itself since the command last passed.
     pub(super) fn is_service_spared(&self, execution: &ExecutionRecord) -> bool {
         let since = self.last_pass(execution);

@@ -31,6 +31,9 @@ const LONG_RECOVERY: Duration = Duration::from_secs(60);
 /// The extra time of a cut when it is repeated under another timing.
 const LONGER_CUT: Duration = Duration::from_millis(3);
 
+/// The time after the end of a fault at which a service that starts quickly responds again.
+const STARTUP: Duration = Duration::from_millis(20);
+
 /// The number of new executions that get the chance to meet an error in place of the failed one.
 const SUCCESSORS: u32 = 2;
 
@@ -264,21 +267,30 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         if next.next != Next::Responses {
             return Ok(false);
         }
-        let thaw = next.period.from;
-        let freeze = Freeze {
-            at: outage.at,
-            until: Some(thaw),
-            resets: false,
-        };
-        let trial = Trial {
-            faults_end: Some(next.until),
-            freeze: Some(freeze),
-            ..Trial::default()
-        };
-        let early = self.observe(Variation::HiddenFault, next, trial)?;
-        Ok(early.has_failed == Some(true)
-            && !early.has_outage_after_thaw()
-            && self.freeze(outage, thaw, false)?.passes())
+        // A freeze also delays the later requests, so it must be as short as possible.
+        let (first, served) = (outage.period.from, next.period.from);
+        let recovered = self.case.facts.last_recovery(first..served);
+        let soon = recovered.map(|at| at + STARTUP).filter(|at| *at < served);
+        for resumed in soon.into_iter().chain([served]) {
+            let thaw = outage.at + resumed.since(first);
+            let freeze = Freeze {
+                at: outage.at,
+                until: Some(thaw),
+                resets: false,
+            };
+            let trial = Trial {
+                faults_end: Some(next.until),
+                freeze: Some(freeze),
+                ..Trial::default()
+            };
+            let early = self.observe(Variation::HiddenFault, next, trial)?;
+            if !early.has_outage_after_thaw() {
+                return Ok(
+                    early.has_failed == Some(true) && self.freeze(outage, thaw, false)?.passes()
+                );
+            }
+        }
+        Ok(false)
     }
 
     /// Returns whether the error that the test got after its freeze awaits whichever test comes first,
