@@ -115,6 +115,7 @@ fn experiments_find_the_cause_of_a_failure() {
     let complains = &*retrying(&format!("{READ_BACK} || ! echo later"));
     let continues = "sleep 0.6; s PUT $k; sleep 0.5; s PUT other || bad=1; sleep 0.6; \
                      s GET $k; [ ! $bad ]";
+    let gives_up = "sleep 0.8; s PATCH $k || bad=1; s PUT other; [ ! $bad ]";
     let greets = "export GREET=1; s PUT $k";
     for (mode, fault, script, keys, code, part) in [
         ("good", RESTART, READ_BACK, none, 0, "a refused connection"),
@@ -155,6 +156,7 @@ fn experiments_find_the_cause_of_a_failure() {
             INVALID,
             "ordinary response",
         ),
+        ("good", RESET, gives_up, none, 0, "accepted"),
         ("good", DELAY, hurries, none, 0, "accepted"),
         ("good", RESTART, suite, none, 0, "accepted"),
         ("stale", RESTART, suite, none, INVALID, "failure of test 2"),

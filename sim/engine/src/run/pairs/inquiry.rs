@@ -403,7 +403,18 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             true => Variation::LostReply,
             false => Variation::LostRequest,
         };
-        self.without_fault_but(variation, moment, cuts(moment, loses_reply, extra))
+        let trial = |extra| Trial {
+            faults_end: Some(moment.spared),
+            cuts: cuts(moment, loses_reply, extra),
+            stop: Some(Stop::After(self.case.execution.op)),
+            ..Trial::default()
+        };
+        // A brief reset misses a request whose connection is not open yet.
+        let length = moment.period.until.since(moment.period.from);
+        let (brief, long) = (trial(extra), trial(extra + length + LONGER_CUT));
+        let outcome = self.case.lab.run(&brief)?;
+        let has_missed = self.read(outcome).outages().next().is_none();
+        self.observe(variation, moment, if has_missed { long } else { brief })
     }
 
     /// Finds out why the test fails although it is frozen at `moment`. If `is_avoidable`, it passes
@@ -469,6 +480,8 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         let gives_up = (lost.record.iter()).any(|it| it.failed.iter().any(is_new));
         if gives_up || !lost.passes() || self.case.execution.declares_outage {
             return Ok(Ruling::Outage);
+        } else if lost.outages().next().is_none() {
+            return Ok(self.unclear(Doubt::TimingsDisagree));
         }
         let (first, has_error) = (period.signs[0].reply, period.has(Reply::Error));
         let may_have_arrived = first == Reply::Error || (first != Reply::Refused && !has_error);
