@@ -22,6 +22,7 @@ mod final_reads;
 mod generator;
 mod keys;
 mod lock_events;
+mod op_request;
 mod options;
 mod pack;
 mod padding;

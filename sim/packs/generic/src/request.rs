@@ -1,14 +1,12 @@
 //! The operations that clients perform.
 
-mod accesses;
-
 use crate::{
     compat::{self, Verb, Workload},
     spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
-use squall_history::{NodeId, OpRequest, Output, abbreviate, internal::Access};
+use squall_history::{NodeId, abbreviate};
 use std::{collections::BTreeMap, fmt};
 
 /// One step of a transaction: a read of a list, or an append to it.
@@ -230,39 +228,5 @@ impl fmt::Display for Request {
             true => Ok(()),
             false => write!(f, " as {}", abbreviate(&self.owner)),
         }
-    }
-}
-
-impl OpRequest for Request {
-    fn verb(&self) -> &'static str {
-        self.names().1
-    }
-
-    fn may_write(&self) -> bool {
-        self.accesses().any(|(op, ..)| op.action != Action::Read)
-    }
-
-    /// Transactions connect the keys of their workload.
-    fn independent_part(&self) -> Option<String> {
-        let spec = self.spec();
-        let has_steps = spec
-            .operations
-            .iter()
-            .any(|op| op.returns == Returns::Steps);
-        let key = if has_steps { "" } else { &self.key };
-        Some(format!("{}/{key}", spec.name))
-    }
-
-    /// A dequeue or a release may succeed without changing anything.
-    fn changes_stored_state(&self) -> bool {
-        self.accesses().any(|(op, ..)| op.action == Action::Store)
-    }
-
-    fn named_keys(&self) -> Vec<&str> {
-        self.accesses().map(|(_, key, _)| key).collect()
-    }
-
-    fn accesses_to<'o>(&'o self, key: &str, output: Option<&'o Output>) -> Vec<Access<&'o str>> {
-        accesses::accesses(self, key, output.and_then(|it| it.get()))
     }
 }

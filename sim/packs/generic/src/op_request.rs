@@ -1,14 +1,48 @@
-//! Describes operations in the service-independent terms from which symptoms are proved.
+//! Describes requests in the service-independent terms that checkers and symptoms use.
 
-use super::Request;
 use crate::{
+    request::Request,
     response::Response,
     spec::{Action, Returns},
 };
-use squall_history::internal::Access;
+use squall_history::{OpRequest, Output, internal::Access};
+
+impl OpRequest for Request {
+    fn verb(&self) -> &'static str {
+        self.names().1
+    }
+
+    fn may_write(&self) -> bool {
+        self.accesses().any(|(op, ..)| op.action != Action::Read)
+    }
+
+    /// Transactions connect the keys of their workload.
+    fn independent_part(&self) -> Option<String> {
+        let spec = self.spec();
+        let has_steps = spec
+            .operations
+            .iter()
+            .any(|op| op.returns == Returns::Steps);
+        let key = if has_steps { "" } else { &self.key };
+        Some(format!("{}/{key}", spec.name))
+    }
+
+    /// A dequeue or a release may succeed without changing anything.
+    fn changes_stored_state(&self) -> bool {
+        self.accesses().any(|(op, ..)| op.action == Action::Store)
+    }
+
+    fn named_keys(&self) -> Vec<&str> {
+        self.accesses().map(|(_, key, _)| key).collect()
+    }
+
+    fn accesses_to<'o>(&'o self, key: &str, output: Option<&'o Output>) -> Vec<Access<&'o str>> {
+        accesses(self, key, output.and_then(|it| it.get()))
+    }
+}
 
 /// Returns what `request` did to `key`. The operation that inspects a key determines its kind.
-pub(super) fn accesses<'o>(
+fn accesses<'o>(
     request: &'o Request,
     key: &str,
     response: Option<&'o Response>,
