@@ -1,8 +1,8 @@
-//! Reads the hosts' disks for reports.
+//! Gives reports and experiments access to the hosts' disks.
 
 use crate::{
     boot::HostEvent,
-    disk::{FileImage, FileView, LossChooser, Volume},
+    disk::{FileImage, FileView, LossChooser, SaferDisks, Volume},
     ids::HostId,
     machine::Machine,
 };
@@ -33,6 +33,19 @@ impl Machine {
         let disk = &mut state.hosts[host.0].disk;
         disk.write_back(now);
         disk.image_after_loss(now, chooser)
+    }
+
+    /// Makes the `contents` and the `names` that match these patterns survive every power loss. With
+    /// `is_ext4`, all disks also follow the ext4 model.
+    #[doc(hidden)]
+    pub fn make_disks_safer(&self, contents: &[String], names: &[String], is_ext4: bool) {
+        for host in &mut self.lock().1.hosts {
+            host.disk.make_safer(SaferDisks {
+                contents: contents.to_vec(),
+                names: names.to_vec(),
+                is_ext4,
+            });
+        }
     }
 
     /// Takes the file operations that a node has lost in power losses so far.

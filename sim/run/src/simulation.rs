@@ -352,6 +352,8 @@ impl Simulation {
             machine.end_setup(&config);
             configure_streams(machine, plan.profile().framing, &*self.pack);
         }
+        let what_if = squall_scenario::internal::what_if(plan);
+        machine.make_disks_safer(&what_if.contents, &what_if.names, what_if.ext4);
         if plan.infers_leader() {
             recorder.infer_leader(InferredLeader::new(plan));
         }

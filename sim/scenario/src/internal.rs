@@ -1,7 +1,7 @@
 //! Items that only Squall's own crates use. They may change in any release.
 
 use crate::{
-    Scenario,
+    Plan, Scenario,
     faults::build::CrashState,
     language::Value,
     model::States,
@@ -12,7 +12,17 @@ use crate::{
 use std::{fmt, str::FromStr};
 
 pub use crate::faults::fault::Unseen;
-pub use crate::model::{Capacity, FAULTS_EXTENDED};
+pub use crate::model::{Capacity, FAULTS_EXTENDED, WhatIf};
+
+/// Returns the changes that an experiment has made to the power losses of `plan`.
+pub fn what_if(plan: &Plan) -> &WhatIf {
+    &plan.what_if
+}
+
+/// Returns `plan` with these changes to its power losses.
+pub fn with_what_if(plan: &Plan, what_if: WhatIf) -> Plan {
+    plan.clone().with_what_if(what_if)
+}
 
 /// Returns whether the scenario runs on a built-in system only because it is the default: it has no
 /// `system` key, and was not parsed for a system file.

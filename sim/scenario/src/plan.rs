@@ -81,6 +81,11 @@ impl Plan {
         }
     }
 
+    pub(crate) fn with_what_if(mut self, what_if: crate::model::WhatIf) -> Plan {
+        self.written.what_if = what_if;
+        self
+    }
+
     /// Changes one parameter and nothing else.
     ///
     /// # Errors
@@ -107,6 +112,7 @@ impl Plan {
         (written.faults, written.workloads) = (vec![], vec![]);
         (written.cluster.network, written.cluster.disk) = (default.network, default.disk);
         written.bandwidth = None;
+        written.what_if = Default::default();
         Some(plan)
     }
 

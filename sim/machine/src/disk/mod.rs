@@ -30,6 +30,7 @@ mod power_loss;
 mod sync_errors;
 mod tree;
 mod volume;
+mod what_if;
 mod writeback;
 
 pub use dir::SimDir;
@@ -38,6 +39,7 @@ pub use image::{FileContents, FileImage, FileView};
 pub(crate) use inode::LossChooser;
 pub use posix::FileStatus;
 pub use volume::Volume;
+pub(crate) use what_if::SaferDisks;
 
 use crate::queue::{Key, Queue, TimerEvent};
 use inode::{Coverage, Inode, Undo};
@@ -186,6 +188,7 @@ pub(crate) struct DiskState {
     next_writeback: SimTime,
     names: Names,
     guarantees: DiskGuarantees,
+    safer: SaferDisks,
     /// The permissions and times that a process has set.
     attributes: BTreeMap<Node, FileAttributes>,
     change_times: BTreeMap<Node, WallTime>,
@@ -236,6 +239,7 @@ impl DiskState {
             next_writeback: SimTime(0),
             names: Names::default(),
             guarantees: DiskGuarantees::default(),
+            safer: SaferDisks::default(),
             attributes: BTreeMap::new(),
             change_times: BTreeMap::new(),
             access_times: BTreeMap::new(),

@@ -308,6 +308,28 @@ impl Names {
             return kept;
         }
         survives[..kept].fill(true);
+        self.move_to_front(survives)
+    }
+
+    /// Like [`Names::reorder`], for the changes to the paths that `is_rescued` selects. If changes
+    /// survive `in_order`, all earlier ones survive with them.
+    pub(super) fn rescue(
+        &mut self,
+        kept: usize,
+        in_order: bool,
+        is_rescued: impl Fn(&str) -> bool,
+    ) -> usize {
+        let mut survives = self.with_dependencies(true, |change| {
+            let mut entries = change.from.iter().chain(&change.to);
+            entries.any(|entry| is_rescued(&self.path_at(entry, change.node)))
+        });
+        let last = survives.iter().rposition(|it| *it).filter(|_| in_order);
+        survives[..kept.max(last.unwrap_or(0))].fill(true);
+        self.move_to_front(survives)
+    }
+
+    /// Moves the pending changes that survive before the others, and returns their number.
+    fn move_to_front(&mut self, survives: Vec<bool>) -> usize {
         let mut changes = Vec::from_iter(self.pending.drain(..).zip(&survives));
         changes.sort_by_key(|(_, survives)| !**survives);
         self.pending

@@ -104,7 +104,7 @@ impl SimDisk {
     /// If the process is dead.
     pub fn set_guarantees(&self, guarantees: DiskGuarantees) -> io::Result<()> {
         self.with_state(|disk| {
-            disk.guarantees = guarantees;
+            disk.set_guarantees(guarantees);
             Ok(())
         })
     }

@@ -28,7 +28,11 @@ impl DiskState {
             }
         };
         loss.durable_names = self.names.durable_upto(kept);
-        kept
+        if self.safer.names.is_empty() {
+            return kept;
+        }
+        let in_order = self.guarantees.journaled_names;
+        (self.names).rescue(kept, in_order, |path| self.safer.keeps_name(path))
     }
 
     /// Applies a power loss, which the first `kept` changes to names survive. Returns the number of
@@ -40,6 +44,7 @@ impl DiskState {
             self.blocking.len()
         );
         self.free_at = SimTime(0);
+        let protected = self.protected_files();
         self.names.power_loss(kept);
         let is_lost = |id: &u64| self.names.current.links(Node::File(*id)) == 0;
         for id in Vec::from_iter(self.inodes.keys().copied().filter(is_lost)) {
@@ -48,7 +53,13 @@ impl DiskState {
         let mut truncations = BTreeMap::new();
         for (id, file) in &mut self.inodes {
             loss.file = *id;
-            truncations.insert(*id, file.power_loss(&mut loss));
+            // A protected file makes its random choices too, so that those of the others stay the same.
+            let whole = protected.contains(id).then(|| file.clone());
+            let mut undone = file.power_loss(&mut loss);
+            if let Some(whole) = whole {
+                (*file, undone) = (whole.into_durable(), 0);
+            }
+            truncations.insert(*id, undone);
         }
         self.rng = loss.rng;
         truncations

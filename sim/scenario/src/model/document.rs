@@ -20,6 +20,7 @@ use super::{
     setup::{ChosenParams, SetupTime},
     spellings::widen,
     swarm::{Aimed, ShortRuns, SwarmSection},
+    what_if::WhatIfSection,
     workload_list::Workloads,
 };
 use crate::{
@@ -148,6 +149,8 @@ arguments! {
         bites as "sensitivity": Option<Sensitivity>,
         /// for a plan, the number of timing seeds to run it with. `squall keep` writes this section
         regression: Option<RegressionSection>,
+        /// the changes to power losses with which an experiment tests a cause
+        what_if: PlanOnly<WhatIfSection>,
     }
     check check_document
 }
@@ -456,6 +459,7 @@ impl Scenario {
             expect: self.expect.clone(),
             bites: self.bites.clone(),
             regression: self.regression.clone().map(Into::into),
+            what_if: PlanOnly(self.what_if.section()),
         };
         document.write()
     }

@@ -33,6 +33,7 @@ mod short_runs;
 mod spellings;
 mod swarm;
 mod timing;
+mod what_if;
 mod when;
 mod workload_list;
 
@@ -59,6 +60,7 @@ pub use scenario::{FAULTS_EXTENDED, Scenario};
 pub use schedule::{PlannedFault, PlannedStart, PlannedTrigger, ScheduledFault};
 pub(crate) use swarm::{Aimed, Condition, ShortRuns, SwarmShape};
 pub use swarm::{KindCount, Swarm, Vary};
+pub use what_if::WhatIf;
 pub use when::{Trigger, When};
 
 #[cfg(test)]

@@ -309,6 +309,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         bites: document.bites,
         bitten: None,
         regression: document.regression.map(Into::into),
+        what_if: super::WhatIf::read(document.what_if.0),
         seed: document.seed.0.map(|seed| seed.0),
         world_seed: document.world_seed.0.map(|seed| seed.0),
         setup_seed: document.setup_seed.0.map(|seed| seed.0),

@@ -121,6 +121,8 @@ pub struct Scenario {
     pub(crate) setup_seed: Option<u64>,
     /// The `regression` section of a plan that is run under several timing seeds.
     pub regression: Option<Regression>,
+    /// The changes to power losses with which an experiment tests a cause.
+    pub(crate) what_if: super::WhatIf,
 }
 
 impl Scenario {

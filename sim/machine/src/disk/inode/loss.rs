@@ -2,6 +2,7 @@
 
 use super::{Inode, choices::Loss, holes::Holes, layer::Layer};
 use crate::disk::{BLOCK, SECTOR};
+use squall_history::SimTime;
 use std::{collections::BTreeMap, mem::take};
 
 /// The part of a file that lies beyond a truncation which survives.
@@ -48,6 +49,22 @@ impl Inode {
             sector.copy_from_slice(&bytes[..sector.len()]);
         }
         truncations - surviving
+    }
+
+    /// Returns the file as it is after a power loss that all of its changes survive.
+    pub(crate) fn into_durable(mut self) -> Inode {
+        self.write_back(SimTime::MAX);
+        Inode {
+            data: self.data,
+            padded_len: self.padded_len,
+            holes: self.holes,
+            unwritten: self.unwritten,
+            positions: self.positions,
+            syncs: self.syncs,
+            last_sync: self.last_sync,
+            handles: self.handles,
+            ..Inode::default()
+        }
     }
 
     /// Works back through the layers. Truncations survive in order. One that is lost takes the later

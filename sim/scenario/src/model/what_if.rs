@@ -1,0 +1,67 @@
+//! The `what_if` section, with which an experiment changes the effect of a plan's power losses.
+
+use super::names::Prose;
+use crate::{
+    language::{Check, arguments},
+    values::UniqueList,
+};
+use squall_history::calls::is_valid_pattern;
+
+arguments! {
+    /// The `what_if` section as it is written.
+    pub(crate) struct WhatIfSection, "`what_if`" {
+        /// patterns of the files whose contents survive every power loss
+        contents: Option<UniqueList<Prose>>,
+        /// patterns of the paths whose creation, renaming and removal survive every power loss
+        names: Option<UniqueList<Prose>>,
+        /// whether all disks follow the ext4 model
+        ext4: bool = false,
+    }
+    check check_patterns
+}
+
+fn check_patterns(args: &WhatIfSection, check: &mut Check<'_>) {
+    for (key, list) in [("contents", &args.contents), ("names", &args.names)] {
+        for pattern in texts(list).iter().filter(|it| !is_valid_pattern(it)) {
+            let text = format!("`{key}` needs patterns such as `db/*.log`, found `{pattern}`");
+            check.error(key, text);
+        }
+    }
+}
+
+fn texts(list: &Option<UniqueList<Prose>>) -> Vec<String> {
+    let all = list.iter().flat_map(|it| &it.0);
+    all.map(|it| it.0.clone()).collect()
+}
+
+/// The ways in which the disks of a plan are safer than those of its system.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct WhatIf {
+    /// Patterns of the files whose contents survive every power loss.
+    pub contents: Vec<String>,
+    /// Patterns of the paths whose creation, renaming and removal survive every power loss.
+    pub names: Vec<String>,
+    /// If true, all disks follow the ext4 model.
+    pub ext4: bool,
+}
+
+impl WhatIf {
+    pub(super) fn read(section: Option<WhatIfSection>) -> WhatIf {
+        section.map_or_else(WhatIf::default, |it| WhatIf {
+            contents: texts(&it.contents),
+            names: texts(&it.names),
+            ext4: it.ext4,
+        })
+    }
+
+    pub(super) fn section(&self) -> Option<WhatIfSection> {
+        let list = |all: &[String]| {
+            (!all.is_empty()).then(|| UniqueList(all.iter().cloned().map(Prose).collect()))
+        };
+        (*self != WhatIf::default()).then(|| WhatIfSection {
+            contents: list(&self.contents),
+            names: list(&self.names),
+            ext4: self.ext4,
+        })
+    }
+}
