@@ -30,6 +30,7 @@
 mod bands;
 mod basis;
 mod binaries;
+mod bugs;
 mod cause;
 mod chart;
 mod check;

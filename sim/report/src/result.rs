@@ -4,6 +4,7 @@ use crate::{
     BinaryDetails, CanaryResult, Provenance, RECORD_FORMAT, RunReport, RunStatus, TestResult,
     basis::{Late, TestCounts, late_of, tests_of, untolerated_loss},
     binaries::system_label,
+    bugs::Cause,
     cause,
     coverage::{Coverage, GoalKind},
     fingerprint, renamed,
@@ -75,6 +76,9 @@ pub struct RunFinding {
     /// The way in which a result is wrong, if that was proved. Earlier releases did not store it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub symptom: Option<Symptom>,
+    /// The result of the experiments on a violation, if a command made any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<Box<Cause>>,
     /// The time of a violation, in virtual seconds.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub at_s: Option<f64>,
@@ -100,6 +104,7 @@ impl RunFinding {
             label: checker.to_string(),
             summary,
             symptom: None,
+            cause: None,
             at_s,
             is_later: false,
         }

@@ -1,0 +1,7 @@
+//! Groups the failed runs of a sweep into bugs, by their symptoms and their tested causes.
+
+mod cause;
+mod key;
+
+pub use cause::{Cause, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials};
+pub use key::BugKey;

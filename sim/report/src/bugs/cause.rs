@@ -1,0 +1,169 @@
+//! The cause of a violation, as far as experiments have shown it.
+
+use serde::{Deserialize, Serialize};
+use squall_history::{FileChange, LostOperation, calls::site_pattern};
+use std::collections::BTreeSet;
+
+/// The part of a cause that all runs with one bug share.
+#[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Signature {
+    /// The [needs](NeededFault::need) of the faults that trigger the bug. It is empty if the
+    /// failure needs no fault.
+    pub needs: BTreeSet<String>,
+    /// The changes to files that cure the failure by surviving the power loss.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub files: BTreeSet<FileSite>,
+}
+
+/// A kind of change to all files that have one purpose. It is stored as text, such as
+/// `contents of db/*.log` or `name of CURRENT`.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub enum FileSite {
+    /// The writes to the files with this pattern, and the changes to their lengths.
+    Contents(String),
+    /// The creation, renaming and removal of the paths with this pattern.
+    Name(String),
+}
+
+impl FileSite {
+    /// Returns the site to which a lost operation belongs.
+    pub fn of(lost: &LostOperation) -> FileSite {
+        let path = lost.renamed_to.as_ref().unwrap_or(&lost.path);
+        let pattern = site_pattern(path.trim_end_matches('/'));
+        match lost.call {
+            FileChange::Create | FileChange::Rename | FileChange::Remove => FileSite::Name(pattern),
+            _ => FileSite::Contents(pattern),
+        }
+    }
+}
+
+impl From<FileSite> for String {
+    fn from(site: FileSite) -> String {
+        match site {
+            FileSite::Contents(pattern) => format!("contents of {pattern}"),
+            FileSite::Name(pattern) => format!("name of {pattern}"),
+        }
+    }
+}
+
+impl TryFrom<String> for FileSite {
+    type Error = String;
+
+    fn try_from(text: String) -> Result<FileSite, String> {
+        match text.split_once(" of ") {
+            Some(("contents", pattern)) => Ok(FileSite::Contents(pattern.to_string())),
+            Some(("name", pattern)) => Ok(FileSite::Name(pattern.to_string())),
+            _ => Err(format!(
+                "expected `contents of PATTERN` or `name of PATTERN`, found `{text}`"
+            )),
+        }
+    }
+}
+
+/// The results of one experiment under several timings.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Trials {
+    /// The number of runs that had the violation.
+    pub failed: u32,
+    /// The number of runs.
+    pub runs: u32,
+}
+
+/// A fault without which the failure did not occur.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NeededFault {
+    /// The fault's id in the plan.
+    pub id: String,
+    /// The weakest kind of fault that was enough in its place, such as `power-loss`, `kill`,
+    /// `outage` or `failed-sync`.
+    pub need: String,
+    /// The fault's effects and targets, and the call at which it fired.
+    pub text: String,
+    /// The time at which it took effect, in nanoseconds.
+    pub at_ns: u64,
+    /// The runs without it, none of which failed.
+    pub without: Trials,
+    /// False if the failure is so rare that those runs may have passed by chance.
+    pub is_certain: bool,
+}
+
+/// The extent to which a cause was tested.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Extent {
+    /// All experiments were made.
+    Complete,
+    /// The budget ran out, or the sweep was interrupted.
+    Partial,
+    /// Experiments only confirmed that the run has the signature of an earlier one. The cause has no
+    /// further details.
+    Repeat,
+}
+
+/// The result of repeating a loss of data on the ext4 model.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Ext4Test {
+    /// The runs on the ext4 model. If none failed, the failure needs strict POSIX.
+    pub ext4: Trials,
+    /// The same runs on the system's own disks.
+    pub own: Trials,
+}
+
+/// The cause of one violation. Everything in it was tested.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Cause {
+    /// The part by which runs are grouped into bugs.
+    #[serde(flatten)]
+    pub signature: Signature,
+    /// The extent of the experiments.
+    pub extent: Extent,
+    /// The needed faults, in the order in which they took effect.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub faults: Vec<NeededFault>,
+    /// The ids of the faults without which the failure still occurred.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub harmless: Vec<String>,
+    /// The ids of the faults that remain, because the budget ran out.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub untested: Vec<String>,
+    /// True if the plan has a power loss, but a kill in its place was enough.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub kill_is_enough: bool,
+    /// The lost operations at the signature's files, the one closest to the violation first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lost: Vec<LostOperation>,
+    /// The test of the disk model, if the failure needs a loss of data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disk_model: Option<Ext4Test>,
+    /// True if a run with only the needed faults is saved in [`Cause::DIR`], below the failed run.
+    /// The times in this cause are then those of that run.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_saved: bool,
+    /// The number of runs that the experiments took.
+    pub runs: u32,
+    /// Their CPU-seconds.
+    pub cpu_s: f64,
+}
+
+impl Cause {
+    /// The directory, within a saved run, of the run that has only the needed faults.
+    pub const DIR: &str = "cause";
+
+    /// Returns a cause without details.
+    pub fn new(signature: Signature, extent: Extent) -> Cause {
+        Cause {
+            signature,
+            extent,
+            faults: vec![],
+            harmless: vec![],
+            untested: vec![],
+            kill_is_enough: false,
+            lost: vec![],
+            disk_model: None,
+            is_saved: false,
+            runs: 0,
+            cpu_s: 0.0,
+        }
+    }
+}
