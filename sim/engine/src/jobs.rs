@@ -8,10 +8,11 @@ use crate::{
     loss_control::LossJob,
     replay::FilesJob,
     run::{RerunJob, TrialJob},
-    shrink::SaveTracedJob,
+    shrink::{CandidateJob, SaveTracedJob},
 };
 
 pub(crate) const JOBS: &[Handler] = &[
+    handler::<CandidateJob>(),
     handler::<DetectJob>(),
     handler::<ErrorControlJob>(),
     handler::<FilesJob>(),

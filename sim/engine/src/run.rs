@@ -20,6 +20,7 @@
 //! }
 //! ```
 
+mod detect;
 pub(crate) mod follow_up;
 mod monitor;
 mod pairs;
@@ -30,6 +31,7 @@ pub(crate) mod seeds;
 mod single;
 mod stacks;
 
+pub(crate) use detect::first_violation;
 pub use monitor::StopAt;
 pub(crate) use pairs::TrialJob;
 pub use recording::Recording;

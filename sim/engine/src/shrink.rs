@@ -20,7 +20,7 @@ use crate::{
     executor::{Executor, Job},
     experiment::{
         AttemptProgress, Lab, OwnRun, Sample, Store, SystemName, Tally, Timings, find_failure,
-        occurs, timing_seed,
+        timing_seed,
     },
     plural::plural,
     regression::header::{RATE, SHRUNK, VIOLATION},
@@ -34,6 +34,7 @@ use serde::{Deserialize, Serialize};
 use squall_history::{History, SimTime};
 use squall_input::internal::atomic;
 use squall_report::CommandLine;
+use squall_run::Overrides;
 use squall_scenario::{
     Plan, format_duration,
     shrink::{FailingRun, Oracle, PlanSize, shrink_run},
@@ -221,12 +222,12 @@ pub(crate) fn shrink_within(
         });
     };
 
-    let target = failure.target.clone();
+    let target = failure.exact.clone();
     let errors = CandidateErrors::default();
     let trial = |plan: &Plan, seed: u64| {
-        let experiment = plan.with_world_seed(seed).into();
-        let result = occurs(&executor, &target, &experiment);
-        errors.record(&experiment.plan, result).unwrap_or_default()
+        let plan = plan.with_world_seed(seed);
+        let result = executor.run(CandidateJob(target.clone()), &plan);
+        errors.record(&plan, result).unwrap_or_default()
     };
     let rerun = |plan: &Plan, seed: u64| {
         let plan = plan.with_world_seed(seed);
@@ -369,6 +370,20 @@ fn describe_size(size: &PlanSize) -> String {
         plural(size.nodes as usize, "node"),
         format_duration(size.duration)
     )
+}
+
+/// A job that returns whether a candidate has the violation.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct CandidateJob(Target);
+
+impl Job for CandidateJob {
+    const NAME: &'static str = "candidate";
+    type Output = bool;
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
+        let found = self.0.detect(plan, Overrides::default(), systems)?;
+        Ok(found.is_some())
+    }
 }
 
 /// A job that runs a plan and saves the run in the given directory, including the messages sent

@@ -1,17 +1,25 @@
 //! Identifies a violation, so that other runs can be tested for the same one.
 
-use crate::{Error, input, later::find_violation, run::CheckedRun};
+use crate::{
+    Error, Systems, input,
+    later::find_violation,
+    run::{CheckedRun, first_violation, run_with_overrides},
+};
 use serde::{Deserialize, Serialize};
-use squall_history::{OpId, SimTime};
+use squall_history::{History, OpId, SimTime};
 use squall_input::internal::atomic;
 use squall_judge::{
     Verdict, Witness,
-    internal::{finding_of, symptom_of},
+    internal::{Finding, finding_of},
 };
 use squall_report::{
     KnownFailures, RunStatus, fingerprint,
-    internal::{RunFinding, RunResult, run::cause_of},
+    internal::{
+        RunFinding, RunResult,
+        run::{cause_of, family_of},
+    },
 };
+use squall_run::Overrides;
 use squall_scenario::{Plan, Regression};
 use std::{fmt, path::Path};
 
@@ -44,6 +52,9 @@ pub(crate) struct Target {
     /// The cause that a crash must have.
     #[serde(default)]
     pub(crate) cause: Option<String>,
+    /// The [family](RunFinding::family) to which the symptom must belong.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    family: Option<String>,
     /// True if the checker reported another violation first.
     #[serde(default)]
     is_later: bool,
@@ -55,6 +66,7 @@ impl From<Violation> for Target {
             violation,
             known_witnesses: vec![],
             cause: None,
+            family: None,
             is_later: false,
         }
     }
@@ -71,6 +83,7 @@ impl Target {
             },
             known_witnesses: regression.except.clone(),
             cause: regression.cause.clone(),
+            family: None,
             is_later: true,
         })
     }
@@ -82,16 +95,19 @@ impl Target {
         regression.cause.clone_from(&self.cause);
     }
 
-    /// Returns the violation of `finding`. If it is a crash, the cause must be the same too.
+    /// Returns the violation of `finding`. A crash must have the same cause, and a wrong result a
+    /// symptom of the same family.
     pub(crate) fn of_finding(finding: &RunFinding) -> Target {
         let (checker, kind) = (finding.checker.clone(), finding.kind.clone());
         Target {
             cause: cause_in(finding).map(str::to_string),
+            family: finding.family().map(str::to_string),
+            is_later: finding.is_later,
             ..Target::from(Violation { checker, kind })
         }
     }
 
-    /// Returns true if the first violation of the checker decides a run, by its kind alone.
+    /// Returns true if the first violation of the checker decides a run.
     pub(crate) fn is_plain(&self) -> bool {
         !self.is_narrow() && !self.is_later
     }
@@ -103,14 +119,32 @@ impl Target {
 
     /// Returns true if a violation of the right checker is this one. A stored cause may lack the last
     /// parts of the current one.
-    fn matches(&self, kind: &str, cause: Option<&str>, mentions: impl Fn(&str) -> bool) -> bool {
+    fn matches(
+        &self,
+        kind: &str,
+        (cause, family): (Option<&str>, Option<&str>),
+        mentions: impl Fn(&str) -> bool,
+    ) -> bool {
         let has_cause = |wanted: &String| {
             let rest = cause.and_then(|cause| cause.strip_prefix(wanted));
             rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
         };
         kind == self.violation.kind
             && self.cause.iter().all(has_cause)
+            && self.family.iter().all(|it| family == Some(it.as_str()))
             && !self.known_witnesses.iter().any(|it| mentions(it))
+    }
+
+    /// Like [`Target::matches`], for a checker's finding.
+    fn is(&self, finding: &Finding) -> bool {
+        let stated = finding.symptom.as_ref().map_or("", |it| &it.summary);
+        let mentions = |text: &str| finding.witness.summary.contains(text) || stated.contains(text);
+        let (cause, family) = (cause_of(finding), family_of(finding));
+        self.matches(
+            finding.kind,
+            (cause.as_deref(), family.as_deref()),
+            mentions,
+        )
     }
 
     /// Returns whether the result of a run has this violation.
@@ -118,22 +152,46 @@ impl Target {
         let mut own = result
             .violations()
             .filter(|it| it.checker == self.violation.checker);
-        own.any(|it| self.matches(&it.kind, cause_in(it), |text| it.mentions(text)))
+        own.any(|it| {
+            self.matches(&it.kind, (cause_in(it), it.family()), |text| {
+                it.mentions(text)
+            })
+        })
     }
 
     pub(crate) fn find(&self, checked: &CheckedRun) -> Option<Witness> {
         let (checker, first) = witnesses(checked).find(|(it, _)| *it == self.violation.checker)?;
-        let matches = |witness: &Witness| {
-            let finding = finding_of(checker, witness, &checked.run.history);
-            let stated = finding.symptom.as_ref().map_or("", |it| &it.summary);
-            let mentions = |text: &str| witness.summary.contains(text) || stated.contains(text);
-            self.matches(witness.kind, cause_of(&finding).as_deref(), mentions)
-        };
+        let matches =
+            |witness: &Witness| self.is(&finding_of(checker, witness, &checked.run.history));
         match matches(first) {
             true => Some(first.clone()),
             false if self.is_plain() => None,
             false => find_violation(checked, checker, matches),
         }
+    }
+
+    /// Runs `plan` in this process, for only as long as it takes to find this violation. Returns the
+    /// violation and the history, if it occurs.
+    pub(crate) fn detect(
+        &self,
+        plan: &Plan,
+        overrides: Overrides,
+        systems: &Systems,
+    ) -> Result<Option<(Failure, History)>, Error> {
+        let Violation { checker, kind } = &self.violation;
+        // A known failure is recognized by its summary, which minimization can change.
+        if !self.is_later && self.known_witnesses.is_empty() {
+            match first_violation(plan, overrides, (checker, kind), systems)? {
+                Some((first, history)) if self.is(&first) => {
+                    return Ok(Some((Failure::new(self.clone(), &first), history)));
+                }
+                Some(_) if !self.is_plain() => {}
+                _ => return Ok(None),
+            }
+        }
+        let checked = run_with_overrides(plan, overrides, None, systems)?;
+        let failure = Selection::Matching(self.clone()).choose(plan, &checked);
+        Ok(failure.map(|failure| (failure, checked.run.history)))
     }
 }
 
@@ -182,7 +240,7 @@ pub(crate) fn save_target(
         return Ok(());
     };
     let mut target = Target::of_finding(main);
-    (target.known_witnesses, target.is_later) = (result.other_witnesses(known), main.is_later);
+    target.known_witnesses = result.other_witnesses(known);
     target.cause.take_if(|_| known.is_empty());
     if target.is_plain() && !is_refiled {
         return Ok(());
@@ -224,11 +282,10 @@ impl Selection {
             }
             Selection::Earliest => witnesses(checked).min_by_key(|(_, witness)| witness.at),
             Selection::Matching(target) => {
-                return Some(Failure::new(
-                    target.clone(),
-                    &target.find(checked)?,
-                    checked,
-                ));
+                let (checker, _) =
+                    witnesses(checked).find(|(it, _)| *it == target.violation.checker)?;
+                let finding = finding_of(checker, &target.find(checked)?, &checked.run.history);
+                return Some(Failure::new(target.clone(), &finding));
             }
         }?;
         let finding = finding_of(checker, witness, &checked.run.history);
@@ -238,7 +295,7 @@ impl Selection {
         });
         // Each assertion is a separate bug.
         target.cause = finding.assertion().and_then(|_| cause_of(&finding));
-        Some(Failure::new(target, witness, checked))
+        Some(Failure::new(target, &finding))
     }
 }
 
@@ -256,6 +313,8 @@ fn witnesses(checked: &CheckedRun) -> impl Iterator<Item = (&'static str, &Witne
 pub(crate) struct Failure {
     /// The violation that modified plans must reproduce.
     pub(crate) target: Target,
+    /// Like `target`, but also with the cause and the family of this occurrence.
+    pub(crate) exact: Target,
     /// The time at which the checker could first detect the violation.
     pub(crate) at: SimTime,
     /// A one-line summary of the violation: its symptom, or else the checker's words.
@@ -265,13 +324,55 @@ pub(crate) struct Failure {
 }
 
 impl Failure {
-    fn new(target: Target, witness: &Witness, checked: &CheckedRun) -> Failure {
-        let symptom = symptom_of(&target.violation.checker, witness, &checked.run.history);
+    fn new(target: Target, finding: &Finding) -> Failure {
+        let (witness, symptom) = (&finding.witness, &finding.symptom);
         Failure {
+            exact: Target {
+                cause: cause_of(finding),
+                family: family_of(finding),
+                ..target.clone()
+            },
             target,
             at: witness.at,
             summary: single_line(symptom.as_ref().map_or(&witness.summary, |it| &it.summary)),
             ops: witness.ops.clone(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn wrong_read(symptom: Option<&str>) -> RunFinding {
+        let symptom =
+            symptom.map(|kind| serde_json::json!({ "kind": kind, "summary": "", "ops": [] }));
+        let finding = serde_json::json!({
+            "class": "violation", "checker": "linearizable", "kind": "no-order",
+            "fingerprint": "linearizable/no-order", "label": "", "summary": "", "symptom": symptom,
+        });
+        serde_json::from_value(finding).unwrap()
+    }
+
+    #[test]
+    fn wrong_read_matches_only_its_own_family_of_symptoms() {
+        let matches = |target: &Target| {
+            [
+                Some("lost-write"),
+                Some("stale-read"),
+                Some("failed-write"),
+                None,
+            ]
+            .map(|symptom| {
+                let other = wrong_read(symptom);
+                target.matches(&other.kind, (None, other.family()), |_| false)
+            })
+        };
+        let lost = Target::of_finding(&wrong_read(Some("lost-write")));
+        assert_eq!(matches(&lost), [true, true, false, false]);
+        // A smaller run may prove a symptom that the original could not.
+        assert_eq!(matches(&Target::of_finding(&wrong_read(None))), [true; 4]);
+        let released = r#"{"checker": "linearizable", "kind": "no-order", "format": 1}"#;
+        assert_eq!(matches(&serde_json::from_str(released).unwrap()), [true; 4]);
     }
 }

@@ -4,6 +4,7 @@ use crate::BinaryDetails;
 
 pub use crate::{
     binaries::{declare_own_system, system_label},
+    bugs::family_of,
     cause::{cause_of, fingerprint_of},
 };
 

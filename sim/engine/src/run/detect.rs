@@ -1,0 +1,68 @@
+//! Runs a plan for the verdict of one checker, at the least cost.
+
+use super::{
+    follow_up::follow_up,
+    monitor::{Monitor, StopAt},
+};
+use crate::{Error, Systems};
+use squall_history::{Entry, EntryKind, History, View};
+use squall_judge::{
+    Verdict, check_all,
+    internal::{Finding, finding_of},
+    without_minimization,
+};
+use squall_run::{Branch, ContinueFn, Overrides, RunOptions};
+use squall_scenario::Plan;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+
+/// Runs the plan, and returns the first violation that `checker` reports, with the history. No other
+/// checker runs, the witness is not minimized, and the run ends early if the violation has this `kind`.
+pub(crate) fn first_violation(
+    plan: &Plan,
+    overrides: Overrides,
+    (checker, kind): (&str, &str),
+    systems: &Systems,
+) -> Result<Option<(Finding, History)>, Error> {
+    let pack = systems.get(&plan.system)?;
+    let (pack_checkers, selected) = (pack.checkers(), [checker.to_string()]);
+    let by_phases = overrides == Overrides::default();
+    let monitor = || -> ContinueFn {
+        let (_, mut should_continue) =
+            Monitor::start(StopAt::violation(checker, kind), pack_checkers);
+        // The monitor never stops a run during the final reads. Hiding their start marker lets it
+        // stop the run just before them.
+        Box::new(move |entries: &[Entry]| match entries.split_last() {
+            Some((last, earlier)) if by_phases && last.what == EntryKind::FinalReads => {
+                should_continue(earlier)
+            }
+            _ => should_continue(entries),
+        })
+    };
+    let cloned = plan.has_setup_phase().then(|| {
+        let mut branch = Branch::new(plan.clone());
+        (branch.should_continue, branch.by_phases) = (Some(monitor()), by_phases);
+        branch.overrides = overrides;
+        systems.clones().run(branch, &pack)
+    });
+    let mut run = match cloned.flatten() {
+        Some((run, _)) => run,
+        None if by_phases => squall_run::run_by_phases(plan, pack.clone(), monitor())?,
+        None => {
+            let mut options = RunOptions::default();
+            (options.overrides, options.should_continue) = (overrides, Some(monitor()));
+            squall_run::run_with(plan, pack.clone(), options)?.0
+        }
+    };
+    follow_up(plan, overrides, Some(kind), &mut run, systems)?;
+    let check = || {
+        let view = View::new(&run.history);
+        let verdicts = without_minimization(|| check_all(&view, &selected, pack_checkers));
+        verdicts.iter().find_map(|(name, verdict)| match verdict {
+            Verdict::Invalid(witness) => Some(finding_of(name, witness, &run.history)),
+            Verdict::Valid | Verdict::Unknown(_) => None,
+        })
+    };
+    let found = catch_unwind(AssertUnwindSafe(check))
+        .map_err(|_| Error::harness(format!("the checker `{checker}` panicked")))?;
+    Ok(found.map(|finding| (finding, run.history)))
+}
