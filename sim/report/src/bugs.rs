@@ -3,7 +3,13 @@
 mod cause;
 mod family;
 mod key;
+mod list;
+#[cfg(test)]
+mod tests;
+mod wording;
 
 pub use cause::{Cause, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials};
 pub use family::family_of;
 pub use key::BugKey;
+pub use list::Bug;
+pub use wording::CauseLine;

@@ -4,7 +4,9 @@ pub mod project;
 pub mod run;
 
 pub use crate::{
-    bugs::{BugKey, Cause, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials},
+    bugs::{
+        Bug, BugKey, Cause, CauseLine, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials,
+    },
     coverage::{Coverage, GoalKind},
     nightly::system_of,
     plain::escape_for_log,

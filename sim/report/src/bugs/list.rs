@@ -1,0 +1,127 @@
+//! Lists the bugs of a sweep.
+
+use super::{BugKey, Cause, Extent};
+use crate::{
+    Record, Sweep,
+    result::{RunFinding, RunResult},
+    seed::Seed,
+    tally::FullRun,
+};
+use std::{cmp::Reverse, collections::BTreeMap};
+
+/// The failed runs of a sweep that have one manifestation and one cause.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Bug<'s> {
+    /// The identity. It has no signature if the cause was not tested.
+    pub key: BugKey,
+    /// The runs, ordered by scenario and seed.
+    pub runs: Vec<&'s RunResult>,
+    /// The run that represents the bug: a saved one, with the most fully tested cause, and then the
+    /// cheapest.
+    pub example: &'s RunResult,
+    /// The released form of `example`.
+    pub record: &'s Record,
+    /// The runs with the same manifestation whose cause was not tested. They belong to no bug, and
+    /// only the most frequent bug with that manifestation lists them.
+    pub untested: Option<Box<Bug<'s>>>,
+}
+
+fn cause_of(run: &RunResult) -> Option<&Cause> {
+    run.findings.first()?.cause.as_deref()
+}
+
+fn identity(run: &RunResult) -> (&str, Seed) {
+    (&run.scenario, Seed::of(&run.seed))
+}
+
+/// Returns a key by which the best example of a bug sorts first.
+fn rank(run: &RunResult) -> impl Ord {
+    let cause = cause_of(run);
+    let faults = || cause.iter().flat_map(|it| &it.faults);
+    (
+        run.kept.is_none(),
+        cause.map_or(Extent::Repeat, |it| it.extent),
+        !cause.is_some_and(|it| it.is_saved),
+        faults().any(|it| !it.is_certain),
+        faults().count(),
+        (run.cpu_s * 1e3) as u64,
+        identity(run),
+    )
+}
+
+impl<'s> Bug<'s> {
+    fn of(key: BugKey, all: &[&'s FullRun]) -> Option<Bug<'s>> {
+        let example = all.iter().min_by_key(|it| rank(&it.result))?;
+        let mut runs = Vec::from_iter(all.iter().map(|it| &it.result));
+        runs.sort_by_key(|it| identity(it));
+        Some(Bug {
+            key,
+            runs,
+            example: &example.result,
+            record: &example.record,
+            untested: None,
+        })
+    }
+
+    /// Returns the number of runs, without the untested ones.
+    pub fn count(&self) -> u64 {
+        self.runs.len() as u64
+    }
+
+    /// Returns whether experiments have identified the bug. Otherwise its runs only look alike.
+    pub fn is_tested(&self) -> bool {
+        self.key.signature.is_some()
+    }
+
+    /// Returns the finding under which the example is filed.
+    pub fn finding(&self) -> Option<&'s RunFinding> {
+        self.example.findings.first()
+    }
+
+    /// Returns the cause of the example, which is partial or missing unless the bug is tested.
+    pub fn cause(&self) -> Option<&'s Cause> {
+        cause_of(self.example)
+    }
+
+    /// Returns the directory of the saved run that has only the needed faults.
+    pub fn cause_dir(&self) -> Option<String> {
+        let kept = self.example.kept.as_ref()?;
+        (self.cause()?.is_saved).then(|| format!("{kept}/{}", Cause::DIR))
+    }
+
+    /// Returns the number of runs with each fingerprint, the most frequent first.
+    pub fn fingerprints(&self) -> Vec<(&'s str, u64)> {
+        let mut counts = BTreeMap::new();
+        for run in &self.runs {
+            *counts.entry(run.group()).or_default() += 1;
+        }
+        let mut counts = Vec::from_iter(counts);
+        counts.sort_by_key(|(_, runs)| Reverse(*runs));
+        counts
+    }
+}
+
+impl Sweep {
+    /// Returns the bugs that fail the sweep, the most frequent first. The order in which the runs were
+    /// added does not matter.
+    #[doc(hidden)]
+    pub fn bugs(&self) -> Vec<Bug<'_>> {
+        let mut by_key = BTreeMap::<_, Vec<_>>::new();
+        for run in self.failed_runs() {
+            by_key.entry(run.result.bug()).or_default().push(run);
+        }
+        let all = by_key.into_iter();
+        let all = all.filter_map(|(key, runs)| Bug::of(key, &runs));
+        let (mut bugs, untested): (Vec<_>, Vec<_>) = all.partition(Bug::is_tested);
+        bugs.sort_by_key(|bug| Reverse(bug.count()));
+        for group in untested {
+            let is_alike = |bug: &&mut Bug<'_>| bug.key.manifestation == group.key.manifestation;
+            match bugs.iter_mut().find(is_alike) {
+                Some(bug) => bug.untested = Some(Box::new(group)),
+                None => bugs.push(group),
+            }
+        }
+        bugs.sort_by_key(|bug| Reverse(bug.count()));
+        bugs
+    }
+}

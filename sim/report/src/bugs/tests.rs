@@ -1,0 +1,140 @@
+//! Tests for the list of bugs and the wording of causes.
+
+use super::*;
+use crate::{
+    RunStatus, Sweep,
+    result::{RunFinding, RunResult},
+    sweep::SweepResults,
+};
+use squall_history::{FileChange, LostOperation, NodeId, SimTime};
+
+fn trials(failed: u32, runs: u32) -> Trials {
+    Trials { failed, runs }
+}
+
+fn needed(id: &str, need: &str, text: &str) -> NeededFault {
+    NeededFault {
+        id: id.into(),
+        need: need.into(),
+        text: text.into(),
+        at_ns: 2_000_000_000,
+        without: trials(0, 4),
+        is_certain: true,
+    }
+}
+
+/// Returns the cause of a file that is renamed without a sync.
+fn unsynced_table(extent: Extent) -> Cause {
+    let mut lost = LostOperation::new(SimTime(1_500_000_000), FileChange::Write, "tmp".into());
+    (lost.node, lost.power_loss) = (NodeId(1), SimTime(2_000_000_000));
+    (lost.renamed_to, lost.length) = (Some("table".into()), Some(9));
+    let signature = Signature {
+        needs: ["power-loss".to_string()].into(),
+        files: [FileSite::of(&lost)].into(),
+    };
+    let mut cause = Cause::new(signature, extent);
+    if extent == Extent::Complete {
+        cause.faults = vec![needed("kill-2", "power-loss", "power loss on n1")];
+        (cause.harmless, cause.lost) = (vec!["pause-1".into(), "kill-1".into()], vec![lost]);
+        let (ext4, own) = (trials(3, 4), trials(4, 4));
+        (cause.disk_model, cause.is_saved) = (Some(Ext4Test { ext4, own }), true);
+    }
+    cause
+}
+
+fn killed() -> Cause {
+    let mut cause = Cause::new(Signature::default(), Extent::Complete);
+    cause.signature.needs = ["failed-sync", "kill"].map(String::from).into();
+    cause.faults = vec![
+        needed(
+            "disk-io-error-1",
+            "failed-sync",
+            "fail a sync of `log` on n1",
+        ),
+        needed("kill-1", "kill", "power loss on n1"),
+    ];
+    cause.kill_is_enough = true;
+    cause
+}
+
+fn failed(seed: u32, kind: &str, cause: Option<Cause>) -> RunResult {
+    let (status, seed) = (RunStatus::Invalid, seed.to_string());
+    let mut run = RunResult::without_verdict("s", &seed, status, String::new());
+    let mut finding = RunFinding::violation_of("log", kind, Some(3.0), format!("a {kind}"));
+    finding.cause = cause.map(Box::new);
+    run.findings.clear();
+    run.file_under(finding);
+    run.kept = Some(format!("reports/s/{seed}"));
+    run
+}
+
+fn runs() -> Vec<RunResult> {
+    vec![
+        failed(0, "gap", Some(killed())),
+        failed(1, "gap", Some(unsynced_table(Extent::Repeat))),
+        failed(2, "gap", Some(unsynced_table(Extent::Complete))),
+        failed(3, "gap", Some(unsynced_table(Extent::Complete))),
+        failed(4, "gap", None),
+        failed(5, "gap", Some(unsynced_table(Extent::Partial))),
+        failed(6, "fork", None),
+    ]
+}
+
+fn sweep_of(runs: impl IntoIterator<Item = RunResult>) -> Sweep {
+    let mut sweep = Sweep::default();
+    runs.into_iter().for_each(|run| _ = sweep.add_result(run));
+    sweep
+}
+
+fn text(cause: &Cause) -> String {
+    cause.lines().iter().map(ToString::to_string).collect()
+}
+
+#[test]
+fn runs_are_grouped_by_cause_and_untested_ones_are_not_another_bug() {
+    let sweep = sweep_of(runs());
+    let describe = |bug: &Bug<'_>| {
+        let untested = bug.untested.as_ref().map_or(0, |it| it.count());
+        let seed = bug.example.seed.parse::<u32>().unwrap();
+        (bug.count(), seed, bug.is_tested(), untested)
+    };
+    assert_eq!(
+        Vec::from_iter(sweep.bugs().iter().map(describe)),
+        [(3, 2, true, 2), (1, 0, true, 0), (1, 6, false, 0)]
+    );
+}
+
+#[test]
+fn the_order_of_the_records_does_not_matter() {
+    let whole = sweep_of(runs());
+    for first in 0..runs().len() {
+        let mut all = runs();
+        all.reverse();
+        all.rotate_left(first);
+        let stored = |run: RunResult| RunResult::from_line(run.to_line().as_bytes()).unwrap();
+        assert_eq!(sweep_of(all.into_iter().map(stored)).bugs(), whole.bugs());
+    }
+}
+
+#[test]
+fn a_cause_states_what_was_tested_apart_from_what_was_not() {
+    let mut posix = unsynced_table(Extent::Complete);
+    let (ext4, own) = (trials(0, 4), trials(4, 4));
+    posix.disk_model = Some(Ext4Test { ext4, own });
+    let mut rare = posix.clone();
+    rare.faults[0].is_certain = false;
+    let own = trials(1, 4);
+    rare.disk_model = Some(Ext4Test { ext4, own });
+    let mut partial = Cause::new(Signature::default(), Extent::Partial);
+    (partial.harmless, partial.untested) = (vec!["a".into()], vec!["b".into(), "c".into()]);
+    let all = [
+        unsynced_table(Extent::Complete),
+        unsynced_table(Extent::Repeat),
+        posix,
+        rare,
+        killed(),
+        partial,
+        Cause::new(Signature::default(), Extent::Complete),
+    ];
+    insta::assert_snapshot!(all.each_ref().map(text).join("\n"));
+}

@@ -1,0 +1,225 @@
+//! Words a cause for people, in lines that all formats share.
+
+use super::{Cause, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials};
+use crate::{
+    lost_operations::describe,
+    narrative::seconds,
+    plain::{count, flat, one_line},
+};
+use squall_history::{FileChange, LossCause, LostOperation, SimTime};
+use std::fmt;
+
+/// The most lost operations that a cause shows.
+const LOST_MAX: usize = 3;
+
+/// The most characters shown of a pattern of files.
+const PATTERN_MAX: usize = 100;
+
+/// The highest probability of passing by chance at which the ext4 model counts as a cure.
+const CHANCE_MAX: f64 = 0.1;
+
+const STRICT_POSIX: &str = "needs strict POSIX: passes on the ext4 model (`--disk ext4` for \
+                            `squall test`, or the `disk` keys of a system file)";
+
+const UNSYNCED_RENAME: &str = "XFS and btrfs can leave a file empty if it is renamed before it is \
+                               synced. ext4 is safer: it starts to write a file that replaces \
+                               another, but can still leave zeros.";
+
+/// A labelled statement about a failure. Its texts may contain untrusted characters.
+#[derive(Clone, Debug, PartialEq, Eq, serde::Serialize)]
+pub struct CauseLine {
+    /// One word of at most six letters, such as `needs`.
+    pub label: &'static str,
+    /// The statement, or the heading of `items`.
+    pub text: String,
+    /// A list that follows the text.
+    pub items: Vec<String>,
+}
+
+impl CauseLine {
+    pub(crate) fn new(label: &'static str, text: impl Into<String>) -> CauseLine {
+        CauseLine::list(label, text, [])
+    }
+
+    pub(crate) fn list(
+        label: &'static str,
+        text: impl Into<String>,
+        items: impl IntoIterator<Item = String>,
+    ) -> CauseLine {
+        CauseLine {
+            label,
+            text: text.into(),
+            items: items.into_iter().collect(),
+        }
+    }
+}
+
+/// Formats the statement for a terminal, as indented and escaped lines that end in a newline.
+impl fmt::Display for CauseLine {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "  {:<8}{}", format!("{}:", self.label), flat(&self.text))?;
+        let mut items = self.items.iter();
+        items.try_for_each(|item| writeln!(f, "          - {}", flat(item)))
+    }
+}
+
+/// Joins phrases as in `a, b and c`.
+fn enumerate(phrases: impl IntoIterator<Item = String>) -> String {
+    let mut all = Vec::from_iter(phrases);
+    let last = all.pop().unwrap_or_default();
+    match all.is_empty() {
+        true => last,
+        false => format!("{} and {last}", all.join(", ")),
+    }
+}
+
+fn need_phrase(need: &str) -> String {
+    let words = match need {
+        "preempt" => return "stalled threads".to_string(),
+        "load-idle" => "idle phase".to_string(),
+        "stop" => "graceful stop".to_string(),
+        _ => need.replace('-', " "),
+    };
+    let is_vowel = words.starts_with(['a', 'e', 'i', 'o', 'u']);
+    format!("{} {words}", if is_vowel { "an" } else { "a" })
+}
+
+fn site_phrase(site: &FileSite) -> String {
+    let (part, pattern) = match site {
+        FileSite::Contents(pattern) => ("contents", pattern),
+        FileSite::Name(pattern) => ("directory entry", pattern),
+    };
+    format!(
+        "the unsynced {part} of `{}`",
+        one_line(pattern, PATTERN_MAX)
+    )
+}
+
+fn failed_runs(trials: Trials) -> String {
+    let runs = count(trials.runs.into(), "run");
+    format!("{} of {runs} failed", trials.failed)
+}
+
+impl Signature {
+    /// Returns a phrase such as ``needs a power loss, and the loss of the unsynced contents of `log` ``.
+    pub fn headline(&self) -> String {
+        if self.needs.is_empty() {
+            return "needs no fault".to_string();
+        }
+        let needs = enumerate(self.needs.iter().map(|it| need_phrase(it)));
+        match enumerate(self.files.iter().map(site_phrase)) {
+            files if files.is_empty() => format!("needs {needs}"),
+            files => format!("needs {needs}, and the loss of {files}"),
+        }
+    }
+}
+
+impl NeededFault {
+    fn describe(&self) -> String {
+        let (at, trials) = (seconds(SimTime(self.at_ns)), failed_runs(self.without));
+        format!("{} at {at}: {} ({trials} without it)", self.id, self.text)
+    }
+}
+
+/// Returns whether `lost` is data that was renamed into place without a sync.
+fn is_unsynced_rename(lost: &LostOperation) -> bool {
+    matches!(lost.call, FileChange::Write | FileChange::Store)
+        && lost.renamed_to.is_some()
+        && lost.cause != LossCause::SyncFailed
+}
+
+impl Cause {
+    /// Returns the cause as one phrase.
+    pub fn headline(&self) -> String {
+        match self.extent {
+            Extent::Partial => "only partly tested; `squall explain` tests the rest".to_string(),
+            _ if self.faults.iter().any(|it| !it.is_certain) => {
+                format!("probably {}", self.signature.headline())
+            }
+            Extent::Complete | Extent::Repeat => self.signature.headline(),
+        }
+    }
+
+    /// Returns the headline, then what the experiments have shown, and last what they left open.
+    pub fn lines(&self) -> Vec<CauseLine> {
+        let mut lines = vec![CauseLine::new("cause", self.headline())];
+        let (certain, uncertain): (Vec<_>, Vec<_>) =
+            self.faults.iter().partition(|it| it.is_certain);
+        let needed = certain.into_iter().map(NeededFault::describe);
+        lines.extend(needed.map(|text| CauseLine::new("needs", text)));
+        if self.kill_is_enough {
+            let text = "a kill is enough: it also fails if no unsynced data is lost";
+            lines.push(CauseLine::new("disk", text));
+        }
+        lines.extend(self.lost_line());
+        lines.extend(self.disk_model.and_then(|test| self.disk_line(test)));
+        if !self.harmless.is_empty() {
+            let text = match self.harmless.len() {
+                1 => "1 fault is harmless: the failure also occurs without it".to_string(),
+                n => format!("{n} faults are harmless: the failure also occurs without them"),
+            };
+            lines.push(CauseLine::new("others", text));
+        }
+        if !uncertain.is_empty() {
+            let text = "the failure is so rare that runs without these may have passed by chance";
+            let faults = uncertain.into_iter().map(NeededFault::describe);
+            lines.push(CauseLine::list("unsure", text, faults));
+        }
+        if !self.untested.is_empty() {
+            let text = format!("not tested: {}", self.untested.join(", "));
+            lines.push(CauseLine::new("unsure", text));
+        }
+        lines
+    }
+
+    /// Returns the lost operations that reports show: first one for each site, and then others.
+    pub(crate) fn shown_losses(&self) -> Vec<&LostOperation> {
+        let mut sites = std::collections::BTreeSet::new();
+        let (mut shown, others): (Vec<_>, Vec<_>) =
+            (self.lost.iter()).partition(|it| sites.insert((FileSite::of(it), it.call.name())));
+        shown.extend(others.first().filter(|_| shown.len() == 1));
+        shown.truncate(LOST_MAX);
+        shown
+    }
+
+    fn lost_line(&self) -> Option<CauseLine> {
+        let shown = self.shown_losses();
+        let text = match self.lost.len() {
+            0 => return None,
+            1 => "the failure does not occur if this survives".to_string(),
+            all if all == shown.len() => "the failure does not occur if these survive".to_string(),
+            all => format!(
+                "the failure does not occur if these, and {} more like them, survive",
+                all - shown.len()
+            ),
+        };
+        Some(CauseLine::list(
+            "lost",
+            text,
+            shown.into_iter().map(describe),
+        ))
+    }
+
+    fn disk_line(&self, Ext4Test { ext4, own }: Ext4Test) -> Option<CauseLine> {
+        if ext4.failed > 0 {
+            let mut text = format!("also occurs on the ext4 model ({})", failed_runs(ext4));
+            if self.lost.iter().any(is_unsynced_rename) {
+                text += &format!(". {UNSYNCED_RENAME}");
+            }
+            return Some(CauseLine::new("disk", text));
+        }
+        if ext4.runs == 0 || own.failed == 0 {
+            return None;
+        }
+        let passes = 1.0 - f64::from(own.failed) / f64::from(own.runs);
+        let is_certain = passes.powf(ext4.runs.into()) <= CHANCE_MAX;
+        let text = format!(
+            "{}{STRICT_POSIX}. {} there, against {} of {}.",
+            if is_certain { "" } else { "probably " },
+            failed_runs(ext4),
+            own.failed,
+            own.runs
+        );
+        Some(CauseLine::new("disk", text))
+    }
+}
