@@ -8,6 +8,7 @@ pub use crate::{
         Bug, BugKey, Cause, CauseLine, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials,
     },
     coverage::{Coverage, GoalKind},
+    known::FailureRate,
     nightly::system_of,
     plain::escape_for_log,
     result::{FindingClass, RunFinding, RunResult},

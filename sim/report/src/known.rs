@@ -1,11 +1,18 @@
 //! Decides whether a failed run has only known failures.
 
+mod attribution;
+mod rate;
+
+pub use rate::FailureRate;
+
 use crate::{
     Record, RunStatus,
+    bugs::BugKey,
     cause::{NO_PANIC, covers, of_summary},
     result::{FindingClass, KNOWN_FAILURES, RunFinding, RunResult, UNEXAMINED},
 };
-use std::collections::BTreeSet;
+use attribution::{Attributed, attribute};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the last part of the fingerprint of a crash with this summary.
 pub fn crash_cause(summary: &str) -> String {
@@ -25,11 +32,25 @@ impl RunResult {
         result.group().to_string()
     }
 
+    /// Returns the index of the finding under which the run would be filed. It is `None` if every
+    /// finding is known, or if the run fails only because a checker did not examine all of it.
+    ///
+    /// The result changes once that finding has the cause of a known bug. Other findings with its
+    /// manifestation then share that cause, so the experiment must show that all of them depend on it.
+    #[doc(hidden)]
+    pub fn first_new_finding(&self, known: &KnownFailures) -> Option<usize> {
+        let mut filed = self.clone();
+        let is_known = !known.classify(&mut filed).is_empty();
+        let main = filed.findings.first().filter(|_| !is_known)?;
+        self.findings.iter().position(|it| it == main)
+    }
+
     /// Returns the `witness` texts that distinguish known failures from the main finding, which has
     /// the same fingerprint.
     pub fn other_witnesses(&self, known: &KnownFailures) -> Vec<String> {
+        let main = self.findings.first().map_or("", RunFinding::manifestation);
         let texts = (known.entries.iter())
-            .filter(|entry| entry.names(&self.scenario, self.group()))
+            .filter(|entry| entry.resembles(&self.scenario, self.group(), main))
             .flat_map(|entry| &entry.witnesses)
             .filter(|text| !self.findings.first().is_some_and(|it| it.mentions(text)));
         Vec::from_iter(BTreeSet::from_iter(texts.cloned()))
@@ -39,7 +60,7 @@ impl RunResult {
 /// An entry in a list of known failures.
 ///
 /// It covers a violation that meets all of its conditions. A condition is met if any of its values
-/// matches. An empty condition is always met, except for `fingerprints`.
+/// matches. An empty condition is always met, except for `fingerprints` in an entry without a cause.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct KnownFailure {
@@ -61,6 +82,10 @@ pub struct KnownFailure {
     pub events: Vec<String>,
     /// The fingerprint, or its leading parts, of a violation that the run also has.
     pub with: Vec<String>,
+    /// The bug that the violation must have, according to experiments.
+    pub(crate) bug: Option<BugKey>,
+    /// The accepted rate of the failure, by scenario.
+    pub(crate) rates: BTreeMap<String, FailureRate>,
 }
 
 fn allows(condition: &[String], matches: impl Fn(&str) -> bool) -> bool {
@@ -77,34 +102,72 @@ impl KnownFailure {
         })
     }
 
+    /// Returns the only bug that the entry covers, if it has a cause.
+    #[doc(hidden)]
+    pub fn bug(&self) -> Option<&BugKey> {
+        self.bug.as_ref()
+    }
+
+    /// Limits the entry to one bug.
+    #[doc(hidden)]
+    pub fn set_bug(&mut self, bug: BugKey) {
+        self.bug = Some(bug);
+    }
+
+    /// Returns the accepted rate of the failure, by scenario.
+    #[doc(hidden)]
+    pub fn rates(&self) -> &BTreeMap<String, FailureRate> {
+        &self.rates
+    }
+
+    /// Sets the accepted rate of the failure in a scenario.
+    #[doc(hidden)]
+    pub fn set_rate(&mut self, scenario: &str, rate: FailureRate) {
+        self.rates.insert(scenario.to_string(), rate);
+    }
+
+    /// Returns whether the entry's `scenario` and `fingerprint` allow this failure.
     pub(crate) fn names(&self, scenario: &str, fingerprint: &str) -> bool {
-        self.fingerprints
-            .iter()
-            .any(|known| covers(known, fingerprint))
+        (self.bug.is_some() || !self.fingerprints.is_empty())
+            && allows(&self.fingerprints, |known| covers(known, fingerprint))
             && allows(&self.scenarios, |name| name == scenario)
     }
 
-    fn matches(&self, symptom: &RunFinding, all: &[RunFinding], record: &RunResult) -> bool {
-        self.names(&record.scenario, &symptom.fingerprint)
+    /// Like [`KnownFailure::names`], but the entry's bug must also show itself in this way.
+    fn resembles(&self, scenario: &str, fingerprint: &str, manifestation: &str) -> bool {
+        self.names(scenario, fingerprint)
+            && self.bug.iter().all(|it| it.manifestation == manifestation)
+    }
+
+    /// Returns true if the entry has a condition that only the details of a run can decide.
+    pub(crate) fn needs_details(&self) -> bool {
+        let conditions = [&self.witnesses, &self.faults, &self.events, &self.with];
+        conditions.iter().any(|values| !values.is_empty())
+    }
+
+    fn matches(&self, symptom: &Attributed, all: &[Attributed], record: &RunResult) -> bool {
+        self.names(&record.scenario, &symptom.finding.fingerprint)
             && self.unmet_key(symptom, all, record).is_none()
     }
 
     /// Returns the key of the first condition, besides fingerprint and scenario, that is not met.
     fn unmet_key(
         &self,
-        symptom: &RunFinding,
-        all: &[RunFinding],
+        symptom: &Attributed,
+        all: &[Attributed],
         record: &RunResult,
     ) -> Option<&'static str> {
-        let run_has = |known: &str| all.iter().any(|other| covers(known, &other.fingerprint));
-        let is_quoted = |text: &str| symptom.mentions(text);
+        let run_has = |known: &str| all.iter().any(|it| covers(known, &it.finding.fingerprint));
+        let is_quoted = |text: &str| symptom.finding.mentions(text);
         let took_effect = |fault: &str| record.fault_took_effect(fault);
         let occurred = |event: &str| record.events.get(event) > Some(&0);
+        let has_cause = self.bug.iter().all(|bug| symptom.bugs.contains(bug));
         let conditions = [
             ("witness", allows(&self.witnesses, is_quoted)),
             ("fault", allows(&self.faults, took_effect)),
             ("event", allows(&self.events, occurred)),
             ("with", allows(&self.with, run_has)),
+            ("cause", has_cause),
         ];
         conditions
             .into_iter()
@@ -117,6 +180,8 @@ impl KnownFailure {
 pub struct KnownFailures {
     pub(crate) entries: Vec<KnownFailure>,
     now: u64,
+    /// The rates in earlier nightly runs, by the index of the entry and the scenario.
+    pub(crate) earlier_rates: BTreeMap<(usize, String), FailureRate>,
 }
 
 /// A violation that an entry covers.
@@ -127,13 +192,31 @@ pub(crate) struct Match {
     pub(crate) summary: String,
     /// True if the violation's checker did not examine the whole run.
     pub(crate) may_hide_others: bool,
+    /// True for the run's main finding.
+    pub(crate) is_main: bool,
 }
 
 impl KnownFailures {
     /// Creates a list. Entries that expired before `now`, in milliseconds since the Unix epoch,
     /// cover nothing, but reports name them.
     pub fn new(entries: Vec<KnownFailure>, now: u64) -> KnownFailures {
-        KnownFailures { entries, now }
+        KnownFailures {
+            entries,
+            now,
+            earlier_rates: BTreeMap::new(),
+        }
+    }
+
+    /// Returns the bugs of the entries that have a cause and have not expired, each one once.
+    #[doc(hidden)]
+    pub fn bugs(&self) -> Vec<BugKey> {
+        let bugs = self.current().filter_map(|entry| entry.bug.clone());
+        Vec::from_iter(BTreeSet::from_iter(bugs))
+    }
+
+    /// Returns the entries that have not expired.
+    fn current(&self) -> impl Iterator<Item = &KnownFailure> {
+        self.entries.iter().filter(|entry| entry.until >= self.now)
     }
 
     /// Returns whether `record` has failures, all of which are known.
@@ -159,41 +242,56 @@ impl KnownFailures {
 
     /// Returns a symptom for each checker that did not examine the whole run, although the list
     /// covers one of its violations only by a `witness`, and so asks for each one to be examined.
-    fn blind_spots(&self, all: &[RunFinding], record: &RunResult) -> Vec<RunFinding> {
-        let needs_witness = |symptom: &RunFinding| {
-            !self.entries.iter().any(|entry| {
-                entry.until >= self.now
-                    && entry.witnesses.is_empty()
-                    && entry.matches(symptom, all, record)
-            })
+    fn blind_spots(&self, all: &[Attributed], record: &RunResult) -> Vec<Attributed> {
+        let needs_witness = |symptom: &Attributed| {
+            let mut entries = self.current();
+            !entries.any(|entry| entry.witnesses.is_empty() && entry.matches(symptom, all, record))
         };
-        let is_blind = |name: &&String| all.iter().any(|s| s.checker == **name && needs_witness(s));
+        let is_blind = |name: &&String| {
+            (all.iter()).any(|it| it.finding.checker == **name && needs_witness(it))
+        };
         let blind = record.unexamined.iter().filter(is_blind);
-        blind.map(|name| RunFinding::unexamined(name)).collect()
+        attribute(blind.map(|name| RunFinding::unexamined(name)).collect())
     }
 
-    /// Explains why an entry with the fingerprint of `symptom` does not cover it, if there is one.
+    /// Explains why an entry that resembles `symptom` does not cover it, if there is one.
     fn near_miss(
         &self,
-        symptom: &RunFinding,
-        all: &[RunFinding],
+        symptom: &Attributed,
+        all: &[Attributed],
         record: &RunResult,
     ) -> Option<String> {
-        let mut entries = self.entries.iter();
-        let entry = entries.find(|entry| entry.names(&record.scenario, &symptom.fingerprint))?;
-        let (link, key) = (&entry.link, entry.unmet_key(symptom, all, record)?);
-        Some(format!(
-            "the known failure {link} has this fingerprint, but its `{key}` does not match"
-        ))
+        let found = &symptom.finding;
+        let entry = (self.entries.iter()).find(|entry| {
+            entry.resembles(&record.scenario, &found.fingerprint, found.manifestation())
+        })?;
+        let reason = match entry.unmet_key(symptom, all, record)? {
+            "cause" if symptom.bugs.is_empty() => {
+                "looks the same, but has a `cause`, and the cause of this run was not tested".into()
+            }
+            "cause" => "looks the same, but has another `cause`".into(),
+            key if entry.bug.is_some() => format!("looks the same, but its `{key}` does not match"),
+            key => format!("has this fingerprint, but its `{key}` does not match"),
+        };
+        Some(format!("the known failure {} {reason}", entry.link))
     }
 
     /// Returns an entry that covers every failure with this fingerprint in `scenario`.
     pub(crate) fn covering_all(&self, scenario: &str, fingerprint: &str) -> Option<&KnownFailure> {
-        self.entries.iter().find(|entry| {
-            let conditions = [&entry.witnesses, &entry.faults, &entry.events, &entry.with];
-            entry.until >= self.now
-                && entry.names(scenario, fingerprint)
-                && conditions.iter().all(|values| values.is_empty())
+        self.covering_bug(scenario, fingerprint, None)
+    }
+
+    /// Like [`KnownFailures::covering_all`], for the failures that have `bug`, if one is given.
+    pub(crate) fn covering_bug(
+        &self,
+        scenario: &str,
+        fingerprint: &str,
+        bug: Option<&BugKey>,
+    ) -> Option<&KnownFailure> {
+        self.current().find(|entry| {
+            entry.names(scenario, fingerprint)
+                && !entry.needs_details()
+                && entry.bug.iter().all(|own| bug == Some(own))
         })
     }
 
@@ -203,27 +301,29 @@ impl KnownFailures {
         if self.entries.is_empty() {
             return vec![];
         }
-        let (mut all, mut matches) = (symptoms(record), Vec::<Match>::new());
+        let (mut all, mut matches) = (attribute(symptoms(record)), Vec::<Match>::new());
         all.extend(self.blind_spots(&all, record));
         for symptom in &all {
+            let found = &symptom.finding;
             let fits = |entry: &KnownFailure| entry.matches(symptom, &all, record);
             let applies = |entry: &KnownFailure| entry.until >= self.now && fits(entry);
             let Some(entry) = self.entries.iter().position(applies) else {
                 let expired = self.entries.iter().filter(|entry| fits(entry));
-                let note = note(symptom, expired.max_by_key(|entry| entry.until), &matches)
+                let note = note(found, expired.max_by_key(|entry| entry.until), &matches)
                     .or_else(|| self.near_miss(symptom, &all, record));
                 let note = note.map(|note| (KNOWN_FAILURES.to_string(), note));
                 record.notes.extend(note);
-                record.file_under(symptom.clone());
+                record.file_under(found.clone());
                 return vec![];
             };
             if matches.iter().all(|earlier| earlier.entry != entry) {
                 matches.push(Match {
                     entry,
-                    fingerprint: symptom.fingerprint.clone(),
-                    summary: symptom.reason().to_string(),
-                    may_hide_others: symptom.class == FindingClass::Undecided
-                        || record.unexamined.contains(&symptom.checker),
+                    fingerprint: found.fingerprint.clone(),
+                    summary: found.reason().to_string(),
+                    may_hide_others: found.class == FindingClass::Undecided
+                        || record.unexamined.contains(&found.checker),
+                    is_main: matches.is_empty(),
                 });
             }
         }

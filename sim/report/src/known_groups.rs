@@ -1,6 +1,6 @@
-//! Groups the known failures of a sweep for reports.
+//! Groups the known failures of a sweep for reports, and finds those whose rate has jumped.
 
-use crate::{CommandLine, KnownFailure, Sweep, plain::count, tally::KnownRuns};
+use crate::{CommandLine, KnownFailure, Sweep, known::FailureRate, plain::count, tally::KnownRuns};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The runs that one entry of the known failures covers.
@@ -18,7 +18,8 @@ impl KnownGroup<'_> {
     /// Returns the fingerprints and the number of runs.
     pub(crate) fn title(&self) -> String {
         let fingerprints = Vec::from_iter(self.fingerprints.iter().copied());
-        let title = format!("{}: {}", fingerprints.join(", "), count(self.count, "run"));
+        let name = name_of(self.entry, &fingerprints.join(", "));
+        let title = format!("{name}: {}", count(self.count, "run"));
         match self.unexamined {
             0 => title,
             runs => format!("{title} (the checker could not look past it in {runs})"),
@@ -45,7 +46,54 @@ impl KnownGroup<'_> {
     }
 }
 
+/// Returns `fingerprints`, followed by the id of the entry's bug if it has one.
+fn name_of(entry: &KnownFailure, fingerprints: &str) -> String {
+    let id = entry.bug().map(|bug| format!(" (bug {})", bug.id()));
+    format!("{fingerprints}{}", id.unwrap_or_default())
+}
+
+/// A known failure that is much more frequent in one scenario than it used to be.
+pub(crate) struct RateJump<'s> {
+    /// The index of the entry.
+    pub(crate) entry: usize,
+    pub(crate) scenario: &'s str,
+    pub(crate) message: String,
+    /// The command that repeats one of the runs.
+    pub(crate) command: Option<CommandLine>,
+}
+
 impl Sweep {
+    /// Returns the known failures whose rate has jumped. Each run counts for the entry that covers
+    /// its main finding, as it did when the rate was recorded.
+    pub(crate) fn rate_jumps(&self) -> Vec<RateJump<'_>> {
+        let mut jumps = vec![];
+        for tally in self.tallies() {
+            let known = Vec::from_iter(tally.known.iter().filter(|(_, it)| !it.filed.is_empty()));
+            for group in known.chunk_by(|(a, _), (b, _)| a.0 == b.0) {
+                let ((index, fingerprint), sample) = group[0];
+                let (entry, example) = (&self.known.entries[*index], &sample.example.record);
+                let seen = FailureRate {
+                    failed: group.iter().map(|(_, it)| it.filed.len() as u64).sum(),
+                    runs: tally.len() as u64,
+                };
+                let usual = self.known.exceeded_rate(*index, &example.scenario, seen);
+                jumps.extend(usual.map(|(usual, source)| RateJump {
+                    entry: *index,
+                    scenario: &example.scenario,
+                    message: format!(
+                        "the known failure {} jumped to {seen} runs, from {usual} in {source}. A \
+                         new bug may hide behind it: sweep with --no-known-failures. To accept the \
+                         rate, mark it again, or edit `rates` in the entry for {}",
+                        name_of(entry, fingerprint),
+                        entry.link
+                    ),
+                    command: self.rerun_command(example),
+                }));
+            }
+        }
+        jumps
+    }
+
     /// Returns a group for each entry that covers a run, in the order of the entries. A run with
     /// several known failures is in several groups.
     pub(crate) fn known_groups(&self) -> Vec<KnownGroup<'_>> {

@@ -20,6 +20,7 @@ pub struct Problem {
     ///
     /// * `mute-canary`: no seed of a canary scenario found its planted bug.
     /// * `undecided-canary`: a canary has not found its planted bug, but not all its seeds ran.
+    /// * `rate-jump`: a known failure is much more frequent than it used to be.
     /// * `not-run`: a scenario has no runs.
     /// * `untested`: every run of a scenario tested nothing.
     /// * `coverage-gap`: a scenario did not test something that it was meant to test.
@@ -70,6 +71,10 @@ impl Sweep {
             );
             all.push(problem(Some(&canary.scenario), "undecided-canary", message));
         }
+        all.extend(self.rate_jumps().into_iter().map(|jump| Problem {
+            command: jump.command,
+            ..problem(Some(jump.scenario), "rate-jump", jump.message)
+        }));
         if self.context.strict {
             for name in self.ordinary_scenarios().filter(|it| self.runs_of(it) == 0) {
                 let message = "the sweep stopped before this scenario ran".to_string();

@@ -46,6 +46,8 @@ impl FullRun {
 #[derive(Clone, Debug)]
 pub(crate) struct KnownRuns {
     seeds: BTreeSet<Seed>,
+    /// The runs whose main finding is this failure.
+    pub(crate) filed: BTreeSet<Seed>,
     /// The runs that the violation's checker did not examine to their end.
     pub(crate) unexamined: BTreeSet<Seed>,
     /// The first run that was saved, or else the first run.
@@ -260,6 +262,7 @@ impl Tally {
     fn remove_known(&mut self, seed: &Seed) {
         self.known.retain(|_, runs| {
             runs.seeds.remove(seed);
+            runs.filed.remove(seed);
             !runs.seeds.is_empty()
         });
     }
@@ -269,10 +272,12 @@ impl Tally {
         let runs = entry.or_insert_with(|| KnownRuns {
             unexamined: BTreeSet::new(),
             seeds: BTreeSet::new(),
+            filed: BTreeSet::new(),
             example: FullRun::of(record.clone()),
             summary: found.summary.clone(),
         });
         runs.seeds.insert(seed.clone());
+        runs.filed.extend(found.is_main.then(|| seed.clone()));
         runs.unexamined
             .extend(found.may_hide_others.then(|| seed.clone()));
         if runs.example.result.kept.is_none() && record.kept.is_some() {
