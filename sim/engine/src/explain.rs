@@ -17,7 +17,7 @@ pub(crate) use response::TraceResponseJob;
 
 use crate::{
     Error, Exit, Systems,
-    artifacts::{environment_mismatch, smallest_plan_path},
+    artifacts::{SavedRun, environment_mismatch, smallest_plan_path},
     budget::Budget,
     bundle::RunInput,
     executor::Executor,
@@ -29,7 +29,7 @@ use crate::{
 };
 use runner::Runner;
 use squall_history::SimTime;
-use squall_report::CommandLine;
+use squall_report::{CommandLine, internal::Cause};
 use std::{path::Path, sync::atomic::AtomicBool, time::Duration};
 
 /// The fraction of the CPU budget that the experiments on faults may use. The rest is reserved for
@@ -70,6 +70,7 @@ pub struct Explanation {
     pub budget_spent: bool,
     /// True if the explanation was cancelled, so that findings may be missing.
     pub cancelled: bool,
+    pub(crate) cause: Option<Cause>,
     pub(crate) plan_name: String,
     pub(crate) origin: PlanOrigin,
     pub(crate) system: SystemName,
@@ -193,6 +194,8 @@ pub fn explain(
         summary: failure.summary.clone(),
     });
     response::trace_response(&mut runner, &plan, &history, &failure.ops)?;
+    let saved = SavedRun::of_plan(&path).filter(|_| !is_unpacked);
+    let cause = experiments::find_cause(&mut runner, &plan, &failure.exact, saved)?;
     let (failing, reused) = experiments::find_failing_timings(&mut runner, &plan, store)?;
     experiments::test_faults(&mut runner, &plan, &failing);
     experiments::test_targets(&mut runner, &plan, &history);
@@ -208,6 +211,7 @@ pub fn explain(
         cpu_s: budget.used_s(),
         budget_spent: budget.used_s() >= budget.limit_s,
         cancelled: budget.is_cancelled(),
+        cause,
         plan_name: name,
         origin,
         system,

@@ -1,6 +1,7 @@
 //! The list of the jobs that worker processes can execute.
 
 use crate::{
+    cause::{ObserveJob, SaveCauseJob},
     error_control::ErrorControlJob,
     executor::{Handler, handler},
     experiment::{DetectJob, FindFailureJob, ResultJob},
@@ -18,8 +19,10 @@ pub(crate) const JOBS: &[Handler] = &[
     handler::<FilesJob>(),
     handler::<FindFailureJob>(),
     handler::<LossJob>(),
+    handler::<ObserveJob>(),
     handler::<RerunJob>(),
     handler::<ResultJob>(),
+    handler::<SaveCauseJob>(),
     handler::<SaveTracedJob>(),
     handler::<TraceResponseJob>(),
     handler::<TrialJob>(),

@@ -48,6 +48,7 @@ pub mod bisect;
 mod budget;
 pub mod build_info;
 pub mod bundle;
+mod cause;
 pub mod check;
 pub mod clock;
 mod environment;

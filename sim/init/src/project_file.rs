@@ -9,12 +9,13 @@ pub const PROJECT_FILE: &str = "squall.toml";
 const FORMAT: i64 = 1;
 
 /// Each key, with a line that uses it correctly.
-const KEYS: [(&str, &str); 5] = [
+const KEYS: [(&str, &str); 6] = [
     ("format", "format = 1"),
     ("system", "system = \"system.yaml\""),
     ("harness", "harness = \"harness\""),
     ("scenarios", "scenarios = [\"scenarios\"]"),
     ("reports", "reports = \"reports\""),
+    ("cheap_repeats", "cheap_repeats = true"),
 ];
 
 /// The contents of `squall.toml`. Paths are relative to its directory.
@@ -28,6 +29,8 @@ pub struct ProjectFile {
     pub scenarios: Vec<PathBuf>,
     /// The directory for saved runs and reports.
     pub reports: PathBuf,
+    /// If true, sweeps save only the first runs of a bug, and count it once for `--max-fail`.
+    pub cheap_repeats: bool,
 }
 
 /// An error in `squall.toml`.
@@ -76,6 +79,7 @@ impl ProjectFile {
             harness: None,
             scenarios: vec!["scenarios".into()],
             reports: "reports".into(),
+            cheap_repeats: false,
         };
         for (key, item) in document.iter() {
             let Some((_, example)) = KEYS.iter().find(|(known, _)| *known == key) else {
@@ -104,6 +108,9 @@ impl ProjectFile {
                 "system" => file.system = Some(one()?),
                 "harness" => file.harness = Some(one()?),
                 "reports" => file.reports = one()?,
+                "cheap_repeats" => {
+                    file.cheap_repeats = item.as_bool().ok_or_else(|| invalid("true or false"))?
+                }
                 _ => {
                     let paths = match item.as_array() {
                         Some(list) => list.iter().map(path).collect(),

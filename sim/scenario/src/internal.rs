@@ -12,6 +12,11 @@ use crate::{
 use std::{fmt, str::FromStr};
 
 pub use crate::faults::fault::Unseen;
+/// The names that [`Fault::need`](crate::faults::Fault::need) shares between kinds.
+pub mod need {
+    pub use crate::faults::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STOP};
+}
+
 pub use crate::model::{Capacity, FAULTS_EXTENDED, WhatIf};
 
 /// Returns the changes that an experiment has made to the power losses of `plan`.

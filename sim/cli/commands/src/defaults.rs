@@ -77,6 +77,9 @@ impl Defaults {
         let (name, file) = (given.name.as_str(), &project.file);
         let mut set = |id, values| defaults.values.push((id, values));
         set("reports", vec![reports.into()]);
+        if file.cheap_repeats {
+            set("cheap_repeats", vec!["true".into()]);
+        }
         for (_, id) in IN_TOP_DIRECTORY.iter().filter(|it| it.0 == name) {
             set(id, given.usual(id).iter().map(project::path).collect());
         }

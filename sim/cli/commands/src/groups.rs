@@ -90,7 +90,11 @@ pub(crate) struct Search {
     #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
     #[arg(num_args = 0..=1, default_missing_value = "100%")]
     recheck: Option<u64>,
-    /// For each kind of failure, shrink the failing run that used the least CPU time
+    /// The share of --budget, or else of the cost of all runs, that experiments may use to find the
+    /// causes of failures. Without --budget, they get at least 60 CPU-seconds [default: 25%]
+    #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
+    pub(crate) cause_budget: Option<u64>,
+    /// For each bug, shrink the failing run that used the least CPU time
     #[arg(long)]
     shrink: bool,
 }

@@ -133,6 +133,10 @@ pub fn run(binary: &Path, dir: &Path, args: &[&str]) -> Output {
     ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"]
         .iter()
         .for_each(|name| _ = command.env_remove(name));
+    // The experiments on a failure cost dozens of runs, so a test must ask for them.
+    if !args.contains(&"--cause-budget") {
+        command.env("SQUALL_CAUSES", "0");
+    }
     command.args(args).current_dir(dir).output().unwrap()
 }
 

@@ -8,11 +8,14 @@ use super::{
 };
 use crate::{
     Error,
+    artifacts::SavedRun,
+    cause,
     experiment::{Experiment, Sample, Store, Tally, Timings},
+    violation::Target,
 };
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind, SimTime};
 use squall_judge::all_checkers;
-use squall_report::RunStatus;
+use squall_report::{CommandLine, RunStatus, internal::Cause};
 use squall_run::{Exemption, Overrides};
 use squall_scenario::{
     Plan, PlannedStart, format_duration,
@@ -32,6 +35,40 @@ const OBSERVATION_MARGIN: Duration = Duration::from_millis(50);
 
 /// The minimum duration of a shortened plan.
 const MIN_DURATION: Duration = Duration::from_millis(1);
+
+/// The share of the budget for faults that finding the cause may use.
+const CAUSE_SHARE: f64 = 0.7;
+
+/// Finds and reports the cause, as a sweep does. The run with only the needed faults is saved below
+/// `saved`.
+pub(super) fn find_cause(
+    runner: &mut Runner<'_>,
+    plan: &Plan,
+    target: &Target,
+    saved: Option<SavedRun>,
+) -> Result<Option<Cause>, Error> {
+    if !cause::is_enabled() || runner.is_stopped() {
+        return Ok(None);
+    }
+    let (executor, budget) = (runner.lab.executor, runner.budget.share(CAUSE_SHARE));
+    let dir = saved.as_ref().map(SavedRun::dir);
+    let Some(found) = cause::investigate_and_save(executor, plan, target, budget, dir)? else {
+        return Ok(None);
+    };
+    runner.lab.runs += found.cause.runs as usize;
+    let mut lines = Vec::from_iter(found.cause.lines().iter().map(ToString::to_string));
+    let run = dir
+        .filter(|_| found.cause.is_saved)
+        .map(|dir| dir.join(Cause::DIR));
+    lines.extend(run.map(|dir| {
+        format!(
+            "To replay it with only these faults: {}",
+            CommandLine::replay(&dir)
+        )
+    }));
+    runner.report(Finding::Cause(lines.join("\n")));
+    Ok(Some(found.cause))
+}
 
 /// Returns the numbers of timings under which the unchanged plan fails, starting with its own, and
 /// the number of results that came from `store`.

@@ -105,6 +105,8 @@ pub enum Finding {
     Messages(String),
     /// The preceding [`Finding::Response`] did not depend on another node or on a disk.
     LocalResponse,
+    /// The needed faults and the guilty file operation, as text.
+    Cause(String),
     /// The results of running the unchanged plan with other timing seeds.
     Reproducibility(Tally),
     /// The results of running the plan without each fault and with each fault alone. The most
@@ -175,6 +177,7 @@ impl fmt::Display for Finding {
                  that response:"
             ),
             Finding::Messages(table) => f.write_str(table.strip_suffix('\n').unwrap_or(table)),
+            Finding::Cause(text) => write!(f, "\n{text}"),
             Finding::LocalResponse => {
                 f.write_str("The response did not wait for another node or for a disk.")
             }

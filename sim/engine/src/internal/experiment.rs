@@ -92,6 +92,7 @@ pub fn explain_json(explanation: &Explanation) -> String {
             PlanOrigin::Original => "original",
             PlanOrigin::Shrunk | PlanOrigin::ShrunkInArchive => "shrunk",
         },
+        "cause": explanation.cause,
         "response": null, "targets": null, "inevitable": null, "damage": null, "timing_matters": null,
         "reused": explanation.reused,
         "uncounted": explanation.uncounted,
@@ -106,7 +107,7 @@ pub fn explain_json(explanation: &Explanation) -> String {
     let (mut steps, mut search) = (Vec::new(), "");
     for finding in &explanation.findings {
         match finding {
-            Finding::Plan { .. } => {}
+            Finding::Plan { .. } | Finding::Cause(_) => {}
             Finding::Violation {
                 violation,
                 at,

@@ -10,6 +10,7 @@ use crate::{
     artifacts::save_plan,
     budget::round_cpu_s,
     build_info,
+    cause::Ledger,
     clock::unix_ms,
     executor::{Executor, Isolation},
     history::first_difference,
@@ -124,6 +125,7 @@ impl Request {
 pub(crate) struct Launcher<'a> {
     pub(crate) executor: Executor<'a>,
     pub(crate) known: KnownFailures,
+    pub(crate) causes: Ledger,
     /// The directory for the histories that are compared.
     dir: &'a Path,
     /// The fingerprints of the failures that have been confirmed from scratch.
@@ -136,6 +138,7 @@ impl<'a> Launcher<'a> {
         Launcher {
             executor,
             known,
+            causes: Ledger::default(),
             dir,
             confirmed: Mutex::default(),
             launched: AtomicU64::new(0),
@@ -152,14 +155,7 @@ impl<'a> Launcher<'a> {
         );
         let files = ['a', 'b'].map(|c| self.dir.join(format!(".{c}-{pid}-{index}.jsonl")));
         let started = unix_ms();
-        let first = self.execute(request, recheck.then_some(&files[0]), false);
-        let result = first.and_then(|first| match first.is_cloned {
-            true if recheck || self.is_new_failure(&first.record) => {
-                self.confirm(request, &first.record, &files)
-            }
-            false if recheck => self.repeat(request, first, &files),
-            _ => Ok(first),
-        });
+        let result = self.settle(request, recheck, &files);
         for file in &files {
             _ = fs::remove_file(file);
             _ = fs::remove_file(calls_path(file));
@@ -181,6 +177,51 @@ impl<'a> Launcher<'a> {
             machine: hostname().to_string(),
             twice: recheck,
         });
+        Ok(run)
+    }
+
+    /// Executes a run, and all further runs that its record needs.
+    fn settle(
+        &self,
+        request: &Request,
+        recheck: bool,
+        files: &[PathBuf; 2],
+    ) -> Result<SeedRun, Error> {
+        let mut first_try = request.clone();
+        // A known failure may hide a new one, under which the run must then be saved.
+        if !recheck && self.known.is_empty() {
+            first_try.task.saved_enough = self.causes.saved_enough();
+        }
+        let mut first = self.execute(&first_try, recheck.then_some(&files[0]), false)?;
+        self.causes.count_run(&first.record);
+        let context = (&self.executor, &self.known);
+        let may_test = self.causes.may_test(&first.record, &self.known);
+        let plan = may_test.then(|| request.task.load(self.executor.systems()).ok());
+        let plan = plan.flatten().map(|(_, plan)| plan);
+        let unexplained =
+            plan.filter(|it| self.causes.match_repeats(context, it, &mut first.record));
+        let (is_unsaved, tested) = (
+            first_try.task.is_probable_repeat(&first.record),
+            first.record.clone(),
+        );
+        let mut run = match (is_unsaved, first.is_cloned) {
+            (true, _) if unexplained.is_none() => first,
+            (true, _) => self.confirm(request, &tested, files)?,
+            (_, true) if recheck || self.is_new_failure(&tested) => {
+                self.confirm(request, &tested, files)?
+            }
+            (_, false) if recheck => self.repeat(request, first, files)?,
+            _ => first,
+        };
+        if run.record.digest == tested.digest {
+            for (finding, earlier) in run.record.findings.iter_mut().zip(tested.findings) {
+                finding.cause = earlier.cause.filter(|_| earlier.label == finding.label);
+            }
+        }
+        if let Some(plan) = unexplained {
+            self.causes.investigate(context, &plan, &mut run.record);
+        }
+        self.causes.note(&run.record);
         Ok(run)
     }
 

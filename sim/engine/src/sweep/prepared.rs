@@ -18,6 +18,7 @@ use crate::{
     Error, Systems,
     artifacts::create_report_dir,
     budget::process_cpu_s,
+    cause::{CauseOptions, Ledger, SweepSize},
     clock::unix_ms,
     environment::software_differences,
     executor::{Executor, spawn},
@@ -30,6 +31,9 @@ use std::{
     path::{Path, PathBuf},
     sync::atomic::AtomicBool,
 };
+
+/// The share of a sweep's budget for finding the causes of its failures.
+const DEFAULT_CAUSE_PERCENT: u64 = 25;
 
 /// A sweep whose scenarios have been loaded and validated.
 pub struct PreparedSweep {
@@ -170,6 +174,24 @@ impl PreparedSweep {
         self
     }
 
+    /// Lets experiments use `percent` of the budget to find the causes of failures. With `None`, a
+    /// resumed sweep keeps its share, and a new one gets a quarter. With `cheap_repeats`, only the first
+    /// runs of a bug are saved, and the limit on failures counts bugs.
+    #[doc(hidden)]
+    pub fn with_causes(mut self, percent: Option<u64>, cheap_repeats: bool) -> PreparedSweep {
+        let mut causes = CauseOptions {
+            percent: DEFAULT_CAUSE_PERCENT,
+            cheap_repeats,
+        };
+        if self.resumed_dir.is_some() {
+            causes = self.settings.causes;
+        }
+        causes.percent = percent.unwrap_or(causes.percent);
+        self.settings.causes = causes;
+        self.manifest.options = Some(self.settings.clone());
+        self
+    }
+
     /// Returns the scenarios that have runs in this sweep or shard, with their numbers of runs.
     pub fn scenarios(&self) -> Vec<SelectedScenario> {
         expectations(self.manifest.runs(self.manifest.shard))
@@ -283,9 +305,21 @@ impl PreparedSweep {
         let cores = || std::thread::available_parallelism().map_or(1, usize::from);
         let jobs = self.settings.jobs.map_or_else(cores, |jobs| jobs as usize);
         let executor = Executor::new(systems, jobs, cancel).contained(self.settings.limits());
+        let mut launcher = Launcher::new(executor, log.sweep.known_failures().clone(), dir);
+        let budget_s = (self.settings.time_budget_ms).map(|ms| ms as f64 / 1e3 * jobs as f64);
+        let size = SweepSize {
+            runs: runs.len(),
+            budget_s,
+            deadline,
+        };
+        launcher.causes = Ledger::new(self.settings.causes, size);
+        for failure in log.sweep.failures() {
+            let result = log.sweep.failed_result(&failure.scenario, &failure.seed);
+            result.inspect(|it| launcher.causes.note(it));
+        }
         let runner = Runner {
             runs: &runs,
-            launcher: Launcher::new(executor, log.sweep.known_failures().clone(), dir),
+            launcher,
             settings: &self.settings,
             bugs: &self.manifest.bugs,
             dir,

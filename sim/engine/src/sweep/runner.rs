@@ -185,7 +185,11 @@ impl Runner<'_> {
         index: usize,
     ) -> Option<StopReason> {
         let settings = self.settings;
-        if log.sweep.failures().len() as u64 >= settings.max_fail {
+        let failures = match settings.causes.cheap_repeats {
+            true => log.sweep.distinct_failures(),
+            false => log.sweep.failures().len(),
+        };
+        if failures as u64 >= settings.max_fail {
             return Some(StopReason::MaxFailures);
         }
         // The first run starts however small the budget is.

@@ -5,7 +5,8 @@ use crate::{
     Aborted, Error, Exit, Systems,
     artifacts::{create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to},
     budget::round_cpu_s,
-    executor::{Task, job_cpu_s},
+    cause::Ledger,
+    executor::{Executor, Task, job_cpu_s},
     experiment::attempt_result,
     history,
     known::KnownSources,
@@ -24,6 +25,7 @@ use squall_scenario::{Plan, Scenario, probe::Measurements};
 use std::{
     ffi::OsString,
     path::{Path, PathBuf},
+    sync::atomic::AtomicBool,
 };
 
 /// The values of a system file's parameter for one run.
@@ -74,6 +76,8 @@ pub(crate) struct SeedTask {
     pub(super) has_known_failures: bool,
     /// The file to write the history to, for comparison with a second run.
     pub(super) history: Option<OsString>,
+    /// The manifestations with which a failed run is probably a repeat, and is not saved.
+    pub(super) saved_enough: Vec<String>,
     /// If false, the run starts from scratch.
     pub(super) may_clone: bool,
 }
@@ -126,6 +130,7 @@ impl SeedTask {
             fail_fast: false,
             has_known_failures: false,
             history: None,
+            saved_enough: vec![],
             may_clone: true,
         }
     }
@@ -162,6 +167,13 @@ impl SeedTask {
             }
         };
         Ok((loaded, attempt_plan(&plan, self.attempt.unwrap_or(0))))
+    }
+
+    /// Returns whether `record` is a failure that is left unsaved until it proves to be new.
+    pub(super) fn is_probable_repeat(&self, record: &RunResult) -> bool {
+        record.test_result() == TestResult::Failed
+            && record.filed_violation().is_some()
+            && self.saved_enough.contains(&record.bug().manifestation)
     }
 
     /// Returns the directory in which to save a run of `plan`, or `None` if runs are not saved.
@@ -236,12 +248,16 @@ pub fn sweep_of_run(
     (scenario, path): (&Scenario, &Path),
     plan: &Plan,
     checked: &CheckedRun,
-    known: &KnownSources,
+    (known, systems): (&KnownSources, &Systems),
 ) -> Result<Sweep, Error> {
     let mut sweep = Sweep::with_known_failures(known.load(vec![])?);
     let has_known = !sweep.known_failures().is_empty();
     sweep.selected = vec![scenario::expectations(scenario, path, 1)];
-    sweep.add_result(result_of_run(scenario, plan, checked, has_known));
+    let mut result = result_of_run(scenario, plan, checked, has_known);
+    let cancel = AtomicBool::new(false);
+    let executor = Executor::new(systems, 1, &cancel);
+    Ledger::recognize((&executor, sweep.known_failures()), plan, &mut result);
+    sweep.add_result(result);
     Ok(sweep)
 }
 
@@ -277,6 +293,7 @@ impl Task for SeedTask {
         // This saves failures, and also the run that catches a canary.
         if !is_cloned
             && record.test_result() != TestResult::Met
+            && !self.is_probable_repeat(&record)
             && let Some(dir) = self.dir(&plan)
         {
             let source = Some(loaded.source.as_str());

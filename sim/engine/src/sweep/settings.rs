@@ -1,6 +1,6 @@
 //! The options of a sweep, and their stored form.
 
-use crate::executor::Limits;
+use crate::{cause::CauseOptions, executor::Limits};
 use serde::{Deserialize, Serialize};
 use std::{path::PathBuf, time::Duration};
 
@@ -69,6 +69,7 @@ pub(crate) struct Settings {
     pub(super) memory_limit: u64,
     pub(super) shrink: bool,
     pub(super) strict: bool,
+    pub(super) causes: CauseOptions,
 }
 
 impl Default for Settings {
@@ -82,6 +83,7 @@ impl Default for Settings {
             recheck_percent: 5,
             timeout_ms: 300_000,
             memory_limit: 2 << 30,
+            causes: CauseOptions::default(),
             shrink: false,
             strict: false,
         }
@@ -102,6 +104,7 @@ impl Settings {
             memory_limit: options.memory_limit.unwrap_or(self.memory_limit),
             shrink: options.shrink || self.shrink,
             strict: options.strict || self.strict,
+            causes: self.causes,
         }
     }
 

@@ -45,6 +45,8 @@ pub struct TestRun {
     pub shard: Option<Shard>,
     /// If true, an [idle](TestOutcome::is_idle) program is reported as skipped.
     pub skips_idle: bool,
+    /// The percentage of the budget for finding the causes of failures, if it is not the default.
+    pub cause_percent: Option<u64>,
 }
 
 impl TestFiles {
@@ -57,9 +59,11 @@ impl TestFiles {
         cancel: &AtomicBool,
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
     ) -> Result<TestOutcome, Error> {
-        Ok(TestRun::default()
-            .run(self, options, systems, cancel, on_event)?
-            .0)
+        let run = TestRun {
+            cause_percent: Some(0),
+            ..TestRun::default()
+        };
+        Ok(run.run(self, options, systems, cancel, on_event)?.0)
     }
 }
 
@@ -78,6 +82,7 @@ impl TestRun {
             let mut outcome = prepared
                 .with_known_failures(&self.known)?
                 .with_all_crash_points()
+                .with_causes(self.cause_percent, false)
                 .run(systems, cancel, on_event)?;
             if outcome.exit() == Exit::Interrupted {
                 // Unlike a sweep, a test cannot be resumed.

@@ -57,6 +57,18 @@ impl Kind for CrashLoop {
             duration: Span::millis(500, 5_000),
         }
     }
+
+    fn need(&self) -> &'static str {
+        super::need::of_crash(self.power_loss)
+    }
+
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        let weaker = CrashLoop {
+            power_loss: false,
+            ..self.clone()
+        };
+        self.power_loss.then(|| Box::new(weaker) as _)
+    }
 }
 
 impl PlannedEffects for PlannedCrashLoop {

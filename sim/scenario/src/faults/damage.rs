@@ -124,6 +124,14 @@ impl Kind for LoseUnsynced {
             restart_after: RESTART_AFTER,
         }
     }
+
+    fn need(&self) -> &'static str {
+        super::need::POWER_LOSS
+    }
+
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        Some(super::kill::plain(&self.target.0, self.restart_after))
+    }
 }
 
 impl Kind for TornWrite {
@@ -139,6 +147,14 @@ impl Kind for TornWrite {
             target: NodeTarget(rng.pick(&POWER_LOSS_TARGETS).clone()),
             restart_after: RESTART_AFTER,
         }
+    }
+
+    fn need(&self) -> &'static str {
+        super::need::POWER_LOSS
+    }
+
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        Some(super::kill::plain(&self.target.0, self.restart_after))
     }
 }
 

@@ -129,6 +129,10 @@ impl Kind for Slow {
             duration: SWARM_DURATION,
         }
     }
+
+    fn need(&self) -> &'static str {
+        super::need::LOAD
+    }
 }
 
 impl Kind for Full {
@@ -152,6 +156,10 @@ impl Kind for Full {
             leaves,
             duration: SWARM_DURATION,
         }
+    }
+
+    fn need(&self) -> &'static str {
+        super::need::FAILED_WRITE
     }
 }
 
@@ -180,6 +188,15 @@ impl Kind for IoError {
             partial: false,
             duration: SWARM_DURATION,
             restart_after: RESTART_AFTER,
+        }
+    }
+
+    fn need(&self) -> &'static str {
+        match self.fails.0[..] {
+            [DiskAccess::Sync] => "failed-sync",
+            [DiskAccess::Write] => super::need::FAILED_WRITE,
+            [DiskAccess::Read] => "failed-read",
+            _ => "disk-error",
         }
     }
 }

@@ -63,6 +63,25 @@ pub trait Fault: Debug + Send + Sync {
     /// Limits a random fault to one process of each node, if its kind and target allow that.
     fn limit_to(&mut self, _process: ProcessTarget) {}
 
+    /// Names what a failure needs if it needs this fault. Kinds that expose the same bugs share a name.
+    #[doc(hidden)]
+    fn need(&self) -> &'static str {
+        self.kind()
+    }
+
+    /// Returns the next weaker fault with the same targets: a kill for a power loss, and a pause for
+    /// a kill.
+    #[doc(hidden)]
+    fn weaker(&self) -> Option<Box<dyn Fault>> {
+        None
+    }
+
+    /// Returns the fault limited to the function with this name, if it acts on functions.
+    #[doc(hidden)]
+    fn in_function(&self, _name: &str) -> Option<Box<dyn Fault>> {
+        None
+    }
+
     /// Returns whether the fault's targets stay down until all faults end.
     fn stays_down(&self) -> bool {
         false

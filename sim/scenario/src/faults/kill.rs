@@ -46,6 +46,17 @@ fn check(kill: &Kill, check: &mut Check<'_>) {
     }
 }
 
+/// Returns a kill that loses no data.
+pub(super) fn plain(target: &Target, restart_after: Option<Span>) -> Box<dyn super::Fault> {
+    Box::new(Kill {
+        target: target.clone(),
+        process: None,
+        signal: ProcessSignal::Kill,
+        power_loss: false,
+        restart_after,
+    })
+}
+
 impl Kind for Kill {
     const NAME: &'static str = "kill";
     const FAMILY: Family = Family::Process;
@@ -98,6 +109,24 @@ impl Kind for Kill {
 
     fn stays_down(&self) -> bool {
         self.restart_after.is_none() && self.process.is_none()
+    }
+
+    fn need(&self) -> &'static str {
+        super::need::of_crash(self.power_loss)
+    }
+
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        if self.power_loss {
+            return Some(Box::new(Kill {
+                power_loss: false,
+                ..self.clone()
+            }));
+        }
+        Some(Box::new(super::pause::Pause {
+            target: self.target.clone(),
+            process: self.process.clone(),
+            duration: self.restart_after.filter(|it| !it.min.is_zero())?,
+        }))
     }
 }
 

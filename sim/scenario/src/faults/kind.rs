@@ -1,5 +1,6 @@
 //! The traits that define a kind of fault: its arguments, its random generation and its effects.
 
+use super::need;
 use super::{
     aim::{Aim, AimContext, Strike},
     family::{Family, Requirement},
@@ -86,6 +87,32 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
 
     /// Limits a random fault to one process of each node, if its kind and target allow that.
     fn limit_to(&mut self, _process: ProcessTarget) {}
+
+    /// See [`Fault::need`].
+    fn need(&self) -> &'static str {
+        match Self::FAMILY {
+            Family::Network => need::OUTAGE,
+            Family::Load => need::LOAD,
+            Family::Clock => "clock",
+            Family::Membership => "membership",
+            Family::Process
+            | Family::Admin
+            | Family::Disk
+            | Family::Failpoint
+            | Family::Shards
+            | Family::Http2 => Self::NAME,
+        }
+    }
+
+    /// See [`Fault::weaker`].
+    fn weaker(&self) -> Option<Box<dyn Fault>> {
+        None
+    }
+
+    /// See [`Fault::in_function`].
+    fn in_function(&self, _name: &str) -> Option<Box<dyn Fault>> {
+        None
+    }
 
     /// Returns whether the fault's targets stay down until all faults end.
     fn stays_down(&self) -> bool {
@@ -235,6 +262,18 @@ impl<K: Kind> Fault for K {
 
     fn limit_to(&mut self, process: ProcessTarget) {
         Kind::limit_to(self, process);
+    }
+
+    fn need(&self) -> &'static str {
+        Kind::need(self)
+    }
+
+    fn weaker(&self) -> Option<Box<dyn Fault>> {
+        Kind::weaker(self)
+    }
+
+    fn in_function(&self, name: &str) -> Option<Box<dyn Fault>> {
+        Kind::in_function(self, name)
     }
 
     fn upgrades(&self) -> bool {

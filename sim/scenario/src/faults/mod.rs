@@ -20,6 +20,7 @@ mod links;
 mod load;
 pub(crate) mod long_fault;
 mod members;
+pub(crate) mod need;
 mod partition;
 mod pause;
 mod preempt;

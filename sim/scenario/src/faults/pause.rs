@@ -58,6 +58,10 @@ impl Kind for Pause {
             duration: Span::millis(50, 4_000),
         }
     }
+
+    fn need(&self) -> &'static str {
+        super::need::OUTAGE
+    }
 }
 
 impl PlannedEffects for PlannedPause {

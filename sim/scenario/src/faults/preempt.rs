@@ -105,6 +105,25 @@ impl Kind for Preempt {
             .filter(|it| !it.at.0.is_empty())
             .collect()
     }
+
+    fn need(&self) -> &'static str {
+        "stall"
+    }
+
+    fn in_function(&self, name: &str) -> Option<Box<dyn super::Fault>> {
+        let escaped = |c: char| {
+            r"\.+*?()|[]{}^$"
+                .contains(c)
+                .then_some('\\')
+                .into_iter()
+                .chain([c])
+        };
+        let pattern = format!("^{}$", String::from_iter(name.chars().flat_map(escaped)));
+        Some(Box::new(Preempt {
+            functions: Some(FunctionPattern(pattern)),
+            ..self.clone()
+        }))
+    }
 }
 
 impl PlannedEffects for PlannedPreempt {

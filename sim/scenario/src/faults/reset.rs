@@ -36,6 +36,10 @@ impl Kind for ResetConnections {
         let (target, LinkSelector { links, .. }) = links::draw(rng);
         ResetConnections { target, links }
     }
+
+    fn need(&self) -> &'static str {
+        super::need::RESET
+    }
 }
 
 impl PlannedEffects for PlannedResetConnections {

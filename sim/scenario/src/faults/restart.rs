@@ -139,6 +139,18 @@ impl Kind for Restart {
         all.retain(|it| it.unseen == self.unseen);
         all
     }
+
+    fn need(&self) -> &'static str {
+        super::need::of_crash(self.power_loss)
+    }
+
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        let weaker = Restart {
+            power_loss: false,
+            ..self.clone()
+        };
+        self.power_loss.then(|| Box::new(weaker) as _)
+    }
 }
 
 impl PlannedEffects for PlannedRestart {

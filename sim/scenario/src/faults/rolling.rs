@@ -151,6 +151,22 @@ impl Kind for RollingRestart {
     fn upgrades(&self) -> bool {
         self.upgrade
     }
+
+    fn need(&self) -> &'static str {
+        match self.grace {
+            _ if self.upgrade => "upgrade",
+            Some(_) => super::need::STOP,
+            None => super::need::of_crash(self.power_loss),
+        }
+    }
+
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        let weaker = RollingRestart {
+            power_loss: false,
+            ..self.clone()
+        };
+        self.power_loss.then(|| Box::new(weaker) as _)
+    }
 }
 
 /// The maximum initial number of nodes in a cluster. A rolling restart assumes this many nodes if

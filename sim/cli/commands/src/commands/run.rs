@@ -225,7 +225,12 @@ fn run_one(
     let exit = run_and_print(&plan, mode, &args.output, systems, |checked, _| {
         note_unfired_triggers(loaded, &plan, checked);
         if args.junit.junit.is_some() || !known.disabled {
-            let sweep = sweep_of_run((&loaded.scenario, &args.scenario), &plan, checked, &known)?;
+            let sweep = sweep_of_run(
+                (&loaded.scenario, &args.scenario),
+                &plan,
+                checked,
+                (&known, systems),
+            )?;
             is_known = sweep.known_runs() > 0;
             args.junit.write_sweep(&sweep)?;
         }
@@ -265,7 +270,12 @@ fn run_regression(
         let verdicts = &mut checked.report.verdicts;
         verdicts.retain(|(name, _)| *name != EARLY_FAULTS);
         args.junit.write(|| {
-            let sweep = sweep_of_run((&loaded.scenario, &args.scenario), &shown, checked, known)?;
+            let sweep = sweep_of_run(
+                (&loaded.scenario, &args.scenario),
+                &shown,
+                checked,
+                (known, systems),
+            )?;
             Ok(Format::JUNIT.sweep(&sweep)?)
         })?;
         Ok(None)

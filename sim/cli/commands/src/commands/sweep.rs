@@ -46,6 +46,11 @@ pub(crate) struct Args {
     /// --budget starts now [default: the latest sweep]
     #[arg(long, value_name = "DIR", num_args = 0..=1, default_missing_value = "")]
     resume: Option<String>,
+    /// Save only the first runs of each bug, and count it once for --max-fail [default: as in
+    /// squall.toml, or else false]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "true")]
+    cheap_repeats: Option<bool>,
     /// Skip the regression plans in scenarios/regressions, which otherwise run first
     #[arg(long)]
     no_regressions: bool,
@@ -134,6 +139,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         };
         let sweep = sweep.with_known_failures(&output.known.sources())?;
         let sweep = sweep.with_reports(&output.reports());
+        let sweep = sweep.with_causes(args.search.cause_budget, args.cheap_repeats == Some(true));
         if systems.binary_system().is_some() {
             for selected in sweep.scenarios() {
                 let loaded = squall_engine::scenario::load_unmeasured(

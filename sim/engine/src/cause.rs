@@ -1,0 +1,89 @@
+//! Finds the cause of a violation by experiment.
+//!
+//! [`investigate`] removes and weakens faults until each one that remains is needed (`faults`), lets
+//! lost file operations survive until one cures the failure, and repeats the loss on the ext4 model
+//! (`files`). A sweep first tests whether a failure merely repeats a bug that it has (`repeat`), and
+//! limits the cost of all this (`ledger`).
+
+mod bench;
+mod faults;
+mod files;
+mod jobs;
+mod ledger;
+mod repeat;
+mod signature;
+
+pub(crate) use jobs::{ObserveJob, SaveCauseJob};
+pub(crate) use ledger::{CauseOptions, Ledger, SweepSize};
+
+use crate::{Error, budget::Budget, executor::Executor, violation::Target};
+use bench::{Bench, Stopped};
+use faults::Inquiry;
+use squall_report::internal::{Cause, Extent};
+use squall_scenario::{Plan, internal::need::POWER_LOSS};
+use std::path::Path;
+
+/// The result of the experiments on one violation.
+pub(crate) struct Investigation {
+    pub(crate) cause: Cause,
+    /// The plan with only the needed faults. It fails under its own timing.
+    pub(crate) plan: Plan,
+}
+
+/// Returns false if the user has turned the experiments off for all commands.
+pub(crate) fn is_enabled() -> bool {
+    std::env::var_os("SQUALL_CAUSES").is_none_or(|it| it != "0")
+}
+
+/// Finds the cause of the violation `target` in `plan`, as far as `budget` allows. Returns `None` if
+/// the plan does not have the violation, or if the budget allows no run.
+pub(crate) fn investigate(
+    executor: &Executor<'_>,
+    plan: &Plan,
+    target: &Target,
+    budget: Budget<'_>,
+) -> Result<Option<Investigation>, Error> {
+    investigate_and_save(executor, plan, target, budget, None)
+}
+
+/// Like [`investigate`]. If the failed run is saved in `dir`, the run with only the needed faults is
+/// saved below it.
+pub(crate) fn investigate_and_save(
+    executor: &Executor<'_>,
+    plan: &Plan,
+    target: &Target,
+    budget: Budget<'_>,
+    dir: Option<&Path>,
+) -> Result<Option<Investigation>, Error> {
+    let may_run = |_| !budget.is_spent();
+    let mut bench = Bench::new(executor, target, &may_run);
+    let mut found = inquire(&mut bench, plan);
+    if let (Some(found), Some(dir)) = (&mut found, dir) {
+        bench.save(found, dir);
+    }
+    bench.into_error().map_or(Ok(found), Err)
+}
+
+fn inquire(bench: &mut Bench<'_>, plan: &Plan) -> Option<Investigation> {
+    let mut inquiry = Inquiry::start(bench, plan).ok()??;
+    let mut cause = Cause::new(Default::default(), Extent::Complete);
+    let mut run = || -> Result<(), Stopped> {
+        inquiry.reduce(bench)?;
+        files::find_cure(bench, &mut inquiry, &mut cause)
+    };
+    if run().is_err() {
+        cause.extent = Extent::Partial;
+    }
+    inquiry.describe_in(&mut cause);
+    // The run passes if only the data survives, whatever the other timings do.
+    if let [loss] =
+        &mut Vec::from_iter(cause.faults.iter_mut().filter(|it| it.need == POWER_LOSS))[..]
+    {
+        loss.is_certain |= !cause.signature.files.is_empty();
+    }
+    let needs = cause.faults.iter().map(|it| it.need.as_str());
+    cause.signature.needs = signature::classes(needs);
+    bench.charge(&mut cause);
+    let plan = inquiry.plan;
+    Some(Investigation { cause, plan })
+}

@@ -1,0 +1,140 @@
+//! Finds the lost file operations that cure a failure by surviving, and the disk model that it needs.
+
+use super::{
+    bench::{Bench, Stopped, under},
+    faults::{Inquiry, control},
+};
+use crate::experiment::{Experiment, Timings};
+use squall_history::{LostOperation, SimTime};
+use squall_report::internal::{Cause, Ext4Test, FileSite};
+use squall_scenario::{
+    Plan,
+    internal::{WhatIf, with_what_if},
+};
+use std::{cmp::Reverse, collections::BTreeSet};
+
+/// The most lost operations that a cause lists.
+const LISTED_MAX: usize = 6;
+
+/// The number of failing runs that the ext4 model must pass, and the most draws to find them.
+const EXT4_FAILURES: u32 = 6;
+const EXT4_DRAWS: u64 = 12;
+
+/// Returns `plan`, in which the changes at `sites` survive every power loss.
+pub(super) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s FileSite>) -> Plan {
+    let mut what_if = WhatIf::default();
+    for site in sites {
+        match site {
+            FileSite::Contents(pattern) => what_if.contents.push(pattern.clone()),
+            FileSite::Name(pattern) => what_if.names.push(pattern.clone()),
+        }
+    }
+    what_if.contents.sort();
+    what_if.names.sort();
+    with_what_if(plan, what_if)
+}
+
+/// Adds the guilty operations and the test of the disk model to `cause`, if data must be lost.
+pub(super) fn find_cure(
+    bench: &mut Bench<'_>,
+    inquiry: &mut Inquiry,
+    cause: &mut Cause,
+) -> Result<(), Stopped> {
+    if !inquiry.has_power_loss() {
+        return Ok(());
+    }
+    let (plan, run) = (&inquiry.plan, bench.observe_losses(&inquiry.plan)?);
+    let sites = Vec::from_iter(BTreeSet::from_iter(run.lost.iter().map(FileSite::of)));
+    if sites.is_empty() || bench.fails(surviving(plan, &sites))? {
+        return Ok(());
+    }
+    // A harmless file can prevent one failure by shifting its timing, but hardly several.
+    let mut runs = vec![plan.clone()];
+    if sites.len() > 1 {
+        for number in control(bench, plan)?.1.into_iter().take(2) {
+            let other = under(plan, number);
+            if !bench.fails(surviving(&other, &sites))? {
+                runs.push(other);
+            }
+        }
+    }
+    let mut cures = |sites: &[FileSite]| {
+        for run in &runs {
+            if bench.fails(surviving(run, sites))? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    };
+    cause.signature.files = BTreeSet::from_iter(smallest(&[], &sites, &mut cures)?);
+    let is_guilty = |it: &&LostOperation| cause.signature.files.contains(&FileSite::of(it));
+    let mut lost = Vec::from_iter(run.lost.iter().filter(is_guilty).cloned());
+    lost.sort_by_key(|it| (Reverse(it.power_loss), it.at));
+    let first_loss = lost.last().map_or(SimTime(0), |it| it.power_loss);
+    lost.truncate(LISTED_MAX);
+    cause.lost = lost;
+    cause.disk_model = Some(test_ext4(bench, plan, first_loss)?);
+    Ok(())
+}
+
+/// Returns a minimal part of `candidates` that `cures` together with `given`, preferring early
+/// ones. All of them must cure, and `given` alone must not. This is Junker's QuickXplain.
+fn smallest<T: Clone>(
+    given: &[T],
+    candidates: &[T],
+    cures: &mut impl FnMut(&[T]) -> Result<bool, Stopped>,
+) -> Result<Vec<T>, Stopped> {
+    if candidates.len() <= 1 {
+        return Ok(candidates.to_vec());
+    }
+    let (first, second) = candidates.split_at(candidates.len() / 2);
+    let with_first = [given, first].concat();
+    if cures(&with_first)? {
+        return smallest(given, first, cures);
+    }
+    let late = smallest(&with_first, second, cures)?;
+    let with_late = [given, &late].concat();
+    if cures(&with_late)? {
+        return Ok(late);
+    }
+    Ok([smallest(&with_late, first, cures)?, late].concat())
+}
+
+/// Repeats the power losses from the time `from` on, with other random choices, on both models.
+fn test_ext4(bench: &mut Bench<'_>, plan: &Plan, from: SimTime) -> Result<Ext4Test, Stopped> {
+    let ext4 = WhatIf {
+        ext4: true,
+        ..WhatIf::default()
+    };
+    let [own, ext4] = [plan.clone(), with_what_if(plan, ext4)].map(Experiment::from);
+    let timings = Timings::After(SimTime(from.0.saturating_sub(1)));
+    let mut test = Ext4Test {
+        ext4: Default::default(),
+        own: Default::default(),
+    };
+    for number in 0..EXT4_DRAWS {
+        for (trials, experiment) in [(&mut test.own, &own), (&mut test.ext4, &ext4)] {
+            trials.failed += u32::from(bench.fails(experiment.under(timings, number))?);
+            trials.runs += 1;
+        }
+        if test.ext4.failed > 0 || test.own.failed == EXT4_FAILURES {
+            break;
+        }
+    }
+    Ok(test)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_exactly_the_needed_elements_of_every_subset() {
+        let all = Vec::from_iter(0..7);
+        for mask in 1..1u32 << all.len() {
+            let needed = Vec::from_iter(all.iter().copied().filter(|it| mask >> it & 1 == 1));
+            let mut cures = |set: &[u32]| Ok(needed.iter().all(|it| set.contains(it)));
+            assert_eq!(smallest(&[], &all, &mut cures).ok(), Some(needed.clone()));
+        }
+    }
+}

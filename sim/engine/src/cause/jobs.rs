@@ -1,0 +1,103 @@
+//! The runs that the experiments on a cause consist of.
+
+use crate::{
+    Error, Systems,
+    artifacts::save_recorded_to,
+    executor::{Job, job_cpu_s},
+    overrides_def::OverridesDef,
+    run::{Recording, run_with_overrides},
+    violation::Target,
+};
+use serde::{Deserialize, Serialize};
+use squall_history::{LostOperation, SimTime};
+use squall_report::internal::{Cause, FiredFault, RunResult, fired_faults, stalled_functions};
+use squall_run::Overrides;
+use squall_scenario::Plan;
+use std::{ffi::OsString, path::Path};
+
+/// What an experiment learns from one run.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct Observed {
+    /// The time of the violation, if the run has it.
+    pub(super) violated_at: Option<SimTime>,
+    pub(super) fired: Vec<FiredFault>,
+    /// The functions in which threads were stalled shortly before the violation.
+    pub(super) stalled: Vec<String>,
+    /// The operations that power losses undid, if the job asked for them.
+    pub(super) lost: Vec<LostOperation>,
+    pub(super) cpu_s: f64,
+}
+
+impl Observed {
+    pub(super) fn fails(&self) -> bool {
+        self.violated_at.is_some()
+    }
+
+    pub(super) fn fault(&self, id: &str) -> Option<&FiredFault> {
+        self.fired.iter().find(|it| it.id == id)
+    }
+}
+
+/// A job that runs a plan and looks for one violation.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ObserveJob {
+    pub(super) target: Target,
+    #[serde(with = "OverridesDef")]
+    pub(super) overrides: Overrides,
+    /// If true, the run only lists its lost operations. That needs a run from scratch, without overrides.
+    pub(super) lists_losses: bool,
+    /// A manifestation with which the violation of any checker counts too.
+    pub(super) alike: Option<String>,
+}
+
+impl Job for ObserveJob {
+    const NAME: &'static str = "observe";
+    type Output = Observed;
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Observed, Error> {
+        let mut observed = Observed::default();
+        if self.lists_losses {
+            let recording = Recording::default();
+            recording.run_until(plan, None, systems)?;
+            observed.lost = recording.lost_operations();
+        } else if let Some(alike) = &self.alike {
+            let checked = run_with_overrides(plan, self.overrides, None, systems)?;
+            let result = RunResult::of(&checked.report, &checked.run.history);
+            let is_alike = result.violations().any(|it| it.manifestation() == alike);
+            let own = self.target.find(&checked).map(|it| it.at);
+            observed.violated_at = own.or(is_alike.then_some(SimTime::MAX));
+        } else if let Some((failure, history)) =
+            self.target.detect(plan, self.overrides, systems)?
+        {
+            observed.violated_at = Some(failure.at);
+            observed.fired = fired_faults(&history);
+            observed.stalled = stalled_functions(&history, failure.at, failure.ops);
+        }
+        observed.cpu_s = job_cpu_s(0.0);
+        Ok(observed)
+    }
+}
+
+/// A job that runs a plan from scratch, and saves the run with its cause if it has the violation. It
+/// returns whether it did, and its CPU-seconds.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SaveCauseJob {
+    pub(super) target: Target,
+    pub(super) cause: Cause,
+    pub(super) dir: OsString,
+}
+
+impl Job for SaveCauseJob {
+    const NAME: &'static str = "save-cause";
+    type Output = (bool, f64);
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<(bool, f64), Error> {
+        let recording = Recording::new(plan, systems)?;
+        let checked = recording.run_until(plan, None, systems)?;
+        let fails = self.target.find(&checked).is_some();
+        if fails {
+            save_recorded_to(plan, None, &checked, &recording, Path::new(&self.dir))?;
+        }
+        Ok((fails, job_cpu_s(checked.report.cpu_s)))
+    }
+}

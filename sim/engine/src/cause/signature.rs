@@ -1,0 +1,99 @@
+//! Reduces the faults that a run needs to the classes that all runs with its bug share.
+
+use squall_scenario::{
+    Plan, ScheduledFault,
+    faults::Fault,
+    internal::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STOP},
+    shrink::with_faults,
+};
+use std::collections::BTreeSet;
+
+/// The class of kills and graceful stops.
+pub(super) const RESTART: &str = "restart";
+
+/// The classes in which each includes the effects of those before it.
+const LADDER: [&str; 5] = [LOAD, OUTAGE, RESET, RESTART, POWER_LOSS];
+
+/// Returns the class of a fault's need.
+pub(super) fn class(need: &str) -> &str {
+    match need {
+        KILL | STOP => RESTART,
+        other => other,
+    }
+}
+
+/// Returns the position of a class on the ladder. All other classes have one rank above it.
+pub(super) fn rank(class: &str) -> usize {
+    let position = LADDER.iter().position(|it| *it == class);
+    position.unwrap_or(LADDER.len())
+}
+
+pub(super) fn is_on_ladder(class: &str) -> bool {
+    LADDER.contains(&class)
+}
+
+/// Returns the classes in the signature of a run with these needs. Of those on the ladder, only the
+/// highest counts: the others vary between runs with one bug, because they only set the scene.
+pub(super) fn classes<'n>(needs: impl IntoIterator<Item = &'n str>) -> BTreeSet<String> {
+    let all = needs.into_iter().map(class).filter(|it| *it != LOAD);
+    let (ladder, others): (Vec<_>, Vec<_>) = all.partition(|it| is_on_ladder(it));
+    let highest = ladder.into_iter().max_by_key(|it| rank(it));
+    others
+        .into_iter()
+        .chain(highest)
+        .map(String::from)
+        .collect()
+}
+
+pub(super) fn class_of(fault: &ScheduledFault) -> &'static str {
+    class(fault.fault.need())
+}
+
+/// Returns `plan` without the faults that `is_removed` selects, or `None` if another needs them.
+pub(super) fn without(plan: &Plan, is_removed: impl Fn(&ScheduledFault) -> bool) -> Option<Plan> {
+    with_faults(plan, |index| !is_removed(&plan.faults[index]))
+}
+
+/// Returns `plan` with each fault for which `replace` has another. Returns `None` if there is none.
+pub(super) fn replaced(
+    plan: &Plan,
+    replace: impl Fn(&ScheduledFault) -> Option<Box<dyn Fault>>,
+) -> Option<Plan> {
+    let (mut scenario, mut is_changed) = (plan.clone().into_scenario(), false);
+    for scheduled in &mut scenario.faults {
+        if let Some(fault) = replace(scheduled) {
+            (scheduled.fault, is_changed) = (fault, true);
+        }
+    }
+    without(
+        &Plan::try_from(scenario).ok().filter(|_| is_changed)?,
+        |_| false,
+    )
+}
+
+/// Returns `plan` with the next weaker fault for each of `class`, if that can have the same effect.
+pub(super) fn weakened(plan: &Plan, class: &str) -> Option<Plan> {
+    // A pause stands in for a kill only where other nodes take over.
+    if class == RESTART && plan.nodes() == 1 {
+        return None;
+    }
+    replaced(plan, |it| {
+        it.fault.weaker().filter(|_| class_of(it) == class)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_strongest_general_fault_identifies_a_bug() {
+        let of = |needs: &[&'static str]| Vec::from_iter(classes(needs.iter().copied()));
+        assert_eq!(of(&[LOAD]), [""; 0]);
+        assert_eq!(of(&[OUTAGE, STOP, LOAD]), [RESTART]);
+        assert_eq!(
+            of(&[KILL, "failed-sync", POWER_LOSS]),
+            ["failed-sync", POWER_LOSS]
+        );
+    }
+}
