@@ -116,16 +116,18 @@ fn every_report_names_the_lost_operations() {
     }
     assert!(!report.contains("create lock"), "{report}");
     let saved = |file| read(&project, &format!("{SAVED}/{file}"));
-    for file in ["report.txt", "story.txt", "report.html"] {
+    for file in ["report.txt", "report.html"] {
         assert!(saved(file).contains("rename next to state"), "{file}");
     }
+    assert!(!saved("story.txt").contains("rename next to state"));
     assert!(!saved("report.html").contains("dir/<b>"));
     for text in [
         saved("verdict.json"),
         project.expect(&replay("--json"), 1, &[]),
     ] {
         let all: Value = serde_json::from_str(&text).unwrap();
-        let first = &all["lost_file_operations"]["listed"][0];
+        let listed = all["lost_file_operations"]["listed"].as_array().unwrap();
+        let first = listed.iter().find(|it| it["call"] == "rename").unwrap();
         let found = ["node", "call", "renamed_to", "cause"].map(|key| &first[key]);
         assert_eq!(json!(found), json!([1, "rename", "state", "not-synced"]));
         assert!(
@@ -134,11 +136,15 @@ fn every_report_names_the_lost_operations() {
         );
     }
     let sweep = "sweep s.yaml --system system.yaml --count 1 --jobs 1";
-    project.expect(sweep, 1, &["disk:   n1 at 0.", "rename next to state"]);
+    project.expect(
+        sweep,
+        1,
+        &["lost:   undone by a power loss: ", "rename next to state"],
+    );
 }
 
 #[test]
-fn the_list_is_bounded_and_starts_with_a_power_loss_within_the_witness() {
+fn the_list_is_bounded_and_has_the_latest_losses_before_the_end_of_the_witness() {
     let lines = r#"{"squall_history":6}
 {"t":100,"what":{"invoke":{"client":1,"op":1,"ask":"get"}}}
 {"t":500,"what":{"ok":{"op":1,"output":"v"}}}
@@ -165,11 +171,10 @@ fn the_list_is_bounded_and_starts_with_a_power_loss_within_the_witness() {
     let lost = &all["violations"][0]["lost_file_operations"];
     let found = [
         &lost["listed"][0]["path"],
-        &lost["listed"][1]["path"],
+        &lost["listed"][7]["path"],
         &lost["omitted"],
     ];
-    assert_eq!(json!(found), json!(["f300", "f29", 13]));
-    assert_eq!(summary.story().matches("create").count(), 1);
+    assert_eq!(json!(found), json!(["f23", "f300", 13]));
 }
 
 #[test]

@@ -60,14 +60,16 @@ fn a_failed_sweep_names_the_rule_the_violation_and_the_fault() {
         "  - { at: 100ms, pause: { target: n2, for: 50ms } }\n",
     );
     let shown = sweep(dir.path(), &source, &["--count", "1"], 1);
-    let failure = "FAIL  tickets/no-order: 1 run, such as store seed 0\n  rule:   ";
+    let failure = "FAIL  tickets/no-order: 1 run, such as store seed 0\n  bug:    ";
     assert_in_order(
         &shown,
         &[
             failure,
+            "rule:   ",
             "reason: ",
-            "- partition-1: n1 cut off from n2",
+            "cause:  not tested; run `squall explain`",
             "- pause-1",
+            "- partition-1: n1 cut off from n2",
             " replay reports/runs/",
             "records: ",
         ],
@@ -90,8 +92,8 @@ fn a_failed_sweep_names_the_rule_the_violation_and_the_fault() {
         ">FAILED<",
         "Rule broken",
         "Violation",
-        "Likely trigger",
-        "<b>partition</b>",
+        "not tested",
+        "partition-1: ",
         " replay ",
         "VIOLATION",
         "<h2>Runs",

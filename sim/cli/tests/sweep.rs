@@ -1027,6 +1027,9 @@ fn merged_shards_equal_an_unsharded_sweep() {
                     .iter()
                     .for_each(|field| _ = f.as_object_mut().unwrap().remove(*field));
             });
+        for bug in json["bugs"].as_array_mut().unwrap() {
+            *bug = serde_json::json!([bug["id"], bug["runs"], bug["fingerprints"]]);
+        }
         ["rechecked", "fingerprints"]
             .iter()
             .for_each(|field| _ = json.as_object_mut().unwrap().remove(*field));

@@ -1,6 +1,6 @@
-//! Finds what else the runs of one group of failures have in common.
+//! Finds what else the runs of one bug have in common.
 
-use crate::{FailureGroup, Sweep};
+use crate::{Sweep, bugs::Bug, plain::count};
 
 /// A fault kind that is markedly more common in the failing runs of a scenario than in its passing
 /// runs.
@@ -15,35 +15,29 @@ pub(crate) struct Correlation<'s> {
     pub(crate) passing: (usize, usize),
 }
 
-impl Sweep {
-    /// Returns the kinds of violation that occur in the runs of `group` besides the group's own
-    /// kind, as (`CHECKER/KIND`, number of runs).
-    pub(crate) fn other_violations(&self, group: &FailureGroup<'_>) -> Vec<(&str, u64)> {
+impl Bug<'_> {
+    /// Lists the kinds of violation that the runs have besides those under which they are filed.
+    pub(crate) fn other_violations(&self) -> Option<String> {
         let mut counts = std::collections::BTreeMap::new();
-        for record in self
-            .failures()
-            .into_iter()
-            .filter(|record| record.group() == group.fingerprint)
-        {
-            let is_other =
-                |kind: &&String| !group.fingerprint.split('/').take(2).eq(kind.split('/'));
-            record
-                .broken
-                .keys()
-                .filter(is_other)
-                .for_each(|kind| *counts.entry(kind.as_str()).or_default() += 1);
+        for run in &self.runs {
+            let first = run.violations().filter(|it| !it.is_later);
+            let is_other = |kind: &String| !run.group().split('/').take(2).eq(kind.split('/'));
+            for kind in first.map(|it| it.violation()).filter(is_other) {
+                *counts.entry(kind).or_default() += 1;
+            }
         }
-        counts.into_iter().collect()
+        let all = counts.iter();
+        let all = all.map(|(kind, runs)| format!("{kind} ({})", count(*runs, "run")));
+        (!counts.is_empty()).then(|| Vec::from_iter(all).join(", "))
     }
+}
 
-    /// Returns a fault kind that is markedly more common in the failed runs of `group` than in the
-    /// passing runs of the same scenario. If several qualify, returns the one that differs most.
-    pub(crate) fn correlation(&self, group: &FailureGroup<'_>) -> Option<Correlation<'_>> {
-        let tally = self.tally(&group.cheapest.scenario);
-        let failing: Vec<_> = tally
-            .full_results()
-            .filter(|record| record.group() == group.fingerprint)
-            .collect();
+impl Sweep {
+    /// Returns a fault kind that is markedly more common in the runs of `bug` than in the passing runs
+    /// of the same scenario. If several qualify, returns the one that differs most.
+    pub(crate) fn correlation(&self, bug: &Bug<'_>) -> Option<Correlation<'_>> {
+        let (tally, mut failing) = (self.tally(&bug.example.scenario), bug.runs.clone());
+        failing.retain(|run| run.scenario == bug.example.scenario);
         let passed = tally.len() - tally.full_results().count();
         if failing.len() < 3 || passed < 3 {
             return None;

@@ -1,127 +1,116 @@
-//! Collects the evidence for one group of failures in a sweep. The evidence comes from one example
-//! run and, if that run was shrunk, from the shrunk run.
+//! Collects what reports show about one bug of a sweep. It comes from the bug's example, and from
+//! the smaller runs that were derived from it.
 
 use crate::{
-    FailureGroup, Record, Sweep, failure::Violation, narrative::seconds, suspects::Suspect,
-    sweep::SweepResults,
+    CommandLine, Sweep,
+    bugs::{Bug, CauseLine},
+    failure::Violation,
+    plain::count,
 };
-use squall_history::{SimTime, stacks::StackDump};
+use squall_history::stacks::StackDump;
 
-/// The maximum number of faults listed for a shrunk plan.
-const SHRUNK_FAULTS_MAX: usize = 5;
-/// The maximum number of faults listed for a plan that was not shrunk.
-const UNSHRUNK_FAULTS_MAX: usize = 3;
+/// The directory, within a saved run, of the run of its shrunk plan.
+pub(crate) const SHRUNK_DIR: &str = "small";
 
-/// The evidence that reports show for one failure.
+/// The run that a diagnosis describes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Example,
+    /// The run that has only the needed faults.
+    Cause,
+    Shrunk,
+}
+
+/// The evidence that reports show for one bug.
 pub(crate) struct Diagnosis<'s> {
-    /// The violation to show. It comes from the shrunk run if there is one, and otherwise from the
-    /// example run. It is `None` if that run has no violation or was not saved.
+    /// The violation to show. It is `None` if the example has no violation or was not saved.
     pub(crate) violation: Option<&'s Violation>,
+    /// The run that `violation` is from. If the cause is known, that is the run to whose times it
+    /// refers.
+    pub(crate) origin: Origin,
+    /// The sentence that states the symptom.
+    pub(crate) reason: &'s str,
     /// The shrunk plan in YAML.
     pub(crate) plan: Option<&'s str>,
-    /// Whether `violation` is from the shrunk run.
-    pub(crate) is_shrunk: bool,
-    /// The stacks of the example run.
     pub(crate) stacks: Vec<StackDump>,
+    /// The cause or, if that was not tested, the faults and the losses that precede the violation.
+    pub(crate) lines: Vec<CauseLine>,
+    /// The directory of the smallest saved run.
+    pub(crate) smallest: Option<String>,
+    /// The commands that reproduce the bug, starting with that of the smallest run.
+    pub(crate) commands: Vec<CommandLine>,
 }
 
 impl Sweep {
-    pub(crate) fn diagnosis(&self, group: &FailureGroup<'_>) -> Diagnosis<'_> {
-        self.diagnosis_of(group.cheapest, &group.fingerprint)
-    }
-
-    pub(crate) fn diagnosis_of(&self, record: &Record, fingerprint: &str) -> Diagnosis<'_> {
+    pub(crate) fn diagnosis<'s>(&'s self, bug: &Bug<'s>) -> Diagnosis<'s> {
+        let (record, fingerprint) = (bug.record, bug.example.group());
         let kept = record.kept.as_deref().unwrap_or_default();
         // A summary describes only the first violation of each checker.
-        let result = self.failed_result(&record.scenario, &record.seed);
-        let is_first = !result
-            .and_then(|it| it.findings.first())
-            .is_some_and(|it| it.is_later);
+        let is_first = !bug.finding().is_some_and(|it| it.is_later);
         let summary = |dir: &str| self.failure_summaries.get(dir).filter(|_| is_first);
-        let violation = |dir: &str| summary(dir)?.violation(fingerprint);
-        let shrunk = violation(&format!("{kept}/small"));
-        let plan = self.small.get(kept).map(|small| small.plan.as_str());
-        Diagnosis {
-            violation: shrunk.or_else(|| violation(kept)),
-            plan,
-            is_shrunk: shrunk.is_some(),
-            stacks: summary(kept).map_or(vec![], |it| it.stacks(fingerprint)),
-        }
-    }
-}
-
-impl Diagnosis<'_> {
-    /// Returns the few faults that most likely triggered the violation. They are in chronological
-    /// order if the run was shrunk, and otherwise in order of likelihood.
-    pub(crate) fn faults(&self) -> Vec<&Suspect> {
-        let most = if self.is_shrunk {
-            SHRUNK_FAULTS_MAX
-        } else {
-            UNSHRUNK_FAULTS_MAX
+        let (shrunk_dir, cause_dir) = (format!("{kept}/{SHRUNK_DIR}"), bug.cause_dir());
+        let of_cause = cause_dir.as_deref().and_then(summary);
+        let tested = of_cause.and_then(|it| it.tested_violation().or(it.violation(fingerprint)));
+        let shrunk = summary(&shrunk_dir).and_then(|it| it.violation(fingerprint));
+        let own = summary(kept).and_then(|it| it.violation(fingerprint));
+        let (violation, origin) = match (tested, shrunk) {
+            (Some(_), _) => (tested, Origin::Cause),
+            (None, Some(_)) if bug.cause().is_none() => (shrunk, Origin::Shrunk),
+            (None, _) => (own, Origin::Example),
         };
-        let mut faults: Vec<&Suspect> = self
-            .violation
-            .iter()
-            .flat_map(|violation| &violation.suspects)
-            .take(most)
-            .collect();
-        if self.is_shrunk {
-            faults.sort_by_key(|fault| fault.from_ns);
-        }
-        faults
-    }
+        let stacks = of_cause.map(|it| it.stacks(fingerprint));
+        let stacks = stacks.filter(|it| !it.is_empty());
 
-    /// Returns whether the faults seem unrelated to the violation. This is always `false` for a
-    /// shrunk run.
-    pub(crate) fn seems_to_need_no_fault(&self) -> bool {
-        !self.is_shrunk
-            && self
-                .violation
-                .is_some_and(|violation| violation.faults_seem_unrelated)
-    }
-
-    /// Explains how the listed faults were chosen.
-    pub(crate) fn faults_note(&self) -> String {
-        let (all, listed) = (
-            self.violation.map_or(0, |violation| violation.faults),
-            self.faults().len(),
-        );
-        match (self.is_shrunk, all) {
-            _ if self.seems_to_need_no_fault() => {
-                "Probably no fault is needed: the faults hit only clients that are not involved \
-                 in the violation."
-                    .to_string()
-            }
-            (true, 0) => "No fault is needed: the shrunk plan fails without faults.".to_string(),
-            (false, 0) => {
-                "No fault is needed: no fault took effect before the violation.".to_string()
-            }
-            (true, 1) => "The only fault left after shrinking.".to_string(),
-            (true, _) if all > listed => format!(
-                "Of the {all} faults left after shrinking, these {listed} most likely triggered \
-                 the violation."
-            ),
-            (true, _) => format!("The {all} faults left after shrinking."),
-            (false, 1) => {
-                "The only fault before the violation. Shrink the run to confirm that it is needed."
-                    .to_string()
-            }
-            (false, _) => format!(
-                "Of the {all} faults before the violation, these most likely triggered it. \
-                 Shrink the run to find out which faults are needed."
-            ),
+        let plan = self.small.get(kept).map(|small| small.plan.as_str());
+        let replayed = plan.map(|_| format!("{kept}/plan.min.yaml"));
+        let replay = replayed.or(cause_dir.clone()).map(CommandLine::replay);
+        let replay = replay.map(|it| self.with_system(it));
+        let smaller = plan.map(|_| shrunk_dir).or(cause_dir);
+        Diagnosis {
+            violation,
+            origin,
+            reason: tested.map_or(record.main_reason(), Violation::reason),
+            plan,
+            stacks: stacks
+                .or_else(|| Some(summary(kept)?.stacks(fingerprint)))
+                .unwrap_or_default(),
+            lines: self.lines_of(bug, violation, origin),
+            smallest: smaller.or(record.kept.clone()),
+            commands: replay.into_iter().chain(self.commands(record)).collect(),
         }
     }
-}
 
-impl Suspect {
-    /// Formats the interval in which the fault was active.
-    pub(crate) fn period(&self) -> String {
-        let from = seconds(SimTime(self.from_ns));
-        match self.to_ns {
-            None => format!("from {from}, still active"),
-            Some(to) if to == self.from_ns => format!("at {from}"),
-            Some(to) => format!("{from} to {}", seconds(SimTime(to))),
+    fn lines_of(
+        &self,
+        bug: &Bug<'_>,
+        violation: Option<&Violation>,
+        origin: Origin,
+    ) -> Vec<CauseLine> {
+        let mut lines = vec![];
+        if let Some(cause) = bug.cause() {
+            lines = cause.lines();
+            lines.extend(violation.and_then(|it| it.stall_line(cause)));
+        } else if bug.example.filed_violation().is_some() {
+            let text = "not tested; run `squall explain` to find it";
+            lines.push(CauseLine::new("cause", text));
+            if let Some(violation) = violation {
+                lines.push(violation.fault_line(origin == Origin::Shrunk));
+                let lost = violation.lost_file_operations.as_ref();
+                let lost = lost.map(|it| format!("undone by a power loss: {}", it.names()));
+                lines.extend(lost.map(|text| CauseLine::new("lost", text)));
+            }
         }
+        let correlation = self.correlation(bug).filter(|_| !bug.is_tested());
+        lines.extend(correlation.map(|it| CauseLine::new("note", it.to_string())));
+        if let Some(others) = &bug.untested {
+            let (runs, example) = (count(others.count(), "more run"), others.example);
+            let verb = if others.count() == 1 { "was" } else { "were" };
+            let text = format!(
+                "{runs} with this symptom {verb} not tested, such as {} seed {}",
+                example.scenario, example.seed
+            );
+            lines.push(CauseLine::new("more", text));
+        }
+        lines
     }
 }

@@ -1,18 +1,19 @@
-//! Summarizes each violation of a run: the violated rule, the faults that likely triggered the
-//! violation, and a short list of the events that led to it. The summary is stored with a saved
-//! run, for use in the sweep's reports.
+//! Summarizes each violation of a run: the violated rule, the preceding faults, the cause if it was
+//! tested, and a short list of the events that led to it. The summary is stored with a saved run,
+//! for use in the sweep's reports.
 
 use crate::{
     ParseError, RunReport,
+    bugs::{Cause, CauseLine, Extent},
     cause::{cause_of, is_assertion, of_summary},
     chart::sorted_violations,
     fingerprint,
     impact::impacts,
-    lost_operations::LostOperations,
-    narrative::{StoryLine, narrative, seconds},
+    lost_operations::{LostOperations, action, fate},
+    narrative::{LineKind, StoryLine, narrative, seconds},
     plain::{flat, one_line},
     stalls::name_functions,
-    suspects::{Suspect, are_unrelated, involved_nodes, suspects},
+    suspects::{Suspect, involved_nodes, suspects},
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{
@@ -31,6 +32,12 @@ const FORMAT: u32 = 1;
 /// The maximum number of faults that a summary describes.
 const SUSPECTS_MAX: usize = 8;
 
+/// A cause that can be compared, because its cost is never NaN.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+struct TestedCause(Cause);
+
+impl Eq for TestedCause {}
+
 /// One violation of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Violation {
@@ -46,15 +53,15 @@ pub(crate) struct Violation {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     cause: Option<String>,
     pub(crate) at_ns: u64,
-    /// The faults before the violation, with the likeliest trigger first.
+    /// The faults that were most recently active before the violation.
     pub(crate) suspects: Vec<Suspect>,
     /// The number of faults that took effect before the violation.
     pub(crate) faults: usize,
-    /// Whether the faults before the violation hit only clients that are not involved in it.
-    pub(crate) faults_seem_unrelated: bool,
     pub(crate) story: Vec<StoryLine>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) lost_file_operations: Option<LostOperations>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    tested_cause: Option<TestedCause>,
 }
 
 impl Violation {
@@ -63,6 +70,60 @@ impl Violation {
         self.symptom
             .as_ref()
             .map_or(&self.summary, |it| &it.summary)
+    }
+
+    /// Lists the faults before the violation in time order. `is_shrunk` is true for the run of a
+    /// shrunk plan.
+    pub(crate) fn fault_line(&self, is_shrunk: bool) -> CauseLine {
+        let (all, listed) = (self.faults, self.suspects.len());
+        let mut text = match (all, is_shrunk) {
+            (0, true) => "none: the shrunk plan fails without faults".to_string(),
+            (0, false) => "none took effect before the violation".to_string(),
+            (_, true) => format!("{all} left after shrinking"),
+            (_, false) => format!("{all} took effect before the violation"),
+        };
+        text.extend((all > listed).then(|| format!(", including these {listed}")));
+        let mut faults = Vec::from_iter(&self.suspects);
+        faults.sort_by_key(|fault| fault.from_ns);
+        CauseLine::list("faults", text, faults.into_iter().map(describe_fault))
+    }
+
+    /// Names the functions in which threads stalled, if `cause` needs stalls.
+    pub(crate) fn stall_line(&self, cause: &Cause) -> Option<CauseLine> {
+        let stalls = self.suspects.iter().find(|it| it.kind == "preempt")?;
+        let needed = cause.faults.iter().find(|it| it.id == stalls.id)?;
+        let text = || format!("{} (the functions were not tested)", stalls.text);
+        (needed.text != stalls.text).then(|| CauseLine::new("unsure", text()))
+    }
+
+    /// Makes the faults, the lost operations and the story agree with `cause`.
+    fn set_cause(&mut self, cause: &Cause) {
+        let is_harmless = |id: &String| cause.harmless.contains(id);
+        self.story.retain(|line| !is_harmless(&line.actor));
+        let faults = cause.faults.iter().map(|fault| StoryLine {
+            at_ns: fault.at_ns,
+            actor: fault.id.clone(),
+            text: fault.text.clone(),
+            kind: LineKind::Fault,
+        });
+        let faults = faults.filter(|new| self.story.iter().all(|it| it.actor != new.actor));
+        let losses = cause.shown_losses().into_iter().map(|lost| StoryLine {
+            at_ns: lost.at.0,
+            actor: lost.node.to_string(),
+            text: format!("{}: {}", action(lost), fate(lost)),
+            kind: LineKind::Witness,
+        });
+        for line in Vec::from_iter(faults.chain(losses)) {
+            let is_earlier =
+                |it: &StoryLine| it.at_ns < line.at_ns && it.kind != LineKind::Violation;
+            if !self.story.contains(&line) {
+                (self.story).insert(self.story.partition_point(is_earlier), line);
+            }
+        }
+        let may_need_a_loss = cause.extent != Extent::Complete || cause.disk_model.is_some();
+        let untested = self.lost_file_operations.take().filter(|_| may_need_a_loss);
+        self.lost_file_operations = LostOperations::select(&cause.lost, true).or(untested);
+        self.tested_cause = Some(TestedCause(cause.clone()));
     }
 
     /// Returns whether `fingerprint` starts with this violation's checker and kind.
@@ -82,6 +143,16 @@ impl Violation {
             .take(2)
             .eq([self.checker.as_str(), self.kind.as_str()])
     }
+}
+
+fn describe_fault(fault: &Suspect) -> String {
+    let from = seconds(SimTime(fault.from_ns));
+    let period = match fault.to_ns {
+        None => format!("from {from}, still active"),
+        Some(to) if to == fault.from_ns => format!("at {from}"),
+        Some(to) => format!("{from} to {}", seconds(SimTime(to))),
+    };
+    format!("{}: {}, {period}", fault.id, fault.text)
 }
 
 /// A summary of one run's violations. For each, it holds the violated rule, the preceding faults
@@ -151,7 +222,7 @@ impl FailureSummary {
                 suspects,
                 faults,
                 lost_file_operations: None,
-                faults_seem_unrelated: faults > 0 && are_unrelated(history, witness, &impacts),
+                tested_cause: None,
             });
         }
         let main = fingerprint(&report.verdicts).unwrap_or_default();
@@ -169,7 +240,7 @@ impl FailureSummary {
         }
     }
 
-    /// Adds to each violation the most relevant of the file operations that the run has `lost`.
+    /// Adds to each violation those of the `lost` file operations that precede it.
     pub fn add_lost_operations(
         &mut self,
         report: &RunReport,
@@ -178,17 +249,32 @@ impl FailureSummary {
     ) {
         for (checker, witness) in sorted_violations(report) {
             if let Some(violation) = self.violations.iter_mut().find(|it| it.checker == checker) {
-                violation.lost_file_operations =
-                    LostOperations::explain(lost, history, witness, &mut violation.story);
+                violation.lost_file_operations = LostOperations::before(lost, history, witness);
             }
         }
     }
 
-    /// Returns the lost file operations of the first violation that has any.
+    /// Stores the tested cause of the violation that `checker` found, and makes that the main one.
+    /// Call it after [`FailureSummary::add_lost_operations`].
+    #[doc(hidden)]
+    pub fn set_cause(&mut self, checker: &str, cause: &Cause) {
+        if let Some(index) = self.violations.iter().position(|it| it.checker == checker) {
+            self.violations[index].set_cause(cause);
+            self.violations[..=index].rotate_right(1);
+        }
+    }
+
+    /// Returns the violation whose cause was tested.
+    pub(crate) fn tested_violation(&self) -> Option<&Violation> {
+        self.violations.iter().find(|it| it.tested_cause.is_some())
+    }
+
+    /// Returns the lost file operations of the tested violation, or else of the first that has any.
     pub(crate) fn lost_operations(&self) -> Option<&LostOperations> {
-        self.violations
-            .iter()
-            .find_map(|it| it.lost_file_operations.as_ref())
+        match self.tested_violation() {
+            Some(tested) => tested.lost_file_operations.as_ref(),
+            None => (self.violations.iter()).find_map(|it| it.lost_file_operations.as_ref()),
+        }
     }
 
     /// Returns the time of the main violation, if there is one.
@@ -259,6 +345,8 @@ impl FailureSummary {
         for (index, Violation { checker, kind, .. }) in self.violations.iter().enumerate() {
             all["violations"][index]["kind"] = former_kind(checker, kind).into();
             all["violations"][index]["standard_kind"] = kind.as_str().into();
+            // Earlier releases require this key.
+            all["violations"][index]["faults_seem_unrelated"] = false.into();
         }
         format!("{all}\n")
     }
@@ -301,9 +389,7 @@ mod tests {
         PlanInfo,
         testing::{cut, effect, leads, observed, operation},
     };
-    use squall_history::{
-        ClientId, EffectChange, EffectResult::*, EntryKind, Observation, OpId, Party, RunStats,
-    };
+    use squall_history::{EffectChange, EffectResult::*, EntryKind, Observation, OpId, RunStats};
     use squall_judge::{CheckResults, Verdict, Witness};
 
     fn summarize(mut history: Vec<Entry>, ms: u64, summary: &str, ops: &[u64]) -> FailureSummary {
@@ -435,7 +521,7 @@ mod tests {
     }
 
     #[test]
-    fn a_recent_fault_on_an_involved_node_ranks_first() {
+    fn faults_that_took_effect_are_listed_in_time_order() {
         let history = vec![
             effect(100, "kill-1", &[2], EffectChange::Kill, Started),
             effect(200, "kill-1", &[2], EffectChange::Boot, Stopped),
@@ -457,10 +543,11 @@ mod tests {
             effect(8_950, "kill-2", &[2], EffectChange::Kill, NoTarget),
         ];
         let summary = summarize(history, 9_000, "n2 went back", &[]);
-        let suspects = &summary.violations[0].suspects;
+        let line = summary.violations[0].fault_line(false);
+        let ids = line.items.iter().map(|it| it.split(':').next().unwrap());
         assert_eq!(
-            (suspects[0].text.as_str(), suspects[0].to_ns, suspects.len()),
-            ("n2 cut off from n1, n3", None, 4)
+            Vec::from_iter(ids),
+            ["kill-1", "partition-1", "pause-1", "load-idle-1"]
         );
     }
 
@@ -474,23 +561,33 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_on_a_client_outside_the_witness_seems_unrelated() {
-        let pausing = |client: u32| {
-            let mut pause = effect(5, "pause-1", &[], EffectChange::Pause, Started);
-            let EntryKind::Effect(effect) = &mut pause.what else {
-                unreachable!()
-            };
-            effect.on = vec![Party::Client(ClientId(client))];
-            summarize(
-                [&[pause], &operation(10, 1, "get", "old")[..]].concat(),
-                11,
-                "stale",
-                &[1],
-            )
-            .violations[0]
-                .faults_seem_unrelated
-        };
-        assert_eq!((pausing(1), pausing(2)), (false, true));
+    fn only_a_tested_cause_makes_a_story_blame_a_file() {
+        use crate::bugs::Signature;
+        use squall_history::FileChange;
+        let history = vec![
+            effect(100, "pause-1", &[1], EffectChange::Pause, Started),
+            effect(200, "kill-1", &[1], EffectChange::Kill, Started),
+        ];
+        let mut summary = summarize(history, 900, "lost", &[]);
+        let lost = ["table", "LOG"]
+            .map(|path| LostOperation::new(SimTime(5), FileChange::Create, path.into()));
+        summary.violations[0].lost_file_operations = LostOperations::select(&lost, false);
+        let story = summary.story();
+        assert!(
+            story.contains("pause") && !story.contains("create"),
+            "{story}"
+        );
+
+        let mut cause = Cause::new(Signature::default(), Extent::Complete);
+        (cause.harmless, cause.lost) = (vec!["pause-1".into()], lost[..1].to_vec());
+        summary.set_cause("log", &cause);
+        let shown = summary.story() + &summary.lost_operations().unwrap().to_text();
+        assert_eq!(shown.matches("create table").count(), 2, "{shown}");
+        assert!(
+            !shown.contains("pause") && !shown.contains("LOG"),
+            "{shown}"
+        );
+        assert_eq!(FailureSummary::from_json(&summary.to_json()), Ok(summary));
     }
 
     #[test]

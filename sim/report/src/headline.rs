@@ -1,12 +1,13 @@
 //! States the result of a sweep: its one-line summary, what it rests on, and its warnings.
 
 use crate::{
-    Sweep,
+    Sweep, TestResult,
     coverage::assessment::Standing,
     plain::{count, flat},
     remarks::Remark,
     tally::Tally,
 };
+use std::collections::BTreeMap;
 
 /// The minimum number of runs for which the summary gives an upper bound on the failure rate. With
 /// fewer runs, the bound is too high to be useful.
@@ -64,12 +65,10 @@ impl Sweep {
             text.push_str(&format!("; cut short: {why}"));
         }
         text.push('.');
-        // Canaries are meant to fail, so their runs are excluded from the failure rate.
-        let trials: u64 = self.tallies().map(|tally| tally.non_canary_runs).sum();
-        let trials = trials - empty as u64;
         // Crash points are not a random sample.
-        if failed + known == 0 && trials >= RUNS_FOR_BOUND && self.crash_sections().next().is_none()
-        {
+        let has_bound = failed + known == 0 && self.crash_sections().next().is_none();
+        let trials = if has_bound { self.samples() } else { 0 };
+        if trials >= RUNS_FOR_BOUND {
             // The rule of three (Hanley and Lippman-Hand 1983).
             text.push_str(&format!(
                 " Failure rate below {} % at 95 % confidence.",
@@ -79,13 +78,58 @@ impl Sweep {
         text
     }
 
+    /// Returns the number of runs that are random samples of a scenario and tested something. Canaries
+    /// are meant to fail, and plans, regressions and probes are not random.
+    fn samples(&self) -> u64 {
+        let plans = &self.context.plan_files;
+        let of_scenario = |name: &str, is_plan: bool| {
+            let is_sample = |seed: String| {
+                seed.parse::<u64>().is_ok() && !plans.contains_key(&(name.to_string(), seed))
+            };
+            let runs = self.tally(name).runs().filter(|(_, run)| !run.is_empty);
+            let samples = runs.map(|(seed, _)| u64::from(is_sample(seed))).sum();
+            // A plan can share its name with a scenario.
+            let has_seeds = !is_plan || plans.keys().any(|it| it.0 == name);
+            let most = u64::from(has_seeds) * self.tally(name).non_canary_runs;
+            most.min(samples)
+        };
+        let all = self.selected.iter().map(|it| (&it.scenario, it.file.1));
+        let all = BTreeMap::from_iter(all).into_iter();
+        all.map(|(name, is_plan)| of_scenario(name, is_plan)).sum()
+    }
+
+    /// Returns whether runs other than those of canaries were made, and none of them passed.
+    pub(crate) fn no_run_passed(&self) -> bool {
+        let tallies = || self.tallies().filter(|it| it.non_canary_runs > 0);
+        let mut runs = tallies().flat_map(Tally::runs);
+        tallies().next().is_some()
+            && !runs.any(|(_, it)| it.test_result == TestResult::Met && !it.is_empty)
+    }
+
+    /// Returns the sentence with which a report states that no run passed. A report of a single
+    /// failure needs none.
+    #[doc(hidden)]
+    pub fn no_pass_notice(&self) -> Option<String> {
+        let (known, failed) = (self.known_runs() as u64, self.failures().len() as u64);
+        let consequence = match known {
+            _ if !self.no_run_passed() || (known == 0 && self.runs() < 2) => return None,
+            0 if failed == 0 => "The sweep has tested nothing.".to_string(),
+            0 => "Failures this frequent hide rarer bugs.".to_string(),
+            _ => format!(
+                "Known failures account for {}, and can hide new bugs.",
+                count(known, "run")
+            ),
+        };
+        Some(format!("NO RUN PASSED. {consequence}"))
+    }
+
     /// Returns `PASS` or `FAIL`, followed by the summary.
     pub(crate) fn headline(&self) -> String {
-        format!(
-            "{}  {}",
-            if self.passed() { "PASS" } else { "FAIL" },
-            self.summary()
-        )
+        match (self.passed(), self.summary()) {
+            (true, summary) if self.no_run_passed() => format!("PASS  {summary} NO RUN PASSED."),
+            (true, summary) => format!("PASS  {summary}"),
+            (false, summary) => format!("FAIL  {summary}"),
+        }
     }
 
     /// Returns the remarks on the valid runs of each scenario, with its name.

@@ -57,7 +57,7 @@ pub(crate) fn suspect_stalls(
     stalls
 }
 
-/// Describes the likeliest `preempt` fault among `suspects` by the functions of the likeliest stalls.
+/// Describes the first `preempt` fault among `suspects` by the functions of the likeliest stalls.
 pub(crate) fn name_functions(suspects: &mut [Suspect], history: &[Entry], witness: &Witness) {
     if let Some(suspect) = suspects.iter_mut().find(|it| it.kind == "preempt") {
         let stalls = suspect_stalls(history, witness).into_iter();

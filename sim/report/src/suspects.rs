@@ -1,17 +1,17 @@
-//! Ranks the faults that precede a violation by how likely they are to have triggered it. The
-//! ranking is a heuristic: only shrinking shows which faults are needed.
+//! Lists the faults that precede a violation, and the nodes that it involves. Only experiments show
+//! which of the faults are needed.
 
-use crate::{
-    impact::{Impact, ImpactKind},
-    plain::one_line,
-};
+use crate::{impact::Impact, plain::one_line};
 use serde::{Deserialize, Serialize};
-use squall_history::{EffectChange, Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes};
+use squall_history::{Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes};
 use squall_judge::{
     Witness,
     internal::{Finding, named_hosts, program_findings},
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 /// A fault that took effect before a violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -58,65 +58,11 @@ pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<N
     nodes
 }
 
-/// Returns whether the faults before the violation hit only clients that are not involved in it,
-/// meaning that none of their operations is in `witness`.
-pub(crate) fn are_unrelated(history: &[Entry], witness: &Witness, impacts: &[Impact<'_>]) -> bool {
-    let view = View::new(history);
-    let clients: Vec<Party> = view
-        .ops()
-        .iter()
-        .filter(|op| witness.ops.contains(&op.id))
-        .map(|op| Party::Client(op.client))
-        .collect();
-    let is_bystander =
-        |party: &Party| matches!(party, Party::Client(_)) && !clients.contains(party);
-    let is_unrelated =
-        |impact: &Impact<'_>| !impact.targets.is_empty() && impact.targets.iter().all(is_bystander);
-    !clients.is_empty()
-        && impacts
-            .iter()
-            .filter(|impact| impact.from <= witness.at)
-            .all(is_unrelated)
-}
-
-/// Scores how likely an effect is to have triggered the violation. An effect scores higher if it is
-/// disruptive, is recent, or hits the leader or a node involved in the violation.
-fn score(impact: &Impact<'_>, at: SimTime, involved: &BTreeSet<NodeId>) -> f64 {
-    let severity = match impact.kind {
-        // These faults hit a sensitive spot, and their consequences may take long to appear.
-        _ if matches!(
-            impact.effect.change,
-            EffectChange::Failpoint { .. } | EffectChange::Damage { .. } | EffectChange::Wipe
-        ) =>
-        {
-            1.4
-        }
-        ImpactKind::Down | ImpactKind::Partitioned | ImpactKind::Paused => 1.0,
-        ImpactKind::Other => 0.7,
-        ImpactKind::Degraded => 0.3,
-        ImpactKind::Load => 0.1,
-    };
-    let hits = |is_wanted: &dyn Fn(&NodeId) -> bool| {
-        impact
-            .targets
-            .iter()
-            .any(|party| matches!(party, Party::Node(id) if is_wanted(id)))
-    };
-    let relevance = match (hits(&|id| involved.contains(id)), impact.leader.is_some()) {
-        (true, true) => 1.0,
-        (true, false) | (false, true) => 0.8,
-        (false, false) if hits(&|_| true) => 0.4,
-        (false, false) => 0.25,
-    };
-    let since = |then: SimTime| at.since(then.min(at)).as_secs_f64();
-    severity * relevance / (1.0 + since(impact.to.unwrap_or(at)) + 0.1 * since(impact.from))
-}
-
-/// Returns the faults that took effect up to `at`, the likeliest trigger first.
+/// Returns the faults that took effect up to `at`, the most recently active first.
 pub(crate) fn suspects(
     impacts: &[Impact<'_>],
     at: SimTime,
-    involved: &BTreeSet<NodeId>,
+    _involved: &BTreeSet<NodeId>,
 ) -> Vec<Suspect> {
     let mut by_fault: BTreeMap<&str, Vec<&Impact<'_>>> = BTreeMap::new();
     for impact in impacts.iter().filter(|impact| impact.from <= at) {
@@ -136,22 +82,15 @@ pub(crate) fn suspects(
             .filter(|end| *end <= at);
         let (fault, from_ns) = (effects[0].fault(), effects[0].from.0);
         let text = one_line(&texts.join("; "), 200);
-        let suspect = Suspect {
+        Suspect {
             id: fault.id.clone(),
             kind: fault.kind.clone(),
             text,
             from_ns,
             to_ns: end.map(|end| end.0),
-        };
-        (
-            effects
-                .iter()
-                .map(|impact| score(impact, at, involved))
-                .fold(0.0, f64::max),
-            suspect,
-        )
+        }
     };
-    let mut scored: Vec<(f64, Suspect)> = by_fault.into_values().map(summarize).collect();
-    scored.sort_by(|a, b| b.0.total_cmp(&a.0));
-    scored.into_iter().map(|(_, suspect)| suspect).collect()
+    let mut all = Vec::from_iter(by_fault.into_values().map(summarize));
+    all.sort_by_key(|it| Reverse((it.to_ns.unwrap_or(u64::MAX), it.from_ns)));
+    all
 }

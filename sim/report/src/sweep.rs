@@ -1,4 +1,4 @@
-//! The report model for a sweep, which counts runs and groups failures by fingerprint.
+//! The report model for a sweep, which counts runs and holds the failed ones.
 
 use crate::{
     AddResult, BinaryDetails, FailureSummary, KnownFailure, KnownFailures, Record, RunReport,
@@ -55,7 +55,8 @@ pub struct Sweep {
     /// Whether the text report includes the coverage counts and the recovery times.
     pub show_coverage: bool,
     /// The summary of each saved failure, keyed by the directory `DIR` in which it was saved. The
-    /// summary of its shrunk run has the key `DIR/small`.
+    /// summary of its shrunk run has the key `DIR/small`, and that of the run with only the needed
+    /// faults `DIR/cause`.
     pub failure_summaries: BTreeMap<String, FailureSummary>,
     /// The number of runs that were repeated to check determinism.
     pub rechecked: u64,
@@ -76,7 +77,7 @@ pub struct ShrunkRun {
     pub story: String,
 }
 
-/// The failures that share a fingerprint, and are probably one bug.
+/// The failures that share a fingerprint.
 #[derive(Clone, Debug, PartialEq)]
 pub struct FailureGroup<'s> {
     /// The fingerprint, such as `liveness/not-served`.

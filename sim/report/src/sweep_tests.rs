@@ -282,6 +282,7 @@ fn a_canary_must_fail_by_its_checker() {
 #[test]
 fn reports_which_violation_came_first() {
     let run = |seed: u32, broken: &[(&str, f64)]| Record {
+        fingerprint: Some(broken[0].0.to_string()),
         broken: broken
             .iter()
             .map(|(kind, at)| ((*kind).to_string(), *at))
@@ -306,7 +307,7 @@ fn reports_which_violation_came_first() {
     );
     let text = render("text", &sweep);
     assert!(
-        text.contains("also:   linearizable/stale-read (3 runs), raft/log-matching (3 runs)\n"),
+        text.contains("also:   linearizable/stale-read (2 runs)\n"),
         "{text}"
     );
     assert!(

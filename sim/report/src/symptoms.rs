@@ -1,6 +1,6 @@
-//! Shows the symptoms of wrong results, and counts them in a group of failures.
+//! Shows the symptoms of wrong results, and counts them in the runs of a bug.
 
-use crate::{FailureGroup, Sweep, plain::count};
+use crate::{bugs::Bug, plain::count, result::RunResult};
 use squall_history::Entry;
 use squall_judge::{
     Verdict,
@@ -32,28 +32,29 @@ pub(crate) fn with_symptoms(
     verdicts.iter().map(show).collect()
 }
 
-impl Sweep {
-    /// Returns the number of a group's runs with each symptom, the most frequent first.
-    pub(crate) fn symptom_counts(&self, group: &FailureGroup<'_>) -> Vec<(SymptomKind, u64)> {
-        let mut counts = BTreeMap::new();
-        let results = self.failed_runs().map(|run| &run.result);
-        let own = results.filter(|it| it.group() == group.fingerprint);
-        for symptom in own.filter_map(|it| it.findings.first()?.symptom.as_ref()) {
-            *counts.entry(symptom.kind).or_default() += 1;
-        }
-        let mut counts = Vec::from_iter(counts);
-        counts.sort_by_key(|(_, runs)| Reverse(*runs));
-        counts
+/// Returns the number of `runs` with each symptom, the most frequent first.
+pub(crate) fn symptom_counts<'r>(
+    runs: impl IntoIterator<Item = &'r RunResult>,
+) -> Vec<(SymptomKind, u64)> {
+    let mut counts = BTreeMap::new();
+    let findings = runs.into_iter().filter_map(|it| it.findings.first());
+    for symptom in findings.filter_map(|it| it.symptom.as_ref()) {
+        *counts.entry(symptom.kind).or_default() += 1;
     }
+    let mut counts = Vec::from_iter(counts);
+    counts.sort_by_key(|(_, runs)| Reverse(*runs));
+    counts
+}
 
-    /// Lists the symptoms of a group's runs. Returns `None` if it has none or only one run, whose
-    /// reason already states it.
-    pub(crate) fn describe_symptoms(&self, group: &FailureGroup<'_>) -> Option<String> {
-        let counts = self.symptom_counts(group);
-        let unnamed = group.count - counts.iter().map(|it| it.1).sum::<u64>();
+impl Bug<'_> {
+    /// Lists the symptoms of the runs. Returns `None` if there are none or only one run, whose reason
+    /// already states it.
+    pub(crate) fn describe_symptoms(&self) -> Option<String> {
+        let counts = symptom_counts(self.runs.iter().copied());
+        let unnamed = self.count() - counts.iter().map(|it| it.1).sum::<u64>();
         let named = counts.iter().map(|(kind, runs)| (kind.label(), *runs));
         let all = named.chain((unnamed > 0).then_some(("not named", unnamed)));
         let all = all.map(|(label, runs)| format!("{label} ({})", count(runs, "run")));
-        (!counts.is_empty() && group.count > 1).then(|| Vec::from_iter(all).join(", "))
+        (!counts.is_empty() && self.count() > 1).then(|| Vec::from_iter(all).join(", "))
     }
 }

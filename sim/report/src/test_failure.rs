@@ -2,10 +2,13 @@
 
 use crate::{
     FailureGroup, Sweep,
+    bugs::Bug,
     lost_operations::{action, fate},
-    plain::flat,
+    plain::{count, flat},
+    result::RunResult,
     stacks::{StackLimits, format_stacks},
     stalls::suspect_stalls,
+    sweep::SweepResults,
 };
 use squall_history::{
     Entry, Incident, IncidentKind, SimTime, View,
@@ -69,12 +72,29 @@ impl Sweep {
         history: &[Entry],
         crash: Option<&str>,
     ) -> String {
-        let (record, diagnosis, view) = (group.cheapest, self.diagnosis(group), View::new(history));
+        let record = group.cheapest;
+        let result = self.failed_result(&record.scenario, &record.seed);
+        let result = result.cloned().unwrap_or_else(|| RunResult::from(record));
+        self.describe_test_bug(&Bug::single(&result, record), history, crash)
+    }
+
+    /// Like [`Sweep::describe_test_failure`], for a bug. `history` is that of the run with only the
+    /// needed faults, if there is one.
+    #[doc(hidden)]
+    pub fn describe_test_bug(
+        &self,
+        bug: &Bug<'_>,
+        history: &[Entry],
+        crash: Option<&str>,
+    ) -> String {
+        let (record, diagnosis, view) = (bug.record, self.diagnosis(bug), View::new(history));
         let incident = incidents(history).find(|(.., it)| !it.is_expected);
         let reason = incident
             .as_ref()
-            .map_or(record.main_reason().to_string(), |it| headline(&it.2));
+            .map_or(diagnosis.reason.to_string(), |it| headline(&it.2));
         let mut out = format!("seed {}: {}\n", flat(&record.seed), flat(&reason));
+        let (id, runs) = (bug.key.id(), count(bug.count(), "run"));
+        out += &field("bug", [format!("{id}: {runs}, {}", bug.title())]);
         if let Some((at, _, incident)) = incident {
             out += &field(
                 "output",
@@ -95,22 +115,23 @@ impl Sweep {
                 .map(|it| format!("{it}, {}", call.map_or("after the exit", |it| it.1)))
                 .or(call.map(|it| it.1.to_string())),
         );
-        let lost = diagnosis
-            .violation
-            .and_then(|it| it.lost_file_operations.as_ref());
-        let listed = lost
-            .iter()
-            .flat_map(|it| &it.listed)
-            .map(|it| format!("{}: {}", action(it), fate(it)));
-        let more = lost
-            .filter(|it| it.omitted > 0)
-            .map(|it| format!("and {} more", it.omitted));
-        out += &field("lost", listed.chain(more));
-        out += &field(
-            "page",
-            record.kept.iter().map(|dir| format!("{dir}/report.html")),
-        );
-        out.extend(self.commands(record).first().map(|it| format!("  {it}\n")));
+        if bug.cause().is_some() {
+            for line in &diagnosis.lines {
+                let text = std::iter::once(&line.text).chain(&line.items);
+                out += &field(line.label, text.cloned());
+            }
+        } else if let Some(lost) =
+            (diagnosis.violation).and_then(|it| it.lost_file_operations.as_ref())
+        {
+            let listed = lost.listed.iter();
+            let listed = listed.map(|it| format!("{}: {}", action(it), fate(it)));
+            let more = (lost.omitted > 0).then(|| format!("and {} more", lost.omitted));
+            out += &field("lost", listed.chain(more));
+            out += &field("cause", [lost.standing().to_string()]);
+        }
+        let page = diagnosis.smallest.iter();
+        out += &field("page", page.map(|dir| format!("{dir}/report.html")));
+        out.extend(diagnosis.commands.first().map(|it| format!("  {it}\n")));
         out
     }
 }

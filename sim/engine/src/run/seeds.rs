@@ -10,6 +10,7 @@ use crate::{
     scenario::{LoadedScenario, expectations},
     sweep::{
         launcher::{Launcher, Request},
+        outcome::load_summaries,
         records::add_new_result,
         seed::{Save, SeedRun},
     },
@@ -259,6 +260,7 @@ impl SeedSearch {
             .map(|it| (scenario.name.clone(), it))
             .into_iter()
             .collect();
+        load_summaries(&mut sweep, &|_| {});
         let exit = match (&finding, &scenario.expect) {
             (Some(finding), _) => finding.exit,
             (None, _) if is_cancelled => Exit::Interrupted,

@@ -6,8 +6,9 @@ use super::{
 };
 use crate::{Aborted, Error, Exit, artifacts::SavedRun};
 use squall_input::internal::atomic;
-use squall_report::{FailureSummary, Format, RunStatus, ShrunkRun, Sweep};
+use squall_report::{FailureSummary, Format, RunStatus, ShrunkRun, Sweep, internal::Cause};
 use std::{
+    collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
 };
@@ -88,20 +89,20 @@ pub(super) fn write_html(sweep: &Sweep, dir: &Path) -> Result<(), Error> {
     atomic::write(&path, Format::HTML.sweep(sweep)?).map_err(Error::io(&path))
 }
 
-/// Returns the directory of one saved run for each group of failures with the same fingerprint. The
-/// run that used the least CPU time represents its group.
-fn example_dirs(sweep: &Sweep) -> Vec<String> {
-    let groups = sweep.groups().into_iter();
-    groups
-        .filter_map(|group| group.cheapest.kept.clone())
-        .collect()
+/// Returns the directories of the saved runs that represent a bug or a fingerprint.
+fn example_dirs(sweep: &Sweep) -> BTreeSet<String> {
+    let of_bugs = sweep.bugs().into_iter().map(|bug| bug.record);
+    let of_groups = sweep.groups().into_iter().map(|group| group.cheapest);
+    let all = of_bugs.chain(of_groups);
+    all.filter_map(|record| record.kept.clone()).collect()
 }
 
-/// Loads `failure.json` for one example run of each distinct failure, and for the shrunk version of
-/// that run. Runs saved by older releases have no such file.
+/// Loads `failure.json` for each example, for its shrunk run, and for its run with only the needed
+/// faults. Runs saved by older releases have no such file.
 pub(crate) fn load_summaries(sweep: &mut Sweep, on_event: OnEvent<'_>) {
     for example in example_dirs(sweep).into_iter().map(SavedRun::new) {
-        for saved in [example.shrunk_run(), example] {
+        let of_cause = SavedRun::new(example.dir().join(Cause::DIR));
+        for saved in [example.shrunk_run(), of_cause, example] {
             let path = saved.summary_path();
             match fs::read_to_string(&path).map(|text| FailureSummary::from_json(&text)) {
                 Ok(Ok(summary)) => {
@@ -118,8 +119,7 @@ pub(crate) fn load_summaries(sweep: &mut Sweep, on_event: OnEvent<'_>) {
     }
 }
 
-/// Loads the shrunk plan and its `story.txt` for one example run of each distinct failure. Examples
-/// that have not been shrunk are skipped.
+/// Loads the shrunk plan and its `story.txt` for each example that has been shrunk.
 pub(crate) fn load_shrunk_plans(sweep: &mut Sweep) {
     let load = |dir: String| {
         let saved = SavedRun::new(&dir);

@@ -10,14 +10,13 @@ use crate::{
     clock::unix_ms,
     shrink::{ShrinkOptions, shrink_within},
 };
-use squall_report::{FailureGroup, Sweep};
+use squall_report::Sweep;
 use std::{path::Path, sync::atomic::AtomicBool};
 
-/// Returns the saved runs to shrink: the cheapest one of each fingerprint, if it has a violation.
+/// Returns the saved runs to shrink: the example of each bug, if it has a violation.
 fn examples(sweep: &Sweep) -> Vec<&Path> {
-    let groups = sweep.groups().into_iter();
-    groups
-        .map(|FailureGroup { cheapest, .. }| cheapest)
+    let bugs = sweep.bugs().into_iter();
+    bugs.map(|bug| bug.record)
         .filter(|record| record.filed_violation().is_some())
         .filter_map(|record| record.kept.as_deref().map(Path::new))
         .collect()
@@ -33,7 +32,7 @@ pub(super) fn reserved_ms(sweep: &Sweep, settings: &Settings) -> u64 {
     (examples(sweep).len() as u64 * each_ms).min(budget_ms / 4)
 }
 
-/// Shrinks one run of each kind of failure. They share the time until `deadline` equally.
+/// Shrinks one run of each bug. They share the time until `deadline` equally.
 pub(super) fn shrink_examples(
     sweep: &Sweep,
     deadline: Option<u64>,

@@ -14,7 +14,7 @@ use crate::{
     },
 };
 use squall_judge::TEST_EMPTY;
-use squall_report::{FailureGroup, RunStatus, Sweep, escape_line};
+use squall_report::{RunStatus, Sweep, escape_line, internal::Bug};
 use std::{path::PathBuf, sync::atomic::AtomicBool};
 
 /// The number of runs without faults, which distinguish a broken command from a flaky one.
@@ -228,7 +228,7 @@ impl TestFiles {
         let has_no_tests = exit == Exit::Inconclusive && sweep.happened(TEST_EMPTY.name());
         let mut text = String::from_iter(
             sweep
-                .groups()
+                .bugs()
                 .iter()
                 .map(|it| describe_failure(&sweep, it, systems) + "\n"),
         );
@@ -238,6 +238,9 @@ impl TestFiles {
         text.extend(rerun.map(|it| format!("A run has no result. To repeat it:\n  {it}\n")));
         text.extend(sweep.describe_assertions());
         text.extend(self.unused_regressions()?);
+        // The summary already says so if every run failed or tested nothing.
+        let notice = sweep.no_pass_notice().filter(|_| sweep.known_runs() > 0);
+        text.extend(notice.map(|it| it + "\n"));
         let is_idle = has_no_tests
             || (exit == Exit::Inconclusive
                 && self.command.check.is_none()
@@ -296,7 +299,7 @@ fn describe_undisturbed(outcome: &SweepOutcome) -> String {
     }
 }
 
-fn describe_failure(sweep: &Sweep, group: &FailureGroup<'_>, systems: &Systems) -> String {
+fn describe_failure(sweep: &Sweep, bug: &Bug<'_>, systems: &Systems) -> String {
     let load = |dir: &String| {
         let saved = SavedRun::new(dir);
         let plan = saved.load_plan(systems).ok()?;
@@ -312,11 +315,7 @@ fn describe_failure(sweep: &Sweep, group: &FailureGroup<'_>, systems: &Systems) 
         });
         Some((history, point))
     };
-    let (history, point) = group
-        .cheapest
-        .kept
-        .as_ref()
-        .and_then(load)
-        .unwrap_or_default();
-    sweep.describe_test_failure(group, &history, point.as_deref())
+    let dirs = [bug.cause_dir(), bug.record.kept.clone()];
+    let (history, point) = dirs.iter().flatten().find_map(load).unwrap_or_default();
+    sweep.describe_test_bug(bug, &history, point.as_deref())
 }

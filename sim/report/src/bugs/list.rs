@@ -63,6 +63,17 @@ impl<'s> Bug<'s> {
         })
     }
 
+    /// Returns the bug of one run, whose released form is `record`.
+    pub(crate) fn single(example: &'s RunResult, record: &'s Record) -> Bug<'s> {
+        Bug {
+            key: example.bug(),
+            runs: vec![example],
+            example,
+            record,
+            untested: None,
+        }
+    }
+
     /// Returns the number of runs, without the untested ones.
     pub fn count(&self) -> u64 {
         self.runs.len() as u64
@@ -98,6 +109,17 @@ impl<'s> Bug<'s> {
         let mut counts = Vec::from_iter(counts);
         counts.sort_by_key(|(_, runs)| Reverse(*runs));
         counts
+    }
+
+    /// Returns the most frequent fingerprints as text.
+    pub(crate) fn title(&self) -> String {
+        const SHOWN: usize = 3;
+        let all = self.fingerprints();
+        let names = Vec::from_iter(all.iter().take(SHOWN).map(|it| it.0)).join(", ");
+        match all.len().saturating_sub(SHOWN) {
+            0 => names,
+            more => format!("{names} and {more} more"),
+        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::{
-    RunStatus, Sweep,
+    Format, RunStatus, SelectedScenario, Sweep,
     result::{RunFinding, RunResult},
     sweep::SweepResults,
 };
@@ -137,4 +137,66 @@ fn a_cause_states_what_was_tested_apart_from_what_was_not() {
         Cause::new(Signature::default(), Extent::Complete),
     ];
     insta::assert_snapshot!(all.each_ref().map(text).join("\n"));
+}
+
+#[test]
+fn every_format_lists_the_bugs_with_their_causes() {
+    let sweep = sweep_of(runs());
+    let render = |name| Format::named(name).unwrap().sweep(&sweep).unwrap();
+    insta::assert_snapshot!(["text", "github", "markdown"].map(render).join("\n"));
+    let id = sweep.bugs()[0].key.id();
+    for format in ["wide", "html", "junit", "json"] {
+        let report = render(format);
+        for part in [
+            id.as_str(),
+            "needs a failed sync and a kill",
+            "write tmp (then renamed to table)",
+            "replay reports/s/2/cause",
+            "2 more runs with this symptom were not tested",
+            if format == "json" {
+                "\"no_run_passed\":true"
+            } else {
+                "NO RUN PASSED"
+            },
+        ] {
+            assert!(report.contains(part), "{format} lacks `{part}`: {report}");
+        }
+    }
+}
+
+#[test]
+fn plans_and_probes_are_not_samples_of_the_failure_rate() {
+    let passed = |scenario: &str, seed: String| {
+        let mut run = RunResult::without_verdict(scenario, &seed, RunStatus::Valid, String::new());
+        run.findings.clear();
+        run
+    };
+    let seeds = |scenario| (0..12).map(move |seed| passed(scenario, seed.to_string()));
+    let probe = passed("s", "probe-value-size".into());
+    let mut sweep = sweep_of(seeds("s").chain(seeds("regression")).chain([probe]));
+    let select = |name: &str, is_plan| SelectedScenario {
+        scenario: name.into(),
+        file: (format!("{name}.yaml"), is_plan),
+        canary: None,
+        sometimes: vec![],
+        checkers: vec![],
+        faults: vec![],
+        seeds: 12,
+    };
+    sweep.selected = vec![select("regression", true), select("s", false)];
+    assert!(
+        sweep.summary().contains("below 25 %"),
+        "{}",
+        sweep.summary()
+    );
+    for seed in ["0", "1"] {
+        let key = ("s".to_string(), seed.to_string());
+        sweep.context.plan_files.insert(key, "plan.yaml".into());
+    }
+    assert!(
+        sweep.summary().contains("below 30 %"),
+        "{}",
+        sweep.summary()
+    );
+    assert_eq!(sweep.no_pass_notice(), None);
 }

@@ -52,6 +52,14 @@ impl CauseLine {
             items: items.into_iter().collect(),
         }
     }
+
+    /// Returns the text and the items as one line, without the label.
+    pub(crate) fn joined(&self) -> String {
+        match self.items.is_empty() {
+            true => self.text.clone(),
+            false => format!("{}: {}", self.text, self.items.join("; ")),
+        }
+    }
 }
 
 /// Formats the statement for a terminal, as indented and escaped lines that end in a newline.

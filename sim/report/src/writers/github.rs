@@ -19,7 +19,7 @@ pub(super) const FORMAT: Format = Format {
     }),
     ..Format::new(
         "github",
-        "annotations for a GitHub runner, one for each kind of failure",
+        "annotations for a GitHub runner, one for each bug",
     )
 };
 
@@ -42,22 +42,24 @@ fn property(text: &str) -> String {
     data(text).replace(':', "%3A").replace(',', "%2C")
 }
 
-/// Formats a sweep as GitHub annotations. Each group of failed runs, and any other reason why the
+/// Formats a sweep as GitHub annotations. Each bug, and any other reason why the
 /// sweep fails, becomes an error. The sweep's warnings and gaps in test coverage become warnings,
 /// and its systems, known failures, remarks and reach become notices.
 fn sweep(sweep: &Sweep) -> String {
-    let failures = sweep.groups().into_iter().map(|group| {
-        let r = group.cheapest;
-        let reasons = sweep
-            .reasons_of(r)
-            .map(|(name, why)| format!("{name}: {}", one_line(why, REASON_MAX)));
+    let failures = sweep.bugs().into_iter().map(|bug| {
+        let (r, diagnosis) = (bug.record, sweep.diagnosis(&bug));
+        let line = |name: &str, text: &str| format!("{name}: {}", one_line(text, REASON_MAX));
+        let reasons = sweep.reasons_of(r).map(|(name, why)| line(name, why));
+        let cause = diagnosis.lines.iter();
         let lines: Vec<String> = reasons
-            .chain(sweep.commands(r).iter().map(ToString::to_string))
+            .chain([line("bug", &bug.key.id())])
+            .chain(cause.map(|it| line(it.label, &it.joined())))
+            .chain(diagnosis.commands.iter().map(ToString::to_string))
             .collect();
         let title = format!(
             "{} ({}, {} seed {})",
-            group.fingerprint,
-            count(group.count, "run"),
+            bug.title(),
+            count(bug.count(), "run"),
             r.scenario,
             r.seed
         );
@@ -95,8 +97,9 @@ fn sweep(sweep: &Sweep) -> String {
         .into_iter()
         .map(|(scenario, gap)| (scenario.unwrap_or("assertions"), gap));
     let warnings = sweep
-        .warnings()
+        .no_pass_notice()
         .into_iter()
+        .chain(sweep.warnings())
         .map(|warning| ("squall", warning))
         .chain(gaps);
     let warnings = warnings

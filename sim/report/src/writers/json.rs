@@ -3,7 +3,12 @@
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     BinaryDetails, CheckedBy, ModelCheck, Record, RunReport, SelectedScenario, Sweep,
-    check::DetailedCheck, lost_operations::LostOperations, result::RunResult, symptoms::Symptoms,
+    bugs::Bug,
+    check::DetailedCheck,
+    lost_operations::LostOperations,
+    result::RunResult,
+    sweep::SweepResults,
+    symptoms::{Symptoms, symptom_counts},
     tally::Frequency,
 };
 use serde_json::{Map, Value, json};
@@ -122,6 +127,40 @@ fn scenario(sweep: &Sweep, selected: &SelectedScenario) -> Value {
     all
 }
 
+fn add_symptoms<'r>(object: &mut Value, runs: impl Iterator<Item = &'r RunResult>) {
+    let symptoms = symptom_counts(runs);
+    if !symptoms.is_empty() {
+        let entry = |(kind, runs)| json!({ "kind": kind, "runs": runs });
+        object["symptoms"] = symptoms.into_iter().map(entry).collect();
+    }
+}
+
+fn bug(sweep: &Sweep, bug: &Bug<'_>) -> Value {
+    let runs = |bug: &Bug<'_>| {
+        let all = bug.runs.iter();
+        Vec::from_iter(all.map(|it| json!({ "scenario": it.scenario, "seed": it.seed })))
+    };
+    let fingerprint = |(name, runs)| json!({ "standard_fingerprint": name, "count": runs });
+    let diagnosis = sweep.diagnosis(bug);
+    let mut all = json!({
+        "id": bug.key.id(),
+        "count": bug.count(),
+        "tested": bug.is_tested(),
+        "reason": diagnosis.reason,
+        "cause": bug.cause(),
+        "description": diagnosis.lines,
+        "fingerprints": Value::from_iter(bug.fingerprints().into_iter().map(fingerprint)),
+        "scenario": bug.example.scenario,
+        "seed": bug.example.seed,
+        "smallest_run": diagnosis.smallest,
+        "commands": strings(&diagnosis.commands),
+        "runs": runs(bug),
+        "untested_runs": bug.untested.as_deref().map_or(vec![], runs),
+    });
+    add_symptoms(&mut all, bug.runs.iter().copied());
+    all
+}
+
 /// The deprecated keys of a sweep that are copies of a current key.
 const SWEEP_ALIASES: [(&str, &str); 5] = [
     ("mute_canaries", "missed_canaries"),
@@ -145,12 +184,14 @@ fn sweep(sweep: &Sweep) -> String {
             "seed": group.cheapest.seed,
             "commands": strings(&sweep.commands(group.cheapest)),
         });
-        let symptoms = sweep.symptom_counts(&group);
-        if !symptoms.is_empty() {
-            let entry = |(kind, runs)| json!({ "kind": kind, "runs": runs });
-            all["symptoms"] = symptoms.into_iter().map(entry).collect();
-        }
-        let stacks = sweep.diagnosis(&group).stacks;
+        let results = sweep.failed_runs().map(|run| &run.result);
+        add_symptoms(
+            &mut all,
+            results.filter(|it| it.group() == group.fingerprint),
+        );
+        let (record, diagnose) = (group.cheapest, |bug| sweep.diagnosis(&bug).stacks);
+        let example = sweep.failed_result(&record.scenario, &record.seed);
+        let stacks = example.map_or(vec![], |it| diagnose(Bug::single(it, record)));
         if !stacks.is_empty() {
             all["stacks"] = json!(stacks);
         }
@@ -234,6 +275,8 @@ fn sweep(sweep: &Sweep) -> String {
     });
     let systems = Vec::from_iter(sweep.systems().into_iter().map(|(name, _)| name));
     all["system"] = json!(systems.first().filter(|_| systems.len() == 1));
+    all["bugs"] = sweep.bugs().iter().map(|it| bug(sweep, it)).collect();
+    all["no_run_passed"] = sweep.no_run_passed().into();
     all["systems"] = json!(systems);
     all["unreached"] = sweep.unreached().map(|it| it.to_json()).collect();
     all["goals"] = goals.collect();

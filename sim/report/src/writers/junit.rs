@@ -4,14 +4,15 @@
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
+    bugs::{Bug, BugKey},
     check::DetailedCheck,
     coverage::assessment::Shortfall,
     plain::{count, one_line, xml},
-    sweep::SweepResults,
+    result::RunResult,
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use squall_judge::{VerdictKind, former_fingerprint};
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 pub(super) const FORMAT: Format = Format {
     run: Some(|report, history| sweep(&Sweep::of_one(report, history, &Default::default()))),
@@ -49,6 +50,9 @@ const LISTED_RUNS_MAX: usize = 10_000;
 /// scenario.
 const LISTED_FAILURES_MAX: usize = 1_000;
 
+/// The maximum number of bugs that the output of one suite lists.
+const LISTED_BUGS_MAX: usize = 100;
+
 fn case(suite: &str, name: impl Into<String>, status: TestCaseStatus) -> TestCase {
     let mut case = TestCase::new(name.into(), status);
     case.set_classname(suite.to_string());
@@ -63,7 +67,28 @@ fn failed(kind: NonSuccessKind, name: &str, message: &str) -> TestCaseStatus {
     status
 }
 
-fn failure_case(sweep: &Sweep, record: &Record) -> TestCase {
+/// Describes a bug with its cause, and the command that replays its smallest run.
+fn describe_bug(sweep: &Sweep, bug: &Bug<'_>) -> String {
+    let (id, runs, diagnosis) = (
+        bug.key.id(),
+        count(bug.count(), "run"),
+        sweep.diagnosis(bug),
+    );
+    let mut text = reason("bug", &format!("{id}: {runs}, {}", bug.title()));
+    let example = format!("{} seed {}", bug.record.scenario, bug.record.seed);
+    let symptom = one_line(diagnosis.reason, 1_000);
+    text += &reason("example", &format!("{example}: {symptom}"));
+    text.extend((diagnosis.lines.iter()).map(|it| reason(it.label, &it.joined())));
+    text.extend(diagnosis.commands.first().map(|it| format!("{it}\n")));
+    text
+}
+
+/// Returns the case of a failed run. `bugs` has the description of each bug.
+fn failure_case(
+    sweep: &Sweep,
+    (record, result): (&Record, &RunResult),
+    bugs: &BTreeMap<&BugKey, String>,
+) -> TestCase {
     let kind = if record.verdict == RunStatus::Invalid {
         NonSuccessKind::Failure
     } else {
@@ -84,13 +109,16 @@ fn failure_case(sweep: &Sweep, record: &Record) -> TestCase {
         .map(ToString::to_string)
         .collect();
     let mut status = failed(kind, &former_fingerprint(fingerprint), fingerprint);
-    status.set_description(cut(&why));
+    let key = result.bug();
+    let untested = || reason("cause", "not tested; run `squall explain` to find it");
+    let bug = bugs.get(&key).cloned().unwrap_or_else(untested);
+    status.set_description(cut(&why) + &cut(&bug));
     let mut case = case(&record.scenario, format!("seed {}", record.seed), status);
-    let result = sweep.failed_result(&record.scenario, &record.seed);
-    if let Some(symptom) = result.and_then(|it| it.findings.first()?.symptom.as_ref()) {
-        case.status
-            .set_message(format!("{fingerprint}: {}", symptom.kind.label()));
-    }
+    let symptom = result.findings.first().and_then(|it| it.symptom.as_ref());
+    let mut message = fingerprint.to_string();
+    message.extend(symptom.map(|it| format!(": {}", it.kind.label())));
+    message.extend((key.signature.as_ref()).map(|it| format!("; {}", it.headline())));
+    case.status.set_message(one_line(&message, MESSAGE_MAX));
     if !commands.is_empty() {
         case.set_system_out(commands.join("\n"));
     }
@@ -205,12 +233,17 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
         }
     }
     let (unreached, remarks) = (Vec::from_iter(sweep.unreached()), sweep.remarks());
+    let bugs = sweep.bugs();
+    let texts = BTreeMap::from_iter(bugs.iter().map(|bug| (&bug.key, describe_bug(sweep, bug))));
     for name in names {
         let mut suite = TestSuite::new(name.to_string());
         let systems = sweep.tally(name).systems.iter();
         suite.add_properties(systems.map(|(_, label)| ("system", label.as_str())));
         let own = remarks.iter().filter(|(scenario, _)| *scenario == name);
-        let mut output = String::from_iter(own.map(|(_, it)| it.to_text(name)));
+        let found = bugs.iter().filter(|bug| bug.record.scenario == name);
+        let found = found.take(LISTED_BUGS_MAX);
+        let mut output = String::from_iter(found.map(|bug| cut(&texts[&bug.key]) + "\n"));
+        output.extend(own.map(|(_, it)| it.to_text(name)));
         let reach = unreached.iter().find(|it| it.scenario == name);
         output.extend(reach.map(|it| it.lines().join("\n")));
         if !output.is_empty() {
@@ -244,7 +277,7 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
                 }
                 Some(run) => {
                     failures_left -= 1;
-                    failure_case(sweep, &run.record)
+                    failure_case(sweep, (&run.record, &run.result), &texts)
                 }
                 None if lists_passes => {
                     let mut listed = case(name, format!("seed {seed}"), TestCaseStatus::success());
@@ -279,11 +312,16 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
         report.add_test_suite(suite);
     }
     report.add_test_suites(assertion_suite(sweep));
-    let general: Vec<TestCase> = problems
+    let mut general: Vec<TestCase> = problems
         .iter()
         .filter(|p| p.scenario.is_none())
         .map(|p| problem_case("sweep", p))
         .collect();
+    general.extend(sweep.no_pass_notice().map(|notice| {
+        let mut status = TestCaseStatus::skipped();
+        status.set_message(notice);
+        case("sweep", "no run passed", status)
+    }));
     if !general.is_empty() {
         let mut suite = TestSuite::new("sweep");
         suite.add_test_cases(general);

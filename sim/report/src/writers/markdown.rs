@@ -1,4 +1,4 @@
-//! The `markdown` format: a table of failures for a GitHub Actions job summary.
+//! The `markdown` format: a table of bugs for a GitHub Actions job summary.
 
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
@@ -16,7 +16,7 @@ pub(super) const FORMAT: Format = Format {
         rest: check,
         shows_calls: false,
     }),
-    ..Format::new("markdown", "a table of failures, for a CI job summary")
+    ..Format::new("markdown", "a table of bugs, for a CI job summary")
 };
 
 /// The maximum size of the summary in bytes, well below GitHub's limit of 1 MiB.
@@ -38,37 +38,43 @@ fn sweep(sweep: &Sweep) -> String {
         if sweep.passed() { "PASS" } else { "FAIL" },
         cell(&sweep.summary())
     );
-    let groups = sweep.groups();
-    if !groups.is_empty() {
-        out.push_str(
-            "| failure | runs | scenario | seed | reason |\n| --- | --- | --- | --- | --- |\n",
-        );
+    out.extend(sweep.no_pass_notice().map(|it| format!("**{it}**\n\n")));
+    let bugs = sweep.bugs();
+    if !bugs.is_empty() {
+        out += "| failure | runs | scenario | seed | reason | bug | cause |\n";
+        out += "| --- | --- | --- | --- | --- | --- | --- |\n";
     }
     // Commands are in an indented code block, where no character needs an escape.
     let mut commands = String::new();
-    for (i, group) in groups.iter().enumerate() {
-        let r = group.cheapest;
+    for (i, bug) in bugs.iter().enumerate() {
+        let (r, diagnosis) = (bug.record, sweep.diagnosis(bug));
         let notes = sweep.notes_on(r);
-        let reason = notes.fold(r.main_reason().to_string(), |all, it| {
+        let reason = notes.fold(diagnosis.reason.to_string(), |all, it| {
             format!("{all} ({it})")
         });
         let cells = [
-            &group.fingerprint,
-            &group.count.to_string(),
+            &bug.title(),
+            &bug.count().to_string(),
             &r.scenario,
             &r.seed,
             reason.as_str(),
+            &bug.key.id(),
         ]
         .map(cell);
-        let row = format!("| {} |\n", cells.join(" | "));
+        let cause = diagnosis.lines.iter().map(|line| match line.label {
+            "cause" => cell(&line.joined()),
+            label => format!("{label}: {}", cell(&line.joined())),
+        });
+        let cause = Vec::from_iter(cause).join("<br>");
+        let row = format!("| {} | {cause} |\n", cells.join(" | "));
         if out.len() + commands.len() + row.len() > SUMMARY_MAX {
-            out.push_str(&format!("\nand {} more\n", groups.len() - i));
+            out.push_str(&format!("\nand {} more\n", bugs.len() - i));
             break;
         }
         out.push_str(&row);
         commands.extend(
-            sweep
-                .commands(r)
+            diagnosis
+                .commands
                 .iter()
                 .map(|command| format!("    {command}\n")),
         );

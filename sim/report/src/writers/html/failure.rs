@@ -1,9 +1,10 @@
-//! The part of a page that explains one failure: the violated rule, the violation, the faults, the
+//! The part of a page that explains one bug: the violated rule, the violation, the cause, the
 //! events that led to it and the commands that reproduce it.
 
 use crate::{
-    CommandLine, FailureGroup, Record, RunStatus, Sweep,
-    diagnosis::Diagnosis,
+    CommandLine, Record, RunStatus, Sweep,
+    bugs::{Bug, Cause, CauseLine},
+    diagnosis::{Origin, SHRUNK_DIR},
     lost_operations::{LostOperations, action, fate},
     narrative::{LineKind, StoryLine, seconds},
     plain::{count, flat, one_line, printable},
@@ -57,7 +58,7 @@ pub(super) fn story(lines: &[StoryLine]) -> Markup {
 pub(super) fn lost_operations(lost: &LostOperations) -> Markup {
     html! {
         section {
-            h2 { "File operations undone by a power loss " small { "most relevant first" } }
+            h2 { "File operations undone by a power loss " small { (lost.standing()) } }
             table { tbody { @for operation in &lost.listed {
                 tr {
                     td class="when" { (operation.at) }
@@ -87,75 +88,57 @@ pub(super) fn ending(record: &Record) -> &'static str {
     }
 }
 
-fn faults(diagnosis: &Diagnosis<'_>) -> Markup {
-    let faults = diagnosis.faults();
-    let needs_none = faults.is_empty() || diagnosis.seems_to_need_no_fault();
+/// Renders statements about a cause as the entries of a description list.
+pub(super) fn cause_entries(lines: &[CauseLine]) -> Markup {
     html! {
-        @if needs_none { p class="trigger" { (diagnosis.faults_note()) } }
-        @for (rank, fault) in faults.iter().enumerate() {
-            @let is_trigger = !needs_none && (rank == 0 || diagnosis.is_shrunk);
-            p class=(if is_trigger { "trigger" } else { "runner-up" }) {
-                b { (flat(&fault.kind)) } ": " (flat(&fault.text)) " "
-                small { (flat(&fault.id)) ", " (fault.period()) }
+        @for line in lines {
+            dt { (line.label[..1].to_uppercase()) (line.label[1..]) }
+            dd {
+                p class=[(line.label == "cause").then_some("trigger")] { (flat(&line.text)) }
+                @for item in &line.items { p class="runner-up" { (flat(item)) } }
             }
         }
-        @if !needs_none { p class="note" { (diagnosis.faults_note()) } }
     }
 }
 
-/// Renders the section for one group of failures. `position` is the group's index among the sweep's
-/// groups.
-pub(super) fn failure(sweep: &Sweep, position: usize, group: &FailureGroup<'_>) -> Markup {
-    let (record, diagnosis) = (group.cheapest, sweep.diagnosis(group));
+/// Renders the section for one bug. `position` is its index among the sweep's bugs.
+pub(super) fn failure(sweep: &Sweep, position: usize, bug: &Bug<'_>) -> Markup {
+    let (record, diagnosis) = (bug.record, sweep.diagnosis(bug));
     let kept = record.kept.as_deref();
     let page = link(kept, "report.html").filter(|_| record.verdict != RunStatus::NonDeterministic);
     let example = format!("{} seed {}", flat(&record.scenario), flat(&record.seed));
-    let shrunk = kept
-        .filter(|_| diagnosis.plan.is_some())
-        .map(|kept| sweep.with_system(CommandLine::replay(format!("{kept}/plan.min.yaml"))));
     let shrink = kept
         .filter(|_| diagnosis.plan.is_none() && record.verdict == RunStatus::Invalid)
         .map(|kept| sweep.with_system(CommandLine::new("shrink").path(kept)));
-    let shrunk_page = link(kept, "small/report.html").filter(|_| diagnosis.is_shrunk);
-    let others: Vec<String> = sweep
-        .other_violations(group)
-        .iter()
-        .map(|(kind, runs)| format!("{} ({})", flat(kind), count(*runs, "run")))
-        .collect();
+    let page_in = |dir: &str| link(kept, &format!("{dir}/report.html"));
+    let source = match diagnosis.origin {
+        Origin::Example => None,
+        Origin::Cause => page_in(Cause::DIR).zip(Some("the run with only the needed faults")),
+        Origin::Shrunk => page_in(SHRUNK_DIR).zip(Some("the shrunk run")),
+    };
     html! {
         section class="failure" id=(format!("failure-{}", position + 1)) {
             h2 {
-                code { (flat(&group.fingerprint)) } " "
+                code { (flat(&bug.title())) } " "
                 small {
-                    (count(group.count, "run")) ", such as "
+                    (count(bug.count(), "run")) ", such as "
                     @if let Some(page) = &page { a href=(page) { (example) } } @else { (example) }
                 }
             }
             div class="columns" {
                 dl {
+                    dt { "Bug" } dd { code { (flat(&bug.key.id())) } }
                     @if let Some(violation) = diagnosis.violation {
                         @if let Some(rule) = &violation.rule {
                             dt { "Rule broken" } dd class="rule" { (flat(rule)) }
                         }
                         dt { "Violation" } dd { strong { (flat(violation.reason())) } }
-                        dt {
-                            @if diagnosis.is_shrunk || violation.faults == 0 {
-                                "Trigger"
-                            } @else {
-                                "Likely trigger"
-                            }
-                        }
-                        dd {
-                            (faults(&diagnosis))
-                            @if let Some(correlation) = sweep.correlation(group) {
-                                p class="note" { (flat(&correlation.to_string())) "." }
-                            }
-                        }
                     } @else {
                         dt { "Problem" } dd class="rule" { (ending(record)) }
                         dt { "Reason" } dd class="detail" { (printable(record.main_reason())) }
                     }
-                    @if let Some(symptoms) = sweep.describe_symptoms(group) {
+                    (cause_entries(&diagnosis.lines))
+                    @if let Some(symptoms) = bug.describe_symptoms() {
                         dt { "Symptoms" } dd { (symptoms) }
                     }
                     @if !diagnosis.stacks.is_empty() {
@@ -168,28 +151,29 @@ pub(super) fn failure(sweep: &Sweep, position: usize, group: &FailureGroup<'_>) 
                             details {
                                 summary { "plan.min.yaml" } pre tabindex="0" { (printable(plan)) }
                             }
+                            @if let Some(url) = page_in(SHRUNK_DIR) { a href=(url) { "Its run" } }
                         }
                     }
                     dt { "Reproduce" }
                     dd {
-                        @for command in shrunk.into_iter().chain(sweep.commands(record)) {
+                        @for command in &diagnosis.commands {
                             p class="command" { code { (command) } }
                         }
                     }
                     @if let Some(command) = shrink {
                         dt { "Shrink" } dd { p class="command" { code { (command) } } }
                     }
-                    @if !others.is_empty() {
+                    @if let Some(others) = bug.other_violations() {
                         dt { "Also violated" }
-                        dd class="note" { (others.join(", ")) }
+                        dd class="note" { (flat(&others)) }
                     }
                 }
                 @if let Some(violation) = diagnosis.violation {
                     div {
                         h3 {
                             "What happened"
-                            @if let Some(url) = &shrunk_page {
-                                " in " a href=(url) { "the shrunk run" }
+                            @if let Some((url, name)) = &source {
+                                " in " a href=(url) { (name) }
                             }
                         }
                         (story(&violation.story))

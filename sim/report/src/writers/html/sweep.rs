@@ -6,7 +6,8 @@ use super::{
     format_date, page, remark,
 };
 use crate::{
-    FailureGroup, RunStatus, Sweep, TestResult, VerdictCounts,
+    RunStatus, Sweep, TestResult, VerdictCounts,
+    bugs::Bug,
     plain::{count, flat, one_line},
     recovery::distributions,
     tally::{RunSummary, Tally},
@@ -99,38 +100,49 @@ fn bar(length: f64, longest: f64) -> Markup {
 /// failure's details are visible without scrolling.
 const INDEX_MAX: usize = 5;
 
-/// Lists the failures, with links to their sections.
-fn index(sweep: &Sweep, groups: &[FailureGroup<'_>]) -> Markup {
-    let description = |group: &FailureGroup<'_>| {
-        let text = match sweep.diagnosis(group).violation {
-            Some(violation) => violation
-                .rule
-                .as_ref()
-                .unwrap_or(&violation.summary)
-                .as_str(),
-            None => ending(group.cheapest),
+/// Lists the bugs, with links to their sections.
+fn index(sweep: &Sweep, bugs: &[Bug<'_>]) -> Markup {
+    let description = |bug: &Bug<'_>| {
+        let text = match (bug.cause(), sweep.diagnosis(bug).violation) {
+            (Some(cause), _) => &cause.headline(),
+            (None, Some(violation)) => violation.rule.as_ref().unwrap_or(&violation.summary),
+            (None, None) => ending(bug.record),
         };
         one_line(text, 120)
     };
     html! {
         table class="index" {
             tbody {
-                @for (position, group) in groups.iter().enumerate().take(INDEX_MAX) {
+                @for (position, bug) in bugs.iter().enumerate().take(INDEX_MAX) {
                     tr {
-                        td class="when" { (count(group.count, "run")) }
+                        td class="when" { (count(bug.count(), "run")) }
                         td class="when" {
                             a href=(format!("#failure-{}", position + 1)) {
-                                code { (one_line(&group.fingerprint, 60)) }
+                                code { (one_line(&bug.title(), 60)) }
                             }
                         }
-                        td { (description(group)) }
+                        td { (description(bug)) }
                     }
                 }
             }
         }
-        @if groups.len() > INDEX_MAX {
-            p class="note" { "and " (groups.len() - INDEX_MAX) " more below" }
+        @if bugs.len() > INDEX_MAX {
+            p class="note" { "and " (bugs.len() - INDEX_MAX) " more below" }
         }
+    }
+}
+
+/// Counts the bugs apart from the failures whose cause is not known.
+fn count_bugs(bugs: &[Bug<'_>]) -> String {
+    let tested = bugs.iter().filter(|bug| bug.is_tested()).count() as u64;
+    match (tested, bugs.len() as u64 - tested) {
+        (0, others) => count(others, "distinct failure"),
+        (_, 0) => count(tested, "bug"),
+        (_, others) => format!(
+            "{} and {}",
+            count(tested, "bug"),
+            count(others, "other failure")
+        ),
     }
 }
 
@@ -296,7 +308,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
         .iter()
         .map(|(_, [.., most])| *most)
         .fold(0.0, f64::max);
-    let (all, groups, gaps) = (sweep.runs(), sweep.groups(), sweep.coverage_gaps());
+    let (all, bugs, gaps) = (sweep.runs(), sweep.bugs(), sweep.coverage_gaps());
     let (at, commit) = sweep.start_and_commit();
     let (word, class) = if sweep.passed() {
         ("PASSED", "valid")
@@ -308,7 +320,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
         failed => format!(
             "{failed} of {}, {}",
             count(all as u64, "run"),
-            count(groups.len() as u64, "distinct failure")
+            count_bugs(&bugs)
         ),
     };
     let result = result + &sweep.on_systems();
@@ -323,10 +335,11 @@ pub(super) fn write(sweep: &Sweep) -> String {
             }
         }
         main {
-            @if groups.len() > 1 { (index(sweep, &groups)) }
-            @for (position, group) in groups.iter().enumerate() {
-                (failure(sweep, position, group))
-                @for note in sweep.notes_on(group.cheapest) {
+            @if let Some(notice) = sweep.no_pass_notice() { p { strong { (notice) } } }
+            @if bugs.len() > 1 { (index(sweep, &bugs)) }
+            @for (position, bug) in bugs.iter().enumerate() {
+                (failure(sweep, position, bug))
+                @for note in sweep.notes_on(bug.record) {
                     p { b { "Note: " } (flat(note)) }
                 }
             }

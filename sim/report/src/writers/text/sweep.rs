@@ -2,9 +2,9 @@
 //! the last line.
 
 use crate::{
-    CommandLine, FailureGroup, RunStatus, Sweep,
+    RunStatus, Sweep,
     binaries::executable_lines,
-    lost_operations::describe,
+    bugs::Bug,
     plain::{count, flat, one_line},
     recovery::distributions,
     stacks::{StackLimits, format_stacks},
@@ -62,7 +62,7 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
             .map(|warning| format!("warning: {warning}\n"))
             .collect(),
     );
-    sections.extend(sweep.groups().iter().map(|group| failure(sweep, group)));
+    sections.extend(sweep.bugs().iter().map(|bug| failure(sweep, bug)));
     let mut problems = String::new();
     for problem in sweep.problems() {
         let scenario = problem
@@ -75,9 +75,13 @@ pub(in super::super) fn sweep(sweep: &Sweep, wide: bool) -> String {
         ));
         problems.extend(problem.command.map(|command| format!("  {command}\n")));
     }
-    sections.extend([problems, flat(&sweep.headline()) + "\n"]);
+    sections.extend([problems, no_pass(sweep), flat(&sweep.headline()) + "\n"]);
     sections.retain(|section| !section.is_empty());
     sections.join("\n")
+}
+
+fn no_pass(sweep: &Sweep) -> String {
+    sweep.no_pass_notice().map_or(String::new(), |it| it + "\n")
 }
 
 fn unreached(sweep: &Sweep) -> String {
@@ -154,15 +158,17 @@ fn field(label: &str, value: &str) -> String {
     )
 }
 
-/// Describes one group of failures.
-fn failure(sweep: &Sweep, group: &FailureGroup<'_>) -> String {
-    let (record, diagnosis) = (group.cheapest, sweep.diagnosis(group));
-    let (fingerprint, runs) = (flat(&group.fingerprint), count(group.count, "run"));
+/// Describes one bug.
+fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
+    let (record, diagnosis) = (bug.record, sweep.diagnosis(bug));
     let mut out = format!(
-        "FAIL  {fingerprint}: {runs}, such as {} seed {}\n",
+        "FAIL  {}: {}, such as {} seed {}\n",
+        flat(&bug.title()),
+        count(bug.count(), "run"),
         flat(&record.scenario),
         flat(&record.seed)
     );
+    out += &field("bug", &bug.key.id());
     out.extend(
         diagnosis
             .violation
@@ -174,11 +180,11 @@ fn failure(sweep: &Sweep, group: &FailureGroup<'_>) -> String {
     let is_checked = matches!(record.verdict, RunStatus::Invalid | RunStatus::Unknown);
     out.push_str(&field(
         "reason",
-        &record
-            .main_reason()
+        &diagnosis
+            .reason
             .replace('\n', if is_checked { "\\n" } else { "\n" }),
     ));
-    out.extend(sweep.describe_symptoms(group).map(|it| field("seen", &it)));
+    out.extend(bug.describe_symptoms().map(|it| field("seen", &it)));
     out.extend(sweep.notes_on(record).map(|note| field("note", note)));
     if !diagnosis.stacks.is_empty() {
         out += &field(
@@ -186,48 +192,13 @@ fn failure(sweep: &Sweep, group: &FailureGroup<'_>) -> String {
             &format_stacks(&diagnosis.stacks, StackLimits::SWEEP),
         );
     }
-    if diagnosis.violation.is_some() {
-        out.push_str(&field("faults", &diagnosis.faults_note()));
-        for fault in diagnosis.faults() {
-            out.push_str(&format!(
-                "          - {}: {}, {}\n",
-                flat(&fault.id),
-                flat(&fault.text),
-                fault.period()
-            ));
-        }
-    }
-    let lost = diagnosis
-        .violation
-        .and_then(|it| it.lost_file_operations.as_ref()?.listed.first());
-    out.extend(lost.map(|lost| field("disk", &describe(lost))));
-    out.extend(
-        sweep
-            .correlation(group)
-            .map(|correlation| field("note", &correlation.to_string())),
-    );
-    let others: Vec<String> = sweep
-        .other_violations(group)
-        .iter()
-        .map(|(kind, runs)| format!("{kind} ({})", count(*runs, "run")))
-        .collect();
-    out.extend((!others.is_empty()).then(|| field("also", &others.join(", "))));
-    let shrunk = record
-        .kept
-        .as_ref()
-        .filter(|_| diagnosis.plan.is_some())
-        .map(|kept| sweep.with_system(CommandLine::replay(format!("{kept}/plan.min.yaml"))));
-    out.extend(
-        shrunk
-            .into_iter()
-            .chain(sweep.commands(record))
-            .map(|command| format!("  {command}\n")),
-    );
+    out.extend(diagnosis.lines.iter().map(ToString::to_string));
+    out.extend(bug.other_violations().map(|it| field("also", &it)));
+    out.extend(diagnosis.commands.iter().map(|it| format!("  {it}\n")));
     out
 }
 
-/// Summarizes several runs of one scenario in one line. The caller reports the failures separately,
-/// before this line.
+/// Summarizes several runs of one scenario in one line, which follows their bugs.
 pub(super) fn runs(sweep: &Sweep) -> String {
     let sum = |of: &dyn Fn(&Tally) -> f64| sweep.tallies().map(of).sum::<f64>() + 0.0;
     let mut happened: BTreeMap<&str, u64> = BTreeMap::new();
@@ -256,8 +227,10 @@ pub(super) fn runs(sweep: &Sweep) -> String {
     let points = crash_points(sweep) + &sweep.describe_assertions().unwrap_or_default();
     let remarks = remarks(sweep);
     let executables = executable_lines(&sweep.context.environment);
+    let bugs = String::from_iter(sweep.bugs().iter().map(|bug| failure(sweep, bug) + "\n"));
+    let no_pass = no_pass(sweep);
     format!(
-        "{warnings}{executables}{points}{remarks}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds{}; {}\n",
+        "{bugs}{warnings}{no_pass}{executables}{points}{remarks}{}: {}, {:.0} operations, {:.0} simulated seconds in {:.1} CPU-seconds{}; {}\n",
         flat(&names.join(", ")),
         count(sweep.runs() as u64, "run"),
         sum(&|tally| tally.ok as f64),
