@@ -17,9 +17,9 @@ pub(crate) use jobs::{ObserveJob, SaveCauseJob};
 pub(crate) use ledger::{CauseOptions, Ledger, SweepSize};
 
 use crate::{Error, budget::Budget, executor::Executor, violation::Target};
-use bench::{Bench, Stopped};
+use bench::Bench;
 use faults::Inquiry;
-use squall_report::internal::{Cause, Extent};
+use squall_report::internal::{Cause, Extent, Signature};
 use squall_scenario::{Plan, internal::need::POWER_LOSS};
 use std::path::Path;
 
@@ -57,32 +57,48 @@ pub(crate) fn investigate_and_save(
 ) -> Result<Option<Investigation>, Error> {
     let may_run = |_| !budget.is_spent();
     let mut bench = Bench::new(executor, target, &may_run);
-    let mut found = inquire(&mut bench, plan);
+    let mut found = inquire(&mut bench, plan, |_| true);
     if let (Some(found), Some(dir)) = (&mut found, dir) {
         bench.save(found, dir);
     }
     bench.into_error().map_or(Ok(found), Err)
 }
 
-fn inquire(bench: &mut Bench<'_>, plan: &Plan) -> Option<Investigation> {
+/// Finds the signature, and then, if `is_new` accepts it, the details.
+fn inquire(
+    bench: &mut Bench<'_>,
+    plan: &Plan,
+    is_new: impl Fn(&Signature) -> bool,
+) -> Option<Investigation> {
     let mut inquiry = Inquiry::start(bench, plan).ok()??;
-    let mut cause = Cause::new(Default::default(), Extent::Complete);
-    let mut run = || -> Result<(), Stopped> {
-        inquiry.reduce(bench)?;
-        files::find_cure(bench, &mut inquiry, &mut cause)
-    };
-    if run().is_err() {
+    let mut cause = Cause::new(Signature::default(), Extent::Complete);
+    let found = inquiry.find_classes(bench);
+    if found
+        .and_then(|()| files::find_cure(bench, &inquiry, &mut cause))
+        .is_err()
+    {
         cause.extent = Extent::Partial;
+    }
+    cause.signature.needs = signature::classes(inquiry.classes());
+    if cause.extent == Extent::Complete && is_new(&cause.signature) {
+        cause.disk_model = files::test_ext4(bench, &inquiry.plan, &cause.lost)
+            .ok()
+            .flatten();
+        let mut refined = inquiry.clone();
+        // What was shown before the budget ran out still holds.
+        _ = refined.refine(bench);
+        if signature::classes(refined.classes()) == cause.signature.needs
+            && let Ok(Some(lost)) = files::guilty_in(bench, &refined.plan, &cause.signature.files)
+        {
+            (inquiry, cause.lost) = (refined, lost);
+        }
     }
     inquiry.describe_in(&mut cause);
     // The run passes if only the data survives, whatever the other timings do.
-    if let [loss] =
-        &mut Vec::from_iter(cause.faults.iter_mut().filter(|it| it.need == POWER_LOSS))[..]
-    {
+    let mut losses = cause.faults.iter_mut().filter(|it| it.need == POWER_LOSS);
+    if let (Some(loss), None) = (losses.next(), losses.next()) {
         loss.is_certain |= !cause.signature.files.is_empty();
     }
-    let needs = cause.faults.iter().map(|it| it.need.as_str());
-    cause.signature.needs = signature::classes(needs);
     bench.charge(&mut cause);
     let plan = inquiry.plan;
     Some(Investigation { cause, plan })

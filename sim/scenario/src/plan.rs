@@ -81,6 +81,13 @@ impl Plan {
         }
     }
 
+    /// Returns the plan in which a late recovery is not waited for.
+    #[doc(hidden)]
+    pub fn without_overtime(mut self) -> Plan {
+        self.written.overtime = Duration::ZERO;
+        self
+    }
+
     pub(crate) fn with_what_if(mut self, what_if: crate::model::WhatIf) -> Plan {
         self.written.what_if = what_if;
         self

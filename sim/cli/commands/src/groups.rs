@@ -91,7 +91,8 @@ pub(crate) struct Search {
     #[arg(num_args = 0..=1, default_missing_value = "100%")]
     recheck: Option<u64>,
     /// The share of --budget, or else of the cost of all runs, that experiments may use to find the
-    /// causes of failures. Without --budget, they get at least 60 CPU-seconds [default: 25%]
+    /// causes of failures. Without --budget, each of the first five symptoms gets at least
+    /// 60 CPU-seconds [default: 25%]
     #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
     pub(crate) cause_budget: Option<u64>,
     /// For each bug, shrink the failing run that used the least CPU time

@@ -28,6 +28,8 @@ pub(super) struct Bench<'a> {
     may_run: &'a dyn Fn(f64) -> bool,
     /// See [`ObserveJob::alike`].
     pub(super) alike: Option<String>,
+    /// If true, no run waits for a late recovery.
+    skips_overtime: bool,
     results: BTreeMap<String, Rc<Observed>>,
     error: Option<Error>,
     runs: u32,
@@ -51,11 +53,20 @@ impl<'a> Bench<'a> {
             target,
             may_run,
             alike: None,
+            skips_overtime: false,
             results: BTreeMap::new(),
             error: None,
             runs: 0,
             cpu_s: 0.0,
         }
+    }
+
+    /// Lets runs skip the overtime, if that cannot make them fail. A service that keeps crashing
+    /// spends most of a run there.
+    pub(super) fn skip_overtime(&mut self, plan: &Plan, is_wanted: bool) {
+        self.skips_overtime = is_wanted
+            && self.target.violation.checker != "liveness"
+            && plan.command_host().is_none();
     }
 
     /// Runs `experiment`, unless it has run before.
@@ -75,7 +86,10 @@ impl<'a> Bench<'a> {
         Ok(self.observe(experiment)?.fails())
     }
 
-    fn execute(&mut self, it: Experiment, lists_losses: bool) -> Result<Rc<Observed>, Stopped> {
+    fn execute(&mut self, mut it: Experiment, lists_losses: bool) -> Result<Rc<Observed>, Stopped> {
+        if self.skips_overtime {
+            it.plan = it.plan.without_overtime();
+        }
         let key = format!(
             "{lists_losses} {:?} {}",
             it.overrides,

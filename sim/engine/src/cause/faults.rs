@@ -37,6 +37,9 @@ const CONFIDENCE: f64 = 0.9;
 const TIMINGS_MAX: u64 = 6;
 const JOINT_TIMINGS_MAX: u64 = 20;
 
+/// The most parts into which the faults are split, to remove each part with one run.
+const CHUNKS_MAX: usize = 10;
+
 /// The number of timings under which stalls in only one function are tried.
 const FUNCTION_TIMINGS: u64 = 4;
 
@@ -48,6 +51,7 @@ struct Evidence {
 }
 
 /// The smallest failing plan so far, and what is known about its faults.
+#[derive(Clone)]
 pub(super) struct Inquiry {
     pub(super) plan: Plan,
     /// The plan's run under its own timing.
@@ -94,6 +98,10 @@ impl Inquiry {
     /// Returns `None` if `plan` does not fail.
     pub(super) fn start(bench: &mut Bench<'_>, plan: &Plan) -> Result<Option<Inquiry>, Stopped> {
         let plan = crate::scenario::without_regression(plan.clone());
+        bench.skip_overtime(&plan, true);
+        if !bench.fails(plan.clone())? {
+            bench.skip_overtime(&plan, false);
+        }
         let run = bench.observe(plan.clone())?;
         let has_fired = |it: &&ScheduledFault| run.fault(id_of(it)).is_some();
         let mut fired = plan.faults.iter().filter(has_fired);
@@ -110,8 +118,9 @@ impl Inquiry {
         }))
     }
 
-    /// Removes and weakens faults, while the plan keeps failing.
-    pub(super) fn reduce(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+    /// Finds the classes of faults that are needed, and removes the faults that one run shows to be
+    /// harmless.
+    pub(super) fn find_classes(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
         let shorter = self
             .run
             .violated_at
@@ -140,9 +149,29 @@ impl Inquiry {
             };
             self.by_class.extend(evidence.map(|it| (class, it)));
         }
-        self.reduce_within_classes(bench)?;
-        self.offer(bench, self.without(|_| false))?;
-        self.find_function(bench)
+        self.offer(bench, self.without(|it| class_of(it) == LOAD))?;
+        self.remove_in_chunks(bench)?;
+        self.offer(bench, self.without(|_| false)).map(drop)
+    }
+
+    /// Tests each remaining fault, and looks for the function in which a stall matters.
+    pub(super) fn refine(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+        if self.fired().any(|it| class_of(it) == LOAD) {
+            let evidence = self.insist(bench, self.without(|it| class_of(it) == LOAD))?;
+            self.by_class.extend(evidence.map(|it| (LOAD, it)));
+        }
+        self.find_function(bench)?;
+        while let Some(id) = (self.redundant().into_iter()).find(|id| !self.by_id.contains_key(id))
+        {
+            let evidence = self.insist(bench, self.without(|it| id_of(it) == id))?;
+            self.by_id.extend(evidence.map(|it| (id, it)));
+        }
+        Ok(())
+    }
+
+    /// Returns the classes of the faults that remain.
+    pub(super) fn classes(&self) -> impl Iterator<Item = &'static str> {
+        self.fired().map(class_of)
     }
 
     /// Returns the faults that took effect, in the order in which they did.
@@ -153,7 +182,7 @@ impl Inquiry {
 
     fn untested_class(&self) -> Option<&'static str> {
         let all = BTreeSet::from_iter(self.fired().map(class_of)).into_iter();
-        all.filter(|class| !self.by_class.contains_key(class))
+        all.filter(|class| *class != LOAD && !self.by_class.contains_key(class))
             .max_by_key(|class| rank(class))
     }
 
@@ -167,9 +196,10 @@ impl Inquiry {
         all.map(|it| id_of(it).to_string()).collect()
     }
 
-    fn reduce_within_classes(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+    fn remove_in_chunks(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
         let mut size = self.redundant().len() / 2;
-        while size > 0 {
+        // Single faults of a long list are left to `refine`, because the signature does not need them.
+        while size > self.redundant().len() / CHUNKS_MAX {
             for chunk in self.redundant().chunks(size) {
                 let smaller = self.without(|it| chunk.iter().any(|id| id == id_of(it)));
                 let has_class = |plan: &Plan, fault| {
@@ -180,14 +210,7 @@ impl Inquiry {
             }
             size /= 2;
         }
-        loop {
-            let mut all = self.redundant().into_iter();
-            let Some(id) = all.find(|id| !self.by_id.contains_key(id)) else {
-                return Ok(());
-            };
-            let evidence = self.insist(bench, self.without(|it| id_of(it) == id))?;
-            self.by_id.extend(evidence.map(|it| (id, it)));
-        }
+        Ok(())
     }
 
     /// Looks for one function whose stalls are enough.

@@ -34,10 +34,10 @@ pub(super) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s Fil
     with_what_if(plan, what_if)
 }
 
-/// Adds the guilty operations and the test of the disk model to `cause`, if data must be lost.
+/// Adds the guilty files and their lost operations to `cause`, if data must be lost.
 pub(super) fn find_cure(
     bench: &mut Bench<'_>,
-    inquiry: &mut Inquiry,
+    inquiry: &Inquiry,
     cause: &mut Cause,
 ) -> Result<(), Stopped> {
     if !inquiry.has_power_loss() {
@@ -67,14 +67,27 @@ pub(super) fn find_cure(
         Ok(true)
     };
     cause.signature.files = BTreeSet::from_iter(smallest(&[], &sites, &mut cures)?);
-    let is_guilty = |it: &&LostOperation| cause.signature.files.contains(&FileSite::of(it));
-    let mut lost = Vec::from_iter(run.lost.iter().filter(is_guilty).cloned());
-    lost.sort_by_key(|it| (Reverse(it.power_loss), it.at));
-    let first_loss = lost.last().map_or(SimTime(0), |it| it.power_loss);
-    lost.truncate(LISTED_MAX);
-    cause.lost = lost;
-    cause.disk_model = Some(test_ext4(bench, plan, first_loss)?);
+    cause.lost = guilty_in(bench, plan, &cause.signature.files)?.unwrap_or_default();
     Ok(())
+}
+
+/// Returns the operations that `plan` loses at `sites`, or `None` if it fails even with them.
+pub(super) fn guilty_in(
+    bench: &mut Bench<'_>,
+    plan: &Plan,
+    sites: &BTreeSet<FileSite>,
+) -> Result<Option<Vec<LostOperation>>, Stopped> {
+    if sites.is_empty() {
+        return Ok(Some(vec![]));
+    }
+    if bench.fails(surviving(plan, sites))? {
+        return Ok(None);
+    }
+    let mut lost = bench.observe_losses(plan)?.lost.clone();
+    lost.retain(|it| sites.contains(&FileSite::of(it)));
+    lost.sort_by_key(|it| (Reverse(it.power_loss), it.at));
+    lost.truncate(LISTED_MAX);
+    Ok(Some(lost))
 }
 
 /// Returns a minimal part of `candidates` that `cures` together with `given`, preferring early
@@ -100,8 +113,15 @@ fn smallest<T: Clone>(
     Ok([smallest(&with_late, first, cures)?, late].concat())
 }
 
-/// Repeats the power losses from the time `from` on, with other random choices, on both models.
-fn test_ext4(bench: &mut Bench<'_>, plan: &Plan, from: SimTime) -> Result<Ext4Test, Stopped> {
+/// Repeats the power losses that undid `lost`, with other random choices, on both models.
+pub(super) fn test_ext4(
+    bench: &mut Bench<'_>,
+    plan: &Plan,
+    lost: &[LostOperation],
+) -> Result<Option<Ext4Test>, Stopped> {
+    let Some(from) = lost.iter().map(|it| it.power_loss).min() else {
+        return Ok(None);
+    };
     let ext4 = WhatIf {
         ext4: true,
         ..WhatIf::default()
@@ -121,7 +141,7 @@ fn test_ext4(bench: &mut Bench<'_>, plan: &Plan, from: SimTime) -> Result<Ext4Te
             break;
         }
     }
-    Ok(test)
+    Ok(Some(test))
 }
 
 #[cfg(test)]

@@ -20,9 +20,12 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-/// The CPU-seconds that a sweep without a time budget may use for experiments, however short it is.
-/// This also limits the experiments that decide whether one run has a known failure.
+/// The CPU-seconds that a sweep without a time budget may use for each manifestation, however short
+/// it is. This also limits the experiments that decide whether one run has a known failure.
 const FLOOR_S: f64 = 60.0;
+
+/// The most manifestations that get this minimum.
+const FLOORS_MAX: usize = 5;
 
 /// The number of runs with one manifestation that are saved even if repeats are cheap.
 const SAVED_MIN: usize = 3;
@@ -52,8 +55,9 @@ pub(crate) struct SweepSize {
 struct State {
     runs: usize,
     runs_s: f64,
-    /// The CPU-seconds of all experiments, and of those on possible repeats.
-    spent_s: f64,
+    /// The CPU-seconds of the experiments on each manifestation.
+    spent_s: BTreeMap<String, f64>,
+    /// The part of those that went into possible repeats.
     repeats_s: f64,
     bugs: BTreeSet<BugKey>,
     /// The number of saved runs with each manifestation.
@@ -104,27 +108,40 @@ impl Ledger {
         self.options.percent as f64 / 100.0
     }
 
-    /// Returns the CPU-seconds that all experiments may use.
-    fn allowance_s(&self, state: &State) -> f64 {
+    /// Returns the share of the budget in CPU-seconds.
+    fn share_s(&self, state: &State) -> f64 {
         let estimate_s = state.runs_s / state.runs.max(1) as f64 * self.size.runs as f64;
-        match self.size.budget_s {
-            _ if self.options.percent == 0 => 0.0,
-            _ if self.size.deadline.is_some_and(|end| unix_ms() >= end) => 0.0,
-            Some(budget_s) => self.share() * budget_s,
-            None => FLOOR_S.max(self.share() * estimate_s),
-        }
+        self.share() * self.size.budget_s.unwrap_or(estimate_s)
     }
 
-    fn has_budget(&self, own_s: f64) -> bool {
+    /// Returns whether experiments on `manifestation` that have used `own_s` may continue.
+    fn has_budget(&self, manifestation: &str, own_s: f64) -> bool {
         let state = self.state();
-        state.spent_s + own_s < self.allowance_s(&state)
+        let spent_s = state.spent_s.get(manifestation);
+        let has_floor = self.size.budget_s.is_none()
+            && (spent_s.is_some() || state.spent_s.len() < FLOORS_MAX)
+            && spent_s.unwrap_or(&0.0) + own_s < FLOOR_S;
+        self.options.percent > 0
+            && self.size.deadline.is_none_or(|end| unix_ms() < end)
+            && (has_floor || state.spent_s.values().sum::<f64>() + own_s < self.share_s(&state))
     }
 
-    /// Repeats get half of the budget, spread over the sweep, so that a later bug is still tested.
+    /// Repeats get half of the share, spread over the sweep, so that a later bug is still tested.
     fn has_budget_for_repeats(&self) -> bool {
         let state = self.state();
-        let paced_s = FLOOR_S + self.share() * state.runs_s;
-        state.repeats_s < paced_s.min(self.allowance_s(&state)) / 2.0
+        let start_s = self
+            .size
+            .budget_s
+            .map_or(FLOOR_S, |_| FLOOR_S.min(self.share_s(&state) / 2.0));
+        state.repeats_s < (start_s + self.share() * state.runs_s) / 2.0
+    }
+
+    fn charge(&self, manifestation: &str, cpu_s: f64) {
+        *self
+            .state()
+            .spent_s
+            .entry(manifestation.to_string())
+            .or_default() += cpu_s;
     }
 
     /// Counts the cost of a run without its experiments.
@@ -156,7 +173,9 @@ impl Ledger {
     /// Returns whether experiments could change anything about `result`.
     pub(crate) fn may_test(&self, result: &RunResult, known: &KnownFailures) -> bool {
         open_finding(result, known).is_some_and(|index| {
-            self.has_budget(0.0) || !signatures(&known.bugs(), &result.findings[index]).is_empty()
+            let finding = &result.findings[index];
+            self.has_budget(finding.manifestation(), 0.0)
+                || !signatures(&known.bugs(), finding).is_empty()
         })
     }
 
@@ -177,20 +196,25 @@ impl Ledger {
             if listed.is_empty() && !found.is_empty() && !self.has_budget_for_repeats() {
                 return false;
             }
-            let may_run = |own_s| self.has_budget(own_s) || (!listed.is_empty() && own_s < FLOOR_S);
+            let manifestation = finding.manifestation().to_string();
+            let may_run = |own_s| {
+                self.has_budget(&manifestation, own_s) || (!listed.is_empty() && own_s < FLOOR_S)
+            };
             let target = Target::of_finding(finding);
             let mut bench = Bench::new(executor, &target, &may_run);
             // Nothing may hide behind a known failure, so its whole run is tested with all checkers.
-            bench.alike = (!listed.is_empty()).then(|| finding.manifestation().to_string());
+            bench.alike = (!listed.is_empty()).then(|| manifestation.clone());
+            let recovery_s = (plan.duration + plan.liveness.within).as_secs_f64();
+            bench.skip_overtime(plan, listed.is_empty() && finding.at_s < Some(recovery_s));
             let at = finding.at_s.filter(|_| listed.is_empty());
             let shorter = at.and_then(|at_s| ending_after(plan, SimTime((at_s * 1e9) as u64)));
             let plan = shorter.as_ref().unwrap_or(plan);
             let mut all = listed.iter().chain(&found);
             let matched = all.find(|it| has_signature(&mut bench, plan, it).unwrap_or(false));
-            let mut state = self.state();
-            (state.spent_s, state.repeats_s) =
-                (state.spent_s + bench.cpu_s, state.repeats_s + bench.cpu_s);
-            drop(state);
+            if listed.is_empty() {
+                self.charge(&manifestation, bench.cpu_s);
+                self.state().repeats_s += bench.cpu_s;
+            }
             let Some(signature) = matched else {
                 return self.may_test(result, known);
             };
@@ -212,22 +236,24 @@ impl Ledger {
             return;
         };
         let may_be_known = !signatures(&known.bugs(), &result.findings[index]).is_empty();
-        let may_run = |own_s| self.has_budget(own_s) || (may_be_known && own_s < FLOOR_S);
+        let manifestation = result.findings[index].manifestation().to_string();
+        let may_run =
+            |own_s| self.has_budget(&manifestation, own_s) || (may_be_known && own_s < FLOOR_S);
         let target = Target::of_finding(&result.findings[index]);
         let mut bench = Bench::new(executor, &target, &may_run);
-        if let Some(mut found) = inquire(&mut bench, plan) {
-            result.findings[index].cause = Some(found.cause.clone().into());
-            let is_new = !self.state().bugs.contains(&result.findings[index].bug());
-            if let Some(dir) = result
-                .kept
-                .as_ref()
-                .filter(|_| is_new && !executor.is_cancelled())
-            {
+        let is_new =
+            |it: &Signature| !signatures(&self.state().bugs, &result.findings[index]).contains(it);
+        if let Some(mut found) = inquire(&mut bench, plan, is_new) {
+            let is_complete = found.cause.extent == Extent::Complete;
+            if is_complete && !is_new(&found.cause.signature) {
+                found.cause = Cause::new(found.cause.signature, Extent::Repeat);
+                bench.charge(&mut found.cause);
+            } else if let Some(dir) = result.kept.as_ref().filter(|_| is_complete) {
                 bench.save(&mut found, Path::new(dir));
-                result.findings[index].cause = Some(found.cause.into());
             }
+            result.findings[index].cause = Some(found.cause.into());
         }
-        self.state().spent_s += bench.cpu_s;
+        self.charge(&manifestation, bench.cpu_s);
     }
 
     /// Does all that a sweep would do to find out whether the failures of a run are known.
