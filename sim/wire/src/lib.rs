@@ -1,7 +1,8 @@
 //! Decodes the bytes of network connections into messages, for traces and packet captures.
 //!
-//! HTTP/2 and gRPC are decoded without any support from the service. Other protocols are reported
-//! as raw bytes. This crate depends on no simulator or service, and does not panic on any input.
+//! HTTP, gRPC and, in the traces of runs, PostgreSQL and Redis are decoded without any support from
+//! the service. Other protocols are reported as raw bytes. This crate depends on no simulator or
+//! service, and does not panic on any input.
 //!
 //! * [`ConnectionDecoder`] decodes one connection into [`Message`]s.
 //! * [`TraceEvent`] is a trace event for display. A [`Schema`] gives it field names, and [`link_causes`] finds
@@ -32,10 +33,16 @@ mod connection;
 mod hpack;
 mod http1;
 mod http2;
+#[doc(hidden)]
+pub mod internal;
 mod message;
+mod postgres;
 mod protobuf;
+mod protocol;
+mod redis;
 mod schema;
 mod trace_event;
+mod traffic;
 
 pub use capture::PacketCapture;
 pub use cause::{causal_chain, link_causes};

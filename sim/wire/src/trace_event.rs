@@ -54,7 +54,7 @@ pub struct TraceEvent {
 const BYTES_SHOWN: usize = 64;
 
 /// The maximum number of characters shown for a payload that looks like JSON.
-const TEXT_SHOWN: usize = 300;
+pub(crate) const TEXT_SHOWN: usize = 300;
 
 impl TraceEvent {
     /// Creates the trace event for a UDP datagram that has not arrived yet. The hosts and the ports

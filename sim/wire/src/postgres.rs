@@ -1,0 +1,154 @@
+//! Describes the messages of PostgreSQL's protocol, which the `pgwire` crate parses.
+
+use crate::{
+    ConnectionEnd,
+    protocol::{Description, show_value},
+};
+use bytes::BytesMut;
+use pgwire::messages::{
+    DecodeContext, PgWireBackendMessage as Backend, PgWireFrontendMessage as Frontend,
+    ProtocolVersion, SslNegotiationMetaMessage as Negotiation,
+    response::{GssEncResponse, SslResponse},
+};
+use std::collections::BTreeMap;
+
+/// The state of one connection.
+pub(crate) struct Postgres {
+    context: DecodeContext,
+    /// The text of each prepared statement, by name.
+    statements: BTreeMap<Option<String>, String>,
+    /// True once the rest of the connection is encrypted.
+    is_encrypted: bool,
+}
+
+impl Postgres {
+    pub(crate) fn new() -> Postgres {
+        Postgres {
+            context: DecodeContext::new(ProtocolVersion::PROTOCOL3_0),
+            statements: BTreeMap::new(),
+            is_encrypted: false,
+        }
+    }
+
+    /// Moves the whole messages in `buffer` to `out`. Returns `None` if the bytes are malformed.
+    pub(crate) fn describe(
+        &mut self,
+        by: ConnectionEnd,
+        buffer: &mut BytesMut,
+        out: &mut Description,
+    ) -> Option<()> {
+        while !self.is_encrypted {
+            let is_whole = match by {
+                ConnectionEnd::Client => (Frontend::decode(buffer, &self.context).ok()?)
+                    .map(|message| self.request(message, out)),
+                ConnectionEnd::Server => (Backend::decode(buffer, &self.context).ok()?)
+                    .map(|message| self.response(message, out)),
+            };
+            if is_whole.is_none() {
+                return Some(());
+            }
+        }
+        buffer.is_empty().then_some(())
+    }
+
+    fn request(&mut self, message: Frontend, out: &mut Description) {
+        let context = &mut self.context;
+        match message {
+            Frontend::SslNegotiation(Negotiation::None) => context.awaiting_frontend_ssl = false,
+            Frontend::SslNegotiation(kind) => {
+                context.awaiting_backend_ssl_response = matches!(kind, Negotiation::PostgresSsl(_));
+                context.awaiting_backend_gss_response = !context.awaiting_backend_ssl_response;
+                out.push_routine("requests encryption");
+            }
+            Frontend::Startup(startup) => {
+                context.awaiting_frontend_startup = false;
+                if startup.protocol_number_minor > 0 {
+                    context.protocol_version = ProtocolVersion::PROTOCOL3_2;
+                }
+                let user = startup.parameters.get("user").map_or("", String::as_str);
+                out.push_routine(&format!("logs in as {}", show_value(user.as_bytes())));
+            }
+            Frontend::PasswordMessageFamily(_) => out.push_routine("password"),
+            Frontend::CancelRequest(_) => out.push("cancels a query"),
+            Frontend::Query(query) => push_statement(&query.query, "", out),
+            Frontend::Parse(parse) => {
+                out.push_routine("prepare");
+                self.statements.insert(parse.name, parse.query);
+            }
+            Frontend::Bind(bind) => {
+                let values = list(bind.parameters.iter().map(|it| it.as_deref()));
+                let values = match bind.parameters.is_empty() {
+                    true => String::new(),
+                    false => format!(" with {values}"),
+                };
+                let statement = self.statements.get(&bind.statement_name);
+                push_statement(statement.map_or("?", String::as_str), &values, out);
+            }
+            Frontend::CopyData(copy) => out.push(&format!("copy {}", show_value(&copy.data))),
+            Frontend::Terminate(_) => out.push_routine("logs out"),
+            _ => out.push_routine("continue"),
+        }
+    }
+
+    fn response(&mut self, message: Backend, out: &mut Description) {
+        match message {
+            Backend::SslResponse(response) => self.negotiate(response == SslResponse::Accept, out),
+            Backend::GssEncResponse(it) => self.negotiate(it == GssEncResponse::Accept, out),
+            Backend::DataRow(row) => out.push(&list(columns(&row.data))),
+            Backend::CommandComplete(done) => out.push(&done.tag),
+            Backend::ErrorResponse(error) => out.push(&diagnostic(&error.fields)),
+            Backend::NoticeResponse(notice) => out.push(&diagnostic(&notice.fields)),
+            Backend::NotificationResponse(it) => {
+                let payload = show_value(it.payload.as_bytes());
+                out.push(&format!("NOTIFY {} {payload}", it.channel));
+            }
+            Backend::CopyData(copy) => out.push(&format!("copy {}", show_value(&copy.data))),
+            _ => out.push_routine("ok"),
+        }
+    }
+
+    fn negotiate(&mut self, is_accepted: bool, out: &mut Description) {
+        self.context.awaiting_backend_ssl_response = false;
+        self.context.awaiting_backend_gss_response = false;
+        self.is_encrypted = is_accepted;
+        out.push_routine(if is_accepted { "yes" } else { "no" });
+    }
+}
+
+fn push_statement(sql: &str, values: &str, out: &mut Description) {
+    let text = Vec::from_iter(sql.split_whitespace()).join(" ") + values;
+    match text.eq_ignore_ascii_case("begin") {
+        true => out.push_routine(&text),
+        false => out.push(&text),
+    }
+}
+
+/// Returns the values of a row. Each follows its length, which is negative for a null.
+fn columns(mut row: &[u8]) -> impl Iterator<Item = Option<&[u8]>> {
+    std::iter::from_fn(move || {
+        let (length, rest) = row.split_first_chunk()?;
+        let length = usize::try_from(i32::from_be_bytes(*length)).ok();
+        let (value, rest) = rest.split_at_checked(length.unwrap_or(0))?;
+        row = rest;
+        Some(length.map(|_| value))
+    })
+}
+
+fn list<'v>(values: impl Iterator<Item = Option<&'v [u8]>>) -> String {
+    let show = |value: Option<&[u8]>| match value {
+        None => "NULL".to_string(),
+        // These are the binary forms of `integer` and `bigint`. No text starts with a zero byte.
+        Some(bytes @ [0, ..]) if matches!(bytes.len(), 4 | 8) => {
+            let number = bytes.iter().fold(0, |sum, it| sum << 8 | u64::from(*it));
+            number.to_string()
+        }
+        Some(bytes) => show_value(bytes),
+    };
+    format!("({})", Vec::from_iter(values.map(show)).join(", "))
+}
+
+/// Formats the severity, the code and the message of an error or a notice.
+fn diagnostic(fields: &[(u8, String)]) -> String {
+    let field = |kind: u8| fields.iter().find(|it| it.0 == kind).map_or("", |it| &it.1);
+    format!("{} {}: {}", field(b'S'), field(b'C'), field(b'M'))
+}
