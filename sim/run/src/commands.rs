@@ -21,6 +21,9 @@ const POLL: Duration = Duration::from_millis(10);
 /// The time between two attempts at a setup step that a fault may have disturbed.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
+/// The number of exits in a row, without any contact with another node, after which the setup fails.
+const FAILED_STARTS_MAX: u32 = 10;
+
 /// The wait for an optional setup message if a program has loaded an SDK, and if none has.
 const SDK_SETUP_TIME: Duration = Duration::from_secs(120);
 const SCRIPT_SETUP_TIME: Duration = Duration::from_secs(10);
@@ -352,25 +355,51 @@ impl Commands<'_> {
         nodes: &[NodeId],
         is_done: fn(Self, NodeId) -> bool,
     ) -> Result<(), SetupError> {
-        let pending = || nodes.iter().copied().find(|node| !is_done(self, *node));
-        let dead = || nodes.iter().copied().find(|node| self.stays_down(*node));
-        self.wait(|| pending().is_none() || dead().is_some()).await;
-        if let Some(node) = dead() {
-            return Err((
-                node,
-                format!("the setup cannot finish: {}", self.describe_exit(node)),
-            ));
-        }
-        let Some(node) = pending() else {
-            return Ok(());
+        let is_pending = |node: &NodeId| !is_done(self, *node);
+        let is_hopeless = |node: &NodeId| {
+            self.stays_down(*node) || (is_pending(node) && self.keeps_failing(*node))
         };
-        let diagnosis = self.membership.state(node).starting.as_ref().map(|it| it());
-        let reason = diagnosis.unwrap_or_else(|| self.describe_exit(node));
-        let limit = format_duration(self.wait_limit());
-        Err((
-            node,
-            format!("the setup waited {limit} for {node}: {reason}"),
-        ))
+        self.wait(|| !nodes.iter().any(is_pending) || nodes.iter().any(is_hopeless))
+            .await;
+        let problem = match nodes.iter().any(is_hopeless) {
+            true => "the setup cannot finish".to_string(),
+            false if nodes.iter().any(is_pending) => {
+                format!("the setup waited {}", format_duration(self.wait_limit()))
+            }
+            false => return Ok(()),
+        };
+        // The awaited nodes may in turn wait for any other.
+        let mut broken = self.membership.founders();
+        broken.retain(|it| self.stays_down(*it) || !self.is_ready(*it));
+        broken.sort_by_key(|node| {
+            let state = self.membership.state(*node);
+            let exits = (state.isolated_failed_starts == 0, state.failed_starts == 0);
+            drop(state);
+            (!self.stays_down(*node), exits, !nodes.contains(node))
+        });
+        let reasons = Vec::from_iter(broken.iter().map(|it| self.describe_unready(*it)));
+        let reasons = reasons.join(" Also not ready: ");
+        let first = broken.first().unwrap_or(&nodes[0]);
+        Err((*first, format!("{problem}: {reasons}")))
+    }
+
+    /// Returns whether the node exits at every start, for a reason that no other node can remove.
+    fn keeps_failing(self, node: NodeId) -> bool {
+        self.membership.state(node).isolated_failed_starts >= FAILED_STARTS_MAX
+            && !self.is_before_recovery()
+    }
+
+    fn describe_unready(self, node: NodeId) -> String {
+        let (diagnosis, exits) = {
+            let state = self.membership.state(node);
+            (state.starting.as_ref().map(|it| it()), state.failed_starts)
+        };
+        match (diagnosis.filter(|_| !self.stays_down(node)), exits) {
+            (None, _) => self.describe_exit(node),
+            (Some(reason), 0) => format!("{node}: {reason}"),
+            (Some(reason), 1) => format!("{node} exited once: {reason}"),
+            (Some(reason), _) => format!("{node} exited {exits} times: {reason}"),
+        }
     }
 
     fn stays_down(self, node: NodeId) -> bool {

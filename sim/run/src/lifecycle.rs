@@ -41,6 +41,10 @@ pub(crate) struct NodeState {
     pub(crate) awaits_restart: bool,
     /// True once the node has exited by itself and asked to be restarted.
     pub(crate) has_exited: bool,
+    /// The number of times that the node's program has exited before it was ever ready.
+    pub(crate) failed_starts: u32,
+    /// The number of the latest of those exits in a row that no other node can have caused.
+    pub(crate) isolated_failed_starts: u32,
     /// Set once a test program has ended. It is true if the checks should follow.
     pub(crate) test_end: Option<bool>,
     /// The standard output of a test program.
@@ -234,6 +238,15 @@ impl Lifecycle {
         self.state.lock().has_exited = true;
         let boot = self.state.lock().boots;
         self.restarts.push(self.context.now(), self.node, boot);
+    }
+
+    /// Reports that the program has exited before it was ever ready. `is_isolated` is true if it ran
+    /// only briefly, and did not try to contact another node.
+    #[doc(hidden)]
+    pub fn note_failed_start(&self, is_isolated: bool) {
+        let mut state = self.state.lock();
+        state.failed_starts += 1;
+        state.isolated_failed_starts = u32::from(is_isolated) * (state.isolated_failed_starts + 1);
     }
 
     /// Returns whether the plan has faults that can change the cluster's membership.

@@ -284,6 +284,10 @@ impl Launcher {
         let (launcher, follower, index) = (self.clone(), progress.clone(), own.kind);
         let on_output = move |_, line: &str| follower.on_line(&launcher.kinds[index], line);
         let started = SimEnv::now();
+        // Contacts are recorded from the first request for them on.
+        let retrying = Process::running()
+            .filter(|_| !lifecycle.has_joined() && !lifecycle.is_first_boot())
+            .inspect(|process| _ = process.take_contacts());
         let exit = squall_supervisor::run_with(program.clone(), options, on_output).await;
         // Without the guarantee, even a successful exit may cut a response short.
         let graceful = self.document.guarantees.to_guarantees().graceful_restarts;
@@ -294,6 +298,10 @@ impl Launcher {
             node.net.set_drained();
         }
         let is_early = SimEnv::now().since(started) < EARLY_EXIT && self.is_calm(lifecycle);
+        if !lifecycle.has_joined() && !lifecycle.was_signalled() {
+            let is_isolated = retrying.is_some_and(|process| process.take_contacts().is_empty());
+            lifecycle.note_failed_start(is_early && is_isolated);
+        }
         let hint = || startup::hidden_path(&program, &launch.dir, &node.disk);
         finish(&progress, kind, &program, node.joins, exit, is_early, hint).await
     }
