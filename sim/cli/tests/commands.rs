@@ -32,6 +32,8 @@ mod import_cycles;
 mod isolation;
 mod known_failures;
 mod members;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod message_paths;
 mod messages;
 mod never;
 mod nightly;

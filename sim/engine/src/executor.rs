@@ -16,7 +16,7 @@ mod worker;
 pub(crate) use limits::Limits;
 pub(crate) use pool::{Ended, Pool};
 pub(crate) use protocol::Task;
-pub(crate) use serve::{Handler, job_cpu_s};
+pub(crate) use serve::{Handler, has_time_for_rerun, job_cpu_s};
 
 use crate::{Error, Systems, budget::Budget};
 use protocol::Terms;
@@ -196,6 +196,7 @@ impl<'a> Executor<'a> {
                 may_share,
                 may_clone,
                 is_contained: options.is_contained,
+                time_limit: options.limits.wall_time,
             };
             let result = worker.run(&task, terms, clones, options);
             self.idle().extend(worker.is_alive().then_some(worker));
@@ -214,6 +215,7 @@ impl<'a> Executor<'a> {
             may_share: false,
             may_clone: false,
             is_contained: options.is_contained,
+            time_limit: options.limits.wall_time,
         };
         let result = Worker::start(false, options)?.run(&task, terms, clones, options);
         result.expect("a worker that does not fork is the process of its run")

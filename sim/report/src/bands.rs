@@ -1,6 +1,6 @@
 //! Computes and draws the interval, or band, in which each fault was active.
 
-use crate::{plain::one_line, triggering_calls::TriggeringCalls};
+use crate::{names::NodeNames, plain::one_line, triggering_calls::TriggeringCalls};
 use squall_history::{EffectChange, Entry, EntryKind, SimTime};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
@@ -18,6 +18,7 @@ pub(crate) fn draw_bands(
     (first, last): (SimTime, SimTime),
     most: usize,
     note: usize,
+    names: &NodeNames,
 ) {
     let bands = bands(history, first, last);
     let mut calls = TriggeringCalls::default();
@@ -30,7 +31,7 @@ pub(crate) fn draw_bands(
         } else {
             note
         };
-        lanes.lane(fault, &band, &one_line(text, note));
+        lanes.lane(fault, &band, &one_line(&names.apply(text), note));
     }
     lanes.more(bands.len().saturating_sub(most), "faults");
 }

@@ -1,7 +1,11 @@
 //! The parts of reports that a history lacks: the system's name, and the details of unmodified
 //! binaries.
 
-use crate::plain::{flat, log_line, one_line};
+use crate::{
+    hints::Hints,
+    names::NodeNames,
+    plain::{flat, log_line, one_line},
+};
 use squall_history::{DependencyKind, NodeId, Party, SimTime, stacks::StackDump};
 use squall_wire::TraceEvent;
 use std::{collections::BTreeMap, sync::Mutex};
@@ -26,6 +30,8 @@ pub struct BinaryDetails {
     pub stacks: Vec<StackDump>,
     /// The name of the system, and that of its system file.
     pub(crate) system: Option<(String, Option<String>)>,
+    /// The additions to the story, except for the names, which follow from `roles`.
+    pub(crate) hints: Hints,
 }
 
 /// The systems that a user's harness has defined in this program.
@@ -65,9 +71,25 @@ impl BinaryDetails {
         Some(file.as_ref().unwrap_or(system))
     }
 
-    /// Lists the roles, as in `n1 primary; n2, n3 replica`. Returns `None` if there are none.
+    pub(crate) fn names(&self) -> NodeNames {
+        NodeNames::of(&self.roles)
+    }
+
+    pub(crate) fn hints(&self) -> Hints {
+        Hints {
+            names: self.names(),
+            ..self.hints.clone()
+        }
+    }
+
+    /// Lists the roles, as in `n1 db; n2 web-1, n3 web-2`. Returns `None` if there are none.
     pub(crate) fn role_list(&self) -> Option<String> {
+        let names = self.names();
         let describe = |(role, nodes): &(String, Vec<NodeId>)| {
+            if !names.is_empty() {
+                let named = nodes.iter().map(|it| format!("{it} {}", names.name(it)));
+                return Vec::from_iter(named).join(", ");
+            }
             let nodes: Vec<String> = nodes.iter().map(NodeId::to_string).collect();
             format!("{} {}", nodes.join(", "), flat(role))
         };
@@ -84,8 +106,9 @@ impl BinaryDetails {
                 nodes.entry(node).or_default().push(line);
             }
         }
-        let mut text = String::new();
+        let (mut text, names) = (String::new(), self.names());
         for (node, lines) in nodes {
+            let node = names.name(node);
             for line in &lines[lines.len().saturating_sub(LAST_LINES)..] {
                 let (at, line) = (line.at, one_line(&log_line(&line.text), LINE_MAX));
                 text += &format!("  {node} {:>12}| {line}\n", at.to_string());

@@ -4,11 +4,12 @@ use crate::{
     RunReport,
     bands::bands,
     impact::{Impact, ImpactKind, describe as describe_effect, impacts},
+    names::NodeNames,
     node_log::{describe, host_of},
     plain::one_line,
     states::changes,
     suspects::{involved_nodes, suspects},
-    trace::describe_event,
+    trace::describe_named_event,
 };
 use serde::Serialize;
 use squall_history::{
@@ -63,6 +64,8 @@ pub(crate) struct Chart {
     pub(crate) events: BTreeMap<&'static str, Vec<(u64, u32)>>,
     /// The traced messages, syncs, timers and log lines, in order.
     pub(crate) messages: Vec<MessageRow>,
+    /// The names of the nodes. All other fields refer to nodes by id, except in descriptions.
+    pub(crate) names: NodeNames,
 }
 
 /// A traced message, disk sync, timer or log line, as (sender, receiver, time sent, time of
@@ -167,7 +170,7 @@ fn is_routine(observation: &Observation) -> bool {
     }
 }
 
-fn message_row(event: &TraceEvent) -> MessageRow {
+fn message_row(event: &TraceEvent, names: &NodeNames) -> MessageRow {
     let to = match event.to {
         Destination::Host(party) => party.to_string(),
         Destination::Disk => event.from.to_string(),
@@ -179,11 +182,11 @@ fn message_row(event: &TraceEvent) -> MessageRow {
         micros(event.at),
         event.arrived.map(micros),
         event.because,
-        one_line(&describe_event(event), MESSAGE_MAX),
+        one_line(&describe_named_event(event, names), MESSAGE_MAX),
     )
 }
 
-fn event_log(report: &RunReport, history: &[Entry]) -> Vec<(u64, u32, String)> {
+fn event_log(report: &RunReport, history: &[Entry], names: &NodeNames) -> Vec<(u64, u32, String)> {
     let all = sorted_violations(report);
     let is_near = |at: SimTime| {
         all.iter()
@@ -201,7 +204,11 @@ fn event_log(report: &RunReport, history: &[Entry]) -> Vec<(u64, u32, String)> {
         }
         EntryKind::Effect(effect) => Some((
             0,
-            format!("[{}] {}", effect.fault.id, describe_effect(effect)),
+            format!(
+                "[{}] {}",
+                effect.fault.id,
+                names.apply(&describe_effect(effect))
+            ),
         )),
         _ => None,
     };
@@ -338,6 +345,11 @@ fn window(
 
 /// Builds the timeline data of a run.
 pub(crate) fn chart(report: &RunReport, history: &[Entry]) -> Chart {
+    named_chart(report, history, &NodeNames::default())
+}
+
+/// Like [`chart`], but the descriptions of faults and messages use `names`.
+pub(crate) fn named_chart(report: &RunReport, history: &[Entry], names: &NodeNames) -> Chart {
     let last = history.last().map_or(SimTime(1), |entry| entry.t);
     let mut nodes: BTreeMap<NodeId, Vec<_>> = BTreeMap::new();
     for (at, node, state, term) in changes(history) {
@@ -349,7 +361,7 @@ pub(crate) fn chart(report: &RunReport, history: &[Entry]) -> Chart {
     let fault = |(name, text, from, to): (String, String, SimTime, SimTime)| {
         (
             one_line(&name, TEXT_MAX),
-            one_line(&text, TEXT_MAX),
+            one_line(&names.apply(&text), TEXT_MAX),
             micros(from),
             micros(to),
         )
@@ -365,7 +377,7 @@ pub(crate) fn chart(report: &RunReport, history: &[Entry]) -> Chart {
     let on_lanes = |impact: &Impact<'_>| -> Vec<_> {
         let (fault, text) = (
             one_line(&impact.fault().id, TEXT_MAX),
-            one_line(&describe_effect(impact.effect), TEXT_MAX),
+            one_line(&names.apply(&describe_effect(impact.effect)), TEXT_MAX),
         );
         let (from, to) = (micros(impact.from), micros(impact.to.unwrap_or(last)));
         impact
@@ -398,9 +410,10 @@ pub(crate) fn chart(report: &RunReport, history: &[Entry]) -> Chart {
             .map(fault)
             .collect(),
         owners: owners(report, &view),
-        told: event_log(report, history),
+        told: event_log(report, history, names),
         events: events(history),
-        messages: report.told.iter().map(message_row).collect(),
+        messages: Vec::from_iter(report.told.iter().map(|it| message_row(it, names))),
+        names: names.clone(),
         broken: sorted_violations(report)
             .into_iter()
             .map(|(_, witness)| (micros(witness.at), op_indexes(witness)))

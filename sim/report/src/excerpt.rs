@@ -3,7 +3,7 @@
 use crate::FailureSummary;
 use squall_history::SimTime;
 use squall_wire::{Destination, TraceEvent};
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 /// The length of the traced period before the violation.
 const BEFORE: Duration = Duration::from_secs(3);
@@ -27,6 +27,12 @@ impl FailureSummary {
 /// Returns the last events of a trace. Log lines and other events are limited separately, so that
 /// busy connections do not displace the log lines.
 pub fn trace_excerpt(trace: Vec<TraceEvent>) -> Vec<TraceEvent> {
+    excerpt_with(trace, &BTreeSet::new())
+}
+
+/// Like [`trace_excerpt`], but also keeps the last of the events with the `wanted` indexes.
+pub(crate) fn excerpt_with(trace: Vec<TraceEvent>, wanted: &BTreeSet<usize>) -> Vec<TraceEvent> {
+    let wanted = BTreeSet::from_iter(wanted.iter().rev().take(MESSAGES_MAX));
     let logs = trace
         .iter()
         .filter(|entry| entry.to == Destination::Log)
@@ -36,10 +42,11 @@ pub fn trace_excerpt(trace: Vec<TraceEvent>) -> Vec<TraceEvent> {
         logs.saturating_sub(LOGS_MAX),
     ];
     let (mut kept, mut new_index): (Vec<TraceEvent>, Vec<Option<usize>>) = (Vec::new(), Vec::new());
-    for entry in trace {
+    for (index, entry) in trace.into_iter().enumerate() {
         let skip = &mut to_skip[usize::from(entry.to == Destination::Log)];
-        new_index.push((*skip == 0).then_some(kept.len()));
-        if *skip == 0 {
+        let is_kept = *skip == 0 || wanted.contains(&index);
+        new_index.push(is_kept.then_some(kept.len()));
+        if is_kept {
             kept.push(TraceEvent {
                 because: entry.because.and_then(|cause| *new_index.get(cause)?),
                 ..entry

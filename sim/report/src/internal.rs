@@ -10,6 +10,7 @@ pub use crate::{
     },
     coverage::{Coverage, GoalKind},
     known::FailureRate,
+    new_lines::LogTemplates,
     nightly::system_of,
     plain::escape_for_log,
     result::{FindingClass, RunFinding, RunResult},

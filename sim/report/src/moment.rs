@@ -3,6 +3,7 @@
 
 use crate::{
     bands::bands,
+    names::NodeNames,
     node_log::role_name,
     plain::{flat, printable},
     trace::describe_event,
@@ -46,7 +47,7 @@ fn nodes_at(history: &[Entry], at: SimTime) -> BTreeMap<NodeId, NodeState> {
 
 /// Formats the state of every node at time `at` as a table. A column is omitted if no node has
 /// reported a value for it.
-pub(crate) fn node_table(history: &[Entry], at: SimTime) -> String {
+pub(crate) fn node_table(history: &[Entry], at: SimTime, names: &NodeNames) -> String {
     const MISSING: &str = "-";
     let header = [
         "node",
@@ -69,7 +70,7 @@ pub(crate) fn node_table(history: &[Entry], at: SimTime) -> String {
         let [term, last, committed, applied] =
             [node.term, node.last, node.committed, node.applied].map(number);
         rows.push([
-            id.to_string(),
+            names.label(id),
             up,
             role.to_string(),
             term,
@@ -229,7 +230,7 @@ impl std::fmt::Display for Moment<'_> {
         let mut out = format!(
             "at {}\n\n{}\n\n",
             self.at,
-            node_table(self.history, self.at)
+            node_table(self.history, self.at, &NodeNames::default())
         );
         write_service_states(&self.services(), &mut out);
         for (node, files) in self

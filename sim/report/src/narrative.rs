@@ -6,6 +6,7 @@ use crate::{
     node_log::{describe, host_of},
     plain::one_line,
     suspects::Suspect,
+    values::response,
 };
 use serde::{Deserialize, Serialize};
 use squall_collections::Lookup;
@@ -206,6 +207,7 @@ pub(crate) fn narrative(
     }
 
     let nodes = target_nodes(history);
+    let cited = Vec::from_iter(view.ops().iter().filter(|op| witness.ops.contains(&op.id)));
     let line = |candidate: Candidate<'_>| {
         let short = |text: String| one_line(&text, 2 * TEXT_MAX);
         let (actor, text) = match candidate.subject {
@@ -217,7 +219,7 @@ pub(crate) fn narrative(
             ),
             Subject::Operation(op, error) => (
                 op.client.to_string(),
-                operation(op, nodes.get(&op.id), error, op.ended_at < end),
+                operation(op, &cited, nodes.get(&op.id), error, op.ended_at < end),
             ),
             Subject::Event(node, name) => (node.to_string(), short(format!("reports `{name}`"))),
             Subject::Effect(impact) => (impact.fault().id.clone(), short(impact.text())),
@@ -418,16 +420,18 @@ fn ending(impact: &Impact<'_>) -> String {
     }
 }
 
-/// Describes an operation. `is_complete` is true if it completed before the violation.
+/// Describes an operation. `is_complete` is true if it completed before the violation, and `cited`
+/// are the operations of the witness.
 fn operation(
     op: &CompletedOp,
+    cited: &[&CompletedOp],
     node: Option<&NodeId>,
     error: Option<&str>,
     is_complete: bool,
 ) -> String {
     let short = |text: &str| one_line(text, TEXT_MAX);
     let result = match (&op.end, error) {
-        (OpEnd::Ok(_, output), _) if is_complete => short(&output.to_string()),
+        (OpEnd::Ok(_, output), _) if is_complete => short(&response(op, output, cited)),
         (OpEnd::Fail(_), Some(error)) => format!("failed: {}", short(error)),
         (OpEnd::Open, Some(error)) => format!("unknown: {}", short(error)),
         _ => "not completed yet".to_string(),

@@ -10,8 +10,10 @@
 
 use crate::{
     bands::{bands, draw_bands},
+    names::NodeNames,
     plain::{flat, one_line},
-    states::node_lanes,
+    states::{labelled, node_lanes},
+    values::response,
 };
 use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, target_nodes};
 use squall_judge::Witness;
@@ -58,12 +60,13 @@ pub(crate) fn picture(
     history: &[Entry],
     witness: &Witness,
     terminal: Option<usize>,
+    names: &NodeNames,
 ) -> Option<String> {
     let widths = Widths::of(terminal);
     if witness.ops.is_empty() {
-        Some(nodes(history, witness.at, widths))
+        Some(nodes(history, witness.at, widths, names))
     } else {
-        operations(history, witness, widths)
+        operations(history, witness, widths, names)
     }
 }
 
@@ -78,12 +81,13 @@ fn lanes(first: SimTime, last: SimTime, widths: Widths) -> Lanes {
 }
 
 /// Draws the nodes' roles and the faults before `at`, followed by a table of the nodes' states.
-fn nodes(history: &[Entry], at: SimTime, widths: Widths) -> String {
+fn nodes(history: &[Entry], at: SimTime, widths: Widths, names: &NodeNames) -> String {
     let first = SimTime(at.0.saturating_sub(BEFORE.as_nanos() as u64));
     let last = at.max(first + Duration::from_millis(1));
     let mut lanes = lanes(first, last, widths);
-    for (node, lane) in node_lanes(history, (first, last), widths.columns, 'C') {
-        lanes.lane(&node.to_string(), &lane, "");
+    let states = node_lanes(history, (first, last), widths.columns, 'C');
+    for (label, lane, note) in labelled(states, names) {
+        lanes.lane(&label, &lane, &one_line(&note, widths.notes));
     }
     draw_bands(
         &mut lanes,
@@ -91,15 +95,21 @@ fn nodes(history: &[Entry], at: SimTime, widths: Widths) -> String {
         (first, last),
         BANDS_MAX,
         widths.notes.min(26),
+        names,
     );
     let drawn = lanes.text();
     format!(
         "{drawn}\n  L leader   C candidate   · running   x down\n\n{}\n",
-        crate::moment::node_table(history, at)
+        crate::moment::node_table(history, at, names)
     )
 }
 
-fn operations(history: &[Entry], witness: &Witness, widths: Widths) -> Option<String> {
+fn operations(
+    history: &[Entry],
+    witness: &Witness,
+    widths: Widths,
+    names: &NodeNames,
+) -> Option<String> {
     let ops: Vec<CompletedOp> = View::new(history)
         .ops()
         .iter()
@@ -133,10 +143,10 @@ fn operations(history: &[Entry], witness: &Witness, widths: Widths) -> Option<St
     };
 
     let mut lanes = lanes(first, last, widths);
-    let targets = target_nodes(history);
+    let (targets, cited) = (target_nodes(history), Vec::from_iter(&ops));
     for op in ops.iter().take(OPS_MAX) {
         let (to, response) = match &op.end {
-            OpEnd::Ok(at, output) => (*at, output.to_string()),
+            OpEnd::Ok(at, output) => (*at, response(op, output, &cited)),
             OpEnd::Fail(at) => (*at, "failed".to_string()),
             OpEnd::Open => (last, "unknown outcome".to_string()),
         };
@@ -145,7 +155,7 @@ fn operations(history: &[Entry], witness: &Witness, widths: Widths) -> Option<St
         // The node that responded, or else the last one that was tried.
         let by = targets
             .get(&op.id)
-            .map_or(String::new(), |node| format!("{node}: "));
+            .map_or(String::new(), |node| format!("{}: ", names.name(node)));
         lanes.lane(
             &flat(&format!("{} {}", op.client, op.ask)),
             &bar,
@@ -159,6 +169,7 @@ fn operations(history: &[Entry], witness: &Witness, widths: Widths) -> Option<St
         (first, last),
         BANDS_MAX,
         widths.notes.min(26),
+        names,
     );
     Some(lanes.text())
 }
@@ -189,7 +200,12 @@ mod tests {
             role(3_999, 1, Role::Leader),
             role(4_000, 2, Role::Follower),
         ];
-        let shown = nodes(&history, SimTime(4_000_000_000), Widths::WIDE);
+        let shown = nodes(
+            &history,
+            SimTime(4_000_000_000),
+            Widths::WIDE,
+            &NodeNames::default(),
+        );
         let lanes: Vec<&str> = shown.lines().skip(1).take(2).collect();
         assert!(
             lanes[0].starts_with("  n1") && lanes[0].contains("·····") && lanes[0].ends_with('L'),

@@ -1,7 +1,10 @@
 //! Formats the call stacks of unmodified binaries.
 
-use crate::plain::{count, flat};
-use squall_history::stacks::{Frame, Stack, StackDump, ThreadState};
+use crate::{
+    names::NodeNames,
+    plain::{count, flat},
+};
+use squall_history::stacks::{DumpReason, Frame, Stack, StackDump, ThreadState};
 
 /// The amount of detail with which [`format_stacks`] shows stacks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -37,18 +40,31 @@ impl StackLimits {
 
 /// Formats stacks as text. The result is empty if there are none.
 pub fn format_stacks(dumps: &[StackDump], limits: StackLimits) -> String {
+    format_named_stacks(dumps, limits, &NodeNames::default())
+}
+
+/// Like [`format_stacks`], with the nodes' names in the titles.
+pub(crate) fn format_named_stacks(
+    dumps: &[StackDump],
+    limits: StackLimits,
+    names: &NodeNames,
+) -> String {
     let (mut lines, mut hidden) = (Vec::new(), 0);
     for (index, dump) in dumps.iter().enumerate() {
         if index >= limits.programs {
             hidden += dump.stacks.len();
             continue;
         }
-        lines.push(format!("{}:", title(dump)));
-        for stack in dump.stacks.iter().take(limits.stacks) {
+        lines.push(format!("{}:", title(dump, names)));
+        let folds = limits != StackLimits::NONE && dump.reason != DumpReason::Aborted;
+        let (idle, active): (Vec<_>, Vec<_>) =
+            dump.stacks.iter().partition(|it| folds && is_idle(it));
+        for stack in active.iter().take(limits.stacks) {
             lines.extend(owners(stack, limits.threads));
             lines.extend(frames(stack, limits.frames));
         }
-        hidden += dump.stacks.len().saturating_sub(limits.stacks);
+        lines.extend(idle.iter().take(limits.stacks).map(|it| folded(it)));
+        hidden += active.len().saturating_sub(limits.stacks) + idle.len();
         if dump.omitted > 0 {
             lines.push(format!(
                 "  ({} not stored)",
@@ -65,13 +81,52 @@ pub fn format_stacks(dumps: &[StackDump], limits: StackLimits) -> String {
     lines.iter().map(|line| flat(line) + "\n").collect()
 }
 
-pub(crate) fn title(dump: &StackDump) -> String {
+/// The parts of the names of the functions in which a thread waits for new work.
+const IDLE_CALLS: [&str; 9] = [
+    "accept",
+    "epoll_pwait",
+    "epoll_wait",
+    "sigsuspend",
+    "sigtimedwait",
+    "sigwait",
+    "wait4",
+    "waitid",
+    "waitpid",
+];
+
+/// Returns whether the threads wait for a connection, an event, a signal or a child, or are a pool
+/// that waits on a condition variable.
+fn is_idle(stack: &Stack) -> bool {
+    let runtime = stack.frames.iter().take(stack.focus.max(1));
+    let mut calls = runtime.filter_map(|it| Some(it.function.as_ref()?.to_lowercase()));
+    let waits = |name: String| {
+        IDLE_CALLS.iter().any(|it| name.contains(it))
+            || (stack.count > 1 && name.contains("cond") && name.contains("wait"))
+    };
+    !stack.is_suspect && calls.any(waits)
+}
+
+/// Describes idle threads in one line.
+fn folded(stack: &Stack) -> String {
+    let place = stack.frames.get(stack.focus).map(frame).unwrap_or_default();
+    let many = stack.count as u64;
+    match stack.threads.first() {
+        Some(it) => format!("  {}: {}, in {place}", count(many, "idle thread"), it.state),
+        None => format!("  {} in {place}", count(many, "idle goroutine")),
+    }
+}
+
+pub(crate) fn title(dump: &StackDump, names: &NodeNames) -> String {
     let noun = if dump.stacks.len() == 1 {
         "Stack"
     } else {
         "Stacks"
     };
-    format!("{noun} of {} at {}", flat(&dump.host), dump.at)
+    format!(
+        "{noun} of {} at {}",
+        flat(&names.label(&dump.host)),
+        dump.at
+    )
 }
 
 fn owners(stack: &Stack, limit: usize) -> Vec<String> {
@@ -117,5 +172,44 @@ fn frame(frame: &Frame) -> String {
         (Some(file), Some(line)) => format!("{name}{note} at {file}:{line}"),
         _ if frame.function.is_some() => format!("{name}{note} in {}", frame.address),
         _ => name.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn idle_threads_take_one_line_unless_everything_is_shown() {
+        let stack = |call: &str, count: usize| {
+            let (mut stack, mut thread) = (Stack::default(), ThreadState::default());
+            (thread.name, thread.state) = ("t".into(), format!("waits in {call}"));
+            (stack.count, stack.focus, stack.threads) = (count, 1, vec![thread]);
+            for function in [call, "serve"] {
+                let mut frame = Frame::default();
+                (frame.function, frame.address) = (Some(function.into()), "a.out".into());
+                stack.frames.push(frame);
+            }
+            stack
+        };
+        let mut dump = StackDump::default();
+        dump.host = "n1".into();
+        dump.stacks = vec![
+            stack("accept4", 1),
+            stack("pthread_cond_wait", 8),
+            stack("pthread_cond_wait", 1),
+        ];
+        let dumps = [dump];
+        let expected = "\
+  thread 0 (t) waits in pthread_cond_wait
+    #0  pthread_cond_wait in a.out
+    #1  serve in a.out
+  1 idle thread: waits in accept4, in serve in a.out
+  8 idle threads: waits in pthread_cond_wait, in serve in a.out
+The saved run's stacks.txt has 2 more stacks.
+";
+        let text = format_stacks(&dumps, StackLimits::RUN);
+        assert_eq!(text.split_once(":\n  ").unwrap().1, expected);
+        assert!(!format_stacks(&dumps, StackLimits::NONE).contains("idle"));
     }
 }

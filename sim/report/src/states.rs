@@ -1,5 +1,6 @@
 //! Draws the states of nodes and the outcomes of clients' operations as rows of a text timeline.
 
+use crate::names::NodeNames;
 use squall_collections::Lookup;
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpEnd, Role, SimTime, View};
 use squall_linear::Lanes;
@@ -91,6 +92,25 @@ pub(crate) fn node_lanes(
         (node, cells.into_iter().collect())
     };
     lanes.into_iter().map(whole).collect()
+}
+
+/// Labels the rows of [`node_lanes`], as (label, row, note). In a system with several roles, the
+/// nodes that only keep running share one row, whose note names them.
+pub(crate) fn labelled(
+    lanes: Vec<(NodeId, String)>,
+    names: &NodeNames,
+) -> Vec<(String, String, String)> {
+    let is_steady = |lane: &str| !names.is_empty() && lane.chars().all(|it| it == '·');
+    let folds = lanes.iter().filter(|(_, lane)| is_steady(lane)).count() > 1;
+    let (steady, others): (Vec<_>, Vec<_>) =
+        (lanes.into_iter()).partition(|(_, lane)| folds && is_steady(lane));
+    let folded = steady.first().map(|(_, lane)| {
+        let all = Vec::from_iter(steady.iter().map(|(node, _)| names.label(node)));
+        (format!("{} nodes", all.len()), lane.clone(), all.join(", "))
+    });
+    let others = others.into_iter();
+    let others = others.map(|(node, lane)| (names.label(node), lane, String::new()));
+    others.chain(folded).collect()
 }
 
 /// Draws a timeline row of each client's operations, up to the time `last`. The symbols are `█`

@@ -1,6 +1,9 @@
 //! Formats trace events as text, one per line, so that traces can be searched and compared.
 
-use crate::plain::{flat, log_line};
+use crate::{
+    names::NodeNames,
+    plain::{flat, log_line},
+};
 use squall_wire::{Destination, TraceEvent};
 use std::fmt::Write as _;
 
@@ -15,12 +18,18 @@ fn endpoints(event: &TraceEvent) -> String {
 
 /// Formats an event without its time.
 pub(crate) fn describe_event(event: &TraceEvent) -> String {
+    describe_named_event(event, &NodeNames::default())
+}
+
+/// Like [`describe_event`], with the names of the hosts.
+pub(crate) fn describe_named_event(event: &TraceEvent, names: &NodeNames) -> String {
     let lost = match event.to {
         Destination::Host(_) if event.arrived.is_none() => "never arrives: ",
         Destination::Disk if event.arrived.is_none() => "never completes: ",
         _ => "",
     };
-    flat(format!("{} {lost}{} {}", endpoints(event), event.about, event.text).trim_end())
+    let hosts = names.apply(&endpoints(event));
+    flat(format!("{hosts} {lost}{} {}", event.about, event.text).trim_end())
 }
 
 /// Formats trace events as aligned lines of text.

@@ -176,6 +176,6 @@ impl Tap for BinaryTap {
     }
 
     fn wants_system_calls(&self) -> bool {
-        true
+        !self.recorder.window.is_empty()
     }
 }

@@ -18,7 +18,7 @@ use crate::{
 use squall_history::{ProbedState, SimTime};
 use squall_machine::{StackLog, Tap};
 use squall_scenario::Plan;
-use squall_wire::{PacketCapture, TraceEvent};
+use squall_wire::{PacketCapture, TraceEvent, internal::Traffic};
 use std::sync::Arc;
 
 /// Runs a plan on a new simulated machine. The same plan and pack always produce the same history.
@@ -73,6 +73,18 @@ pub fn run_with(
     pack: Arc<dyn Pack>,
     options: RunOptions,
 ) -> Result<(Run, Vec<TraceEvent>), RunError> {
+    run_with_traffic(plan, pack, options).map(|(run, traffic)| (run, traffic.events))
+}
+
+/// Like [`run_with`], but the trace also has the connection of each message.
+///
+/// # Errors
+/// Fails in the same cases as [`run`].
+pub fn run_with_traffic(
+    plan: &Plan,
+    pack: Arc<dyn Pack>,
+    options: RunOptions,
+) -> Result<(Run, Traffic), RunError> {
     let nodes = node_hosts(plan);
     let trace = options
         .trace

@@ -1,7 +1,7 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
 pub use crate::command_host::evidence::{ExecutionEvidence, Request, TestResult};
-pub use crate::entry_points::run_with_pauses;
+pub use crate::entry_points::{run_with_pauses, run_with_traffic};
 pub use crate::pauses::{PauseFn, Resumption};
 pub use crate::trial::{
     CLOCK_RESTORED, COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze, Stop, Trial,

@@ -4,7 +4,8 @@ use squall_effect::Party;
 use squall_history::{ClientId, SimTime};
 use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
 use squall_wire::{
-    ConnectionDecoder, ConnectionEnd, Destination, MessageKind, Schema, TraceEvent, link_causes,
+    ConnectionDecoder, ConnectionEnd, Destination, MessageKind, Schema, TraceEvent,
+    internal::{Traffic, connection_events},
 };
 use std::{collections::BTreeMap, sync::Mutex};
 
@@ -61,20 +62,12 @@ impl Trace {
                 .iter()
                 .any(|message| matches!(message.what, MessageKind::Closed(_)))
         };
-        let open = state
-            .dialogues
-            .values()
-            .filter(|(_, dialogue)| is_open(dialogue));
-        let travels = |(ends, dialogue): &([Party; 2], ConnectionDecoder)| {
-            let messages = dialogue
-                .messages()
-                .iter()
-                .filter(|message| message.arrived.is_none());
-            messages
-                .map(|message| TraceEvent::from_message(message, *ends, schema))
-                .collect::<Vec<_>>()
-        };
-        let mut all: Vec<TraceEvent> = open.flat_map(travels).collect();
+        let mut all = Vec::new();
+        for (id, (ends, dialogue)) in state.dialogues.iter().filter(|it| is_open(&it.1.1)) {
+            let events =
+                connection_events((*id, *ends), dialogue, schema, &|it| it.arrived.is_none());
+            all.extend(events.into_iter().map(|(event, _)| event));
+        }
         all.extend(state.datagrams.into_values());
         all.sort_by_key(|event| event.at);
         all
@@ -86,19 +79,18 @@ impl Trace {
     }
 
     /// Removes and returns all events recorded in the trace's time window, in order.
-    pub(crate) fn take(&self, schema: Option<&Schema>) -> Vec<TraceEvent> {
+    pub(crate) fn take(&self, schema: Option<&Schema>) -> Traffic {
         let state = std::mem::take(&mut *self.state.lock().expect("this mutex is never poisoned"));
         let mut all = state.others;
         all.extend(state.datagrams.into_values());
         all.retain(|event| self.is_within(event.at, event.arrived));
-        for (ends, dialogue) in state.dialogues.values() {
-            let messages = dialogue
-                .messages()
-                .iter()
-                .filter(|message| self.is_within(message.sent, message.arrived));
-            all.extend(messages.map(|message| TraceEvent::from_message(message, *ends, schema)));
+        let mut all = Vec::from_iter(all.into_iter().map(|event| (event, None)));
+        for (id, (ends, dialogue)) in &state.dialogues {
+            all.extend(connection_events((*id, *ends), dialogue, schema, &|it| {
+                self.is_within(it.sent, it.arrived)
+            }));
         }
-        link_causes(all)
+        Traffic::new(all)
     }
 }
 

@@ -142,11 +142,13 @@ mod tests {
     }
 
     fn postgres() -> Dialogue {
-        let frame = |tag: &[u8], body: &[u8]| {
-            [tag, &(body.len() as u32 + 4).to_be_bytes(), body].concat()
-        };
+        let frame =
+            |tag: &[u8], body: &[u8]| [tag, &(body.len() as u32 + 4).to_be_bytes(), body].concat();
         let (ready, sync) = (frame(b"Z", b"I"), frame(b"S", b""));
-        let bind = frame(b"B", b"\0s\0\0\0\0\x02\0\0\0\x04\0\0\x01\x02\xff\xff\xff\xff\0\0");
+        let bind = frame(
+            b"B",
+            b"\0s\0\0\0\0\x02\0\0\0\x04\0\0\x01\x02\xff\xff\xff\xff\0\0",
+        );
         let row = frame(b"D", b"\0\x02\0\0\0\x03a b\0\0\0\x017");
         let error = frame(b"E", b"SERROR\0C40001\0Mcould not serialize\0\0");
         vec![

@@ -5,7 +5,9 @@ use super::{
     saved_run::{FORMAT, SavedRun},
 };
 use crate::{
-    Error, build_info, environment, history,
+    Error, build_info, environment,
+    executor::has_time_for_rerun,
+    history,
     process::hostname,
     project::from_current_dir,
     run::{CheckedRun, Recording},
@@ -14,15 +16,16 @@ use serde_json::{Value, json};
 use squall_history::stacks::StackDump;
 use squall_input::internal::atomic;
 use squall_report::{
-    BinaryDetails, FailureSummary, Format, RunReport, StackLimits, format_stacks, node_log_files,
-    saved_run_files_detailed, trace_excerpt,
+    BinaryDetails, FailureSummary, Format, RunReport, StackLimits, format_stacks,
+    internal::run::{FailingOperations, add_new_lines, story_text},
+    node_log_files, saved_run_files_detailed,
 };
-use squall_run::Run;
+use squall_run::{Run, RunOptions, internal::run_with_traffic};
 use squall_scenario::Plan;
 use std::{fs, io, path::Path};
 
 /// The CPU time, in seconds, above which a run is not simulated a second time to trace its
-/// messages. A second simulation would count towards a sweep's limits.
+/// messages. A system with several roles is exempt, because its story needs them.
 const MAX_RETRACE_CPU_S: f64 = 10.0;
 
 /// Renders the report of a run in `format`. An HTML report also includes the violated rules, and
@@ -38,23 +41,29 @@ pub fn render_recorded(
     checked: &CheckedRun,
     recording: &Recording,
 ) -> Result<String, Error> {
-    let (history, details) = (&checked.run.history, details(plan, checked, recording));
-    if format.name != Format::HTML.name {
-        let summary = || summarize(checked, recording);
-        return Ok(format.run_detailed(&checked.report, history, &summary, &details)?);
-    }
     let summary = summarize(checked, recording);
-    let report = with_trace(plan, checked, &summary);
-    Ok(format.run_detailed(&report, history, &|| summary.clone(), &details)?)
+    let mut details = details(plan, checked, recording, &summary);
+    let is_page = format.name == Format::HTML.name;
+    let traced = is_page.then(|| with_trace(plan, checked, &summary, &mut details));
+    let report = traced.as_ref().unwrap_or(&checked.report);
+    Ok(format.run_detailed(report, &checked.run.history, &|| summary.clone(), &details)?)
 }
 
 fn summarize(checked: &CheckedRun, recording: &Recording) -> FailureSummary {
     let (mut summary, lost) = (checked.failure_summary(), recording.lost_operations());
     summary.add_lost_operations(&checked.report, &checked.run.history, &lost);
+    if let Some((checker, cause)) = &recording.cause {
+        summary.set_cause(checker, cause);
+    }
     summary
 }
 
-fn details(plan: &Plan, checked: &CheckedRun, recording: &Recording) -> BinaryDetails {
+fn details(
+    plan: &Plan,
+    checked: &CheckedRun,
+    recording: &Recording,
+    summary: &FailureSummary,
+) -> BinaryDetails {
     let mut details = checked.system_details();
     details.environment = checked.pack.environment();
     details.output = recording.output();
@@ -63,6 +72,8 @@ fn details(plan: &Plan, checked: &CheckedRun, recording: &Recording) -> BinaryDe
     details.roles = roles
         .map(|(role, nodes)| (role.name.clone(), nodes))
         .collect();
+    let passing = recording.passing_output.as_ref();
+    add_new_lines(&mut details, &checked.run.history, summary, passing);
     details
 }
 
@@ -111,7 +122,6 @@ pub fn save_recorded_to(
     dir: &Path,
 ) -> Result<SavedRun, Error> {
     let saved = SavedRun::new(dir);
-    let details = details(plan, checked, recording);
     // Processes that share a sweep may save the same run at the same time.
     let staging = SavedRun::new(dir.with_extension(format!(
         "partial-{}-{}",
@@ -119,11 +129,12 @@ pub fn save_recorded_to(
         std::process::id()
     )));
     let summary = summarize(checked, recording);
+    let mut details = details(plan, checked, recording, &summary);
     let replay = checked.report.replay.clone();
     let report = RunReport {
         replay: Some(replay.unwrap_or_else(|| saved.replay_command().to_string())),
         columns: None,
-        ..with_trace(plan, checked, &summary)
+        ..with_trace(plan, checked, &summary, &mut details)
     };
     let write = || -> io::Result<()> {
         if staging.dir().exists() {
@@ -149,7 +160,7 @@ pub fn save_recorded_to(
         fs::write(staging.provenance_path(), format!("{provenance:#}\n"))?;
         write_summary(&staging, summary.clone(), details.stacks.clone())?;
         if !summary.is_empty() {
-            fs::write(staging.story_path(), summary.story())?;
+            fs::write(staging.story_path(), story_text(&summary, &details))?;
         }
         let files = saved_run_files_detailed(&report, &checked.run.history, &summary, &details);
         write_files(staging.dir(), files)?;
@@ -269,14 +280,21 @@ fn provenance(plan: &Plan, checked: &CheckedRun) -> Value {
     })
 }
 
-/// Returns the run's report, with the log lines and messages around the violation added. If the run
-/// was not traced, this simulates the plan again up to the violation to obtain them.
-fn with_trace(plan: &Plan, checked: &CheckedRun, summary: &FailureSummary) -> RunReport {
+/// Returns the run's report with the log lines and messages around the violation, and adds the
+/// messages of the failing operations to `details`. If the run was not traced, this simulates the
+/// plan again up to the violation to obtain them.
+fn with_trace(
+    plan: &Plan,
+    checked: &CheckedRun,
+    summary: &FailureSummary,
+    details: &mut BinaryDetails,
+) -> RunReport {
     let mut report = checked.report.clone();
-    let Some((from, to)) = summary
-        .trace_window()
-        .filter(|_| report.told.is_empty() && report.cpu_s <= MAX_RETRACE_CPU_S)
-    else {
+    let failing = FailingOperations::of(&report, &checked.run.history, summary, details);
+    let is_affordable =
+        report.cpu_s <= MAX_RETRACE_CPU_S || (!failing.is_empty() && has_time_for_rerun());
+    let window = failing.trace_window(summary);
+    let Some((from, to)) = window.filter(|_| report.told.is_empty() && is_affordable) else {
         return report;
     };
     // The messages of a run that went differently would mislead.
@@ -286,10 +304,12 @@ fn with_trace(plan: &Plan, checked: &CheckedRun, summary: &FailureSummary) -> Ru
             .take_while(|(_, original)| original.t < to)
             .all(|(a, b)| a == b)
     };
-    if let Ok((rerun, trace)) = squall_run::run_traced_until(plan, checked.pack.clone(), from, to)
+    let mut options = RunOptions::default();
+    (options.trace, options.until) = (Some((from, to)), Some(to));
+    if let Ok((rerun, traffic)) = run_with_traffic(plan, checked.pack.clone(), options)
         && matches_original(&rerun)
     {
-        report.told = trace_excerpt(trace);
+        failing.add_messages(traffic, summary, &mut report, details);
     }
     report
 }

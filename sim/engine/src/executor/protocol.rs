@@ -12,6 +12,7 @@
 use crate::{Aborted, Error, Exit, Systems};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use squall_run::RunError;
+use std::time::Duration;
 
 /// Work that a worker process can do. Each implementation must be known to `entry.rs`.
 pub(crate) trait Task: Serialize + DeserializeOwned + Send + 'static {
@@ -37,6 +38,8 @@ pub(super) struct Terms {
     pub(super) may_clone: bool,
     /// If true, an error of the task ends the process, like a crash.
     pub(super) is_contained: bool,
+    /// The wall-clock time after which the worker is killed.
+    pub(super) time_limit: Option<Duration>,
 }
 
 /// A line from a worker.

@@ -1,7 +1,7 @@
 //! The worker's side of the [`protocol`](super::protocol).
 
 use super::protocol::{Failure, Message, Reply, Task, Terms, to_line};
-use crate::{Error, Systems, budget::process_cpu_s, process::die_with_parent};
+use crate::{Error, Systems, budget::process_cpu_s, clock::unix_ms, process::die_with_parent};
 use rustix::process::{Pid, WaitOptions, getpid, getppid, waitpid};
 use squall_machine::internal::platform;
 use std::{
@@ -9,7 +9,10 @@ use std::{
     io::{self, BufRead, BufReader, Write},
     os::fd::AsFd,
     path::Path,
-    sync::{Mutex, PoisonError},
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
 };
 
 /// In a worker, the CPU-seconds that its earlier replies include.
@@ -20,6 +23,14 @@ static CHARGED_S: Mutex<Option<f64>> = Mutex::new(None);
 pub(crate) fn job_cpu_s(cpu_s: f64) -> f64 {
     let charged_s = *CHARGED_S.lock().unwrap_or_else(PoisonError::into_inner);
     charged_s.map_or(cpu_s, |charged_s| process_cpu_s() - charged_s)
+}
+
+/// In a worker, the Unix time in milliseconds at which a third of the task's time limit has passed.
+static RERUN_DEADLINE_MS: AtomicU64 = AtomicU64::new(u64::MAX);
+
+/// Returns whether the current task can repeat its work so far, and still be well within its limit.
+pub(crate) fn has_time_for_rerun() -> bool {
+    unix_ms() < RERUN_DEADLINE_MS.load(Ordering::Relaxed)
 }
 
 fn set_charged(cpu_s: f64) {
@@ -46,6 +57,9 @@ impl Handler {
 fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
     let (terms, task): (Terms, T) = serde_json::from_str(json)
         .map_err(|error| Error::Usage(format!("invalid run request: {error}")))?;
+    let third_ms = (terms.time_limit).and_then(|it| u64::try_from(it.as_millis() / 3).ok());
+    let deadline = unix_ms().saturating_add(third_ms.unwrap_or(u64::MAX));
+    RERUN_DEADLINE_MS.store(deadline, Ordering::Relaxed);
     let clones = systems.clones();
     if !terms.may_clone {
         clones.disable("the command does not allow it");

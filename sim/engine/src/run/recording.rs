@@ -6,7 +6,10 @@ use squall_history::{
     LostOperation, SimTime,
     stacks::{DumpReason, StackDump},
 };
-use squall_report::RunReport;
+use squall_report::{
+    RunReport,
+    internal::{Cause, LogTemplates},
+};
 use squall_run::{BinaryRecorder, CallDifference, CallLog, DiskSurvey, RunOptions, TraceEvent};
 use squall_scenario::Plan;
 use std::{collections::BTreeSet, fs::File, io, ops::RangeInclusive, path::Path, sync::Arc};
@@ -30,12 +33,21 @@ use std::{collections::BTreeSet, fs::File, io, ops::RangeInclusive, path::Path, 
 pub struct Recording {
     binaries: Option<Arc<BinaryRecorder>>,
     disks: Arc<DiskSurvey>,
+    /// The output of passing runs of the plan, with which the reports compare this run's.
+    pub(crate) passing_output: Option<LogTemplates>,
+    /// A checker, and the tested cause of its violation.
+    pub(crate) cause: Option<(String, Cause)>,
 }
 
 impl Recording {
     /// Prepares to record one run of `plan`. Calls are written to a temporary file.
     pub fn new(plan: &Plan, systems: &Systems) -> Result<Recording, Error> {
         Recording::within(SimTime(0)..=SimTime::MAX, plan, systems)
+    }
+
+    /// Like [`Recording::new`], but records no calls, which makes the run cheaper.
+    pub(crate) fn of_output(plan: &Plan, systems: &Systems) -> Result<Recording, Error> {
+        Recording::within(SimTime::MAX..=SimTime(0), plan, systems)
     }
 
     /// Like [`Recording::new`], but records only the calls within `window`.
@@ -76,6 +88,10 @@ impl Recording {
         self.binaries
             .as_ref()
             .map_or(vec![], |recorder| recorder.output())
+    }
+
+    pub(crate) fn log_templates(&self) -> LogTemplates {
+        LogTemplates::of(&self.output())
     }
 
     /// Returns the stacks that explain the verdicts in `report`.

@@ -6,6 +6,7 @@ pub use crate::{
     binaries::{declare_own_system, system_label},
     bugs::family_of,
     cause::{cause_of, fingerprint_of},
+    evidence::{FailingOperations, add_new_lines, story_text},
 };
 
 /// Makes the reports that use `details` name this system. See [`system_label`].

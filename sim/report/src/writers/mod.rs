@@ -259,6 +259,10 @@ impl Format {
             ))
         } else if self.name == nodes::FORMAT.name {
             Ok(nodes::write(report, history, &details.output))
+        } else if self.name == timeline::FORMAT.name {
+            Ok(timeline::write(history, &details.names()))
+        } else if self.name == svg::FORMAT.name {
+            Ok(svg::write(report, history, &details.names()))
         } else if self.name == text::FORMAT.name {
             Ok(text::run_detailed(
                 report,

@@ -4,8 +4,9 @@ use super::Format;
 use crate::{
     RunReport,
     bands::bands,
+    names::NodeNames,
     plain::{one_line, xml},
-    states::{client_lanes, node_lanes},
+    states::{client_lanes, labelled, node_lanes},
 };
 use maud::{Markup, html};
 use squall_history::{Entry, SimTime};
@@ -13,7 +14,7 @@ use squall_judge::{Verdict, Witness};
 use squall_linear::Lanes;
 
 pub(super) const FORMAT: Format = Format {
-    run: Some(write),
+    run: Some(|report, history| write(report, history, &NodeNames::default())),
     ..Format::new(
         "svg",
         "a picture of the whole run: nodes, clients, faults, and violations",
@@ -34,6 +35,9 @@ const COLUMNS: usize = 400;
 
 const FAULTS_MAX: usize = 40;
 
+/// The maximum number of characters in the note on a lane.
+const NOTE_MAX: usize = 120;
+
 /// The style in which each symbol of the text timeline is drawn, as (symbol, colour, height,
 /// legend). The heights differ so that colour is not the only cue.
 const SYMBOLS: [(char, &str, usize, &str); 9] = [
@@ -48,8 +52,8 @@ const SYMBOLS: [(char, &str, usize, &str); 9] = [
     ('▓', "#cc79a7", 10, "fault"),
 ];
 
-fn write(report: &RunReport, history: &[Entry]) -> String {
-    xml(&picture(report, history).into_string()) + "\n"
+pub(super) fn write(report: &RunReport, history: &[Entry], names: &NodeNames) -> String {
+    xml(&picture(report, history, names).into_string()) + "\n"
 }
 
 /// Splits a row of the text timeline into stretches of equal symbols, as (first column, length,
@@ -67,7 +71,7 @@ fn marks(lane: &str) -> Vec<(usize, usize, char)> {
 }
 
 /// Renders the run as an SVG element that a page can embed.
-pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
+pub(super) fn picture(report: &RunReport, history: &[Entry], names: &NodeNames) -> Markup {
     let (first, last) = (
         SimTime(0),
         history.last().map_or(SimTime(1), |entry| entry.t),
@@ -86,17 +90,22 @@ pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
             })
             .collect::<String>()
     };
-    let nodes = node_lanes(history, (first, last), COLUMNS, 'C')
-        .into_iter()
-        .map(|(node, lane)| (node.to_string(), lane));
+    let nodes = labelled(node_lanes(history, (first, last), COLUMNS, 'C'), names).into_iter();
     let clients = client_lanes(history, last, COLUMNS)
         .into_iter()
-        .map(|(client, lane)| (client.to_string(), lane));
+        .map(|(client, lane)| (client.to_string(), lane, String::new()));
     let active = faults
         .iter()
         .take(FAULTS_MAX)
-        .map(|(fault, _, from, to)| (one_line(fault, 26), band(*from, *to)));
-    let lanes: Vec<(String, String)> = nodes.chain(clients).chain(active).collect();
+        .map(|(fault, text, from, to)| {
+            let note = (!names.is_empty()).then(|| names.apply(text));
+            (
+                one_line(fault, 26),
+                band(*from, *to),
+                note.unwrap_or_default(),
+            )
+        });
+    let lanes: Vec<(String, String, String)> = nodes.chain(clients).chain(active).collect();
     let more = faults.len().saturating_sub(FAULTS_MAX);
     let violations: Vec<(usize, &Witness)> = report
         .verdicts
@@ -130,7 +139,7 @@ pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
             text x="6" y="16" font-size="13" font-weight="bold" fill="#111111" { (title) }
             text x=(NAMES) y=(TOP - 10) fill="#444444" { "0s" }
             text x=(width - 10) y=(TOP - 10) fill="#444444" text-anchor="end" { (last) }
-            @for (at, (name, lane)) in lanes.iter().enumerate() {
+            @for (at, (name, lane, note)) in lanes.iter().enumerate() {
                 text x="6" y=(TOP + at * LANE + 12) fill="#111111" { (name) }
                 @for (column, many, symbol) in marks(lane) {
                     @let style = SYMBOLS.iter().find(|(known, ..)| *known == symbol);
@@ -138,6 +147,11 @@ pub(super) fn picture(report: &RunReport, history: &[Entry]) -> Markup {
                         rect x=(NAMES + column * COLUMN) y=(TOP + at * LANE + (LANE - height) / 2)
                             width=(many * COLUMN) height=(height)
                             fill=(colour) {}
+                    }
+                }
+                @if !note.is_empty() {
+                    text x=(width - 12) y=(TOP + at * LANE + 12) fill="#111111" text-anchor="end" {
+                        (one_line(note, NOTE_MAX))
                     }
                 }
             }

@@ -10,9 +10,9 @@
 
 use super::{Format, SavedFiles};
 use crate::{
-    RunReport,
     bands::draw_bands,
-    states::{client_lanes, node_lanes},
+    names::NodeNames,
+    states::{client_lanes, labelled, node_lanes},
 };
 use squall_history::{Entry, EntryKind, Observation, Role, SimTime};
 use squall_linear::Lanes;
@@ -20,7 +20,7 @@ use std::fmt::Write as _;
 
 pub(super) const FORMAT: Format = Format {
     for_people: true,
-    run: Some(write),
+    run: Some(|_, history| write(history, &NodeNames::default())),
     saved_files: SavedFiles::As("timeline.txt", ABOUT),
     ..Format::new("timeline", ABOUT)
 };
@@ -34,17 +34,17 @@ const LEADERS_MAX: usize = 100;
 
 /// Draws a timeline with rows for the nodes, clients and faults, then lists the leaders and their
 /// terms.
-fn write(_: &RunReport, history: &[Entry]) -> String {
+pub(super) fn write(history: &[Entry], names: &NodeNames) -> String {
     let (first, last) = (SimTime(0), history.last().map_or(SimTime(1), |e| e.t));
     let mut lanes = Lanes::new(NAMES, COLUMNS);
     lanes.axis("0s", &last.to_string());
-    for (node, lane) in node_lanes(history, (first, last), COLUMNS, '·') {
-        lanes.lane(&node.to_string(), &lane, "");
+    for (label, lane, note) in labelled(node_lanes(history, (first, last), COLUMNS, '·'), names) {
+        lanes.lane(&label, &lane, &note);
     }
     for (client, lane) in client_lanes(history, last, COLUMNS) {
         lanes.lane(&client.to_string(), &lane, "");
     }
-    draw_bands(&mut lanes, history, (first, last), FAULTS_MAX, 60);
+    draw_bands(&mut lanes, history, (first, last), FAULTS_MAX, 60, names);
     let mut out = lanes.text();
     let infallible = "writing to a String cannot fail";
     writeln!(
@@ -62,7 +62,7 @@ fn write(_: &RunReport, history: &[Entry]) -> String {
                     role: Role::Leader,
                     ..
                 },
-        } => Some((e.t, *node, *term)),
+        } => Some((e.t, names.name(node), *term)),
         _ => None,
     });
     let leaders: Vec<_> = leaders.collect();

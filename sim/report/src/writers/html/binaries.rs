@@ -29,22 +29,24 @@ pub(super) fn output(details: &BinaryDetails, violation: Option<SimTime>) -> Mar
             section {
                 h2 { "Node output" }
                 @for (node, lines) in &by_node {
-                    (node_output(*node, details.role_of(*node), lines, violation.unwrap_or(SimTime::MAX)))
+                    (node_output(*node, details, lines, violation.unwrap_or(SimTime::MAX)))
                 }
             }
         }
     }
 }
 
-fn node_output(node: Party, role: Option<&str>, lines: &[&TraceEvent], at: SimTime) -> Markup {
+fn node_output(node: Party, details: &BinaryDetails, lines: &[&TraceEvent], at: SimTime) -> Markup {
     let split = lines.partition_point(|line| line.at <= at);
     let end = (split + LINES_AFTER).max(LINES_MAX).min(lines.len());
     let start = end.saturating_sub(LINES_MAX);
     html! {
         details {
             summary {
-                (node)
-                @if let Some(role) = role { " (" (flat(role)) ")" }
+                @match details.role_of(node).filter(|_| details.names().is_empty()) {
+                    Some(role) => { (node) " (" (flat(role)) ")" }
+                    None => (details.names().label(node)),
+                }
                 ": " (count(lines.len() as u64, "line"))
             }
             @if end - start < lines.len() {
@@ -73,7 +75,7 @@ pub(super) fn stacks(details: &BinaryDetails) -> Markup {
                 @for (index, dump) in details.stacks.iter().enumerate() {
                     @let text = format_stacks(std::slice::from_ref(dump), StackLimits::NONE);
                     details open[index == 0] {
-                        summary { (title(dump)) }
+                        summary { (title(dump, &details.names())) }
                         pre tabindex="0" { @for line in text.split_inclusive('\n').skip(1) { (line) } }
                     }
                 }

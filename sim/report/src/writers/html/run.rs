@@ -12,12 +12,15 @@ use super::{
 };
 use crate::{
     BinaryDetails, FailureSummary, RunReport,
-    chart::{chart, sorted_violations},
+    chart::{named_chart, sorted_violations},
     failure::Violation,
     moment::node_table,
+    names::NodeNames,
+    new_lines::NewLines,
     plain::{flat, one_line, reveal_with},
     remarks::Basis,
     result::RunResult,
+    values::response,
     writers::replay_field,
 };
 use maud::{Markup, PreEscaped, html};
@@ -38,7 +41,7 @@ const LOGS_BEFORE: usize = 25;
 const LOGS_AFTER: usize = 5;
 
 /// Renders the client operations that `witness` lists as evidence of a violation.
-fn operations(history: &[Entry], witness: &Witness) -> Markup {
+fn operations(history: &[Entry], witness: &Witness, names: &NodeNames) -> Markup {
     let (wanted, nodes) = (
         witness.ops.iter().collect::<BTreeSet<_>>(),
         target_nodes(history),
@@ -70,10 +73,11 @@ fn operations(history: &[Entry], witness: &Witness) -> Markup {
                         td class="when" { (op.invoked) }
                         td { (op.client) }
                         td { code { (flat(&op.ask.to_string())) } }
-                        td { @if let Some(node) = nodes.get(&op.id) { (node) } @else { "?" } }
+                        td { @if let Some(node) = nodes.get(&op.id) { (names.name(node)) } @else { "?" } }
                         @match &op.end {
                             OpEnd::Ok(at, output) => {
-                                td { code { (flat(&output.to_string())) } } td class="when" { (at) }
+                                td { code { (flat(&response(op, output, &ops))) } }
+                                td class="when" { (at) }
                             }
                             OpEnd::Fail(at) => { td { "failed" } td class="when" { (at) } }
                             OpEnd::Open => { td { "unknown outcome" } td {} }
@@ -103,25 +107,34 @@ fn heading(violation: &Violation, position: usize) -> Markup {
 
 /// Renders the evidence for a violation: the details in `witness`, then the operations involved. If
 /// no operations are involved, shows the state of the nodes at the time of the violation instead.
-fn evidence(history: &[Entry], checker: &str, witness: &Witness) -> Markup {
+fn evidence(history: &[Entry], checker: &str, witness: &Witness, names: &NodeNames) -> Markup {
     html! {
         @for line in &witness.details { p class="detail" { (one_line(line, DETAIL_MAX)) } }
         @if witness.ops.is_empty() {
             pre tabindex="0" role="region"
                 aria-label=(format!("Node states at the violation of the {checker} checker")) {
-                (node_table(history, witness.at))
+                (node_table(history, witness.at, names))
             }
         } @else {
             div class="wide" tabindex="0" role="region"
                 aria-label=(format!("The operations that violate {checker}")) {
-                (operations(history, witness))
+                (operations(history, witness, names))
             }
         }
     }
 }
 
+fn new_lines(lines: &NewLines, names: &NodeNames) -> Markup {
+    html! {
+        section {
+            h2 { (lines.title()) }
+            pre tabindex="0" { @for row in lines.rows(names) { (flat(&row)) "\n" } }
+        }
+    }
+}
+
 /// Renders the log lines just before and after the time `at`.
-fn logs(trace: &[TraceEvent], at: SimTime) -> Markup {
+fn logs(trace: &[TraceEvent], at: SimTime, names: &NodeNames) -> Markup {
     let logs: Vec<&TraceEvent> = trace
         .iter()
         .filter(|trace| trace.to == Destination::Log)
@@ -135,7 +148,7 @@ fn logs(trace: &[TraceEvent], at: SimTime) -> Markup {
                 table id="logs" { tbody { @for log in shown {
                     tr class=[(log.at > at).then_some("later")] {
                         td class="when" { (log.at) }
-                        td class="when" { (log.from) }
+                        td class="when" { (names.name(log.from)) }
                         td class="when" { (flat(&log.about)) }
                         td { code { (one_line(&log.text, DETAIL_MAX)) } }
                     }
@@ -145,9 +158,9 @@ fn logs(trace: &[TraceEvent], at: SimTime) -> Markup {
     }
 }
 
-fn timeline(report: &RunReport, history: &[Entry]) -> Markup {
+fn timeline(report: &RunReport, history: &[Entry], names: &NodeNames) -> Markup {
     html! {
-        noscript { (svg::picture(report, history)) }
+        noscript { (svg::picture(report, history, names)) }
         div class="interactive" hidden {
             div class="controls" {
                 button type="button" data-do="in" { "Zoom in" }
@@ -163,6 +176,7 @@ fn timeline(report: &RunReport, history: &[Entry]) -> Markup {
             canvas id="chart" role="img"
                 aria-label="Nodes, clients and faults over time. \
                             The tables below have the same data." {}
+            p id="folded" class="note" {}
             label class="time" {
                 "State at " output id="clock" {}
                 input id="slider" type="range" min="0" max="1000" value="0";
@@ -237,7 +251,10 @@ pub(in super::super) fn run_page_detailed(
         .iter()
         .filter_map(|v| Some((v, locate(v)?)))
         .collect();
-    let json = serde_json::to_string(&chart(report, history)).expect("charts serialize to JSON");
+    let hints = details.hints();
+    let names = &hints.names;
+    let chart = named_chart(report, history, names);
+    let json = serde_json::to_string(&chart).expect("charts serialize to JSON");
     // Escape the data so that it cannot close its script element.
     let json = reveal_with(&json, r"\\u").replace('<', "\\u003c");
     let title =
@@ -287,7 +304,7 @@ pub(in super::super) fn run_page_detailed(
                 @if let Some(roles) = details.role_list() {
                     p class="note" { "Roles: " (roles) }
                 }
-                (timeline(report, history))
+                (timeline(report, history, names))
             }
             @for (nth, (violation, position)) in violations.iter().enumerate() {
                 section {
@@ -296,12 +313,13 @@ pub(in super::super) fn run_page_detailed(
                     } @else {
                         (heading(violation, *position))
                     }
-                    @if nth == 0 { (story(&violation.story)) }
-                    (evidence(history, &violation.checker, witnesses[*position].1))
+                    @if nth == 0 { (story(&hints.story(&violation.story))) }
+                    (evidence(history, &violation.checker, witnesses[*position].1, names))
                 }
                 @if nth == 0 {
                     @if let Some(lost) = summary.lost_operations() { (lost_operations(lost)) }
-                    (logs(log_lines, SimTime(violation.at_ns)))
+                    @if let Some(lines) = &hints.new_lines { (new_lines(lines, names)) }
+                    (logs(log_lines, SimTime(violation.at_ns), names))
                 }
             }
             (binaries::stacks(details))

@@ -15,7 +15,9 @@
     broken: violations,
     events,
     messages: messageRows,
+    names,
   } = JSON.parse($("data").textContent);
+  const nameOf = (host) => (Object.hasOwn(names, host) ? names[host] : host);
   const messages = messageRows.map(([from, to, at, arrived, cause, what]) => ({
     from,
     to,
@@ -90,10 +92,10 @@
   }
   // Packs non-overlapping spans with the same name into shared lanes. Spans that would need more
   // than `most` lanes for their name are dropped.
-  const packLanes = (spans, nameOf, kind, most) => {
+  const packLanes = (spans, laneOf, kind, most) => {
     const shared = [];
     for (const span of spans) {
-      const name = nameOf(span),
+      const name = laneOf(span),
         same = shared.filter((lane) => lane.name === name);
       const free = same.find((lane) => lane[kind].at(-1)[3] <= span[2]);
       if (free) free[kind].push(span);
@@ -101,7 +103,7 @@
     }
     return shared;
   };
-  const lanes = [
+  const allLanes = [
     ...Object.entries(nodes).map(([id, changes]) => ({
       name: "n" + id.replace(/^n/, ""),
       changes,
@@ -122,26 +124,50 @@
       occurrences,
     })),
   ];
-  let bottom = TOP;
-  for (const [index, lane] of lanes.entries()) {
+  for (const lane of allLanes) {
     lane.impacts =
       lane.changes || lane.clientOps ? impacts.filter(([target]) => target === lane.name) : [];
     const hasStrip = lane.changes && lane.impacts.some(([, kind]) => !COVERS.includes(kind));
-    Object.assign(lane, {
-      shaded: index % 2 === 1,
-      top: bottom,
-      main: lane.changes ? STATE : LANE,
-    });
+    lane.main = lane.changes ? STATE : LANE;
     lane.height = lane.main + (hasStrip ? STRIP : 0);
-    bottom += lane.height;
   }
+  let lanes = allLanes,
+    bottom = TOP;
+  // Returns whether a lane has nothing in view. A node's lane is never empty unless it has a role.
+  const isEmpty = (lane) => {
+    const isInView = (from, to) => from <= view.to && to >= view.from,
+      { name, changes, clientOps = [], owned = [], faultSpans = [], occurrences = [] } = lane;
+    const isActiveNode = () =>
+      !names[name] ||
+      changes.findLast(([t]) => t <= view.from)?.[1] !== "·" ||
+      changes.some(([t]) => t > view.from && t <= view.to) ||
+      messages.some((m) => (m.from === name || m.to === name) && isInView(m.at, m.at));
+    return !(
+      (changes && isActiveNode()) ||
+      clientOps.some((op) => isInView(op.from, op.to)) ||
+      [...owned, ...faultSpans].some(([, , from, to]) => isInView(from, to)) ||
+      lane.impacts.some(([, , , , from, to]) => isInView(from, to)) ||
+      occurrences.some(([t]) => isInView(t, t))
+    );
+  };
+  const layOut = () => {
+    const folded = allLanes.filter(isEmpty);
+    lanes = allLanes.filter((lane) => !folded.includes(lane));
+    bottom = TOP;
+    for (const [index, lane] of lanes.entries()) {
+      Object.assign(lane, { shaded: index % 2 === 1, top: bottom });
+      bottom += lane.height;
+    }
+    const list = [...new Set(folded.map((lane) => nameOf(lane.name)))].join(", ");
+    $("folded").textContent = list && `Lanes with nothing in view: ${list}.`;
+  };
 
   const seconds = (t) => (t / 1e6).toFixed(view.to - view.from < 2e5 ? 6 : 3) + " s";
   const formatDuration = (from, to) =>
     to - from < 1e6
       ? ((to - from) / 1e3).toFixed(1) + " ms"
       : ((to - from) / 1e6).toFixed(2) + " s";
-  const nodeName = (op) => (op.node ? "n" + op.node : "?");
+  const nodeName = (op) => (op.node ? nameOf("n" + op.node) : "?");
   const response = (op) =>
     (op.outcome ? LEGEND[OUTCOMES[op.outcome]] + (op.response && ": ") : "") + op.response;
   const searchText = (op) =>
@@ -151,7 +177,7 @@
     /^c\d+$/.test(word)
       ? word === "c" + op.client
       : /^n\d+$/.test(word)
-        ? word === nodeName(op)
+        ? word === "n" + op.node
         : searchText(op).includes(word);
   const matches = (op) => !view.query || view.query.split(/\s+/).every((word) => has(op, word));
 
@@ -312,7 +338,7 @@
         next = others[i + 1] ? visible(others[i + 1][4], others[i + 1][5])[0] : canvas.clientWidth;
       const space = Math.min(next - left, Math.max(width, 160)) - 3;
       label(
-        text.replace(lane.name + ": ", ""),
+        text.replace(nameOf(lane.name) + ": ", ""),
         left + 3,
         lane.top + STATE + 5,
         space,
@@ -326,7 +352,8 @@
     const { name, clientOps, owned, faultSpans, occurrences } = lane,
       middle = lane.top + lane.main / 2;
     ctx.fillStyle = colours.text;
-    ctx.fillText(name, 2, middle + 4, labelWidth() - 8);
+    const isNamed = lane.changes && names[name];
+    ctx.fillText(isNamed ? `${names[name]} (${name})` : name, 2, middle + 4, labelWidth() - 8);
     drawStates(lane);
     for (const [, text, from, to] of faultSpans || []) {
       const span = visible(from, to);
@@ -401,6 +428,7 @@
   };
 
   const draw = () => {
+    layOut();
     const ratio = Math.min(window.devicePixelRatio || 1, 2),
       height = bottom + 2;
     canvas.style.height = height + "px";
@@ -462,7 +490,8 @@
   const showEvents = () => {
     const lines = allEvents.filter(
       ([t, nodeId, what]) =>
-        !view.query || `n${nodeId || ""} ${what}`.toLowerCase().includes(view.query),
+        !view.query ||
+        `${names["n" + nodeId] ?? ""} n${nodeId || ""} ${what}`.toLowerCase().includes(view.query),
     );
     const next = lines.findIndex(([t]) => t > view.at),
       at = next < 0 ? lines.length : next,
@@ -472,7 +501,7 @@
       const row = body.insertRow();
       row.className = t > view.at ? "later" : "";
       cell(row, seconds(t));
-      cell(row, nodeId ? "n" + nodeId : "");
+      cell(row, nodeId ? nameOf("n" + nodeId) : "");
       cell(row, what, true);
     }
   };
@@ -488,7 +517,7 @@
           ? ""
           : `, applied ${applied}, committed ${committed}`;
       return (
-        `n${id.replace(/^n/, "")} ${LEGEND[STATES[symbol]]}` +
+        `${nameOf("n" + id.replace(/^n/, ""))} ${LEGEND[STATES[symbol]]}` +
         (known && symbol !== "x" ? ` in term ${term ?? known[2]}` : "") +
         indexes
       );
@@ -640,7 +669,8 @@
     $("slider").value = (view.at / last) * 1000;
     const [since, node] = (occurrences || []).find(([at]) => Math.abs(at - t) <= near) || [];
     if (since !== undefined)
-      $("chosen").textContent = `${name} at ${seconds(since)}` + (node ? `, on n${node}` : "");
+      $("chosen").textContent =
+        `${name} at ${seconds(since)}` + (node ? `, on ${nameOf("n" + node)}` : "");
     const span = [
       ...(owned || []),
       ...(faultSpans || []),

@@ -17,7 +17,7 @@ use crate::{
     plain::{count, flat, printable},
     remarks::Basis,
     result::RunResult,
-    stacks::{StackLimits, format_stacks},
+    stacks::{StackLimits, format_named_stacks},
     stalls::suspect_stalls,
     sweep::SEEDS_FOR_SOMETIMES,
     symptoms::{symptoms_of, with_symptoms},
@@ -136,6 +136,7 @@ pub(super) fn run_detailed(
 ) -> String {
     let mut out = String::new();
     let infallible = "writing to a String cannot fail";
+    let names = details.names();
     let word = r.verdict().as_str().to_uppercase();
     let seed = if r.seed.is_empty() {
         String::new()
@@ -177,7 +178,7 @@ pub(super) fn run_detailed(
     }
     let mut pictures: Vec<String> = by_time(&verdicts)
         .into_iter()
-        .filter_map(|(_, witness)| picture(history, witness, r.columns))
+        .filter_map(|(_, witness)| picture(history, witness, r.columns, &names))
         .collect();
     // Several checkers often report the same operations.
     let mut printed = BTreeSet::new();
@@ -188,6 +189,10 @@ pub(super) fn run_detailed(
     if let Some(lost) = lost {
         let gap = if out.ends_with("\n\n") { "" } else { "\n" };
         writeln!(out, "{gap}{}", lost.to_text()).expect(infallible);
+    }
+    if let Some(lines) = &details.hints.new_lines {
+        let gap = if out.ends_with("\n\n") { "" } else { "\n" };
+        writeln!(out, "{gap}{}", lines.to_text(&names)).expect(infallible);
     }
     // A history shows that a service did not recover, but usually only its output shows why.
     let stall = sorted_violations(r)
@@ -203,7 +208,8 @@ pub(super) fn run_detailed(
         writeln!(out, "{output}").expect(infallible);
     }
     if !details.stacks.is_empty() {
-        writeln!(out, "{}", format_stacks(&details.stacks, StackLimits::RUN)).expect(infallible);
+        let stacks = format_named_stacks(&details.stacks, StackLimits::RUN, &names);
+        writeln!(out, "{stacks}").expect(infallible);
     }
     if !r.not_applicable.is_empty() {
         writeln!(
@@ -225,7 +231,7 @@ pub(super) fn run_detailed(
             .facts
             .answered_by
             .iter()
-            .map(|(node, n)| format!("{node} {n}"))
+            .map(|(node, n)| format!("{} {n}", names.name(node)))
             .collect();
         writeln!(out, "served by   {}", all.join(", ")).expect(infallible);
     }

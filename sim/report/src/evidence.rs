@@ -1,0 +1,134 @@
+//! Derives a run's [hints](crate::hints) from its output and its trace.
+
+use crate::{
+    BinaryDetails, FailureSummary, RunReport,
+    chart::sorted_violations,
+    excerpt::excerpt_with,
+    impact::{ImpactKind, impacts},
+    message_path::MessagePath,
+    new_lines::{Baseline, LogTemplates, NewLines},
+};
+use squall_history::{CompletedOp, Entry, EntryKind, OpEnd, SimTime, View};
+use squall_judge::{Witness, internal::symptom_of};
+use squall_wire::internal::Traffic;
+
+/// The maximum number of operations whose messages are followed.
+const OPS_MAX: usize = 4;
+
+fn main_witness<'r>(
+    report: &'r RunReport,
+    summary: &FailureSummary,
+) -> Option<(&'static str, &'r Witness)> {
+    let main = summary.violations.first()?;
+    let mut all = sorted_violations(report).into_iter();
+    all.find(|(checker, _)| *checker == main.checker)
+}
+
+/// Adds to `details` the lines of its output before the main violation that the `passing` runs do
+/// not have. Without such runs, compares with the output before the first fault.
+pub fn add_new_lines(
+    details: &mut BinaryDetails,
+    history: &[Entry],
+    summary: &FailureSummary,
+    passing: Option<&LogTemplates>,
+) {
+    let output = &details.output;
+    let Some(at) = summary.violation_time().filter(|_| !output.is_empty()) else {
+        return;
+    };
+    let output = &output[..output.partition_point(|line| line.at <= at)];
+    details.hints.new_lines = match passing {
+        Some(known) => NewLines::find(output, known, Baseline::PassingRuns),
+        None => {
+            let mut faults = impacts(history).into_iter();
+            let first = faults.find(|it| it.kind != ImpactKind::Load);
+            let first = first.map_or(SimTime::MAX, |it| it.from);
+            let (before, after) = output.split_at(output.partition_point(|it| it.at < first));
+            NewLines::find(after, &LogTemplates::of(before), Baseline::BeforeFaults)
+        }
+    };
+}
+
+/// The operations whose messages explain the main violation of a run.
+pub struct FailingOperations {
+    /// Each has the time at which its client moved on.
+    ops: Vec<(CompletedOp, SimTime)>,
+}
+
+impl FailingOperations {
+    /// Chooses the operations that prove the symptom, or else those of the witness, or else the last
+    /// one that did not succeed. A system without several roles has none.
+    pub fn of(
+        report: &RunReport,
+        history: &[Entry],
+        summary: &FailureSummary,
+        details: &BinaryDetails,
+    ) -> FailingOperations {
+        let main = main_witness(report, summary).filter(|_| !details.names().is_empty());
+        let Some((checker, witness)) = main else {
+            return FailingOperations { ops: vec![] };
+        };
+        let cited = symptom_of(checker, witness, history).map(|it| it.ops);
+        let mut cited = cited.unwrap_or_else(|| witness.ops.iter().map(|op| op.0).collect());
+        let unsuccessful = |entry: &Entry| match entry.what {
+            EntryKind::Fail { op, .. } | EntryKind::Info { op, .. } => Some(op),
+            _ => None,
+        };
+        let before = &history[..history.partition_point(|it| it.t <= witness.at)];
+        if cited.is_empty() {
+            cited.extend(before.iter().rev().find_map(unsuccessful).map(|op| op.0));
+        }
+        let with_end = |op: &CompletedOp| {
+            let timed_out = || before.iter().find(|it| unsuccessful(it) == Some(op.id));
+            let end = match op.end {
+                OpEnd::Ok(at, _) | OpEnd::Fail(at) => at,
+                OpEnd::Open => timed_out().map_or(witness.at, |it| it.t),
+            };
+            (op.clone(), end)
+        };
+        let view = View::new(history);
+        let ops = view.ops().iter().rev();
+        let ops = ops.filter(|op| cited.contains(&op.id.0) && op.invoked <= witness.at);
+        FailingOperations {
+            ops: ops.take(OPS_MAX).map(with_end).collect(),
+        }
+    }
+
+    /// Returns whether there is no operation to follow.
+    pub fn is_empty(&self) -> bool {
+        self.ops.is_empty()
+    }
+
+    /// Returns the time to trace: that of [`FailureSummary::trace_window`], and that of the operations.
+    pub fn trace_window(&self, summary: &FailureSummary) -> Option<(SimTime, SimTime)> {
+        let (from, to) = summary.trace_window()?;
+        let starts = self.ops.iter().map(|(op, _)| op.invoked);
+        Some((starts.fold(from, SimTime::min), to))
+    }
+
+    /// Adds the operations' messages to `details`, and an excerpt that includes them to `report`.
+    pub fn add_messages(
+        &self,
+        traffic: Traffic,
+        summary: &FailureSummary,
+        report: &mut RunReport,
+        details: &mut BinaryDetails,
+    ) {
+        let ops = Vec::from_iter(self.ops.iter().map(|(op, end)| (op, *end)));
+        let path = (!ops.is_empty()).then(|| MessagePath::of(&traffic, &ops));
+        let (events, mut lines) = path.map(|it| (it.events, it.lines)).unwrap_or_default();
+        lines.retain(|line| Some(SimTime(line.at_ns)) <= summary.violation_time());
+        details.hints.messages = lines;
+        report.told = excerpt_with(traffic.events, &events);
+    }
+}
+
+/// Returns the text of `story.txt`.
+pub fn story_text(summary: &FailureSummary, details: &BinaryDetails) -> String {
+    let mut shown = summary.clone();
+    if let Some(main) = shown.violations.first_mut() {
+        main.story = details.hints().story(&main.story);
+    }
+    let roles = details.role_list().filter(|_| !details.names().is_empty());
+    roles.map_or(String::new(), |it| format!("Nodes: {it}\n\n")) + &shown.story()
+}

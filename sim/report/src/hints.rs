@@ -1,0 +1,44 @@
+//! Adds to the story of a violation what a history lacks: the names of roles, the messages between
+//! services, and unusual log lines.
+
+use crate::{
+    names::NodeNames,
+    narrative::{LineKind, StoryLine},
+    new_lines::NewLines,
+};
+use serde::{Deserialize, Serialize};
+
+/// The additions to the story of a run's main violation.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Hints {
+    #[serde(skip_serializing_if = "NodeNames::is_empty")]
+    pub(crate) names: NodeNames,
+    /// The exchanges between nodes that belong to the failing operations.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(crate) messages: Vec<StoryLine>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) new_lines: Option<NewLines>,
+}
+
+impl Hints {
+    /// Returns `story` as people read it.
+    pub(crate) fn story(&self, story: &[StoryLine]) -> Vec<StoryLine> {
+        let own = story.iter().map(|line| StoryLine {
+            text: self.names.apply(&line.text),
+            ..line.clone()
+        });
+        let (mut lines, ending): (Vec<_>, Vec<_>) =
+            own.partition(|line| line.kind != LineKind::Violation);
+        let logs = self.new_lines.iter().flat_map(NewLines::story_lines);
+        for line in self.messages.iter().cloned().chain(logs) {
+            let earlier = lines.iter().rposition(|it| it.at_ns <= line.at_ns);
+            lines.insert(earlier.map_or(0, |index| index + 1), line);
+        }
+        lines.extend(ending);
+        for line in &mut lines {
+            line.actor = self.names.apply(&line.actor);
+        }
+        lines
+    }
+}
