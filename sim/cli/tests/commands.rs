@@ -30,6 +30,7 @@ mod history_input;
 mod host_resources;
 mod import_cycles;
 mod isolation;
+mod known_causes;
 mod known_failures;
 mod members;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

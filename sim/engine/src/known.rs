@@ -13,12 +13,13 @@
 mod file;
 mod values;
 
+pub(crate) use file::append_all;
 pub use file::{append, read};
 pub use values::parse_end_of_day;
 
 use crate::{Error, Systems, clock::unix_ms, project};
 use serde::{Deserialize, Serialize};
-use squall_report::{KnownFailure, KnownFailures, KnownIssue, NightlyHistory};
+use squall_report::{KnownFailure, KnownFailures, NightlyHistory};
 use squall_scenario::yaml::suggest;
 use std::{
     fs,
@@ -60,8 +61,9 @@ impl KnownSources {
         sources
     }
 
-    /// Reads the lists, and adds `marks` to them.
-    pub(crate) fn load(&self, mut marks: Vec<KnownIssue>) -> Result<KnownFailures, Error> {
+    /// Reads the lists, and the marks and rates in `histories` and in those among the lists. If there
+    /// is no such history, that of the project provides the rates.
+    pub(crate) fn load(&self, mut histories: Vec<PathBuf>) -> Result<KnownFailures, Error> {
         if self.disabled {
             return Ok(KnownFailures::default());
         }
@@ -76,18 +78,19 @@ impl KnownSources {
         let mut entries = Vec::new();
         for path in default.iter().chain(&self.files) {
             if is_history(path) {
-                marks.extend(read_marks(path));
+                histories.push(path.clone());
             } else {
                 entries.extend(read(path)?);
             }
         }
-        entries.extend(marks.into_iter().rev().map(|mark| {
-            let mut entry = KnownFailure::default();
-            entry.fingerprints = vec![mark.fingerprint];
-            (entry.link, entry.until) = (mark.link, mark.until);
-            entry
-        }));
-        Ok(KnownFailures::new(entries, unix_ms()))
+        let mut history = read_histories(&histories);
+        entries.extend(history.marks());
+        if histories.is_empty() && !entries.is_empty() {
+            history = read_histories(&[project::path(DEFAULT_HISTORY)]);
+        }
+        let mut known = KnownFailures::new(entries, unix_ms());
+        history.share_rates(&mut known);
+        Ok(known)
     }
 }
 
@@ -115,12 +118,14 @@ fn is_history(path: &Path) -> bool {
         .is_some_and(|extension| extension == "jsonl")
 }
 
-/// Returns the marks in the history at `path`. A job has no history before its first night, and a
-/// damaged one, which `night add` reports, must not prevent its sweep.
-fn read_marks(path: &Path) -> Vec<KnownIssue> {
+/// Combines the histories at `paths`. A job has no history before its first night, and a damaged one,
+/// which `night add` reports, must not prevent its sweep.
+fn read_histories(paths: &[PathBuf]) -> NightlyHistory {
     let mut history = NightlyHistory::default();
-    _ = history.read(&fs::read(path).unwrap_or_default());
-    history.sorted().1
+    for path in paths {
+        _ = history.read(&fs::read(path).unwrap_or_default());
+    }
+    history
 }
 
 /// Returns whether the file at `path` is meant to be a list of known failures, given its name and

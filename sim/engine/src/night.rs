@@ -19,6 +19,7 @@ mod error;
 mod history;
 mod job;
 mod kubernetes;
+pub(crate) mod marking;
 mod options;
 mod release;
 mod scenarios;

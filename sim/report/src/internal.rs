@@ -11,7 +11,7 @@ pub use crate::{
     coverage::{Coverage, GoalKind},
     known::FailureRate,
     new_lines::LogTemplates,
-    nightly::system_of,
+    nightly::{FailureDetails, Marking, details_of, mark_line, system_of},
     plain::escape_for_log,
     result::{FindingClass, RunFinding, RunResult},
     sweep::SweepResults,

@@ -3,6 +3,7 @@
 mod attribution;
 mod rate;
 
+pub(crate) use attribution::unexplained;
 pub use rate::FailureRate;
 
 use crate::{

@@ -26,9 +26,15 @@ impl KnownGroup<'_> {
         }
     }
 
-    /// Returns the entry's description, link and expiry date.
+    /// Returns the entry's description or else its cause, its link and expiry date.
     pub(crate) fn issue(&self) -> String {
-        let about = self.entry.about.as_ref();
+        let cause = || {
+            Some(format!(
+                "{}:",
+                self.entry.bug()?.signature.as_ref()?.headline()
+            ))
+        };
+        let about = self.entry.about.clone().or_else(cause);
         let about = about.map_or(String::new(), |about| format!("{} ", about.trim()));
         format!(
             "{about}{} (until {})",

@@ -1,5 +1,5 @@
-//! Tracks failures across nightly runs. Failures with the same scenario and fingerprint form a
-//! finding, whose status changes as in this example:
+//! Tracks failures across nightly runs. Those of one scenario with the same bug, or if their cause was
+//! not tested with the same fingerprint, form a finding. Its status changes as in this example:
 //!
 //! ```text
 //!   nightly run   1   2     3         4       5          6
@@ -9,24 +9,27 @@
 //!
 //! A finding is resolved once it has been absent for more runs than chance can plausibly explain.
 
-use crate::{
-    CommandLine, KnownFailure, KnownFailures, ParseError, Record, Sweep,
-    cause::{NO_PANIC, NOT_CAUGHT, covers},
-    recovery::leaderless,
-    renamed,
-    result::{RunFinding, RunResult},
-    tally::list_systems,
-};
+mod details;
+mod marks;
+mod summary;
+mod tracks;
+
+pub use details::FailureDetails;
+pub use marks::{Marking, mark_line};
+pub(crate) use tracks::Track;
+pub use tracks::findings;
+
+use crate::{CommandLine, KnownFailure, KnownFailures, ParseError, cause::NOT_CAUGHT, renamed};
+use marks::StoredMark;
 use serde::{Deserialize, Serialize};
 use squall_judge::current_fingerprint;
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::LazyLock,
+};
 
 /// The version of the stored format.
 const FORMAT: u32 = 1;
-
-/// The significance level: a finding counts as resolved once the probability that it is absent by
-/// mere chance falls below this value.
-const SIGNIFICANCE: f64 = 0.05;
 
 /// One line of a nightly history file. Files can be merged by concatenation, because order and
 /// duplicates do not matter.
@@ -48,11 +51,11 @@ pub struct NightlyRun {
     pub at: u64,
     /// The commit that the program was built from.
     pub commit: String,
-    /// The hash of the sweep's results ([`Sweep::records_digest`]), which identifies the sweep.
+    /// The hash of the sweep's results ([`Sweep::records_digest`](crate::Sweep::records_digest)), which identifies the sweep.
     pub digest: String,
     /// The totals of each scenario, by name.
     pub scenarios: BTreeMap<String, ScenarioTotals>,
-    /// The failures, grouped by scenario and fingerprint.
+    /// The failures, grouped by scenario and by bug or fingerprint.
     pub found: Vec<NightlyFailure>,
     /// The number of distinct events and fault kinds that occurred.
     pub coverage: usize,
@@ -72,7 +75,7 @@ pub struct ScenarioTotals {
     pub caught: Option<bool>,
 }
 
-/// The failures with one fingerprint in one scenario of a nightly run.
+/// The failures with one tested bug, or else with one fingerprint, in one scenario of a nightly run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct NightlyFailure {
     /// The scenario's name.
@@ -84,7 +87,7 @@ pub struct NightlyFailure {
     pub fingerprint: String,
     /// The number of failed runs.
     pub count: u64,
-    /// The seed of the failed run that used the least CPU time.
+    /// The seed of the smallest failed run.
     pub seed: String,
     /// The failure reason of the run identified by `seed`.
     pub why: String,
@@ -111,7 +114,7 @@ pub struct KnownIssue {
 pub enum FindingStatus {
     /// The finding occurred for the first time.
     New,
-    /// The finding was resolved, but has occurred again.
+    /// The finding was resolved, but has occurred again, or it is known and its rate has just jumped.
     Regressed,
     /// The finding occurred earlier, and again in the latest nightly run.
     Ongoing,
@@ -142,7 +145,7 @@ impl FindingStatus {
     }
 }
 
-/// The failures with one fingerprint in one scenario, across all nightly runs.
+/// The failures with one tested bug, or else with one fingerprint, in one scenario, across all nightly runs.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Finding<'n> {
     /// The current status.
@@ -157,133 +160,14 @@ pub struct Finding<'n> {
     pub known: Option<&'n KnownIssue>,
 }
 
-impl NightlyRun {
-    /// Summarizes a sweep. `file` maps a scenario's name to the path of its file.
-    pub fn of(sweep: &Sweep, file: impl Fn(&str) -> String) -> NightlyRun {
-        let (at, commit) = sweep.start_and_commit();
-        let ran = |s: &crate::SelectedScenario| {
-            let tally = sweep.tally(&s.scenario);
-            let caught = s.canary.is_some().then(|| sweep.is_caught(&s.scenario));
-            (
-                s.scenario.clone(),
-                ScenarioTotals {
-                    runs: tally.len() as u64,
-                    cpu_s: tally.cpu_s(),
-                    caught,
-                },
-            )
-        };
-        let (mut found, mut failures) = (BTreeMap::new(), sweep.failures());
-        failures.sort_by(|a, b| a.cpu_s.total_cmp(&b.cpu_s));
-        for it in failures {
-            add_failure(&mut found, &file, it, it.group(), it.main_reason()).count += 1;
-        }
-        add_known_failures(&mut found, sweep, &file);
-        let missed = sweep.missed_canaries().into_iter().map(|s| NightlyFailure {
-            scenario: s.scenario.clone(),
-            file: file(&s.scenario),
-            fingerprint: NOT_CAUGHT.to_string(),
-            count: 1,
-            seed: sweep.context.first_seed.to_string(),
-            why: format!("the planted bug was not found in {} seeds", s.seeds),
-            kept: None,
-        });
-        NightlyRun {
-            format: FORMAT,
-            at,
-            commit,
-            digest: sweep.records_digest(),
-            scenarios: sweep.selected.iter().map(ran).collect(),
-            found: found.into_values().chain(missed).collect(),
-            coverage: sweep.coverage().iter().map(|(_, all)| all.len()).sum(),
-            leaderless_s: leaderless(sweep.tallies().map(|tally| &tally.times)),
-        }
-    }
-}
-
-/// Returns the entry of a failure in `found`. A new one has `example` and a count of 0.
-fn add_failure<'f>(
-    found: &'f mut BTreeMap<(String, String), NightlyFailure>,
-    file: &dyn Fn(&str) -> String,
-    example: &Record,
-    fingerprint: &str,
-    why: &str,
-) -> &'f mut NightlyFailure {
-    let key = (example.scenario.clone(), fingerprint.to_string());
-    found.entry(key).or_insert_with(|| NightlyFailure {
-        scenario: example.scenario.clone(),
-        file: file(&example.scenario),
-        fingerprint: fingerprint.to_string(),
-        count: 0,
-        seed: example.seed.clone(),
-        why: why.to_string(),
-        kept: example.kept.clone(),
-    })
-}
-
-/// Adds the known failures of `sweep` to `found`, which is keyed by scenario and fingerprint.
-fn add_known_failures(
-    found: &mut BTreeMap<(String, String), NightlyFailure>,
-    sweep: &Sweep,
-    file: &dyn Fn(&str) -> String,
-) {
-    // The count of a new failure leaves out known ones with the same fingerprint.
-    let new: BTreeSet<(String, String)> = found.keys().cloned().collect();
-    let mut add = |example: &Record, fingerprint: &str, why: &str, count: u64| {
-        if !new.contains(&(example.scenario.clone(), fingerprint.to_string())) {
-            add_failure(found, file, example, fingerprint, why).count += count;
-        }
-    };
-    for ((_, fingerprint), runs) in sweep.tallies().flat_map(|tally| &tally.known) {
-        add(
-            &runs.example.record,
-            fingerprint,
-            &runs.summary,
-            runs.count(),
-        );
-    }
-    // A known failure that occurs only with new ones has not been resolved.
-    for run in sweep.failed_runs() {
-        for it in first_violations(&run.result) {
-            let known = sweep
-                .known
-                .covering_all(&run.result.scenario, &it.fingerprint);
-            if known.is_some() {
-                add(&run.record, &it.fingerprint, &it.summary, 1);
-            }
-        }
-    }
-}
-
-/// Returns one violation of each checker: the one under which the run is filed, or else the first.
-fn first_violations(result: &RunResult) -> impl Iterator<Item = &RunFinding> {
-    let mut seen = BTreeSet::new();
-    result
-        .violations()
-        .filter(move |it| seen.insert(&it.checker))
-}
-
-/// Returns `CHECKER/KIND` of the violations that may be consequences of the main one: those that are
-/// neither earlier nor crashes.
-fn consequences(result: &RunResult) -> impl Iterator<Item = String> {
-    let first = || result.violations().filter(|it| !it.is_later);
-    let main = result.filed_violation();
-    let start = main.and_then(|(checker, _)| first().find(|it| it.checker == checker)?.at_s);
-    let follows = move |it: &&RunFinding| {
-        start.is_some() && it.at_s >= start && main != Some((&it.checker, &it.kind))
-    };
-    let others = first().filter(follows).filter(|it| it.checker != NO_PANIC);
-    others.map(RunFinding::violation)
-}
-
 /// The contents of one or more `nights.jsonl` files.
 #[derive(Clone, Debug, Default)]
 pub struct NightlyHistory {
     lines: Vec<NightlyEntry>,
-    /// The command that reproduces each failure.
-    commands: BTreeMap<FailureKey, CommandLine>,
-    /// The issue of each failure whose runs were all known.
-    issues: BTreeMap<FailureKey, KnownIssue>,
+    /// All marks. `lines` has only those that a fingerprint describes.
+    marks: Vec<KnownFailure>,
+    /// The details of each failure, by its key and the seed of its example.
+    details: BTreeMap<(FailureKey, String), FailureDetails>,
     consequences: BTreeSet<Consequence>,
     /// The violations of failed runs, whichever fingerprint the runs are filed under.
     violations: BTreeSet<FailureKey>,
@@ -293,7 +177,7 @@ pub struct NightlyHistory {
     missing: BTreeMap<(u64, String), Option<String>>,
 }
 
-/// A scenario, a fingerprint, and the `CHECKER/KIND` of a violation that followed it in some run.
+/// A scenario, a fingerprint, and the leading parts of one that followed it in some run.
 type Consequence = (String, String, String);
 
 /// The start time and the digest of a nightly run, a scenario and a fingerprint.
@@ -312,33 +196,18 @@ fn key(night: &NightlyRun, scenario: &str, fingerprint: &str) -> FailureKey {
 #[derive(Serialize, Deserialize)]
 struct StoredIssue {
     scenario: String,
+    /// The seed of the failure's example, if it is a tested bug.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    seed: Option<String>,
     #[serde(flatten)]
     issue: KnownIssue,
 }
 
-impl StoredIssue {
-    fn new(found: &NightlyFailure, entry: &KnownFailure) -> StoredIssue {
-        StoredIssue {
-            scenario: found.scenario.clone(),
-            issue: KnownIssue {
-                fingerprint: found.fingerprint.clone(),
-                link: entry.link.clone(),
-                until: entry.until,
-            },
-        }
-    }
-
-    /// Returns the issue of `found`, if all of its runs in `sweep` are known.
-    fn of(found: &NightlyFailure, sweep: &Sweep) -> Option<StoredIssue> {
-        let mut known = sweep.tally(&found.scenario).known.keys();
-        let entry = match known.find(|(_, fingerprint)| *fingerprint == found.fingerprint) {
-            Some(_) if sweep.failure(&found.scenario, &found.seed).is_some() => return None,
-            Some((entry, _)) => &sweep.known.entries[*entry],
-            None => sweep
-                .known
-                .covering_all(&found.scenario, &found.fingerprint)?,
-        };
-        Some(StoredIssue::new(found, entry))
+fn issue_of(found: &NightlyFailure, entry: &KnownFailure) -> KnownIssue {
+    KnownIssue {
+        fingerprint: found.fingerprint.clone(),
+        link: entry.link.clone(),
+        until: entry.until,
     }
 }
 
@@ -349,6 +218,9 @@ struct StoredCommand {
     scenario: String,
     #[serde(with = "renamed")]
     fingerprint: String,
+    /// The seed of the failure's example, if it is a tested bug.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    seed: Option<String>,
     arguments: CommandLine,
 }
 
@@ -364,61 +236,24 @@ pub fn system_of<'h>(history: &'h NightlyHistory, finding: &Finding<'_>) -> Opti
     systems.get(&finding.last.scenario).map(String::as_str)
 }
 
+/// Returns the details of a finding's latest occurrence.
+pub fn details_of<'h>(history: &'h NightlyHistory, finding: &Finding<'_>) -> &'h FailureDetails {
+    history.details(finding.nights.1, finding.last)
+}
+
+fn details_key(night: &NightlyRun, found: &NightlyFailure) -> (FailureKey, String) {
+    (
+        key(night, &found.scenario, &found.fingerprint),
+        found.seed.clone(),
+    )
+}
+
 impl NightlyHistory {
-    /// Serializes `night` as one line of JSON, without a trailing newline. The line includes the
-    /// command that reproduces each failure, which is derived from `sweep`.
-    pub fn line(night: &NightlyRun, sweep: &Sweep) -> String {
-        let mut failures = sweep.failures();
-        let known = sweep.tallies().flat_map(|tally| tally.known.values());
-        failures.extend(known.map(|runs| &runs.example.record));
-        let stored = |found: &NightlyFailure| {
-            let arguments = match failures
-                .iter()
-                .find(|record| record.scenario == found.scenario && record.seed == found.seed)
-            {
-                Some(record) if found.fingerprint != NOT_CAUGHT => sweep.rerun_command(record),
-                _ => sweep.canary_command(
-                    sweep
-                        .selected
-                        .iter()
-                        .find(|selected| selected.scenario == found.scenario)?,
-                ),
-            };
-            Some(StoredCommand {
-                scenario: found.scenario.clone(),
-                fingerprint: found.fingerprint.clone(),
-                arguments: arguments?,
-            })
-        };
-        let mut line = serde_json::json!({ "night": night });
-        for (index, found) in night.found.iter().enumerate() {
-            line["night"]["found"][index]["standard_fingerprint"] = (*found.fingerprint).into();
-        }
-        line["night"]["commands"] =
-            serde_json::json!(night.found.iter().filter_map(stored).collect::<Vec<_>>());
-        let issues = night
-            .found
-            .iter()
-            .filter_map(|found| StoredIssue::of(found, sweep));
-        line["night"]["issues"] = serde_json::json!(issues.collect::<Vec<_>>());
-        let results = || sweep.failed_runs().map(|run| &run.result);
-        let consequences = results()
-            .flat_map(|it| consequences(it).map(move |kind| (&it.scenario, it.group(), kind)));
-        line["night"]["consequences"] = serde_json::json!(BTreeSet::from_iter(consequences));
-        let known = sweep.tallies().flat_map(|tally| tally.known.values());
-        let violations = results()
-            .chain(known.map(|runs| &runs.example.result))
-            .flat_map(|it| first_violations(it).map(|found| (&it.scenario, &found.fingerprint)));
-        line["night"]["violations"] = serde_json::json!(BTreeSet::from_iter(violations));
-        let systems = night
-            .scenarios
-            .keys()
-            .filter_map(|name| Some((name, list_systems(&sweep.tally(name).systems)?)));
-        line["night"]["systems"] = serde_json::json!(BTreeMap::from_iter(systems));
-        if let Some(missing) = &sweep.context.incomplete {
-            line["night"]["incomplete"] = missing.as_str().into();
-        }
-        line.to_string()
+    fn details(&self, night: &NightlyRun, found: &NightlyFailure) -> &FailureDetails {
+        static NONE: LazyLock<FailureDetails> = LazyLock::new(FailureDetails::default);
+        self.details
+            .get(&details_key(night, found))
+            .unwrap_or(&NONE)
     }
 
     /// Describes the runs that `night` lacks, if its sweep was interrupted or a shard was missing.
@@ -429,29 +264,12 @@ impl NightlyHistory {
         missing?.as_deref()
     }
 
-    /// Returns an entry for the violations that have followed those of `cause` in the same runs, if
-    /// there were any besides crashes. It covers them only in those scenarios, and with `cause`.
-    pub fn consequences_of(&self, cause: &KnownFailure) -> Option<KnownFailure> {
-        let found = self.consequences.iter();
-        let (scenarios, kinds): (BTreeSet<_>, BTreeSet<_>) = found
-            .filter(|(scenario, fingerprint, _)| cause.names(scenario, fingerprint))
-            .map(|(scenario, _, kind)| (scenario.clone(), kind.clone()))
-            .unzip();
-        (!kinds.is_empty()).then(|| KnownFailure {
-            fingerprints: kinds.into_iter().collect(),
-            scenarios: scenarios.into_iter().collect(),
-            witnesses: vec![],
-            with: cause.fingerprints.clone(),
-            ..cause.clone()
-        })
-    }
-
     /// Removes a nightly run, so that it can be read again with other known failures.
     pub fn remove(&mut self, night: &NightlyRun) {
         let is_other = |at: u64, digest: &str| (at, digest) != (night.at, &night.digest);
         self.missing.remove(&(night.at, night.digest.clone()));
-        self.issues
-            .retain(|(at, digest, ..), _| is_other(*at, digest));
+        self.details
+            .retain(|((at, digest, ..), _), _| is_other(*at, digest));
         self.lines.retain(|line| match line {
             NightlyEntry::Night(other) => is_other(other.at, &other.digest),
             NightlyEntry::Known(_) => true,
@@ -462,57 +280,13 @@ impl NightlyHistory {
     pub fn apply(&mut self, known: &KnownFailures) {
         for night in self.sorted().0 {
             for found in &night.found {
-                if let Some(entry) = known.covering_all(&found.scenario, &found.fingerprint) {
-                    let key = key(&night, &found.scenario, &found.fingerprint);
-                    self.issues
-                        .insert(key, StoredIssue::new(found, entry).issue);
+                let details = self.details.entry(details_key(&night, found)).or_default();
+                let bug = details.bug.as_ref();
+                if let Some(entry) = known.covering_bug(&found.scenario, &found.fingerprint, bug) {
+                    details.issue = Some(issue_of(found, entry));
                 }
             }
         }
-    }
-
-    /// Like [`findings`], but a finding is also known if a list of known failures covered its latest
-    /// runs. `nights` and `marks` are the result of [`NightlyHistory::sorted`].
-    pub fn findings<'n>(
-        &'n self,
-        nights: &'n [NightlyRun],
-        marks: &'n [KnownIssue],
-        now: u64,
-    ) -> Vec<Finding<'n>> {
-        let mut all = findings_of(nights, marks, now, &|night| self.missing(night).is_none());
-        for finding in &mut all {
-            let NightlyFailure {
-                scenario,
-                fingerprint,
-                ..
-            } = finding.last;
-            let issue = |night: &NightlyRun| {
-                let issue = self.issues.get(&key(night, scenario, fingerprint));
-                issue.filter(|issue| issue.until >= now)
-            };
-            finding.known = issue(finding.nights.1).or(finding.known);
-            // A failure is new if all earlier ones with its fingerprint had a known cause.
-            let is_same = |found: &NightlyFailure| {
-                found.scenario == *scenario && covers(&found.fingerprint, fingerprint)
-            };
-            let occurrences = nights
-                .iter()
-                .filter(|night| night.found.iter().any(is_same));
-            let is_first = occurrences.filter(|night| issue(night).is_none()).count() == 1;
-            if finding.known.is_none() && finding.status.is_seen() && is_first {
-                (finding.status, finding.count) = (FindingStatus::New, finding.last.count);
-            }
-            // A violation that still occurs together with another one is not resolved.
-            let latest = nights
-                .iter()
-                .rfind(|night| night.scenarios.contains_key(scenario));
-            let occurs = |night| self.violations.contains(&key(night, scenario, fingerprint));
-            if finding.status == FindingStatus::Resolved && latest.is_some_and(occurs) {
-                finding.status = FindingStatus::Quiet;
-            }
-        }
-        all.sort_by_key(|finding| (finding.known.is_some(), finding.status));
-        all
     }
 
     /// Adds the entries of a nightly history file. Damaged lines, such as those truncated by a
@@ -522,7 +296,7 @@ impl NightlyHistory {
     /// Fails if the file is not a nightly history at all, or if a newer version of Squall wrote it.
     pub fn read(&mut self, bytes: &[u8]) -> Result<Vec<usize>, ParseError> {
         let text = String::from_utf8_lossy(bytes);
-        let (before, mut damaged, mut foreign) = (self.lines.len(), Vec::new(), None);
+        let (before, mut damaged, mut foreign) = (self.entry_count(), Vec::new(), None);
         for (number, line) in (1..)
             .zip(text.lines())
             .filter(|(_, line)| !line.trim().is_empty())
@@ -548,9 +322,37 @@ impl NightlyHistory {
                 foreign.get_or_insert(number);
             }
         }
-        match foreign.filter(|_| self.lines.len() == before) {
+        match foreign.filter(|_| self.entry_count() == before) {
             Some(line) => Err(ParseError::NotANightlyHistory { line }),
             None => Ok(damaged),
+        }
+    }
+
+    fn entry_count(&self) -> usize {
+        self.lines.len() + self.marks.len()
+    }
+
+    /// Adds the details of the failures of `night`, whose JSON is `value`.
+    fn read_details(&mut self, night: &NightlyRun, value: &serde_json::Value) {
+        let commands = Vec::<StoredCommand>::deserialize(&value["commands"]).unwrap_or_default();
+        let issues = Vec::<StoredIssue>::deserialize(&value["issues"]).unwrap_or_default();
+        for (index, found) in night.found.iter().enumerate() {
+            let mut details =
+                FailureDetails::deserialize(&value["found"][index]).unwrap_or_default();
+            let seed = details.bug.as_ref().map(|_| found.seed.clone());
+            let own = (&found.scenario, &found.fingerprint, &seed);
+            let command =
+                (commands.iter()).find(|it| (&it.scenario, &it.fingerprint, &it.seed) == own);
+            let issue =
+                (issues.iter()).find(|it| (&it.scenario, &it.issue.fingerprint, &it.seed) == own);
+            // Another line may have the same nightly run.
+            let stored = self.details.entry(details_key(night, found)).or_default();
+            details.command = command
+                .map(|it| it.arguments.clone())
+                .or(stored.command.take());
+            details.issue = issue.map(|it| it.issue.clone()).or(stored.issue.take());
+            details.was_known = issue.is_some() || stored.was_known;
+            *stored = details;
         }
     }
 
@@ -569,8 +371,12 @@ impl NightlyHistory {
                 supported: u64::from(FORMAT),
             });
         }
+        let mark = StoredMark::deserialize(&value["known"]).ok();
+        let mark = mark.and_then(StoredMark::into_entry);
+        let is_mark = mark.is_some();
+        self.marks.extend(mark);
         let Ok(line) = NightlyEntry::deserialize(&value) else {
-            return Ok(false);
+            return Ok(is_mark);
         };
         if let NightlyEntry::Night(night) = &line {
             // If any line has the sweep as complete, it is.
@@ -590,18 +396,7 @@ impl NightlyHistory {
                 let [cause, kind] = [cause, kind].map(|it| current_fingerprint(&it).into_owned());
                 self.consequences.insert((scenario, cause, kind));
             }
-            for stored in
-                Vec::<StoredCommand>::deserialize(&value["night"]["commands"]).unwrap_or_default()
-            {
-                let key = key(night, &stored.scenario, &stored.fingerprint);
-                self.commands.insert(key, stored.arguments);
-            }
-            for stored in
-                Vec::<StoredIssue>::deserialize(&value["night"]["issues"]).unwrap_or_default()
-            {
-                let key = key(night, &stored.scenario, &stored.issue.fingerprint);
-                self.issues.insert(key, stored.issue);
-            }
+            self.read_details(night, &value["night"]);
         }
         self.lines.push(line);
         Ok(true)
@@ -622,12 +417,9 @@ impl NightlyHistory {
 
     /// Returns the command that reproduces the latest occurrence of a finding.
     pub fn command(&self, finding: &Finding<'_>) -> CommandLine {
-        let (night, found) = (finding.nights.1, finding.last);
-        let stored = self
-            .commands
-            .get(&key(night, &found.scenario, &found.fingerprint));
+        let (stored, found) = (&details_of(self, finding).command, finding.last);
         stored
-            .cloned()
+            .clone()
             .unwrap_or_else(|| match found.fingerprint.as_str() {
                 NOT_CAUGHT => CommandLine::new("sweep")
                     .path(&found.file)
@@ -657,131 +449,8 @@ pub fn sort_nightly_entries(
     (nights, known)
 }
 
-/// Returns every finding with its current status, new and regressed ones first.
-///
-/// `nights` must be in chronological order. `now` is in milliseconds since the Unix epoch.
-pub fn findings<'n>(
-    nights: &'n [NightlyRun],
-    known: &'n [KnownIssue],
-    now: u64,
-) -> Vec<Finding<'n>> {
-    findings_of(nights, known, now, &|_| true)
-}
-
-fn findings_of<'n>(
-    nights: &'n [NightlyRun],
-    known: &'n [KnownIssue],
-    now: u64,
-    is_complete: &dyn Fn(&NightlyRun) -> bool,
-) -> Vec<Finding<'n>> {
-    let all: BTreeSet<(&str, &str)> = nights
-        .iter()
-        .flat_map(|night| &night.found)
-        .map(|found| (found.scenario.as_str(), found.fingerprint.as_str()))
-        .collect();
-    // A fingerprint without a cause is superseded by one with a cause, unless the latest nightly
-    // run reported it.
-    let is_superseded = |(scenario, short): &(&str, &str)| {
-        let is_current = |night: &NightlyRun| {
-            night
-                .found
-                .iter()
-                .any(|found| found.scenario == *scenario && found.fingerprint == *short)
-        };
-        !nights.last().is_some_and(is_current)
-            && all
-                .iter()
-                .any(|(other, long)| other == scenario && long != short && covers(short, long))
-    };
-    let mut findings: Vec<Finding<'n>> = all
-        .iter()
-        .copied()
-        .filter(|which| !is_superseded(which))
-        .filter_map(|which| finding(nights, known, now, is_complete, which))
-        .collect();
-    findings.sort_by(|a, b| a.status.cmp(&b.status).then_with(|| b.count.cmp(&a.count)));
-    findings
-}
-
-fn finding<'n>(
-    nights: &'n [NightlyRun],
-    known: &'n [KnownIssue],
-    now: u64,
-    is_complete: &dyn Fn(&NightlyRun) -> bool,
-    (scenario, fingerprint): (&str, &str),
-) -> Option<Finding<'n>> {
-    let mut so_far: Option<Finding<'n>> = None;
-    // The scenario's runs since the finding first occurred, and since it last occurred.
-    let (mut runs, mut since) = (0, 0);
-    for night in nights {
-        // A nightly run that skipped the scenario is not evidence either way.
-        let Some(ran) = night.scenarios.get(scenario).filter(|ran| ran.runs > 0) else {
-            continue;
-        };
-        let matching = night
-            .found
-            .iter()
-            .filter(|found| found.scenario == scenario && covers(&found.fingerprint, fingerprint));
-        let found = matching.max_by_key(|found| found.fingerprint.len());
-        // The runs that an interrupted sweep lacks may be those that fail.
-        if found.is_none() && !is_complete(night) {
-            continue;
-        }
-        runs += if so_far.is_some() || found.is_some() {
-            ran.runs
-        } else {
-            0
-        };
-        so_far = match (so_far, found) {
-            (None, None) => None,
-            (None, Some(last)) => {
-                let known = known
-                    .iter()
-                    .rfind(|known| covers(&known.fingerprint, fingerprint) && known.until >= now);
-                Some(Finding {
-                    status: FindingStatus::New,
-                    last,
-                    nights: (night, night),
-                    count: last.count,
-                    known,
-                })
-            }
-            (Some(before), Some(last)) => {
-                since = 0;
-                let status = if before.status == FindingStatus::Resolved {
-                    FindingStatus::Regressed
-                } else {
-                    FindingStatus::Ongoing
-                };
-                Some(Finding {
-                    status,
-                    last,
-                    nights: (before.nights.0, night),
-                    count: before.count + last.count,
-                    known: before.known,
-                })
-            }
-            (Some(before), None) => {
-                since += ran.runs;
-                // Estimate the failure rate from the runs between the first and the last
-                // occurrence.
-                let rate = before.count as f64 / (runs - since).max(1) as f64;
-                let probability = (1.0 - rate.min(1.0)).powf(since as f64);
-                let is_caught_again = fingerprint == NOT_CAUGHT && ran.caught == Some(true);
-                let status = if before.status == FindingStatus::Resolved
-                    || is_caught_again
-                    || probability < SIGNIFICANCE
-                {
-                    FindingStatus::Resolved
-                } else {
-                    FindingStatus::Quiet
-                };
-                Some(Finding { status, ..before })
-            }
-        };
-    }
-    so_far
-}
+#[cfg(test)]
+mod bug_tests;
 
 #[cfg(test)]
 mod tests {

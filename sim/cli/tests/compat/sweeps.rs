@@ -137,8 +137,16 @@ fn nightly_history_is_read_and_extended(release: &str, position: &str) {
         &documents(&read(&dir, "fresh.jsonl"))[0]["night"],
         &mut documents(&before)[0]["night"],
     );
-    for found in recorded["found"].as_array_mut().unwrap() {
+    for (index, found) in recorded["found"]
+        .as_array_mut()
+        .unwrap()
+        .iter_mut()
+        .enumerate()
+    {
         found["standard_fingerprint"] = found["fingerprint"].clone();
+        if let Some(ids) = added["found"][index].get("bugs") {
+            found["bugs"] = ids.clone();
+        }
     }
     for (key, value) in recorded.as_object().unwrap() {
         assert_eq!(&added[key], value, "{key}");

@@ -4,6 +4,7 @@ pub use crate::bisect::{
     service::Service as BisectService,
     subject::{BisectSubject, bisect_subject},
 };
+pub use crate::night::marking::{MarkRequest, mark_failure};
 pub use crate::project::{
     enter_root,
     latest_failure::latest_failure,

@@ -1,11 +1,17 @@
 //! The file format of a list of known failures.
 
-use super::values::{Date, Fingerprint, List, Text, Values, parse_end_of_day};
+use super::values::{Date, Fingerprint, List, Site, Text, Values, parse_end_of_day};
 use crate::{Error, input};
 use squall_input::internal::atomic;
-use squall_report::KnownFailure;
+use squall_report::{
+    KnownFailure, escape_line,
+    internal::{BugKey, FailureRate, FileSite, Signature},
+};
 use squall_scenario::{Number, language::arguments, yaml::flow};
-use std::{fs, path::Path};
+use std::{collections::BTreeSet, fs, path::Path};
+
+/// The most runs in a rate.
+const RUNS_MAX: u64 = 1_000_000_000;
 
 const EMPTY_LIST: &str = "# Sweeps report these failures, but pass despite them until the given dates.\n\
     format: 1\nknown_failures:\n";
@@ -21,10 +27,43 @@ arguments! {
 }
 
 arguments! {
+    /// The bug that experiments must find behind a violation.
+    struct Cause, "a cause" {
+        /// the family of the bug's symptoms, or else its fingerprint
+        manifestation: Fingerprint,
+        /// the kinds of fault that the bug needs, if any
+        needs: Values<Text>,
+        /// the changes to files whose loss the bug needs
+        files: Values<Site>,
+    }
+}
+
+arguments! {
+    /// The accepted rate of a failure in one scenario.
+    struct Rate, "a rate" {
+        /// the scenario's name
+        scenario: Text,
+        /// the number of runs that had the failure
+        failed: Number<0, RUNS_MAX>,
+        /// the number of runs
+        runs: Number<1, RUNS_MAX>,
+    }
+    check |rate, check| {
+        if rate.failed.0 > rate.runs.0 {
+            check.error("failed", format!("`failed` must be at most `runs`, which is {}", rate.runs.0));
+        }
+    }
+}
+
+arguments! {
     /// One known failure.
     struct Entry, "a known failure" {
         /// the violation's fingerprint, or its leading parts
-        fingerprint: Values<Fingerprint, true>,
+        fingerprint: Values<Fingerprint>,
+        /// the bug that experiments must find behind the violation
+        cause: Option<Cause>,
+        /// the accepted rate in each scenario
+        rates: Values<Rate>,
         /// the issue that tracks the failure
         link: Text,
         /// the last day on which the entry applies
@@ -32,15 +71,39 @@ arguments! {
         /// a short description
         about: Option<Text>,
         /// the name of the run's scenario
-        scenario: Values<Text, false>,
+        scenario: Values<Text>,
         /// text that the summary of the violation contains
-        witness: Values<Text, false>,
+        witness: Values<Text>,
         /// the kind or id of a fault that took effect in the run
-        fault: Values<Text, false>,
+        fault: Values<Text>,
         /// an event that occurred in the run
-        event: Values<Text, false>,
+        event: Values<Text>,
         /// the fingerprint of a violation that the run also has
-        with: Values<Fingerprint, false>,
+        with: Values<Fingerprint>,
+    }
+    check |entry, check| {
+        if entry.fingerprint.0.is_empty() && entry.cause.is_none() && !check.has_unknown_keys() {
+            check.error("", "a known failure needs a `fingerprint` or a `cause`").help =
+                Some("`night mark-known` writes such an entry".to_string());
+        }
+        let mut seen = BTreeSet::new();
+        if let Some(rate) = entry.rates.0.iter().find(|it| !seen.insert(&it.scenario.0)) {
+            check.error("rates", format!("the scenario {:?} has two rates", rate.scenario.0));
+        }
+    }
+}
+
+impl From<Cause> for BugKey {
+    fn from(cause: Cause) -> BugKey {
+        let site = |text| FileSite::try_from(text).expect("the site has been validated");
+        let signature = Signature {
+            needs: cause.needs.into_strings().into_iter().collect(),
+            files: cause.files.into_strings().into_iter().map(site).collect(),
+        };
+        BugKey {
+            manifestation: cause.manifestation.0,
+            signature: Some(signature),
+        }
     }
 }
 
@@ -56,6 +119,18 @@ impl From<Entry> for KnownFailure {
         known.faults = entry.fault.into_strings();
         known.events = entry.event.into_strings();
         known.with = entry.with.into_strings();
+        if let Some(cause) = entry.cause {
+            known.set_bug(cause.into());
+        }
+        for Rate {
+            scenario,
+            failed,
+            runs,
+        } in entry.rates.0
+        {
+            let (failed, runs) = (failed.0, runs.0);
+            known.set_rate(&scenario.0, FailureRate { failed, runs });
+        }
         known
     }
 }
@@ -78,25 +153,34 @@ pub fn read(path: &Path) -> Result<Vec<KnownFailure>, Error> {
 /// Appends `entry` to the list at `path`, unless the list has it. The file is created if necessary,
 /// and its comments are preserved.
 pub fn append(path: &Path, entry: &KnownFailure) -> Result<(), Error> {
-    let added = parse(
+    append_all(path, std::slice::from_ref(entry))
+}
+
+/// Like [`append`], for several entries, of which a failed write adds none.
+pub(crate) fn append_all(path: &Path, new: &[KnownFailure]) -> Result<(), Error> {
+    let items = |all: &[KnownFailure], indent: &str| {
+        String::from_iter(all.iter().map(|it| render(it, indent)))
+    };
+    let mut added = parse(
         "the new entry",
-        &(EMPTY_LIST.to_string() + &render(entry, "  ")),
+        &(EMPTY_LIST.to_string() + &items(new, "  ")),
     )?;
     let (name, mut source) = (path.display().to_string(), EMPTY_LIST.to_string());
     if path.exists() {
         source = input::read(path)?;
     }
     let entries = parse(&name, &source)?;
-    if entries.contains(&added[0]) {
+    added.retain(|entry| !entries.contains(entry));
+    if added.is_empty() {
         return Ok(());
     }
-    let expected = [entries, added].concat();
+    let expected = [&entries[..], &added].concat();
     let head = source.trim_end().trim_end_matches(" []");
     // The entry must be indented like the existing ones.
     let indents = std::iter::once(2)
         .chain(0..=8)
         .map(|width| " ".repeat(width));
-    let mut candidates = indents.map(|indent| format!("{head}\n{}", render(entry, &indent)));
+    let mut candidates = indents.map(|indent| format!("{head}\n{}", items(&added, &indent)));
     let is_right = |text: &String| parse(&name, text).is_ok_and(|all| all == expected);
     let Some(mut text) = candidates.find(is_right) else {
         return Err(Error::invalid_file(
@@ -124,11 +208,43 @@ fn render(entry: &KnownFailure, indent: &str) -> String {
         ("link", std::slice::from_ref(&entry.link)),
         ("until", &until),
     ];
-    let lines = keys.into_iter().filter_map(|(key, values)| match values {
+    let cause = entry.bug().map(render_cause);
+    let mut lines = Vec::from_iter(
+        cause
+            .into_iter()
+            .chain(keys.into_iter().filter_map(render_key)),
+    );
+    lines.extend((!entry.rates().is_empty()).then(|| "rates:".to_string()));
+    lines.extend(
+        entry
+            .rates()
+            .iter()
+            .map(|(scenario, FailureRate { failed, runs })| {
+                let scenario = flow(&scenario.as_str().into());
+                format!("  - {{ scenario: {scenario}, failed: {failed}, runs: {runs} }}")
+            }),
+    );
+    format!("{indent}- {}\n", lines.join(&format!("\n{indent}  ")))
+}
+
+fn render_key((key, values): (&str, &[String])) -> Option<String> {
+    match values {
         [] => None,
         [one] => Some(format!("{key}: {}", flow(&one.as_str().into()))),
         _ => Some(format!("{key}: {}", flow(&values.into()))),
-    });
-    let lines: Vec<String> = lines.collect();
-    format!("{indent}- {}\n", lines.join(&format!("\n{indent}  ")))
+    }
+}
+
+fn render_cause(bug: &BugKey) -> String {
+    let Signature { needs, files } = bug.signature.clone().unwrap_or_default();
+    let keys: [(&str, &[String]); 3] = [
+        ("manifestation", std::slice::from_ref(&bug.manifestation)),
+        ("needs", &Vec::from_iter(needs)),
+        (
+            "files",
+            &Vec::from_iter(files.into_iter().map(String::from)),
+        ),
+    ];
+    let keys = Vec::from_iter(keys.into_iter().filter_map(render_key)).join(", ");
+    format!("cause: {{ {keys} }} # bug {}", escape_line(&bug.id()))
 }

@@ -1,6 +1,7 @@
 //! The kinds of value in a list of known failures.
 
 use serde_json::{Value as Json, json};
+use squall_report::internal::FileSite;
 use squall_scenario::{
     Decoder, Vocabulary,
     language::{Value, as_text, as_written, serde_yaml::Value as Yaml},
@@ -30,6 +31,10 @@ fn is_date(text: &str) -> bool {
     parse_end_of_day(text).is_some()
 }
 
+fn is_site(text: &str) -> bool {
+    FileSite::try_from(text.to_string()).is_ok()
+}
+
 macro_rules! scalars {
     ($($name:ident, $is_valid:ident, $form:literal;)*) => {$(
         #[derive(Clone, Debug, PartialEq)]
@@ -54,25 +59,26 @@ macro_rules! scalars {
 scalars! {
     Fingerprint, is_fingerprint, "a fingerprint such as liveness/not-served, or its leading parts";
     Text, is_text, "text that is not empty";
+    Site, is_site, "`contents of PATTERN` or `name of PATTERN`";
     Date, is_date, "a date such as 2027-01-31";
 }
 
-/// One value, or a list of them. A condition is never empty, because leaving out its values by
+/// One value, or a list of them, or none if the key is left out. A condition is never empty, because leaving out its values by
 /// mistake would widen an entry.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Values<V, const REQUIRED: bool>(pub(super) Vec<V>);
+pub(super) struct Values<V>(pub(super) Vec<V>);
 
-impl<V: Into<String>, const REQUIRED: bool> Values<V, REQUIRED> {
+impl<V: Into<String>> Values<V> {
     pub(super) fn into_strings(self) -> Vec<String> {
         self.0.into_iter().map(Into::into).collect()
     }
 }
 
-impl<V: Value, const REQUIRED: bool> Value for Values<V, REQUIRED> {
+impl<V: Value> Value for Values<V> {
     as_written!();
 
     fn absent() -> Option<Self> {
-        (!REQUIRED).then(|| Values(Vec::new()))
+        Some(Values(Vec::new()))
     }
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {

@@ -10,9 +10,10 @@ use crate::{
 use squall_input::internal::atomic;
 use squall_report::{
     CommandLine, Finding, FindingStatus, NightlyHistory, escape_line, escape_markdown,
-    internal::system_of,
+    internal::{BugKey, Cause, details_of, system_of},
 };
 use std::{
+    cmp::Reverse,
     collections::BTreeSet,
     fs,
     path::{Path, PathBuf},
@@ -38,20 +39,61 @@ pub struct Drafts {
     pub skipped: usize,
 }
 
-/// Writes an issue draft into `dir` for each new or regressed finding that is not marked as known.
+/// The findings that one draft describes: those of one bug, or a single untested one. The first has the
+/// best example.
+type Subject<'a> = Vec<&'a Finding<'a>>;
+
+/// Returns the subjects that need an issue, in the order of `findings`.
+fn subjects<'a>(findings: &'a [Finding<'a>], history: &NightlyHistory) -> Vec<Subject<'a>> {
+    let details = |finding: &Finding<'_>| details_of(history, finding);
+    let is_fresh =
+        |it: &Finding<'_>| matches!(it.status, FindingStatus::New | FindingStatus::Regressed);
+    let open = findings
+        .iter()
+        .filter(|it| it.known.is_none() && it.status != FindingStatus::Resolved);
+    let mut subjects = Vec::<Subject<'a>>::new();
+    for finding in open.clone().filter(|it| is_fresh(it)) {
+        let own = details(finding);
+        let has_issue = open
+            .clone()
+            .any(|other| match (&own.bug, &details(other).bug) {
+                // An earlier nightly run found the bug in another scenario.
+                (Some(bug), Some(same)) => bug == same && !is_fresh(other),
+                // The issue of a tested bug also covers the untested runs that look like it.
+                (None, Some(_)) => other.last.fingerprint == finding.last.fingerprint,
+                (_, None) => false,
+            });
+        if has_issue && own.jump.is_none() {
+            continue;
+        }
+        let is_same = |it: &&mut Subject<'a>| own.bug.is_some() && details(it[0]).bug == own.bug;
+        match subjects.iter_mut().find(is_same) {
+            Some(subject) => subject.push(finding),
+            None => subjects.push(vec![finding]),
+        }
+    }
+    for subject in &mut subjects {
+        subject.sort_by_key(|it| {
+            (
+                it.last.kept.is_none(),
+                Reverse(details(it).explanation.len()),
+            )
+        });
+    }
+    subjects
+}
+
+/// Writes an issue draft into `dir` for each new or regressed bug that is not marked as known.
 pub fn write_drafts(
     findings: &[Finding<'_>],
     history: &NightlyHistory,
     dir: &Path,
 ) -> Result<Drafts, Error> {
-    let needs_issue = |finding: &&Finding<'_>| {
-        matches!(
-            finding.status,
-            FindingStatus::New | FindingStatus::Regressed
-        ) && finding.known.is_none()
-    };
-    let (mut names, mut files) = (BTreeSet::new(), Vec::new());
-    for finding in findings.iter().filter(needs_issue).take(MAX_DRAFTS) {
+    let (subjects, mut names, mut files) =
+        (subjects(findings, history), BTreeSet::new(), Vec::new());
+    for subject in subjects.iter().take(MAX_DRAFTS) {
+        let (finding, others) = (subject[0], &subject[1..]);
+        let id = details_of(history, finding).bug.as_ref().map(BugKey::id);
         fs::create_dir_all(dir).map_err(Error::io(dir))?;
         let slug = |text: &str| {
             text.chars()
@@ -62,20 +104,16 @@ pub fn write_drafts(
         let mut name = format!(
             "{}-{}",
             slug(&finding.last.scenario),
-            slug(&finding.last.fingerprint)
+            slug(id.as_ref().unwrap_or(&finding.last.fingerprint))
         );
         while !names.insert(name.clone()) {
             name.push('+');
         }
         let path = dir.join(format!("{name}.md"));
-        atomic::write(&path, render_draft(finding, history)).map_err(Error::io(&path))?;
+        atomic::write(&path, render_draft(finding, others, history)).map_err(Error::io(&path))?;
         files.push(path);
     }
-    let skipped = findings
-        .iter()
-        .filter(needs_issue)
-        .count()
-        .saturating_sub(MAX_DRAFTS);
+    let skipped = subjects.len().saturating_sub(MAX_DRAFTS);
     Ok(Drafts { files, skipped })
 }
 
@@ -100,7 +138,12 @@ fn code_block(language: &str, text: &str) -> String {
     format!("{fence}{language}\n{}{more}\n{fence}\n", lines.join("\n"))
 }
 
-fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
+/// `others` are the findings of the same bug in other scenarios.
+fn render_draft(
+    finding: &Finding<'_>,
+    others: &[&Finding<'_>],
+    history: &NightlyHistory,
+) -> String {
     let Finding {
         status,
         last,
@@ -112,24 +155,45 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
         .scenarios
         .get(&last.scenario)
         .map_or(0, |scenario| scenario.runs);
-    let origin = match status {
-        FindingStatus::Regressed => format!(
+    let details = details_of(history, finding);
+    let origin = match (status, &details.jump) {
+        (_, Some(jump)) => format!("Its rate is new: {}", escape_markdown(jump)),
+        (FindingStatus::Regressed, None) => format!(
             "This failure first appeared at commit {}, was resolved, and has returned.",
             escape_markdown(short_commit(&first.commit))
         ),
         _ => "It is new.".to_string(),
     };
     let system = system_of(history, finding).map(|it| format!(" on {}", escape_markdown(it)));
+    let cause = details.bug.as_ref().and_then(|bug| bug.signature.as_ref());
+    let cause = cause.map(|it| format!(": {}", escape_markdown(&it.headline())));
     let mut text = format!(
-        "# {} in {}{}\n\n{}\nThis failure occurred in {} of {runs} runs at commit {}. It has \
+        "# {} in {}{}{}\n\n{}\nThis failure occurred in {} of {runs} runs at commit {}. It has \
          occurred {count} times across all recorded sweeps. {origin}\n\n",
         escape_markdown(&last.fingerprint),
         escape_markdown(&last.scenario),
         system.unwrap_or_default(),
+        cause.unwrap_or_default(),
         code_block("", &escape_line(&last.why)),
         last.count,
         escape_markdown(short_commit(&night.commit))
     );
+    if !others.is_empty() {
+        let places = others
+            .iter()
+            .map(|it| format!("{} ({})", it.last.scenario, it.last.count));
+        let places = escape_markdown(&Vec::from_iter(places).join(", "));
+        text.push_str(&format!("It also failed runs of {places}.\n\n"));
+    }
+    if let Some(bug) = &details.bug {
+        let (id, lines) = (
+            escape_markdown(&bug.id()),
+            code_block("", &details.explanation),
+        );
+        text.push_str(&format!(
+            "The bug's id is {id}. Experiments show its cause:\n\n{lines}\n"
+        ));
+    }
     // The commit may belong to Squall or to the user's project, so the draft does not check it out.
     let build = Project::building(CommandLine::program())
         .map_or(String::new(), |project| format!("{}\n", project.build));
@@ -145,9 +209,13 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
     else {
         return text;
     };
+    // The run that has only the needed faults, or else the whole run.
+    let reduced = Some(SavedRun::new(saved.dir().join(Cause::DIR)));
+    let reduced = reduced.filter(|it| details.bug.is_some() && it.plan_path().exists());
+    let smallest = reduced.as_ref().unwrap_or(&saved);
     // A single replay cannot show that two runs differ.
     if !last.fingerprint.starts_with("harness/non-deterministic") {
-        let replay = saved
+        let replay = smallest
             .replay_command()
             .with_system_of(&history.command(finding));
         text.push_str(&format!(
@@ -159,9 +227,9 @@ fn render_draft(finding: &Finding<'_>, history: &NightlyHistory) -> String {
         text.push_str("If this run also has a known failure, its timeline may show that one.\n\n");
     }
     let read = |path: PathBuf| fs::read_to_string(path).ok();
-    let plan = read(saved.shrunk_plan_path()).or_else(|| read(saved.plan_path()));
+    let plan = read(saved.shrunk_plan_path()).or_else(|| read(smallest.plan_path()));
     let timeline = read(saved.shrunk_run().story_path())
-        .or_else(|| read(saved.story_path()))
+        .or_else(|| read(smallest.story_path()))
         .or_else(|| read(saved.dir().join("timeline.txt")));
     for (heading, language, excerpt) in [("The plan", "yaml", plan), ("The run", "", timeline)] {
         if let Some(excerpt) = excerpt {

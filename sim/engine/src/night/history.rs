@@ -41,9 +41,9 @@ pub fn add_sweeps(
     if path.exists() {
         read_into(&mut history, path, on_warning)?;
     }
-    history.apply(&KnownSources::default().load(vec![])?);
+    history.apply(&KnownSources::default().load(vec![path.to_path_buf()])?);
     for dir in sweeps.iter().map(|dir| resolve_latest(dir)) {
-        let (manifest, mut sweep, is_inferred) = read_sweep(&dir, history.sorted().1)?;
+        let (manifest, mut sweep, is_inferred) = read_sweep(&dir, vec![path.to_path_buf()])?;
         if sweep.runs() == 0 {
             return Err(NightError::EmptySweep(dir).into());
         }
@@ -118,7 +118,7 @@ pub fn mark_known(
 
 /// Appends `entry` to the known failures in the file `list`.
 ///
-/// If `with_consequences` is true and `nights.jsonl` shows that other violations follow this one,
+/// If `with_consequences` is true and `nights.jsonl` shows that other findings follow this one,
 /// also appends and returns an entry for those. See [`NightlyHistory::consequences_of`].
 pub fn add_known_failure(
     list: &Path,
@@ -150,7 +150,7 @@ pub fn add_known_failure(
 
 /// Fails unless `history`, from the file at `path`, has a finding whose fingerprint is `fingerprint`
 /// or starts with its parts.
-fn check_finding(
+pub(super) fn check_finding(
     history: &NightlyHistory,
     path: &Path,
     fingerprint: &str,
@@ -186,7 +186,7 @@ pub fn write_page(
     if history.sorted().0.is_empty() {
         return Err(NightError::EmptyHistory.into());
     }
-    history.apply(&KnownSources::default().load(vec![])?);
+    history.apply(&KnownSources::default().load(paths.to_vec())?);
     atomic::write(out, history.page(unix_ms())).map_err(Error::io(out))
 }
 
@@ -203,7 +203,7 @@ fn resolve_latest(dir: &Path) -> PathBuf {
 
 /// Parses the history file at `path`, and adds its entries to `history`. Lines that cannot be
 /// parsed are skipped with a warning.
-fn read_into(
+pub(super) fn read_into(
     history: &mut NightlyHistory,
     path: &Path,
     on_warning: OnWarning<'_>,
@@ -217,7 +217,7 @@ fn read_into(
 }
 
 /// Appends a line to a file. If the file does not end with a newline, one is added first.
-fn append(path: &Path, line: &str) -> Result<(), Error> {
+pub(super) fn append(path: &Path, line: &str) -> Result<(), Error> {
     let is_torn = fs::read(path).is_ok_and(|text| !text.is_empty() && !text.ends_with(b"\n"));
     let text = format!("{}{line}\n", if is_torn { "\n" } else { "" });
     atomic::append(path, text).map_err(Error::io(path))

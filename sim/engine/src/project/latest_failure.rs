@@ -2,7 +2,7 @@
 
 use super::subject::Subject;
 use crate::{Error, artifacts::SavedRun, known::KnownSources};
-use squall_report::{KnownFailures, Record, RunStatus, TestResult};
+use squall_report::{KnownFailures, RunStatus, TestResult, internal::RunResult};
 use std::{
     cmp::Reverse,
     fs,
@@ -74,7 +74,7 @@ fn best_failure(dir: &Path, known: &KnownFailures) -> Option<(Rank, PathBuf)> {
     };
     let lines = log.split(|byte| *byte == b'\n');
     let failures = lines.filter_map(|line| {
-        let record = Record::from_line(line).ok()?;
+        let record = RunResult::from_line(line).ok()?;
         // The stored path is relative to the directory in which the sweep was started.
         let kept = Path::new(record.kept.as_ref()?);
         let run = dir
@@ -84,7 +84,7 @@ fn best_failure(dir: &Path, known: &KnownFailures) -> Option<(Rank, PathBuf)> {
             return None;
         }
         let rank = match record.verdict {
-            _ if known.covers(&record) => Rank::Known,
+            _ if record.is_known(known) => Rank::Known,
             RunStatus::Invalid => Rank::Violation,
             _ => Rank::NoVerdict,
         };

@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{Error, known::KnownSources, project::relocate, violation::save_target};
 use squall_report::{
-    AddResult, KnownFailures, KnownIssue, RECORD_FORMAT, Sweep,
+    AddResult, KnownFailures, RECORD_FORMAT, Sweep,
     internal::{RunResult, SweepResults},
 };
 use std::{
@@ -52,11 +52,11 @@ fn lines(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
     bytes.split(|b| *b == b'\n').filter(|line| !line.is_empty())
 }
 
-/// Reads the manifest and all records of the sweep in `dir`. `marks` are added to its known
-/// failures. Also returns whether the scenarios had to be inferred from the records.
+/// Reads the manifest and all records of the sweep in `dir`. The marks in `histories` are added to
+/// its known failures. Also returns whether the scenarios had to be inferred from the records.
 pub(crate) fn read_sweep(
     dir: &Path,
-    marks: Vec<KnownIssue>,
+    histories: Vec<PathBuf>,
 ) -> Result<(Manifest, Sweep, bool), Error> {
     let (mut manifest, files) = (Manifest::read(dir)?, record_files(dir)?);
     let is_legacy = manifest.scenarios.is_empty();
@@ -64,7 +64,7 @@ pub(crate) fn read_sweep(
         manifest.scenarios = legacy::infer_scenarios(&manifest.files, manifest.seeds, &files)?;
     }
     let sources = KnownSources::default().or_recorded(&manifest.known_failures);
-    let mut sweep = Sweep::with_known_failures(sources.load(marks)?);
+    let mut sweep = Sweep::with_known_failures(sources.load(histories)?);
     for path in files {
         for line in lines(&fs::read(&path).map_err(Error::io(&path))?) {
             if let Some(mut record) = parse_record(line, &path)? {

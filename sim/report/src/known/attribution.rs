@@ -2,7 +2,7 @@
 
 use crate::{
     bugs::BugKey,
-    result::{FindingClass, RunFinding},
+    result::{FindingClass, RunFinding, RunResult},
 };
 use std::collections::BTreeSet;
 
@@ -10,6 +10,14 @@ use std::collections::BTreeSet;
 pub(super) struct Attributed {
     pub(super) finding: RunFinding,
     pub(super) bugs: BTreeSet<BugKey>,
+}
+
+/// Returns the findings of a run that no tested bug explains.
+pub(crate) fn unexplained(result: &RunResult) -> Vec<RunFinding> {
+    let all = attribute(result.findings.clone()).into_iter();
+    all.filter(|it| it.bugs.is_empty())
+        .map(|it| it.finding)
+        .collect()
 }
 
 /// Attributes the findings of one run. Besides its own bug, a violation has that of another one if:

@@ -88,7 +88,7 @@ spec:
 %else
                     cp -RL "$SCENARIOS/project/." .
 %end
-                    grep -as '^{"known"' "$VOLUME/nights.jsonl" >>nights.jsonl || true
+                    grep -as '^{' "$VOLUME/nights.jsonl" >>nights.jsonl || true
                     rm -rf "$run/project"
                     cp -R . "$run/project"
 %if BUILD

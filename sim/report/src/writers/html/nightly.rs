@@ -1,7 +1,11 @@
 //! The HTML page for nightly runs, which shows each distinct failure and several metrics over time.
 
 use super::{format_date, page};
-use crate::{Finding, KnownIssue, NightlyHistory, NightlyRun, cause::covers, plain::printable};
+use crate::{
+    Finding, KnownIssue, NightlyHistory, NightlyRun,
+    nightly::{Track, details_of},
+    plain::printable,
+};
 use maud::{Markup, html};
 
 /// The maximum number of nightly runs that are drawn.
@@ -14,27 +18,26 @@ const NIGHTLY_RUN_WIDTH: usize = 9;
 /// are greyed out.
 const STALE_AFTER: usize = 3;
 
-/// Returns the number of runs in `night` that had the failure that `finding` describes, or `None`
-/// if the finding's scenario did not run that night.
-fn failed(night: &NightlyRun, finding: &Finding<'_>) -> Option<u64> {
-    let last = finding.last;
-    night
-        .scenarios
-        .get(&last.scenario)
-        .filter(|ran| ran.runs > 0)?;
-    let found = night.found.iter().find(|found| {
-        found.scenario == last.scenario && covers(&found.fingerprint, &last.fingerprint)
-    });
-    Some(found.map_or(0, |found| found.count))
-}
-
-fn over_time(history: &NightlyHistory, nights: &[NightlyRun], finding: &Finding<'_>) -> Markup {
+/// Draws the latest of `all` nightly runs in which the finding's scenario ran.
+fn over_time(
+    history: &NightlyHistory,
+    all: &[NightlyRun],
+    finding: &Finding<'_>,
+    track: &Track<'_>,
+) -> Markup {
+    let first = all.len().saturating_sub(NIGHTS_MAX);
+    let nights = &all[first..];
+    let failed = |at: usize| {
+        let ran = nights[at].scenarios.get(&finding.last.scenario);
+        ran.filter(|ran| ran.runs > 0)?;
+        Some(track.failure_in(first + at).map_or(0, |found| found.count))
+    };
     html! {
         svg width=(nights.len() * NIGHTLY_RUN_WIDTH) height="10" role="img"
             aria-label="Failures by nightly run" {
             @for (at, night) in nights.iter().enumerate() {
                 @let is_complete = history.missing(night).is_none();
-                @if let Some(failed) = failed(night, finding).filter(|n| *n > 0 || is_complete) {
+                @if let Some(failed) = failed(at).filter(|n| *n > 0 || is_complete) {
                     @let (class, height) = if failed > 0 { ("failed", 9) } else { ("met", 3) };
                     rect class=(class) x=(at * NIGHTLY_RUN_WIDTH) y=(10 - height)
                         width=(NIGHTLY_RUN_WIDTH - 1) height=(height) {
@@ -52,7 +55,7 @@ fn over_time(history: &NightlyHistory, nights: &[NightlyRun], finding: &Finding<
 fn findings_table(
     history: &NightlyHistory,
     nights: &[NightlyRun],
-    findings: &[Finding<'_>],
+    findings: &[(Finding<'_>, Track<'_>)],
 ) -> Markup {
     html! {
         table {
@@ -68,15 +71,22 @@ fn findings_table(
                 }
             }
             tbody {
-                @for finding in findings {
+                @for (finding, track) in findings {
+                    @let details = details_of(history, finding);
                     @let recent = &nights[nights.len().saturating_sub(STALE_AFTER)..];
                     @let scenario = &finding.last.scenario;
                     @let stale = !recent.iter().any(|night| night.scenarios.contains_key(scenario));
                     tr class=(if stale || !finding.status.is_seen() { "later" } else { "" }) {
                         td {
                             code { (printable(&finding.last.fingerprint)) }
+                            @if let Some(bug) = &details.bug {
+                                ", bug " code { (printable(&bug.id())) }
+                            }
                             br;
                             (printable(&finding.last.why))
+                            @for cause in details.bug.iter().flat_map(|bug| &bug.signature) {
+                                br; "Cause: " (printable(&cause.headline()))
+                            }
                         }
                         td {
                             (printable(&finding.last.scenario))
@@ -87,6 +97,8 @@ fn findings_table(
                             @if finding.status.is_seen() { strong { (status) } } @else { (status) }
                             @if let Some(known) = finding.known {
                                 br; "known: " (printable(&known.link))
+                            } @else if let Some(jump) = &details.jump {
+                                br; (printable(jump))
                             }
                         }
                         td { (finding.count) }
@@ -96,7 +108,7 @@ fn findings_table(
                                 br; (date_and_commit(finding.nights.1))
                             }
                         }
-                        td { (over_time(history, nights, finding)) }
+                        td { (over_time(history, nights, finding, track)) }
                         td {
                             code { (history.command(finding).to_string()) }
                             @if let Some((run, sweep)) = links(finding) {
@@ -187,7 +199,7 @@ fn render(
     known: &[KnownIssue],
     now: u64,
 ) -> String {
-    let findings = history.findings(nights, known, now);
+    let findings = history.tracked_findings(nights, known, now);
     let shown = &nights[nights.len().saturating_sub(NIGHTS_MAX)..];
     let of = |value: &dyn Fn(&NightlyRun) -> f64| shown.iter().map(value).collect::<Vec<f64>>();
     let runs =
@@ -224,7 +236,7 @@ fn render(
     ];
     let open = findings
         .iter()
-        .filter(|finding| finding.status.is_seen())
+        .filter(|(finding, _)| finding.status.is_seen())
         .count();
     let with_missing = |night| Some((night, history.missing(night)?));
     let incomplete = Vec::from_iter(shown.iter().rev().filter_map(with_missing));
@@ -250,7 +262,7 @@ fn render(
             section {
                 h2 { "Findings" }
                 div class="wide" tabindex="0" role="region" aria-label="Findings" {
-                    (findings_table(history, shown, &findings))
+                    (findings_table(history, nights, &findings))
                 }
             }
             section {

@@ -4,11 +4,15 @@ use crate::terminal::show;
 use squall_engine::{
     Error, Exit,
     clock::unix_ms,
+    internal::project::{MarkRequest, mark_failure},
     known,
     night::{self, MAX_DRAFTS, NightWarning, escape_line, short_commit},
 };
-use squall_report::{Finding, KnownFailure, KnownIssue, NightlyHistory, NightlyRun};
-use std::{cell::Cell, path::PathBuf};
+use squall_report::{
+    Finding, KnownFailure, NightlyHistory, NightlyRun,
+    internal::{BugKey, Marking, details_of},
+};
+use std::{cell::Cell, collections::BTreeSet, path::PathBuf};
 use tabled::{builder::Builder, settings::Style};
 
 #[derive(clap::Args)]
@@ -28,7 +32,7 @@ pub(super) struct AddArgs {
     /// else the one in the sweep's records]
     #[arg(long, value_name = "COMMIT")]
     commit: Option<String>,
-    /// Write issue drafts for up to ten new or regressed findings into this directory
+    /// Write issue drafts for up to ten new or regressed bugs into this directory
     #[arg(long, value_name = "DIR")]
     issues: Option<PathBuf>,
     /// Exit with 0 even if there are open findings or a sweep is incomplete. Errors still give a
@@ -39,7 +43,8 @@ pub(super) struct AddArgs {
 
 #[derive(clap::Args)]
 pub(super) struct MarkKnownArgs {
-    /// The fingerprint that identifies the failure, such as liveness/not-served
+    /// The id of a bug, or a fingerprint such as liveness/not-served, which selects each of its
+    /// bugs
     fingerprint: String,
     /// The issue that tracks the finding
     #[arg(long)]
@@ -53,10 +58,15 @@ pub(super) struct MarkKnownArgs {
     /// Cover only violations whose reason contains this text; can be repeated
     #[arg(long, value_name = "TEXT")]
     witness: Vec<String>,
-    /// Add no entry for the violations that, according to nights.jsonl, follow this one in the same
-    /// runs
+    /// Add no entry for the violations and undecided checks that follow this failure in the same runs
     #[arg(long)]
     only: bool,
+    /// Cover every failure with the fingerprint, whatever its cause
+    #[arg(long)]
+    any_cause: bool,
+    /// The directory whose latest sweep, besides nights.jsonl, shows the failure's cause and rate
+    #[arg(long, value_name = "DIR", default_value = "reports")]
+    reports: PathBuf,
     /// The list to add the entry to
     #[arg(long, value_name = "FILE", default_value = known::DEFAULT_FILE)]
     known_failures: PathBuf,
@@ -132,12 +142,17 @@ fn findings_table(
     if findings.is_empty() {
         return format!("{summary}, no findings so far\n");
     }
+    let bug_of = |finding: &Finding<'_>| details_of(history, finding).bug.as_ref();
+    let bugs = BTreeSet::from_iter(findings.iter().filter_map(bug_of));
     let mut table = Builder::default();
-    table.push_record(["finding", "scenario", "status", "runs", "since", "known"]);
+    table.push_record([
+        "finding", "bug", "scenario", "status", "runs", "since", "known",
+    ]);
     for finding in findings {
         let (first_night, _) = finding.nights;
         let row = [
             finding.last.fingerprint.as_str(),
+            &bug_of(finding).map_or("untested".to_string(), BugKey::id),
             &finding.last.scenario,
             finding.status.as_str(),
             &finding.count.to_string(),
@@ -146,38 +161,81 @@ fn findings_table(
         ];
         table.push_record(row.map(escape_line));
     }
-    format!("{}\n\n{summary}\n", table.build().with(Style::blank()))
+    if bugs.is_empty() {
+        table.remove_column(1);
+    }
+    let jumps = findings
+        .iter()
+        .filter(|it| it.status.is_seen())
+        .filter_map(|it| {
+            let jump = details_of(history, it).jump.as_ref()?;
+            Some(format!("{}: {jump}", it.last.scenario))
+        });
+    let notes = bugs.into_iter().map(describe).chain(jumps);
+    let mut notes = String::from_iter(notes.map(|line| escape_line(&line) + "\n"));
+    notes.extend((!notes.is_empty()).then_some('\n'));
+    format!(
+        "{}\n\n{notes}{summary}\n",
+        table.build().with(Style::blank())
+    )
+}
+
+/// Returns a bug's id and its cause.
+fn describe(bug: &BugKey) -> String {
+    let cause = bug.signature.as_ref().map(|it| it.headline());
+    format!("{}: {}", bug.id(), cause.unwrap_or_default())
 }
 
 pub(super) fn mark_known(args: &MarkKnownArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, Error> {
-    let (fingerprint, link, until) = (args.fingerprint.clone(), args.link.clone(), args.until);
-    if until < unix_ms() {
+    if args.until < unix_ms() {
         eprintln!("warning: --until is in the past, so the failure still fails sweeps");
     }
-    if let Some(history) = &args.nights {
-        night::mark_known(
-            history,
-            KnownIssue {
-                fingerprint,
-                link,
-                until,
-            },
-            warn,
-        )?;
-        return Ok(Exit::Ok);
+    let mut template = KnownFailure::default();
+    (template.link, template.until) = (args.link.clone(), args.until);
+    (template.scenarios, template.witnesses) = (args.scenario.clone(), args.witness.clone());
+    let request = MarkRequest {
+        name: &args.fingerprint,
+        template,
+        is_wide: args.any_cause,
+        with_consequences: !args.only,
+        list: &args.known_failures,
+        nights: args.nights.as_deref(),
+        reports: &args.reports,
+    };
+    for remark in remarks(&mark_failure(&request, warn)?, args) {
+        eprintln!("{}", escape_line(&remark));
     }
-    let mut entry = KnownFailure::default();
-    (entry.fingerprints, entry.link, entry.until) = (vec![fingerprint], link, until);
-    (entry.scenarios, entry.witnesses) = (args.scenario.clone(), args.witness.clone());
-    if let Some(added) = night::add_known_failure(&args.known_failures, &entry, !args.only, warn)? {
-        eprintln!(
+    if args.nights.is_none() {
+        println!("{}", args.known_failures.display());
+    }
+    Ok(Exit::Ok)
+}
+
+/// Describes what the new entries cover.
+fn remarks(marking: &Marking, args: &MarkKnownArgs) -> Vec<String> {
+    let mut lines = Vec::from_iter(marking.entries.iter().filter_map(|entry| match entry.bug() {
+        Some(bug) => Some(format!("note: marked the bug {}", describe(bug))),
+        None if args.any_cause || !args.witness.is_empty() => None,
+        None => Some(
+            "warning: no tested cause is recorded for this failure, so the entry also covers any new \
+             bug with its fingerprint"
+                .to_string(),
+        ),
+    }));
+    if let untested @ 1.. = marking.untested {
+        lines.push(format!(
+            "note: the cause of {untested} of the failed runs was not tested. The next sweep tests \
+             whether they have a known one"
+        ));
+    }
+    lines.extend(marking.consequences.iter().map(|entry| {
+        format!(
             "note: added a second entry for {}, which followed this failure in the same runs. \
              Delete it if that is a separate bug",
-            escape_line(&added.fingerprints.join(", "))
-        );
-    }
-    println!("{}", args.known_failures.display());
-    Ok(Exit::Ok)
+            entry.fingerprints.join(", ")
+        )
+    }));
+    lines
 }
 
 pub(super) fn page(args: &PageArgs, warn: &dyn Fn(NightWarning)) -> Result<Exit, Error> {

@@ -1,0 +1,226 @@
+//! Tests of marking, covering and tracking failures by their causes and rates.
+
+use super::*;
+use crate::{
+    Format, RunStatus, SelectedScenario, Sweep,
+    bugs::{Cause, Extent, FileSite, Signature},
+    result::{RunFinding, RunResult},
+    sweep::SweepResults,
+};
+
+/// Returns a violation whose cause is the loss of `file`, or was not tested if that is empty.
+fn violation(name: &str, file: &str) -> RunFinding {
+    let (checker, kind) = name.split_once('/').unwrap();
+    let mut finding = RunFinding::violation_of(checker, kind, Some(1.0), "wrong".into());
+    let signature = Signature {
+        needs: ["power-loss".to_string()].into(),
+        files: [FileSite::Contents(file.into())].into(),
+    };
+    finding.cause = (!file.is_empty()).then(|| Cause::new(signature, Extent::Complete).into());
+    finding
+}
+
+fn lost(file: &str) -> Vec<RunFinding> {
+    vec![violation("a/lost", file)]
+}
+
+fn run(seed: usize, findings: &[RunFinding]) -> RunResult {
+    let mut run = RunResult::without_verdict("s", &seed.to_string(), RunStatus::Valid, "".into());
+    run.findings = findings.to_vec();
+    run.fingerprint = findings.first().map(|it| it.fingerprint.clone());
+    if !findings.is_empty() {
+        run.verdict = RunStatus::Invalid;
+    }
+    run
+}
+
+/// A history, whose marks are the known failures.
+#[derive(Default)]
+struct Job(NightlyHistory);
+
+impl Job {
+    fn known(&self) -> KnownFailures {
+        let mut known = KnownFailures::new(self.0.marks(), 0);
+        self.0.share_rates(&mut known);
+        known
+    }
+
+    /// Adds a nightly run with 40 seeds, of which the given numbers have the given findings.
+    fn night(&mut self, failures: &[(usize, Vec<RunFinding>)]) -> Sweep {
+        let mut sweep = Sweep::with_known_failures(self.known());
+        sweep.selected.push(SelectedScenario {
+            scenario: "s".into(),
+            file: ("s.yaml".into(), false),
+            canary: None,
+            sometimes: vec![],
+            checkers: vec![],
+            faults: vec![],
+            seeds: 40,
+        });
+        let mut failures =
+            (failures.iter()).flat_map(|(count, it)| std::iter::repeat_n(it, *count));
+        for seed in 0..40 {
+            sweep.add_result(run(seed, failures.next().map_or(&[], |it| it)));
+        }
+        let night = NightlyRun {
+            at: self.0.sorted().0.len() as u64,
+            ..NightlyRun::of(&sweep, str::to_string)
+        };
+        self.read(&NightlyHistory::line(&night, &sweep));
+        sweep
+    }
+
+    fn read(&mut self, line: &str) {
+        assert_eq!(self.0.read(line.as_bytes()), Ok(vec![]));
+    }
+
+    fn mark(&mut self, name: &str) -> Marking {
+        let template = KnownFailure {
+            link: "T-1".into(),
+            until: 9,
+            ..KnownFailure::default()
+        };
+        let marking = self.0.marking(name, &template, false, 0).unwrap();
+        for entry in marking.entries.iter().chain(&marking.consequences) {
+            self.read(&mark_line(entry));
+        }
+        self.0.apply(&self.known());
+        marking
+    }
+
+    /// Returns the lost file, the status and the count of each finding.
+    fn table(&self) -> Vec<String> {
+        let (nights, marks) = self.0.sorted();
+        let row = |it: &Finding<'_>| {
+            let bug = details_of(&self.0, it).bug.iter();
+            let file = bug
+                .flat_map(|it| &it.signature)
+                .flat_map(|it| &it.files)
+                .next();
+            let file = file.cloned().map_or("untested".into(), String::from);
+            let (file, known) = (
+                file.trim_start_matches("contents of "),
+                it.known.map_or("", |_| " known"),
+            );
+            format!("{file} {} {}{known}", it.status.as_str(), it.count)
+        };
+        self.0
+            .findings(&nights, &marks, 0)
+            .iter()
+            .map(row)
+            .collect()
+    }
+}
+
+#[test]
+fn a_marked_bug_hides_no_other_cause_and_no_untested_run() {
+    let mut job = Job::default();
+    job.night(&[(4, lost("table")), (2, lost("index"))]);
+    job.mark(&lost("table")[0].bug().id());
+    let sweep = job.night(&[(4, lost("table")), (3, lost("log")), (1, lost(""))]);
+    assert_eq!((sweep.known_runs(), sweep.failures().len()), (4, 4));
+    let note = |seed| {
+        sweep
+            .failed_result("s", seed)
+            .unwrap()
+            .notes()
+            .next()
+            .unwrap()
+    };
+    assert!(note("4").ends_with("has another `cause`") && note("7").ends_with("was not tested"));
+    assert_eq!(
+        job.table(),
+        [
+            "log new 3",
+            "untested new 1",
+            "index quiet 2",
+            "table ongoing 8 known"
+        ]
+    );
+    let marking = job.mark("a/lost");
+    assert_eq!((marking.entries.len(), marking.untested), (2, 1));
+    assert_eq!(job.known().bugs().len(), 3);
+    assert_eq!(job.0.sorted().1, [], "no mark may be read as a wide one");
+}
+
+#[test]
+fn a_marked_bug_covers_only_the_findings_that_it_explains() {
+    let undecided = RunFinding::undecided("durable", "no final read".into());
+    let later = RunFinding {
+        is_later: true,
+        at_s: Some(2.0),
+        ..violation("a/lost", "")
+    };
+    let with = |other: RunFinding| vec![violation("a/lost", "table"), other];
+    let mut job = Job::default();
+    job.night(&[
+        (1, with(undecided.clone())),
+        (1, with(violation("b/late", ""))),
+    ]);
+    job.mark("a/lost");
+    for (findings, new) in [
+        (with(undecided.clone()), None),
+        (with(violation("b/late", "")), None),
+        (with(later), None),
+        (with(violation("c/other", "table")), None),
+        (with(violation("c/other", "log")), Some(1)),
+        (with(violation("c/other", "")), Some(1)),
+        (vec![undecided], Some(0)),
+        (vec![violation("b/late", "")], Some(0)),
+    ] {
+        assert_eq!(
+            run(0, &findings).first_new_finding(&job.known()),
+            new,
+            "{findings:?}"
+        );
+    }
+}
+
+#[test]
+fn a_bug_continues_the_finding_of_its_fingerprint() {
+    let mut job = Job::default();
+    job.night(&[(9, lost(""))]);
+    job.night(&[(8, lost("table")), (1, lost("log"))]);
+    assert_eq!(job.table(), ["log new 1", "table ongoing 17"]);
+    job.night(&[(9, lost(""))]);
+    assert_eq!(
+        job.table(),
+        ["untested ongoing 18", "table quiet 17", "log quiet 1"]
+    );
+    job.night(&[(8, lost("table"))]);
+    assert_eq!(
+        job.table(),
+        ["table ongoing 25", "untested quiet 18", "log quiet 1"]
+    );
+}
+
+#[test]
+fn a_jump_fails_every_night_until_the_rate_is_accepted() {
+    for (file, is_released) in [("table", false), ("", false), ("", true)] {
+        let mut job = Job::default();
+        job.night(&[(4, lost(file))]);
+        match is_released {
+            true => job.read(r#"{"known":{"fingerprint":"a/lost","link":"T-1","until":9}}"#),
+            false => _ = job.mark("a/lost"),
+        }
+        assert!(job.night(&[(9, lost(file))]).passed());
+        for status in ["regressed 53", "ongoing 93", "ongoing 133"] {
+            let sweep = job.night(&[(40, lost(file))]);
+            assert!(job.table()[0].ends_with(status), "{:?}", job.table());
+            assert!(!sweep.passed());
+            for format in [
+                Format::TEXT,
+                Format::JUNIT,
+                Format::MARKDOWN,
+                Format::GITHUB,
+                Format::HTML,
+            ] {
+                let report = format.sweep(&sweep).unwrap();
+                assert!(report.contains("jumped to 40 of 40 runs"), "{report}");
+            }
+        }
+        job.mark("a/lost");
+        assert!(job.night(&[(40, lost(file))]).passed());
+        assert!(job.table()[0].ends_with("known"));
+    }
+}

@@ -1,0 +1,75 @@
+//! The facts about a failure of a nightly run that the released types have no field for.
+
+use super::KnownIssue;
+use crate::{
+    CommandLine,
+    bugs::{BugKey, Signature},
+};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// The stored form of a tested bug.
+#[derive(Serialize, Deserialize)]
+struct StoredCause {
+    manifestation: String,
+    #[serde(flatten)]
+    signature: Signature,
+}
+
+/// A serde adapter that stores a tested bug like the `cause` of a known failure.
+pub(super) mod as_cause {
+    use super::{BugKey, StoredCause};
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    pub(crate) fn serialize<S: Serializer>(bug: &Option<BugKey>, to: S) -> Result<S::Ok, S::Error> {
+        let stored = bug.clone().map(|bug| StoredCause {
+            manifestation: bug.manifestation,
+            signature: bug.signature.unwrap_or_default(),
+        });
+        stored.serialize(to)
+    }
+
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(
+        from: D,
+    ) -> Result<Option<BugKey>, D::Error> {
+        let stored = Option::<StoredCause>::deserialize(from)?;
+        Ok(stored.map(|it| BugKey {
+            manifestation: it.manifestation,
+            signature: Some(it.signature),
+        }))
+    }
+}
+
+/// Further keys of an element of `found`. Earlier releases stored none of them.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct FailureDetails {
+    /// The bug, if its cause was tested.
+    #[serde(
+        rename = "cause",
+        with = "as_cause",
+        skip_serializing_if = "Option::is_none"
+    )]
+    pub bug: Option<BugKey>,
+    /// The ids under which the sweep listed the runs. Untested runs can have several.
+    #[serde(rename = "bugs", skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) ids: BTreeSet<String>,
+    /// The results of the experiments, as a report prints them.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub explanation: String,
+    /// The fingerprints of the findings that followed a tested bug, and that it does not cover.
+    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) consequences: BTreeSet<String>,
+    /// The description of the jump in the rate of a known failure.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub jump: Option<String>,
+    /// The command that reproduces the failure. It is stored in the list `commands`.
+    #[serde(skip)]
+    pub(super) command: Option<CommandLine>,
+    /// The issue, if all runs are known. It is stored in the list `issues`.
+    #[serde(skip)]
+    pub(super) issue: Option<KnownIssue>,
+    /// True if the failure was already known when the nightly run was added.
+    #[serde(skip)]
+    pub(super) was_known: bool,
+}
