@@ -91,8 +91,7 @@ impl Sweep {
             lines = cause.lines();
             lines.extend(violation.and_then(|it| it.stall_line(cause)));
         } else if bug.example.filed_violation().is_some() {
-            let text = "not tested; run `squall explain` to find it";
-            lines.push(CauseLine::new("cause", text));
+            lines.push(CauseLine::not_tested());
             if let Some(violation) = violation {
                 lines.push(violation.fault_line(origin == Origin::Shrunk));
                 let lost = violation.lost_file_operations.as_ref();

@@ -9,7 +9,7 @@ use crate::{
     chart::sorted_violations,
     fingerprint,
     impact::impacts,
-    lost_operations::{LostOperations, action, fate},
+    lost_operations::{LostOperations, NOT_TESTED, action, fate},
     narrative::{LineKind, StoryLine, narrative, seconds},
     plain::{flat, one_line},
     stalls::name_functions,
@@ -88,12 +88,21 @@ impl Violation {
         CauseLine::list("faults", text, faults.into_iter().map(describe_fault))
     }
 
-    /// Names the functions in which threads stalled, if `cause` needs stalls.
+    /// Names the functions in which threads stalled, if `cause` needs stalls but names no function.
     pub(crate) fn stall_line(&self, cause: &Cause) -> Option<CauseLine> {
         let stalls = self.suspects.iter().find(|it| it.kind == "preempt")?;
         let needed = cause.faults.iter().find(|it| it.id == stalls.id)?;
-        let text = || format!("{} (the functions were not tested)", stalls.text);
-        (needed.text != stalls.text).then(|| CauseLine::new("unsure", text()))
+        let text = || format!("{} (no single function was shown to be enough)", stalls.text);
+        (!stalls.text.starts_with(&needed.text)).then(|| CauseLine::new("unsure", text()))
+    }
+
+    /// Returns the tested cause, or else the faults that precede the violation.
+    pub(crate) fn cause_lines(&self) -> Vec<CauseLine> {
+        let Some(TestedCause(cause)) = &self.tested_cause else {
+            return vec![CauseLine::not_tested(), self.fault_line(false)];
+        };
+        let lines = cause.lines().into_iter();
+        lines.chain(self.stall_line(cause)).collect()
     }
 
     /// Makes the faults, the lost operations and the story agree with `cause`.
@@ -262,6 +271,28 @@ impl FailureSummary {
             self.violations[index].set_cause(cause);
             self.violations[..=index].rotate_right(1);
         }
+    }
+
+    /// Returns the sections of a run's text report with the cause of the main violation, or else with
+    /// the faults and the losses that precede it.
+    #[doc(hidden)]
+    pub fn cause_text(&self) -> Option<String> {
+        let main = self.violations.first()?;
+        let mut sections = Vec::new();
+        if main.tested_cause.is_some() {
+            let lines = String::from_iter(main.cause_lines().iter().map(ToString::to_string));
+            sections.push(format!("Found by experiment:\n{lines}"));
+        } else if main.faults > 0 {
+            let faults = main.fault_line(false).items;
+            let more = main.faults.saturating_sub(faults.len());
+            let more = (more > 0).then(|| format!("and {more} more"));
+            let lines = faults.into_iter().chain(more);
+            let lines = String::from_iter(lines.map(|it| format!("  {}\n", flat(&it))));
+            sections.push(format!("Faults before the violation ({NOT_TESTED}):\n{lines}"));
+        }
+        let lost = self.lost_operations().filter(|it| !it.tested);
+        sections.extend(lost.map(LostOperations::to_text));
+        (!sections.is_empty()).then(|| sections.join("\n"))
     }
 
     /// Returns the violation whose cause was tested.
@@ -587,6 +618,8 @@ mod tests {
             !shown.contains("pause") && !shown.contains("LOG"),
             "{shown}"
         );
+        let text = summary.cause_text().unwrap();
+        assert!(text.contains("create table") && !text.contains("not tested"), "{text}");
         assert_eq!(FailureSummary::from_json(&summary.to_json()), Ok(summary));
     }
 

@@ -12,6 +12,9 @@ use std::{cmp::Reverse, collections::BTreeMap};
 /// The most entries that a report lists.
 const LISTED_MAX: usize = 8;
 
+/// The remark on a list of facts that may be unrelated to a violation.
+pub(crate) const NOT_TESTED: &str = "not tested; `squall explain` shows which matter";
+
 /// The most characters shown of a path.
 const PATH_MAX: usize = 100;
 
@@ -75,7 +78,7 @@ impl LostOperations {
     pub(crate) fn standing(&self) -> &'static str {
         match self.tested {
             true => "the failure does not occur if they survive",
-            false => "not tested; `squall explain` shows which matter",
+            false => NOT_TESTED,
         }
     }
 

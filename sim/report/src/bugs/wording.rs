@@ -41,6 +41,11 @@ impl CauseLine {
         CauseLine::list(label, text, [])
     }
 
+    /// Returns the line that takes the place of a cause.
+    pub(crate) fn not_tested() -> CauseLine {
+        CauseLine::new("cause", "not tested; run `squall explain` to find it")
+    }
+
     pub(crate) fn list(
         label: &'static str,
         text: impl Into<String>,
@@ -82,14 +87,14 @@ fn enumerate(phrases: impl IntoIterator<Item = String>) -> String {
 }
 
 fn need_phrase(need: &str) -> String {
-    let words = match need {
-        "preempt" => return "stalled threads".to_string(),
-        "load-idle" => "idle phase".to_string(),
-        "stop" => "graceful stop".to_string(),
-        _ => need.replace('-', " "),
-    };
-    let is_vowel = words.starts_with(['a', 'e', 'i', 'o', 'u']);
-    format!("{} {words}", if is_vowel { "an" } else { "a" })
+    match need {
+        "preempt" => "stalled threads".to_string(),
+        "membership" => "a membership change".to_string(),
+        "outage" => "a slow or unreachable node".to_string(),
+        "connection-reset" | "disk-error" | "failed-read" | "failed-sync" | "failed-write"
+        | "kill" | "power-loss" | "restart" => format!("a {}", need.replace('-', " ")),
+        kind => format!("a fault of the kind `{kind}`"),
+    }
 }
 
 fn site_phrase(site: &FileSite) -> String {
@@ -124,8 +129,12 @@ impl Signature {
 
 impl NeededFault {
     fn describe(&self) -> String {
-        let (at, trials) = (seconds(SimTime(self.at_ns)), failed_runs(self.without));
-        format!("{} at {at}: {} ({trials} without it)", self.id, self.text)
+        let evidence = match self.without.runs {
+            0 => "another fault refers to it".to_string(),
+            _ => format!("{} without it", failed_runs(self.without)),
+        };
+        let at = seconds(SimTime(self.at_ns));
+        format!("{} at {at}: {} ({evidence})", self.id, self.text)
     }
 }
 
@@ -141,6 +150,10 @@ impl Cause {
     pub fn headline(&self) -> String {
         match self.extent {
             Extent::Partial => "only partly tested; `squall explain` tests the rest".to_string(),
+            // A signature omits the faults that only make a failure more likely.
+            _ if self.signature.needs.is_empty() && !self.faults.is_empty() => {
+                "needs only a change of load or speed".to_string()
+            }
             _ if self.faults.iter().any(|it| !it.is_certain) => {
                 format!("probably {}", self.signature.headline())
             }

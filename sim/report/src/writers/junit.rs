@@ -4,7 +4,7 @@
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CommandLine, Problem, Record, RunStatus, Sweep, TestResult,
-    bugs::{Bug, BugKey},
+    bugs::{Bug, BugKey, CauseLine},
     check::DetailedCheck,
     coverage::assessment::Shortfall,
     plain::{count, one_line, xml},
@@ -110,7 +110,7 @@ fn failure_case(
         .collect();
     let mut status = failed(kind, &former_fingerprint(fingerprint), fingerprint);
     let key = result.bug();
-    let untested = || reason("cause", "not tested; run `squall explain` to find it");
+    let untested = || reason("cause", &CauseLine::not_tested().text);
     let bug = bugs.get(&key).cloned().unwrap_or_else(untested);
     status.set_description(cut(&why) + &cut(&bug));
     let mut case = case(&record.scenario, format!("seed {}", record.seed), status);
