@@ -8,7 +8,7 @@ use crate::{
     node_log::{describe, host_of},
     plain::one_line,
     states::changes,
-    suspects::{involved_nodes, suspects},
+    suspects::suspects,
     trace::describe_named_event,
 };
 use serde::Serialize;
@@ -315,12 +315,7 @@ fn owners(report: &RunReport, view: &View<'_>) -> Vec<(String, String, u64, u64)
 /// measured from the start of the fault to the violation.
 const TRIGGER_REACH: Duration = Duration::from_secs(30);
 
-fn window(
-    history: &[Entry],
-    ops: &[CompletedOp],
-    impacts: &[Impact<'_>],
-    witness: &Witness,
-) -> (u64, u64) {
+fn window(ops: &[CompletedOp], impacts: &[Impact<'_>], witness: &Witness) -> (u64, u64) {
     let completed = ops
         .iter()
         .filter(|op| op.end != OpEnd::Open && witness.ops.contains(&op.id));
@@ -331,9 +326,7 @@ fn window(
         .min(witness.at);
     // An active fault is visible in any window, and widening it would make the operations too
     // narrow to see.
-    let trigger = suspects(impacts, witness.at, &involved_nodes(history, witness))
-        .into_iter()
-        .next();
+    let trigger = suspects(impacts, witness.at).into_iter().next();
     if let Some(trigger) = trigger.filter(|trigger| {
         trigger.to_ns.is_some() && witness.at.since(SimTime(trigger.from_ns)) <= TRIGGER_REACH
     }) {
@@ -399,7 +392,7 @@ pub(crate) fn named_chart(report: &RunReport, history: &[Entry], names: &NodeNam
         impacts: impacts.iter().flat_map(on_lanes).collect(),
         windows: sorted_violations(report)
             .into_iter()
-            .map(|(_, witness)| window(history, ops, &impacts, witness))
+            .map(|(_, witness)| window(ops, &impacts, witness))
             .collect(),
         last: micros(last).max(1),
         nodes,

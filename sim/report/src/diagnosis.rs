@@ -5,6 +5,7 @@ use crate::{
     CommandLine, Sweep,
     bugs::{Bug, CauseLine},
     failure::Violation,
+    hints::Hints,
     plain::count,
 };
 use squall_history::stacks::StackDump;
@@ -33,12 +34,26 @@ pub(crate) struct Diagnosis<'s> {
     /// The shrunk plan in YAML.
     pub(crate) plan: Option<&'s str>,
     pub(crate) stacks: Vec<StackDump>,
+    /// The additions to the story of `violation`.
+    pub(crate) hints: Hints,
     /// The cause or, if that was not tested, the faults and the losses that precede the violation.
     pub(crate) lines: Vec<CauseLine>,
     /// The directory of the smallest saved run.
     pub(crate) smallest: Option<String>,
     /// The commands that reproduce the bug, starting with that of the smallest run.
     pub(crate) commands: Vec<CommandLine>,
+}
+
+/// Returns `lines` with the names of roles, followed by the unusual lines of the logs.
+fn with_hints(mut lines: Vec<CauseLine>, hints: &Hints) -> Vec<CauseLine> {
+    for line in &mut lines {
+        for text in std::iter::once(&mut line.text).chain(&mut line.items) {
+            *text = hints.names.apply(text);
+        }
+    }
+    let logs = hints.new_lines.iter();
+    lines.extend(logs.map(|it| CauseLine::list("log", it.title(), it.rows(&hints.names))));
+    lines
 }
 
 impl Sweep {
@@ -58,6 +73,13 @@ impl Sweep {
             (None, Some(_)) if bug.cause().is_none() => (shrunk, Origin::Shrunk),
             (None, _) => (own, Origin::Example),
         };
+        let source = match origin {
+            Origin::Example => summary(kept),
+            Origin::Cause => of_cause,
+            Origin::Shrunk => summary(&shrunk_dir),
+        };
+        let hints = source.zip(violation).map(|(all, it)| all.hints_on(it));
+        let hints = hints.unwrap_or_default();
         let stacks = of_cause.map(|it| it.stacks(fingerprint));
         let stacks = stacks.filter(|it| !it.is_empty());
 
@@ -74,7 +96,8 @@ impl Sweep {
             stacks: stacks
                 .or_else(|| Some(summary(kept)?.stacks(fingerprint)))
                 .unwrap_or_default(),
-            lines: self.lines_of(bug, violation, origin),
+            lines: with_hints(self.lines_of(bug, violation, origin), &hints),
+            hints,
             smallest: smaller.or(record.kept.clone()),
             commands: replay.into_iter().chain(self.commands(record)).collect(),
         }

@@ -3,11 +3,12 @@
 //! for use in the sweep's reports.
 
 use crate::{
-    ParseError, RunReport,
+    BinaryDetails, ParseError, RunReport,
     bugs::{Cause, CauseLine, Extent},
     cause::{cause_of, is_assertion, of_summary},
     chart::sorted_violations,
     fingerprint,
+    hints::Hints,
     impact::impacts,
     lost_operations::{LostOperations, NOT_TESTED, action, fate},
     narrative::{LineKind, StoryLine, narrative, seconds},
@@ -92,7 +93,12 @@ impl Violation {
     pub(crate) fn stall_line(&self, cause: &Cause) -> Option<CauseLine> {
         let stalls = self.suspects.iter().find(|it| it.kind == "preempt")?;
         let needed = cause.faults.iter().find(|it| it.id == stalls.id)?;
-        let text = || format!("{} (no single function was shown to be enough)", stalls.text);
+        let text = || {
+            format!(
+                "{} (no single function was shown to be enough)",
+                stalls.text
+            )
+        };
         (!stalls.text.starts_with(&needed.text)).then(|| CauseLine::new("unsure", text()))
     }
 
@@ -174,6 +180,8 @@ pub struct FailureSummary {
     pub(crate) violations: Vec<Violation>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     stacks: Vec<StackDump>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    hints: Option<Hints>,
 }
 
 impl Default for FailureSummary {
@@ -182,6 +190,7 @@ impl Default for FailureSummary {
             format: FORMAT,
             violations: vec![],
             stacks: vec![],
+            hints: None,
         }
     }
 }
@@ -205,7 +214,7 @@ impl FailureSummary {
         let mut violations = Vec::new();
         for (checker, witness) in witnesses {
             let involved = involved_nodes(history, witness);
-            let mut suspects = suspects(candidates, witness.at, &involved);
+            let mut suspects = suspects(candidates, witness.at);
             let faults = suspects.len();
             suspects.truncate(SUSPECTS_MAX);
             name_functions(&mut suspects, history, witness);
@@ -288,7 +297,9 @@ impl FailureSummary {
             let more = (more > 0).then(|| format!("and {more} more"));
             let lines = faults.into_iter().chain(more);
             let lines = String::from_iter(lines.map(|it| format!("  {}\n", flat(&it))));
-            sections.push(format!("Faults before the violation ({NOT_TESTED}):\n{lines}"));
+            sections.push(format!(
+                "Faults before the violation ({NOT_TESTED}):\n{lines}"
+            ));
         }
         let lost = self.lost_operations().filter(|it| !it.tested);
         sections.extend(lost.map(LostOperations::to_text));
@@ -317,6 +328,26 @@ impl FailureSummary {
     #[must_use]
     pub fn with_stacks(self, stacks: Vec<StackDump>) -> FailureSummary {
         FailureSummary { stacks, ..self }
+    }
+
+    /// Adds the names of roles, the messages and the unusual log lines in `details`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_hints(self, details: &BinaryDetails) -> FailureSummary {
+        let hints = Some(details.hints()).filter(|it| *it != Hints::default());
+        FailureSummary { hints, ..self }
+    }
+
+    /// Returns the additions to the story of `violation`. Only the main one has more than names.
+    pub(crate) fn hints_on(&self, violation: &Violation) -> Hints {
+        let hints = self.hints.clone().unwrap_or_default();
+        match self.violations.first() == Some(violation) {
+            true => hints,
+            false => Hints {
+                names: hints.names,
+                ..Hints::default()
+            },
+        }
     }
 
     /// Returns the stacks that may explain the failure with this fingerprint.
@@ -619,7 +650,10 @@ mod tests {
             "{shown}"
         );
         let text = summary.cause_text().unwrap();
-        assert!(text.contains("create table") && !text.contains("not tested"), "{text}");
+        assert!(
+            text.contains("create table") && !text.contains("not tested"),
+            "{text}"
+        );
         assert_eq!(FailureSummary::from_json(&summary.to_json()), Ok(summary));
     }
 

@@ -54,13 +54,21 @@ impl Sweep {
                 n => text.push_str(&format!(", {n} {}", if n == 1 { one } else { many })),
             }
         }
-        let cpu = self.tallies().map(Tally::cpu_s).sum::<f64>() + self.shrinking_cpu_s;
+        let findings = self.failed_runs().flat_map(|run| &run.result.findings);
+        let causes = findings.filter_map(|it| it.cause.as_ref());
+        // Integers make the sum independent of the order of the runs.
+        let causes_s = causes.map(|it| (it.cpu_s * 1e3) as u64).sum::<u64>() as f64 / 1e3;
+        let cpu = self.tallies().map(Tally::cpu_s).sum::<f64>() + self.shrinking_cpu_s + causes_s;
+        let share = match causes_s > 0.0 {
+            true => format!(", {causes_s:.1} of them to find causes"),
+            false => String::new(),
+        };
         let reruns = if self.rechecked > 0 {
             format!("; {} rerun to check determinism", self.rechecked)
         } else {
             String::new()
         };
-        text.push_str(&format!(" ({cpu:.1} CPU-s{reruns}){}", self.on_systems()));
+        text += &format!(" ({cpu:.1} CPU-s{share}{reruns}){}", self.on_systems());
         if let Some(why) = &self.cut_short {
             text.push_str(&format!("; cut short: {why}"));
         }

@@ -26,7 +26,7 @@ const LINES_MAX: usize = 12;
 /// The maximum number of characters in a request, a response or an error.
 const TEXT_MAX: usize = 70;
 
-/// The number of faults, starting with the likeliest trigger of the violation, whose effects the
+/// The number of faults, starting with the most recently active one, whose effects the
 /// narrative shows.
 const SUSPECTS_SHOWN: usize = 3;
 
@@ -57,7 +57,7 @@ enum Reason {
     Culprit,
     WitnessOperation,
     Fault,
-    /// A node lost data, panicked or exited with an error.
+    /// A node panicked or exited with an error.
     Damage,
     Heal,
     Leader,
@@ -137,7 +137,8 @@ fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
         O::Group { saw: inner, .. } => node_reason(inner, is_involved),
         O::Refused { .. } | O::Panicked { .. } => Some(Reason::Damage),
         O::State { .. } if is_failure(observation) => Some(Reason::Damage),
-        O::Lost { .. } => is_involved.then_some(Reason::Damage),
+        // Most lost files are harmless, so only a tested cause adds one.
+        O::Lost { .. } => None,
         O::Role {
             role: Role::Leader, ..
         } => Some(Reason::Leader),
@@ -340,7 +341,7 @@ fn operation_candidates<'h>(
     ops.into_iter().filter_map(candidate).collect()
 }
 
-/// Returns the starts and the ends of the effects of the likeliest triggers.
+/// Returns the starts and the ends of the effects of the first `suspects`.
 fn fault_candidates<'h>(
     before: &[Entry],
     violated_at: SimTime,

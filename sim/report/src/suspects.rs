@@ -59,11 +59,7 @@ pub(crate) fn involved_nodes(history: &[Entry], witness: &Witness) -> BTreeSet<N
 }
 
 /// Returns the faults that took effect up to `at`, the most recently active first.
-pub(crate) fn suspects(
-    impacts: &[Impact<'_>],
-    at: SimTime,
-    _involved: &BTreeSet<NodeId>,
-) -> Vec<Suspect> {
+pub(crate) fn suspects(impacts: &[Impact<'_>], at: SimTime) -> Vec<Suspect> {
     let mut by_fault: BTreeMap<&str, Vec<&Impact<'_>>> = BTreeMap::new();
     for impact in impacts.iter().filter(|impact| impact.from <= at) {
         by_fault.entry(&impact.fault().id).or_default().push(impact);

@@ -238,7 +238,7 @@ impl TestFiles {
         text.extend(rerun.map(|it| format!("A run has no result. To repeat it:\n  {it}\n")));
         text.extend(sweep.describe_assertions());
         text.extend(self.unused_regressions()?);
-        // The summary already says so if every run failed or tested nothing.
+        // The summary already states it if every run failed or tested nothing.
         let notice = sweep.no_pass_notice().filter(|_| sweep.known_runs() > 0);
         text.extend(notice.map(|it| it + "\n"));
         let is_idle = has_no_tests

@@ -44,14 +44,14 @@ fn unsynced_table(extent: Extent) -> Cause {
 
 fn killed() -> Cause {
     let mut cause = Cause::new(Signature::default(), Extent::Complete);
-    cause.signature.needs = ["failed-sync", "kill"].map(String::from).into();
+    cause.signature.needs = ["failed-sync", "restart"].map(String::from).into();
     cause.faults = vec![
         needed(
             "disk-io-error-1",
             "failed-sync",
             "fail a sync of `log` on n1",
         ),
-        needed("kill-1", "kill", "power loss on n1"),
+        needed("kill-1", "kill", "kill n1"),
     ];
     cause.kill_is_enough = true;
     cause
@@ -123,6 +123,10 @@ fn a_cause_states_what_was_tested_apart_from_what_was_not() {
     posix.disk_model = Some(Ext4Test { ext4, own });
     let mut rare = posix.clone();
     rare.faults[0].is_certain = false;
+    rare.faults.push(NeededFault {
+        is_certain: false,
+        ..needed("pause-2", "outage", "pause n1")
+    });
     let own = trials(1, 4);
     rare.disk_model = Some(Ext4Test { ext4, own });
     let mut partial = Cause::new(Signature::default(), Extent::Partial);
@@ -149,7 +153,7 @@ fn every_format_lists_the_bugs_with_their_causes() {
         let report = render(format);
         for part in [
             id.as_str(),
-            "needs a failed sync and a kill",
+            "needs a failed sync and a restart",
             "write tmp (then renamed to table)",
             "replay reports/s/2/cause",
             "2 more runs with this symptom were not tested",

@@ -154,11 +154,23 @@ impl Cause {
             _ if self.signature.needs.is_empty() && !self.faults.is_empty() => {
                 "needs only a change of load or speed".to_string()
             }
-            _ if self.faults.iter().any(|it| !it.is_certain) => {
+            _ if self.faults.iter().any(|it| self.is_doubt(it)) => {
                 format!("probably {}", self.signature.headline())
             }
             Extent::Complete | Extent::Repeat => self.signature.headline(),
         }
+    }
+
+    /// Returns whether `fault` is uncertain, and is the only evidence for a need of the signature.
+    fn is_doubt(&self, fault: &NeededFault) -> bool {
+        fn class(fault: &NeededFault) -> &str {
+            match fault.need.as_str() {
+                "kill" | "stop" => "restart",
+                other => other,
+            }
+        }
+        let mut alike = self.faults.iter().filter(|it| class(it) == class(fault));
+        self.signature.needs.contains(class(fault)) && alike.all(|it| !it.is_certain)
     }
 
     /// Returns the headline, then what the experiments have shown, and last what they left open.
@@ -181,10 +193,17 @@ impl Cause {
             };
             lines.push(CauseLine::new("others", text));
         }
-        if !uncertain.is_empty() {
+        let (doubts, rest): (Vec<_>, Vec<_>) =
+            uncertain.into_iter().partition(|it| self.is_doubt(it));
+        if !doubts.is_empty() {
             let text = "the failure is so rare that runs without these may have passed by chance";
-            let faults = uncertain.into_iter().map(NeededFault::describe);
+            let faults = doubts.into_iter().map(NeededFault::describe);
             lines.push(CauseLine::list("unsure", text, faults));
+        }
+        if !rest.is_empty() {
+            let ids = Vec::from_iter(rest.iter().map(|it| it.id.as_str())).join(", ");
+            let text = format!("the failure is too rare to show whether these are harmless: {ids}");
+            lines.push(CauseLine::new("unsure", text));
         }
         if !self.untested.is_empty() {
             let text = format!("not tested: {}", self.untested.join(", "));

@@ -264,12 +264,8 @@ impl Format {
         } else if self.name == svg::FORMAT.name {
             Ok(svg::write(report, history, &details.names()))
         } else if self.name == text::FORMAT.name {
-            Ok(text::run_detailed(
-                report,
-                history,
-                details,
-                summary().lost_operations(),
-            ))
+            let cause = summary().cause_text();
+            Ok(text::run_detailed(report, history, details, cause))
         } else if self.name == json::FORMAT.name {
             Ok(json::run(
                 report,

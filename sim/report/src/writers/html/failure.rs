@@ -176,7 +176,7 @@ pub(super) fn failure(sweep: &Sweep, position: usize, bug: &Bug<'_>) -> Markup {
                                 " in " a href=(url) { (name) }
                             }
                         }
-                        (story(&violation.story))
+                        (story(&diagnosis.hints.story(&violation.story)))
                     }
                 }
             }

@@ -5,7 +5,7 @@
 
 use super::{
     SCRIPT, binaries,
-    failure::{lost_operations, story},
+    failure::{cause_entries, lost_operations, story},
     hash,
     orders::orders,
     page, remark, svg,
@@ -317,6 +317,7 @@ pub(in super::super) fn run_page_detailed(
                     (evidence(history, &violation.checker, witnesses[*position].1, names))
                 }
                 @if nth == 0 {
+                    section { h2 { "Cause" } dl { (cause_entries(&violation.cause_lines())) } }
                     @if let Some(lost) = summary.lost_operations() { (lost_operations(lost)) }
                     @if let Some(lines) = &hints.new_lines { (new_lines(lines, names)) }
                     (logs(log_lines, SimTime(violation.at_ns), names))

@@ -12,7 +12,6 @@ use crate::{
     binaries::executable_lines,
     chart::{by_time, sorted_violations},
     headline::WARNINGS,
-    lost_operations::LostOperations,
     picture::picture,
     plain::{count, flat, printable},
     remarks::Basis,
@@ -132,7 +131,7 @@ pub(super) fn run_detailed(
     r: &RunReport,
     history: &[Entry],
     details: &BinaryDetails,
-    lost: Option<&LostOperations>,
+    cause: Option<String>,
 ) -> String {
     let mut out = String::new();
     let infallible = "writing to a String cannot fail";
@@ -186,9 +185,9 @@ pub(super) fn run_detailed(
     for picture in pictures {
         writeln!(out, "\n{picture}").expect(infallible);
     }
-    if let Some(lost) = lost {
+    if let Some(cause) = cause {
         let gap = if out.ends_with("\n\n") { "" } else { "\n" };
-        writeln!(out, "{gap}{}", lost.to_text()).expect(infallible);
+        writeln!(out, "{gap}{}", names.apply(&cause)).expect(infallible);
     }
     if let Some(lines) = &details.hints.new_lines {
         let gap = if out.ends_with("\n\n") { "" } else { "\n" };
