@@ -274,13 +274,18 @@ fn a_slower_startup_does_not_make_a_kept_bug_look_fixed() {
         &[],
     );
     system("slow");
-    for command in ["verify k.yaml --timings 5", "sweep k.yaml"] {
-        project.expect(
-            &format!("{command} --system system.yaml"),
-            4,
-            &["before the service worked"],
-        );
-    }
+    let kept = fs::read_to_string(project.path().join("k.yaml")).unwrap();
+    let section = "after_startup: true";
+    let separator = if kept.contains("regression: {") { ", " } else { "\n  " };
+    project.write(
+        "k.yaml",
+        &kept.replace(section, &format!("{section}{separator}variations: 0")),
+    );
+    let (sweep, parts) = ("sweep k.yaml --system system.yaml", ["before the service worked"]);
+    project.expect(sweep, 4, &parts);
+    // Only the runs with more work count, since their fault follows the startup.
+    let verify = "verify k.yaml --timings 5 --system system.yaml";
+    project.expect(verify, 0, &["arose and was survived in 2 runs"]);
 }
 
 #[test]

@@ -7,6 +7,7 @@ use crate::{
     experiment::{DetectJob, FindFailureJob, ResultJob},
     explain::TraceResponseJob,
     loss_control::LossJob,
+    regression::survey::SurveyJob,
     replay::FilesJob,
     run::{RerunJob, TrialJob},
     shrink::{CandidateJob, SaveTracedJob},
@@ -24,6 +25,7 @@ pub(crate) const JOBS: &[Handler] = &[
     handler::<ResultJob>(),
     handler::<SaveCauseJob>(),
     handler::<SaveTracedJob>(),
+    handler::<SurveyJob>(),
     handler::<TraceResponseJob>(),
     handler::<TrialJob>(),
 ];

@@ -1,5 +1,6 @@
 //! Saves a failing plan as a regression test. Every sweep runs these tests first.
 
+mod anchors;
 mod measure;
 mod report;
 
@@ -12,10 +13,11 @@ use crate::{
     budget::Budget,
     build_info,
     bundle::RunInput,
+    cause,
     executor::Executor,
     experiment::{AttemptProgress, Experiment, Lab, Sample, Store, SystemName, Timings},
     input,
-    regression::{self, header},
+    regression::{self, header, nearby, survey::Survey},
     scaffold::is_valid_name,
     scenario::{load_plan, without_regression},
     violation::{Target, saved_target, single_line},
@@ -23,14 +25,20 @@ use crate::{
 use measure::{Candidate, Measurement};
 use squall_input::internal::atomic;
 use squall_judge::EARLY_FAULTS;
-use squall_report::internal::RunResult;
-use squall_scenario::{ATTEMPTS_MAX, Expect, Plan, Regression, Scenario, shrink::variations};
+use squall_report::internal::{Cause, RunResult};
+use squall_scenario::{ATTEMPTS_MAX, Expect, Plan, Regression, Scenario, shrink::{variations, with_faults}};
 use std::{
     fs,
     path::{Path, PathBuf},
     sync::atomic::AtomicBool,
     time::Duration,
 };
+
+/// The share of the budget for the plans with fixed times, if triggers may replace those.
+const FIXED_TIMES_SHARE: f64 = 0.5;
+
+/// The share of the budget after which the experiments on the cause end.
+const CAUSE_SHARE: f64 = 0.65;
 
 /// Options for [`keep`].
 #[derive(Clone, Debug)]
@@ -60,7 +68,8 @@ pub struct MeasureOptions {
     pub max_cost: Duration,
     /// The number of parallel runs.
     pub jobs: usize,
-    /// If true, the given plan is kept even if a similar one fails under more timings.
+    /// If true, the given plan is kept with its fixed times, even if a similar one fails under
+    /// more timings.
     pub exact: bool,
 }
 
@@ -130,7 +139,7 @@ pub fn keep_measured(
     let choose = |number: u64, result: &RunResult| {
         let target = saved
             .clone()
-            .or_else(|| main_target(&stored, &recorded, number, result));
+            .or_else(|| main_target(&stored, &recorded, result));
         Some((
             number,
             target.filter(|it| it.is_in(result))?,
@@ -148,6 +157,10 @@ pub fn keep_measured(
             found.is_some()
         })?;
     }
+    // If no timing has the recorded violation any more, the plan's own is kept.
+    let any = Regression::new(1);
+    let own_target = main_target(&stored, &any, &own.result).filter(|_| saved.is_none());
+    let found = found.or_else(|| Some((0, own_target?, own.result.clone())));
     let Some((number, target, first)) = found else {
         let (name, operation) = (opened.display_name(&file), "keep");
         return Err(match lab.missing_file {
@@ -179,12 +192,28 @@ pub fn keep_measured(
         let changed = variations(&given.plan).into_iter();
         alternatives.extend(changed.map(|plan| candidate(plan, KeptPlan::Variation)));
     }
+    let may_vary = regression::may_vary(&stored, Some(&target));
+    let has_fixed_times = !anchors::groups(&stored).is_empty();
+    // The periods of `never` would not move with the faults.
+    let may_anchor = !limits.exact && has_fixed_times && may_vary && stored.never.is_empty();
     let mut measurement = Measurement {
         lab: &mut lab,
         target: &target,
-        budget,
+        budget: budget.share(if may_anchor { FIXED_TIMES_SHARE } else { 1.0 }),
     };
-    let better = measurement.find_better(&mut given, alternatives)?;
+    let mut better = measurement.find_better(&mut given, alternatives)?;
+    let (timed, mut triggers) = (better.as_ref().unwrap_or(&given).plan.clone(), Vec::new());
+    if may_anchor {
+        measurement.budget = budget;
+        let cause = find_cause(measurement.lab, &timed, &target, budget.share(CAUSE_SHARE))?;
+        let kept = better.as_mut().unwrap_or(&mut given);
+        if let Some(anchored) = measurement.find_triggers(kept, cause.as_ref())? {
+            let faults = anchors::groups(&timed).concat().into_iter();
+            let ids = faults.map(|(index, _)| &timed.planned_faults()[index].id);
+            triggers.extend(ids.filter_map(|id| regression::describe_trigger(&anchored.plan, id)));
+            better = Some(anchored);
+        }
+    }
     store.save(&stored, Some(&own), &given.sample);
 
     let (kept, own_run) = (
@@ -195,7 +224,12 @@ pub fn keep_measured(
     let attempt_cpu_s = runs.iter().map(|run| run.cpu_s).sum::<f64>() / runs.len() as f64;
     let (failing, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| target.is_in(run));
     let affordable = (limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64;
-    let regression = settings(kept, &target, &failing, affordable);
+    let mut regression = settings(kept, &target, &failing, affordable);
+    if may_vary && timed.profile().binary.is_some() && !timed.runs_test() && !budget.is_cancelled() {
+        // Without faults, the calls depend only on the amount of work.
+        let survey = with_faults(&timed, |_| false).and_then(|calm| Survey::of(&calm, &mut lab));
+        regression.calls = survey.map_or(vec![], |it| it.rare_calls());
+    }
 
     let mut scenario = kept.plan.clone().into_scenario();
     scenario.expect = expectation(&scenario, &target);
@@ -208,6 +242,7 @@ pub fn keep_measured(
         _ = atomic::write(&saved.regression_path(), text);
     }
     let fingerprints = others.iter().filter_map(|run| run.fingerprint.as_deref());
+    let variations = regression::variations(&kept.plan, &regression).map_or(0, |it| it.1);
     Ok(KeepReport {
         path: out,
         regression,
@@ -220,7 +255,26 @@ pub fn keep_measured(
         cancelled: budget.is_cancelled(),
         system: SystemName::of(&stored, systems)?,
         reused,
+        triggers,
+        variations,
     })
+}
+
+/// Returns the cause of the plan's failure, as far as experiments within `budget` can show it.
+fn find_cause(
+    lab: &mut Lab<'_>,
+    plan: &Plan,
+    target: &Target,
+    budget: Budget<'_>,
+) -> Result<Option<Cause>, Error> {
+    if budget.is_spent() || !cause::is_enabled() {
+        return Ok(None);
+    }
+    let cause = match cause::investigate(lab.executor, plan, target, budget) {
+        Err(Error::Interrupted) => None,
+        found => found?.map(|it| it.cause),
+    };
+    Ok(cause.inspect(|it| lab.runs += it.runs as usize))
 }
 
 /// Returns the regression's name and path. Fails if the name is invalid or taken.
@@ -237,11 +291,10 @@ fn destination(plan: &Plan, options: &KeepOptions) -> Result<(String, PathBuf), 
     Ok((name, path))
 }
 
-/// Returns the violation to keep, given the result of the attempt `number`.
+/// Returns the violation to keep, given the result of an attempt.
 fn main_target(
     plan: &Plan,
     recorded: &Regression,
-    number: u64,
     result: &RunResult,
 ) -> Option<Target> {
     let is_recorded = |violation: String| recorded.violation == Some(violation);
@@ -253,7 +306,7 @@ fn main_target(
         )
     })?;
     // Another timing may expose an unrelated bug.
-    let is_wanted = number == 0 || recorded.violation.is_none() || is_recorded(main.violation());
+    let is_wanted = recorded.violation.is_none() || is_recorded(main.violation());
     is_wanted.then(|| Target::of_finding(main))
 }
 
@@ -274,6 +327,8 @@ fn settings(
     let mut regression = Regression::new(needed.max(header::ATTEMPTS_MIN).min(affordable.max(1)));
     target.describe_in(&mut regression);
     regression.rate = tally.rate();
+    let variations = affordable.saturating_sub(regression.attempts) / nearby::COST;
+    regression.variations = Some(variations).filter(|it| *it < regression::VARIATIONS);
     if !kept.plan.faults.is_empty() {
         let ids = kept
             .plan

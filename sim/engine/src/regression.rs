@@ -2,8 +2,11 @@
 //!
 //! Any change to a service, even a log line, gives a plan a different run. A regression therefore
 //! has several *attempts*: the plan's own timing seed, followed by a fixed sequence of others.
+//! If those pass, its variations look for the same violation.
 
 pub(crate) mod header;
+pub(crate) mod nearby;
+pub(crate) mod survey;
 
 pub use crate::experiment::{AttemptProgress, may_test_startup};
 
@@ -15,18 +18,72 @@ use crate::{
     experiment::{Experiment, Lab, Store, Tally, Timings, rate::CONFIDENCE},
     plural::plural,
     scenario::LoadedScenario,
-    violation::{Target, has_bug, saved_target},
+    violation::{Target, has_bug, saved_target, single_line},
 };
 use squall_judge::current_fingerprint;
 use squall_report::{KnownFailures, Record, RunReport, TestResult, internal::RunResult};
-use squall_scenario::{CommandPhase, Plan, Regression};
-use std::{path::Path, sync::atomic::AtomicBool, time::Duration};
+use squall_scenario::{CommandPhase, Plan, PlannedStart, Regression};
+use std::{fs, path::Path, sync::atomic::AtomicBool, time::Duration};
 
-/// Returns the plan of the attempt with this number. Attempt 0 is the plan itself.
+/// The default number of variations in a sweep.
+pub(crate) const VARIATIONS: u64 = 12;
+
+/// Returns the plan of the attempt with this number. Attempt 0 is the plan itself. The numbers from
+/// 2³² on also vary the amount of work and the moments of the faults.
 pub fn attempt_plan(plan: &Plan, number: u64) -> Plan {
-    Experiment::from(plan.clone())
-        .under(Timings::Whole, number)
-        .plan
+    match number.checked_sub(nearby::FIRST) {
+        Some(index) => nearby::variation(plan, index).plan,
+        None => (Experiment::from(plan.clone()).under(Timings::Whole, number)).plan,
+    }
+}
+
+/// Describes the attempt with this number, as words that follow "this is".
+#[doc(hidden)]
+pub fn describe_attempt(plan: &Plan, regression: &Regression, number: u64) -> String {
+    match number.checked_sub(nearby::FIRST) {
+        Some(index) => format!(
+            "a variation of the plan, with {}",
+            nearby::variation(plan, index).about
+        ),
+        None => format!("attempt {} of {}", number + 1, regression.attempts),
+    }
+}
+
+/// Returns false if the violation is that of a limit which the author chose for the plan's own
+/// faults and times. A correct service may exceed it under others.
+pub(crate) fn may_vary(plan: &Plan, target: Option<&Target>) -> bool {
+    match target {
+        Some(target) => !["available", "never"].contains(&&*target.violation.checker),
+        None => plan.available.is_none() && plan.never.is_empty(),
+    }
+}
+
+/// Returns the violation that a regression's variations look for, and their number in a sweep.
+pub(crate) fn variations(plan: &Plan, regression: &Regression) -> Option<(Target, u64)> {
+    let mut current = regression.clone();
+    current.violation = (current.violation).map(|it| current_fingerprint(&it).into_owned());
+    let target = Target::of_regression(&current).filter(|it| may_vary(plan, Some(it)))?;
+    Some((target, regression.variations.unwrap_or(VARIATIONS)))
+}
+
+/// Returns true if the faults that the bug needs all took effect in `run`, and it tested something.
+pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResult) -> bool {
+    let (all, took_effect) = (plan.planned_faults(), |id: &String| run.named.contains_key(id));
+    !run.is_empty_run()
+        && match &regression.faults {
+            Some(required) => required.iter().all(took_effect),
+            None => all.is_empty() || all.iter().any(|it| took_effect(&it.id)),
+        }
+}
+
+/// Describes what the fault with this id waits for, if it has a trigger.
+pub(crate) fn describe_trigger(plan: &Plan, id: &str) -> Option<String> {
+    let fault = plan.planned_faults().iter().find(|it| it.id == id)?;
+    let PlannedStart::On(trigger) = fault.start else {
+        return None;
+    };
+    let (event, count) = (single_line(trigger.event.name()), trigger.count);
+    Some(format!("`{id}` waits for number {count} of {event}"))
 }
 
 /// Returns the record of an attempt. Unlike that of other runs, its `named` field also has the
@@ -81,6 +138,13 @@ pub fn settings(loaded: &LoadedScenario, path: &Path) -> Option<Regression> {
     written.or_else(|| is_kept.then(|| header::settings(&loaded.source)))
 }
 
+/// Returns the number of runs that the file at `path` takes if it passes, or `None` if it is not a
+/// regression.
+pub(crate) fn runs(loaded: &LoadedScenario, path: &Path) -> Option<u64> {
+    let settings = settings(loaded, path)?;
+    Some(settings.attempts + variations(&loaded.plan(0), &settings).map_or(0, |it| it.1))
+}
+
 /// Returns true if the attempts are known to detect the bug with less than 99% probability.
 pub(crate) fn is_weak(settings: &Regression) -> bool {
     let tally = Tally::of_rate(settings.rate);
@@ -133,12 +197,14 @@ pub(crate) fn why_untested(
         None => vec![],
     };
     (!idle.is_empty()).then(|| {
+        let trigger = idle.iter().find_map(|id| describe_trigger(plan, id));
         format!(
-            "`{}` had no effect in {}, so this regression may no longer test its bug. Update the \
+            "`{}` had no effect in {}, so this regression may no longer test its bug{}. Update the \
              trigger or target, or list only the faults that must still take effect in \
              `regression.faults`",
             idle.join("`, `"),
-            plural(attempts.len(), "timing")
+            plural(attempts.len(), "timing"),
+            trigger.map_or(String::new(), |it| format!(": {it}"))
         )
     })
 }
@@ -194,30 +260,48 @@ pub(crate) fn sweep_attempts(
             break;
         }
     }
+    let mut cpu_s: f64 = results.iter().map(|result| result.cpu_s).sum();
+    let varied = variations(plan, regression).filter(|_| !results.iter().any(is_decisive));
+    for (target, index) in varied.iter().flat_map(|it| (0..it.1).map(move |n| (&it.0, n))) {
+        let Some(mut result) = attempt(nearby::FIRST + index)? else {
+            return Ok(None);
+        };
+        cpu_s += result.cpu_s;
+        if target.is_in(&result) {
+            let about = describe_attempt(plan, regression, nearby::FIRST + index);
+            let note = result.notes.entry("harness".to_string());
+            note.or_insert(format!("this is {about}"));
+            results.push(result);
+            break;
+        }
+        // A variation may exceed what the plan's author required, so no other failure counts.
+        if let Some(dir) = &result.kept {
+            _ = fs::remove_dir_all(dir);
+        }
+        results.extend(tests_situation(index, &result).then_some(result));
+    }
     let mut made = results[0].made.clone();
     made.iter_mut()
         .for_each(|it| it.took_s = unix_ms().saturating_sub(it.at) as f64 / 1e3);
     let mut result = combine(plan, regression, results, known);
-    result.made = made;
+    (result.made, result.cpu_s) = (made, round_cpu_s(cpu_s));
     Ok(Some(result))
 }
 
 /// Returns the result that stands for a regression's `attempts`, of which there is at least one: the
-/// last that did not pass, or else the first that tested something. It has their total cost.
+/// last that did not pass, or else the first that tested something.
 fn combine(
     plan: &Plan,
     regression: &Regression,
     mut attempts: Vec<RunResult>,
     known: &KnownFailures,
 ) -> RunResult {
-    let cpu_s = round_cpu_s(attempts.iter().map(|result| result.cpu_s).sum());
     let reason = why_untested(plan, regression, &attempts);
     let decisive = attempts.iter().rposition(is_decisive).filter(|index| {
         reason.is_none() || attempts[*index].canary.is_some() || !attempts[*index].is_known(known)
     });
     let tested = attempts.iter().position(|run| !run.is_empty_run());
     let mut result = attempts.swap_remove(decisive.or(tested).unwrap_or(0));
-    result.cpu_s = cpu_s;
     if decisive.is_some() {
         return result;
     }
@@ -230,6 +314,12 @@ fn combine(
         result.mark_undecided("regression", reason);
     }
     result
+}
+
+/// Returns true if `result`, which is that of the variation `index`, can show that the regression's
+/// faults still take effect.
+fn tests_situation(index: u64, result: &RunResult) -> bool {
+    nearby::keeps_triggers(index) && !is_decisive(result)
 }
 
 /// Returns true if an attempt failed, or found a canary's planted bug.
@@ -248,7 +338,7 @@ pub struct AttemptsOutcome {
     pub ineffective_faults: Option<String>,
 }
 
-/// Runs a regression's attempts until one fails. Fails with [`Error::Interrupted`] if `cancel` is
+/// Runs a regression's attempts, and then its variations, until one fails. Fails with [`Error::Interrupted`] if `cancel` is
 /// set first.
 pub fn run_attempts(
     plan: &Plan,
@@ -263,16 +353,27 @@ pub fn run_attempts(
     );
     let (experiment, mut results) = (Experiment::from(plan.clone()), Vec::new());
     let attempts = (0..regression.attempts).map(|number| experiment.under(Timings::Whole, number));
-    Lab::new(&executor, on_progress).results(attempts, false, budget, |result| {
+    let mut lab = Lab::new(&executor, on_progress);
+    lab.results(attempts, false, budget, |result| {
         results.push(result);
         results.last().is_some_and(is_decisive)
     })?;
+    let mut decisive = results.iter().position(is_decisive).map(|it| it as u64);
+    if let Some((target, count)) = variations(plan, regression).filter(|_| decisive.is_none()) {
+        let plans = (0..count).map(|index| Experiment::from(nearby::variation(plan, index).plan));
+        let mut index = 0;
+        lab.results(plans, target.is_narrow(), budget, |result| {
+            decisive = target.is_in(&result).then_some(nearby::FIRST + index);
+            results.extend(tests_situation(index, &result).then_some(result));
+            index += 1;
+            decisive.is_some()
+        })?;
+    }
     if budget.is_cancelled() {
         return Err(Error::Interrupted);
     }
-    let decisive = results.iter().position(is_decisive);
     Ok(AttemptsOutcome {
-        decisive: decisive.map(|index| index as u64),
+        decisive,
         ineffective_faults: why_untested(plan, regression, &results).filter(|_| decisive.is_none()),
     })
 }

@@ -1,5 +1,8 @@
 //! Decides whether a bug is fixed, by running its plan under many timing seeds and comparing the
-//! failure rate with the one that was measured before.
+//! failure rate with the one that was measured before. Only the runs in which the bug's situation
+//! arose count, and a search near the plan must find nothing.
+
+mod search;
 
 use crate::{
     Error, Exit, Systems,
@@ -14,10 +17,11 @@ use crate::{
     input,
     known::KnownSources,
     plural::plural,
-    regression::{attempt_plan, recorded, why_untested},
+    regression::{attempt_plan, has_situation, may_vary, nearby, recorded, why_untested},
     scenario::load_plan,
     violation::{Target, has_bug, single_line},
 };
+use search::{Outcome, Search};
 use squall_report::{RunStatus, internal::RunResult};
 use squall_scenario::{Plan, Regression};
 use std::{
@@ -33,6 +37,9 @@ const DEFAULT_TIMINGS: u64 = 60;
 
 /// The number of timings after which the default is cut short if the bug has appeared.
 const TIMINGS_IF_FAILING: usize = 20;
+
+/// The share of the budget after which the timings leave the rest to the search, if they suffice.
+const TIMINGS_SHARE: f64 = 0.4;
 
 /// Options for [`verify`].
 #[derive(Clone, Debug)]
@@ -67,10 +74,10 @@ impl Default for VerifyOptions {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Conclusion {
-    /// Every timing passed or had only known failures, and the bug
-    /// would have appeared with at least 99% probability.
+    /// Every timing passed or had only known failures, the bug's situation arose so often that it
+    /// would have appeared with at least 99% probability, and no variation of the plan had it.
     Fixed,
-    /// A timing had the violation, or had any violation if the original one is not recorded.
+    /// A timing or a variation had the violation, or had any violation if the original one is not recorded.
     NotFixed,
     /// No timing had the original violation, but one had another.
     FailsDifferently,
@@ -102,6 +109,12 @@ pub struct Verification {
     pub cancelled: bool,
     pub(crate) system: SystemName,
     pub(crate) runs: usize,
+    /// The number of runs in which the bug's situation arose and the service survived it.
+    pub(crate) survived: u64,
+    /// The number of variations of the plan that ran.
+    pub(crate) variations: u64,
+    /// A description of the variation that has the bug.
+    nearby: Option<String>,
     /// One result that stands for all timings, and passes only if the bug is fixed.
     pub(crate) result: RunResult,
 }
@@ -155,6 +168,14 @@ impl fmt::Display for Verification {
                 plural(self.known, "timing")
             )?;
         }
+        if let Some(about) = &self.nearby {
+            write!(f, "\nnearby      {about}")?;
+        } else if self.variations > 0 {
+            let runs = plural(self.survived as usize, "run");
+            let variations = plural(self.variations as usize, "variation");
+            write!(f, "\nsituation   arose and was survived in {runs}")?;
+            write!(f, "\nnearby      the bug is in none of {variations}")?;
+        }
         if let Conclusion::Unknown(reason) = &self.conclusion {
             write!(f, "\nreason      {reason}")?;
         }
@@ -201,16 +222,24 @@ pub fn verify(
     let known = options.known.load(vec![])?;
 
     let needed = earlier.attempts_needed().unwrap_or(0).max(before.attempts);
-    let numbers = 0..options.timings.unwrap_or(needed.max(DEFAULT_TIMINGS));
+    let count = options.timings.unwrap_or(needed.max(DEFAULT_TIMINGS));
+    let enough = earlier.attempts_needed().unwrap_or(1).min(count);
+    let has_survived = |run: &RunResult| {
+        let is_excused = || !has_bug(run) && run.is_known(&known) && !may_hide(target.as_ref(), run);
+        has_situation(&plan, &before, run) && (run.verdict == RunStatus::Valid || is_excused())
+    };
     let experiment = Experiment::from(plan.clone());
-    let experiments = numbers.map(|number| experiment.under(Timings::Whole, number));
+    let experiments = (0..count).map(|number| experiment.under(Timings::Whole, number));
     let finds_later = !known.is_empty() || target.iter().any(Target::is_narrow);
     let (executor, mut results) = (Executor::new(systems, options.jobs, cancel), Vec::new());
-    Lab::new(&executor, on_progress).results(experiments, finds_later, budget, |result| {
+    let (mut lab, mut survived) = (Lab::new(&executor, on_progress), 0);
+    lab.results(experiments, finds_later, budget, |result| {
+        survived += u64::from(has_survived(&result));
         results.push(result);
+        let is_clear = || survived == 0 || results.iter().any(has_bug);
         options.timings.is_none()
-            && results.len() >= TIMINGS_IF_FAILING
-            && results.iter().any(has_bug)
+            && ((results.len() >= TIMINGS_IF_FAILING && is_clear())
+                || (survived >= enough && budget.share(TIMINGS_SHARE).is_spent()))
     })?;
 
     let (excused, failed): (Vec<_>, Vec<_>) = (0..)
@@ -233,7 +262,28 @@ pub fn verify(
         .iter()
         .filter(|(_, run)| may_hide(target.as_ref(), run));
     let timings = (tested - hidden.count()) as u64;
+    let needs_search = may_vary(&plan, target.as_ref())
+        && (target.is_some() || earlier.failed > 0)
+        && example.is_none_or(|(_, run)| run.verdict != RunStatus::Invalid)
+        && lab.missing_file.is_none();
+    let mut search = Search {
+        lab: &mut lab,
+        plan: &plan,
+        budget,
+        finds_later,
+        has_bug: &has_bug,
+        has_survived: &has_survived,
+    };
+    let variations = (options.timings).map_or(2 * nearby::ROUND, |it| it.max(nearby::ROUND));
+    let near = match needs_search {
+        true => search.run(&before, (survived, enough), variations)?,
+        false => Outcome {
+            survived,
+            ..Outcome::default()
+        },
+    };
     let conclusion = match example {
+        _ if near.found.is_some() => Conclusion::NotFixed,
         Some((_, run)) if has_bug(run) => Conclusion::NotFixed,
         Some((_, run)) if run.verdict == RunStatus::Invalid => Conclusion::FailsDifferently,
         Some((_, run)) => Conclusion::Unknown(single_line(run.main_reason())),
@@ -241,8 +291,11 @@ pub fn verify(
         None if timings == 0 && tested > 0 => {
             Conclusion::Unknown("a known failure may hide the bug in every timing".to_string())
         }
-        None => why_untested(&plan, &before, &results)
-            .or_else(|| weak_evidence(earlier, timings))
+        None => why_untested(&plan, &before, &[&results[..], &near.longer].concat())
+            .or_else(|| near.missing_call.clone())
+            .or_else(|| rare_situation(near.survived, enough, results.len() + near.longer.len()))
+            .or_else(|| weak_evidence(earlier, near.survived))
+            .or_else(|| short_search(near.variations).filter(|_| needs_search))
             .map_or(Conclusion::Fixed, Conclusion::Unknown),
     };
 
@@ -257,15 +310,30 @@ pub fn verify(
         for_next.rate = now.rate();
         store.save(&plan, None, &sample);
     }
-    let save = |(number, _)| {
+    let mut example = example.map(|(number, run)| (attempt_plan(&plan, number), run));
+    let mut nearby = None;
+    if let Some((variation, run)) = &near.found {
+        // The earlier rate is that of another plan.
+        let (experiment, mut tally) = (Experiment::from(variation.plan.clone()), Tally::default());
+        let others = 1..=count.min(TIMINGS_IF_FAILING as u64);
+        let others = others.map(|number| experiment.under(Timings::Whole, number));
+        lab.results(others, finds_later, budget, |result| {
+            tally.add(has_bug(&result));
+            false
+        })?;
+        (for_next.rate, example) = (tally.rate(), Some((variation.plan.clone(), run)));
+        nearby = Some(format!(
+            "the bug has moved: the plan fails with {} (other timings: {tally})",
+            variation.about
+        ));
+    }
+    let (example, failing) = (example.as_ref().map(|it| it.1), example.map(|it| it.0));
+    let save = |failing| {
         let dir = run_dir(&create_report_dir(&options.reports)?, &plan);
-        save_plan(
-            &with_regression(attempt_plan(&plan, number), for_next),
-            &dir,
-        )
+        save_plan(&with_regression(failing, for_next), &dir)
     };
-    let (saved, cpu_s) = (example.map(save).transpose()?, budget.used_s());
-    let mut result = overall_result(&plan, example.map(|(_, run)| run), &conclusion);
+    let (saved, cpu_s) = (failing.map(save).transpose()?, budget.used_s());
+    let mut result = overall_result(&plan, example, &conclusion);
     result.kept = saved.as_ref().map(|it| it.dir().display().to_string());
     result.cpu_s = round_cpu_s(cpu_s);
     result.set_system(&plan.system, plan.system_file());
@@ -274,7 +342,7 @@ pub fn verify(
         conclusion,
         rate: (
             results.iter().filter(|run| has_bug(run)).count() as u64,
-            timings,
+            timings.max(near.survived),
         ),
         failures,
         known: excused.len(),
@@ -283,7 +351,10 @@ pub fn verify(
         cpu_s,
         cancelled: budget.is_cancelled(),
         system: SystemName::of(&plan, systems)?,
-        runs: results.len(),
+        runs: lab.runs,
+        survived: near.survived,
+        variations: near.variations,
+        nearby,
         result,
     })
 }
@@ -294,6 +365,28 @@ fn may_hide(target: Option<&Target>, run: &RunResult) -> bool {
     is_violated("no-panic")
         || is_violated("liveness")
         || !target.is_some_and(|target| run.is_examined(&target.violation.checker))
+}
+
+/// Returns the reason why the evidence is weak, if the situation arose in too few of the `runs`.
+fn rare_situation(survived: u64, enough: u64, runs: usize) -> Option<String> {
+    (survived < enough && survived < runs as u64).then(|| {
+        format!(
+            "the situation that the bug needs arose in only {survived} of {}, but must arise in \
+             {enough}. Raise --budget, or update the plan's faults",
+            plural(runs, "run")
+        )
+    })
+}
+
+/// Returns the reason why a search of so many `variations` does not suffice, if it does not.
+fn short_search(variations: u64) -> Option<String> {
+    (variations < nearby::ROUND).then(|| {
+        format!(
+            "only {variations} of {} variations of the plan ran, so the bug may have moved: raise \
+             --budget",
+            nearby::ROUND
+        )
+    })
 }
 
 /// Returns the reason why `passed` passing timings do not show that a bug with the failure rate

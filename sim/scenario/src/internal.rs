@@ -11,7 +11,7 @@ use crate::{
 };
 use std::{fmt, str::FromStr};
 
-pub use crate::faults::fault::Unseen;
+pub use crate::faults::{build::with_total_loss, fault::Unseen};
 /// The names that [`Fault::need`](crate::faults::Fault::need) shares between kinds.
 pub mod need {
     pub use crate::faults::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STOP};

@@ -37,14 +37,14 @@ fn each_command_continues_from_the_samples_of_the_last() {
     );
     assert_eq!(explained["faults"][0]["role"], "needed-and-sufficient");
     assert_eq!(explained["system"], "primary-backup");
-    let kept = object(dir, "keep run --name a", 0);
+    let kept = object(dir, "keep run --name a --exact", 0);
     assert_eq!((&kept["runs"], &kept["reused"]), (&json!(13), &json!(8)));
     assert_eq!(kept["rate"], rate(20, 20));
-    assert_has(&command(dir, "keep run --name b", 0), "(1 run, 20 reused, ");
+    assert_has(&command(dir, "keep run --name b --exact", 0), "(1 run, 20 reused, ");
 
     // An archive has the samples too.
     command(dir, "export run --out run.zip", 0);
-    assert_eq!(object(dir, "keep run.zip --name c", 0)["reused"], 20);
+    assert_eq!(object(dir, "keep run.zip --name c --exact", 0)["reused"], 20);
 
     // Only the regression that `keep` last made of the directory has this name.
     let mut verified = object(dir, "verify run --count 2 --junit out/junit.xml", 1);
@@ -57,6 +57,7 @@ fn each_command_continues_from_the_samples_of_the_last() {
         "format": 1, "command": "verify", "system": "primary-backup", "runs": 2, "interrupted": false,
         "name": "b", "conclusion": "not-fixed", "reason": null, "violation": violation,
         "before": rate(20, 20), "now": rate(2, 2), "failures": { violation: 2 }, "known": 0, "saved": null,
+        "survived": 0, "variations": 0,
     });
     assert_eq!(verified, expected);
     let junit = || fs::read_to_string(dir.join("out/junit.xml")).unwrap();

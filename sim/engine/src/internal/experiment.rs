@@ -221,6 +221,8 @@ pub fn verify_json(verification: &Verification) -> String {
         "now": rate(Tally::of_rate(Some(verification.rate))),
         "failures": verification.failures,
         "known": verification.known,
+        "survived": verification.survived,
+        "variations": verification.variations,
         "saved": example.map(|saved| saved.dir().to_string_lossy()),
     });
     let cost = (

@@ -1,12 +1,15 @@
 //! Measures how often a plan fails under other timings, and looks for a plan that fails more often.
 
+use super::anchors;
 use crate::{
     Error,
     budget::Budget,
     experiment::{Experiment, Lab, Sample, Tally, Timings},
+    regression::survey::Survey,
     violation::Target,
 };
-use squall_scenario::{ATTEMPTS_MAX, Plan};
+use squall_report::internal::Cause;
+use squall_scenario::{ATTEMPTS_MAX, Plan, shrink::with_faults};
 
 /// A measurement is complete when it has this many timings, and [`FAILURES_MIN`] failures.
 const TIMINGS_MIN: usize = 20;
@@ -29,6 +32,18 @@ const SEARCH_SHARE: f64 = 0.6;
 
 /// The share of the budget by which the winner of the search must have proved better.
 const CONFIRMATION_SHARE: f64 = 0.8;
+
+/// The share of the budget after which no more triggers are tried.
+const TRIGGERS_SHARE: f64 = 0.85;
+
+/// The fewest and the most timings under which a trigger is tried. A rare failure needs more.
+const TRIGGER_TIMINGS: (usize, usize) = (8, 40);
+
+/// The share of its failure rate that a plan must retain when it gets triggers.
+const RETAINED: f64 = 0.6;
+
+/// The largest number of groups of faults that get triggers.
+const GROUPS_MAX: usize = 4;
 
 /// Which plan was kept.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,6 +94,81 @@ impl Measurement<'_, '_> {
         }
         self.measure(given, RUNS_MAX, 1.0)?;
         Ok(None)
+    }
+
+    /// Returns the measurement of `kept` with triggers in place of fixed times, if that fails about
+    /// as often. Otherwise, completes the measurement of `kept`.
+    pub(super) fn find_triggers(
+        &mut self,
+        kept: &mut Candidate,
+        cause: Option<&Cause>,
+    ) -> Result<Option<Candidate>, Error> {
+        let rate = kept.sample.tally(self.target).estimate();
+        let finds_later = kept.sample.has_later_violations;
+        if let Some(plan) = self.with_triggers(&kept.plan, cause, rate, finds_later)? {
+            let mut it = Candidate {
+                sample: Sample::new(&plan, Timings::Whole, finds_later),
+                plan,
+                origin: kept.origin,
+            };
+            let tally = self.measure(&mut it, RUNS_MAX, 1.0)?;
+            let needed = |tally: Tally| tally.attempts_needed().unwrap_or(u64::MAX);
+            if tally.failed > 0
+                && tally.estimate() >= RETAINED * rate
+                && needed(tally) / 3 <= needed(kept.sample.tally(self.target))
+            {
+                return Ok(Some(it));
+            }
+        }
+        self.measure(kept, RUNS_MAX, 1.0)?;
+        Ok(None)
+    }
+
+    /// Gives triggers to the needed faults of `plan`, whose failure rate is `rate`. It starts with the
+    /// last ones, so that a slower service cannot reverse their order.
+    fn with_triggers(
+        &mut self,
+        plan: &Plan,
+        cause: Option<&Cause>,
+        rate: f64,
+        finds_later: bool,
+    ) -> Result<Option<Plan>, Error> {
+        let budget = self.budget.share(TRIGGERS_SHARE);
+        let (lost, harmless) = cause.map_or((&[][..], &[][..]), |it| (&it.lost[..], &it.harmless[..]));
+        let is_needed = |index: usize| !harmless.contains(&plan.planned_faults()[index].id);
+        let needed = with_faults(plan, is_needed).unwrap_or_else(|| plan.clone());
+        let survey = (!budget.is_spent()).then(|| Survey::of(&needed, self.lab));
+        let (Some(survey), Some(base)) = (survey.flatten(), anchors::with_slack(&needed)) else {
+            return Ok(None);
+        };
+        let count = ((4.0 / rate) as usize).clamp(TRIGGER_TIMINGS.0, TRIGGER_TIMINGS.1);
+        let enough = ((RETAINED * rate * count as f64).ceil() as usize).max(2);
+        let (systems, mut best) = (self.lab.executor.systems(), None);
+        'groups: for group in anchors::groups(&base).iter().rev().take(GROUPS_MAX) {
+            for proposal in anchors::proposals(best.as_ref().unwrap_or(&base), group, &survey, lost)
+            {
+                if systems.parse_plan(&proposal.to_yaml_text()).is_err() {
+                    continue;
+                }
+                let experiment = Experiment::from(proposal);
+                let under = |n: usize| experiment.under(Timings::Whole, SEARCH_START + n as u64);
+                let (mut tally, mut failing) = (Tally::default(), 0);
+                let timings = (0..count).map(under);
+                self.lab.results(timings, finds_later, budget, |result| {
+                    if self.target.is_in(&result) {
+                        failing = tally.total;
+                    }
+                    tally.add(self.target.is_in(&result));
+                    tally.failed == enough || tally.total - tally.failed > count - enough
+                })?;
+                if tally.failed == enough {
+                    best = Some(under(failing).plan);
+                    continue 'groups;
+                }
+            }
+            break;
+        }
+        Ok(best)
     }
 
     /// Continues a measurement until it is complete, has `limit` runs or has used `share` of the budget.

@@ -7,6 +7,7 @@ use crate::{
         SystemName, Tally, describe_runs,
         rate::{CONFIDENCE, percent},
     },
+    regression::nearby,
 };
 use squall_report::CommandLine;
 use squall_scenario::Regression;
@@ -37,6 +38,10 @@ pub struct KeepReport {
     pub(crate) system: SystemName,
     /// The number of stored results that took the place of runs.
     pub(crate) reused: usize,
+    /// A description of each trigger that replaced a fixed time.
+    pub(crate) triggers: Vec<String>,
+    /// The number of variations in each sweep.
+    pub(crate) variations: u64,
 }
 
 impl KeepReport {
@@ -97,6 +102,9 @@ impl fmt::Display for KeepReport {
                 "plan        {reason} failed only {failed} of {timings} timings"
             )?;
         }
+        for trigger in &self.triggers {
+            writeln!(f, "trigger     {trigger}")?;
+        }
         let (failed, timings) = self.regression.rate.unwrap_or_default();
         writeln!(
             f,
@@ -110,10 +118,11 @@ impl fmt::Display for KeepReport {
             writeln!(f, "also fails  {other}")?;
         }
         let attempts = self.regression.attempts;
-        let cost = attempts as f64 * self.attempt_cpu_s;
+        let (variations, runs) = (self.variations, attempts + nearby::COST * self.variations);
+        let cost = runs as f64 * self.attempt_cpu_s;
         write!(
             f,
-            "attempts    {attempts} in each sweep (about {cost:.1} CPU-seconds)"
+            "attempts    {attempts} in each sweep (about {cost:.1} CPU-seconds with {variations} variations)"
         )?;
         if failed > 0 {
             write!(

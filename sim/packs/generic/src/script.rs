@@ -4,7 +4,7 @@ use crate::{request::Request, spec::WorkloadSpec};
 use serde_json::json;
 use squall_history::Op;
 use squall_scenario::{
-    as_written, language::schema::words, workloads::ScriptSyntax, yaml::Diagnostic,
+    as_written, language::schema::words, workloads::{Rename, ScriptSyntax}, yaml::Diagnostic,
 };
 
 pub(crate) static SYNTAX: ScriptSyntax = ScriptSyntax {
@@ -34,9 +34,26 @@ pub(crate) static SYNTAX: ScriptSyntax = ScriptSyntax {
         let inspection = |request: &Request| Some(request.inspection(request.accesses().next()?.1));
         Op::new(requests.find_map(inspection).unwrap_or_else(placeholder))
     },
-    // Generated values are already short, and must stay numeric.
-    renamed: |op, _| op.clone(),
+    renamed,
 };
+
+/// Renames the values of a request. A new value must start with a digit, as generated ones do, since
+/// a service may store them as numbers.
+fn renamed(op: &Op, rename: &mut Rename<'_>) -> Op {
+    let Some(mut request) = op.get::<Request>().cloned() else {
+        return op.clone();
+    };
+    let steps = request.steps.iter_mut().map(|step| &mut step.value);
+    let own = [&mut request.expected, &mut request.value, &mut request.owner];
+    for value in steps.chain(own).filter(|it| !it.is_empty()) {
+        let mut new = value.clone();
+        rename(&mut new);
+        if new.starts_with(|first: char| first.is_ascii_digit()) {
+            *value = new;
+        }
+    }
+    Op::new(request)
+}
 
 fn placeholder() -> Request {
     let first = crate::WORKLOADS[0].spec;

@@ -27,6 +27,7 @@ use super::{
     preempt::Preempt,
 };
 use crate::{
+    Profile,
     effect::{DiskAccess, Errno, Signal},
     language::{Part, words},
     target::{NodeTarget, ProcessSignal, Target},
@@ -108,6 +109,22 @@ pub(crate) fn crash(state: CrashState, target: &Target, down: Option<Duration>) 
             restart_after,
         }),
     }
+}
+
+/// Returns the power loss that undoes everything which `fault` may undo by chance, or `None` if
+/// `fault` is no such power loss or the system does not support the other.
+pub fn with_total_loss(profile: &Profile, fault: &dyn Fault) -> Option<Box<dyn Fault>> {
+    let (mut is_power_loss, mut down, mut target) = (false, None, None);
+    (*fault.boxed()).parts(&mut |key, part| match (key, part) {
+        ("power_loss", Part::Flag(flag)) => is_power_loss = *flag,
+        ("restart_after", Part::Span(span)) => down = Some(span.min),
+        ("target", Part::Target(it)) if !it.includes_clients() => target = Some(it.clone()),
+        _ => {}
+    });
+    let mut excluded = (profile.unsupported_faults.iter()).chain(&profile.opt_in_faults);
+    let is_supported = profile.capabilities.durable && excluded.all(|it| it.0 != LoseUnsynced::NAME);
+    let target = target.filter(|_| is_power_loss && is_supported)?;
+    Some(crash(CrashState::Lost, &target, down))
 }
 
 pub(crate) fn kill(target: &Target, down: Duration) -> Built {

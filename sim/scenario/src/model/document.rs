@@ -14,7 +14,7 @@ use super::{
         Available, Expect, Heal, LatencyBound, Liveness, LivenessSection, QuorumWrites,
         Sensitivity, Violation,
     },
-    regression::RegressionSection,
+    regression::{NeededCall, RegressionSection},
     scenario::Scenario,
     schedule::ScheduledFault,
     setup::{ChosenParams, SetupTime},
@@ -541,5 +541,6 @@ pub(crate) fn parts() -> Vec<(&'static str, Vec<Argument>)> {
         ("expect", arguments_of::<Violation>()),
         ("sensitivity", arguments_of::<Sensitivity>()),
         ("regression", arguments_of::<RegressionSection>()),
+        ("regression.calls", arguments_of::<NeededCall>()),
     ]
 }

@@ -1,13 +1,15 @@
 //! The `regression` section, with which a saved plan is run under several timing seeds.
 
 use super::{
+    call_filter::PathPattern,
     names::{LocatedList, Name, Prose},
     schedule::ScheduledFault,
 };
 use crate::{
     language::{Check, arguments},
-    values::{Number, UniqueList},
+    values::{List, Number, UniqueList},
 };
+use squall_history::calls::FileCall;
 
 /// The largest number of timing seeds that one regression can be run with.
 pub const ATTEMPTS_MAX: u64 = 10_000;
@@ -31,8 +33,24 @@ arguments! {
         faults: Option<UniqueList<Name>>,
         /// whether an attempt counts only if a fault fires after the service has begun to work
         after_startup: Option<bool>,
+        /// the rare calls that the service must still make under the plan's load
+        calls: Option<List<NeededCall>>,
+        /// the number of variations of the plan that a sweep runs. If omitted, 12 with `violation`
+        variations: Option<Number<0, ATTEMPTS_MAX>>,
     }
     check check_regression
+}
+
+arguments! {
+    /// An item of `regression.calls` as it is written.
+    pub(crate) struct NeededCall, "a call" {
+        /// the kind of system call
+        call: FileCall,
+        /// the pattern of the files, as in a trigger
+        path: PathPattern,
+        /// the number of such calls on one node, after the first acknowledged write
+        count: Number<1, 1_000_000_000> = Number(1),
+    }
 }
 
 fn check_regression(args: &RegressionSection, check: &mut Check<'_>) {
@@ -44,6 +62,9 @@ fn check_regression(args: &RegressionSection, check: &mut Check<'_>) {
         (Some(_), None) => _ = check.error("failed", "`failed` needs the key `timings`"),
         (None, Some(_)) => _ = check.error("timings", "`timings` needs the key `failed`"),
         _ => {}
+    }
+    if args.violation.is_none() && args.variations.is_some_and(|it| it.0 > 0) {
+        check.error("variations", "`variations` needs the key `violation`");
     }
     if let Some(Prose(violation)) = args.violation.as_ref().filter(|v| !v.0.contains('/')) {
         let text = format!("`violation` must have the form `CHECKER/KIND`, found `{violation}`");
@@ -96,6 +117,13 @@ pub struct Regression {
     pub faults: Option<Vec<String>>,
     /// If true, an attempt counts only if a fault fires after the service has begun to work.
     pub after_startup: bool,
+    /// The calls that the service must still make under the plan's load, each with the pattern of its
+    /// files and its number.
+    #[doc(hidden)]
+    pub calls: Vec<(FileCall, String, u64)>,
+    /// The number of variations of the plan that follow the attempts, if it is not the default.
+    #[doc(hidden)]
+    pub variations: Option<u64>,
 }
 
 impl Regression {
@@ -109,6 +137,8 @@ impl Regression {
             rate: None,
             faults: None,
             after_startup: false,
+            calls: vec![],
+            variations: None,
         }
     }
 }
@@ -116,6 +146,7 @@ impl Regression {
 impl From<RegressionSection> for Regression {
     fn from(section: RegressionSection) -> Regression {
         let ids = |list: UniqueList<Name>| list.0.into_iter().map(|id| id.0).collect();
+        let calls = section.calls.into_iter().flat_map(|list| list.0);
         let rate = section.failed.zip(section.timings);
         Regression {
             attempts: section.attempts.0,
@@ -130,6 +161,8 @@ impl From<RegressionSection> for Regression {
             rate: rate.map(|(failed, timings)| (failed.0, timings.0)),
             faults: section.faults.map(ids),
             after_startup: section.after_startup == Some(true),
+            calls: Vec::from_iter(calls.map(|it| (it.call, it.path.0, it.count.0))),
+            variations: section.variations.map(|it| it.0),
         }
     }
 }
@@ -138,6 +171,12 @@ impl From<Regression> for RegressionSection {
     fn from(regression: Regression) -> RegressionSection {
         let list = |ids: Vec<String>| UniqueList(ids.into_iter().map(Name).collect());
         let except: Vec<Prose> = regression.except.into_iter().map(Prose).collect();
+        let call = |(call, path, count)| NeededCall {
+            call,
+            path: PathPattern(path),
+            count: Number(count),
+        };
+        let calls = Vec::from_iter(regression.calls.into_iter().map(call));
         RegressionSection {
             attempts: Number(regression.attempts),
             violation: regression.violation.map(Prose),
@@ -147,6 +186,8 @@ impl From<Regression> for RegressionSection {
             timings: regression.rate.map(|(_, timings)| Number(timings)),
             faults: regression.faults.map(list),
             after_startup: regression.after_startup.then_some(true),
+            calls: (!calls.is_empty()).then_some(List(calls)),
+            variations: regression.variations.map(Number),
         }
     }
 }

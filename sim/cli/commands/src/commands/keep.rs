@@ -29,7 +29,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "TIME", default_value = "60s")]
     #[arg(value_parser = squall_input::units::budget)]
     max_cost: Duration,
-    /// Keep this plan even if a similar one fails under more timings
+    /// Keep this plan with its fixed times, even if a similar one fails under more timings
     #[arg(long)]
     exact: bool,
     /// Number of parallel runs

@@ -282,7 +282,10 @@ fn run_regression(
     })?;
     let attempts = settings.attempts;
     output.print_note(&match outcome.decisive {
-        Some(number) => format!("regression  this is attempt {} of {attempts}", number + 1),
+        Some(number) => {
+            let about = regression::describe_attempt(plan, settings, number);
+            format!("regression  this is {about}")
+        }
         None => format!("regression  the bug appeared in 0 of {attempts} attempts"),
     });
     let Some(reason) = outcome.ineffective_faults else {
