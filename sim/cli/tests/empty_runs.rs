@@ -276,12 +276,19 @@ fn a_slower_startup_does_not_make_a_kept_bug_look_fixed() {
     system("slow");
     let kept = fs::read_to_string(project.path().join("k.yaml")).unwrap();
     let section = "after_startup: true";
-    let separator = if kept.contains("regression: {") { ", " } else { "\n  " };
+    let separator = if kept.contains("regression: {") {
+        ", "
+    } else {
+        "\n  "
+    };
     project.write(
         "k.yaml",
         &kept.replace(section, &format!("{section}{separator}variations: 0")),
     );
-    let (sweep, parts) = ("sweep k.yaml --system system.yaml", ["before the service worked"]);
+    let (sweep, parts) = (
+        "sweep k.yaml --system system.yaml",
+        ["before the service worked"],
+    );
     project.expect(sweep, 4, &parts);
     // Only the runs with more work count, since their fault follows the startup.
     let verify = "verify k.yaml --timings 5 --system system.yaml";

@@ -26,7 +26,10 @@ use measure::{Candidate, Measurement};
 use squall_input::internal::atomic;
 use squall_judge::EARLY_FAULTS;
 use squall_report::internal::{Cause, RunResult};
-use squall_scenario::{ATTEMPTS_MAX, Expect, Plan, Regression, Scenario, shrink::{variations, with_faults}};
+use squall_scenario::{
+    ATTEMPTS_MAX, Expect, Plan, Regression, Scenario,
+    shrink::{variations, with_faults},
+};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -225,7 +228,8 @@ pub fn keep_measured(
     let (failing, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| target.is_in(run));
     let affordable = (limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64;
     let mut regression = settings(kept, &target, &failing, affordable);
-    if may_vary && timed.profile().binary.is_some() && !timed.runs_test() && !budget.is_cancelled() {
+    if may_vary && timed.profile().binary.is_some() && !timed.runs_test() && !budget.is_cancelled()
+    {
         // Without faults, the calls depend only on the amount of work.
         let survey = with_faults(&timed, |_| false).and_then(|calm| Survey::of(&calm, &mut lab));
         regression.calls = survey.map_or(vec![], |it| it.rare_calls());
@@ -292,11 +296,7 @@ fn destination(plan: &Plan, options: &KeepOptions) -> Result<(String, PathBuf), 
 }
 
 /// Returns the violation to keep, given the result of an attempt.
-fn main_target(
-    plan: &Plan,
-    recorded: &Regression,
-    result: &RunResult,
-) -> Option<Target> {
+fn main_target(plan: &Plan, recorded: &Regression, result: &RunResult) -> Option<Target> {
     let is_recorded = |violation: String| recorded.violation == Some(violation);
     // The first finding is the run's main one.
     let main = result.violations().min_by_key(|it| {

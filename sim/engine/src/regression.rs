@@ -68,7 +68,9 @@ pub(crate) fn variations(plan: &Plan, regression: &Regression) -> Option<(Target
 
 /// Returns true if the faults that the bug needs all took effect in `run`, and it tested something.
 pub(crate) fn has_situation(plan: &Plan, regression: &Regression, run: &RunResult) -> bool {
-    let (all, took_effect) = (plan.planned_faults(), |id: &String| run.named.contains_key(id));
+    let (all, took_effect) = (plan.planned_faults(), |id: &String| {
+        run.named.contains_key(id)
+    });
     !run.is_empty_run()
         && match &regression.faults {
             Some(required) => required.iter().all(took_effect),
@@ -262,7 +264,10 @@ pub(crate) fn sweep_attempts(
     }
     let mut cpu_s: f64 = results.iter().map(|result| result.cpu_s).sum();
     let varied = variations(plan, regression).filter(|_| !results.iter().any(is_decisive));
-    for (target, index) in varied.iter().flat_map(|it| (0..it.1).map(move |n| (&it.0, n))) {
+    for (target, index) in varied
+        .iter()
+        .flat_map(|it| (0..it.1).map(move |n| (&it.0, n)))
+    {
         let Some(mut result) = attempt(nearby::FIRST + index)? else {
             return Ok(None);
         };

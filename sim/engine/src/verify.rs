@@ -225,7 +225,8 @@ pub fn verify(
     let count = options.timings.unwrap_or(needed.max(DEFAULT_TIMINGS));
     let enough = earlier.attempts_needed().unwrap_or(1).min(count);
     let has_survived = |run: &RunResult| {
-        let is_excused = || !has_bug(run) && run.is_known(&known) && !may_hide(target.as_ref(), run);
+        let is_excused =
+            || !has_bug(run) && run.is_known(&known) && !may_hide(target.as_ref(), run);
         has_situation(&plan, &before, run) && (run.verdict == RunStatus::Valid || is_excused())
     };
     let experiment = Experiment::from(plan.clone());

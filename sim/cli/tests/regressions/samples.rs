@@ -40,11 +40,17 @@ fn each_command_continues_from_the_samples_of_the_last() {
     let kept = object(dir, "keep run --name a --exact", 0);
     assert_eq!((&kept["runs"], &kept["reused"]), (&json!(13), &json!(8)));
     assert_eq!(kept["rate"], rate(20, 20));
-    assert_has(&command(dir, "keep run --name b --exact", 0), "(1 run, 20 reused, ");
+    assert_has(
+        &command(dir, "keep run --name b --exact", 0),
+        "(1 run, 20 reused, ",
+    );
 
     // An archive has the samples too.
     command(dir, "export run --out run.zip", 0);
-    assert_eq!(object(dir, "keep run.zip --name c --exact", 0)["reused"], 20);
+    assert_eq!(
+        object(dir, "keep run.zip --name c --exact", 0)["reused"],
+        20
+    );
 
     // Only the regression that `keep` last made of the directory has this name.
     let mut verified = object(dir, "verify run --count 2 --junit out/junit.xml", 1);

@@ -41,7 +41,10 @@ pub(super) fn groups(plan: &Plan) -> Vec<Group> {
         }
         // A fault that starts with the run, such as a slow disk, is the background of the others.
         if !at.is_zero() {
-            end = end.max(at.saturating_add(faults[index].fault.max_duration()).min(plan.duration));
+            end = end.max(
+                at.saturating_add(faults[index].fault.max_duration())
+                    .min(plan.duration),
+            );
         }
     }
     all
@@ -162,7 +165,10 @@ impl Before<'_> {
             delay: Duration::ZERO,
         };
         let mut all = vec![message(CallPoint::Reply(Side::After))];
-        all.extend(self.names_node.then(|| message(CallPoint::Send(Side::After))));
+        all.extend(
+            self.names_node
+                .then(|| message(CallPoint::Send(Side::After))),
+        );
         all.push(self.at_call(last, Side::Before));
         all
     }

@@ -134,7 +134,8 @@ impl Measurement<'_, '_> {
         finds_later: bool,
     ) -> Result<Option<Plan>, Error> {
         let budget = self.budget.share(TRIGGERS_SHARE);
-        let (lost, harmless) = cause.map_or((&[][..], &[][..]), |it| (&it.lost[..], &it.harmless[..]));
+        let (lost, harmless) =
+            cause.map_or((&[][..], &[][..]), |it| (&it.lost[..], &it.harmless[..]));
         let is_needed = |index: usize| !harmless.contains(&plan.planned_faults()[index].id);
         let needed = with_faults(plan, is_needed).unwrap_or_else(|| plan.clone());
         let survey = (!budget.is_spent()).then(|| Survey::of(&needed, self.lab));

@@ -89,7 +89,10 @@ pub(crate) struct Variation {
 
 /// Returns true if the faults of the variation `index` wait for the same events as the plan's.
 pub(crate) fn keeps_triggers(index: u64) -> bool {
-    !matches!(KINDS[(index % ROUND) as usize], Kind::Crash(_) | Kind::CrashInSync(_))
+    !matches!(
+        KINDS[(index % ROUND) as usize],
+        Kind::Crash(_) | Kind::CrashInSync(_)
+    )
 }
 
 /// Returns the variation `index` of `plan`.
@@ -130,8 +133,13 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
                 _ if is_first => 30,
                 _ => *rng.pick(&[0, 0, 3, 10, 100]),
             };
-            move_crash(&mut it, (Some(call), Duration::from_millis(millis)), is_first, rng)
-                .unwrap_or_else(|| prepend(&mut it, rng.in_range(105..=200)))
+            move_crash(
+                &mut it,
+                (Some(call), Duration::from_millis(millis)),
+                is_first,
+                rng,
+            )
+            .unwrap_or_else(|| prepend(&mut it, rng.in_range(105..=200)))
         }
         Kind::CrashInSync(call) => {
             let arrival = it.cluster.network.latency.0.max + Duration::from_millis(1);

@@ -99,7 +99,8 @@ impl Survey {
             .into_iter()
             .filter(|(_, site)| is_valid_pattern(site))
             .map(|(kind, site)| (kind, site.clone(), self.count(kind, site)));
-        let is_rare = |count: u64| (1..=self.writes.len() / RARE_WRITES).contains(&(count as usize));
+        let is_rare =
+            |count: u64| (1..=self.writes.len() / RARE_WRITES).contains(&(count as usize));
         counted.filter(|it| is_rare(it.2)).take(CALLS_MAX).collect()
     }
 }

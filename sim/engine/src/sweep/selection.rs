@@ -9,10 +9,11 @@ use super::{
 use crate::{
     Error, Systems,
     environment::{self, Environment},
-    input, known,
+    input, known, project, regression,
     scenario::{self, find_files, is_plan},
 };
 use sha2::{Digest, Sha256};
+use squall_init::internal::PROJECT_FILE;
 use squall_input::internal::atomic;
 use squall_scenario::{Expect, Scenario};
 use std::{
@@ -28,6 +29,9 @@ pub const MAX_SEEDS: u64 = 2_000_000;
 /// The default number of seeds for each scenario.
 pub const DEFAULT_SEED_COUNT: u64 = 20;
 
+/// The most runs that the regressions may add to a quick sweep.
+const QUICK_REGRESSION_RUNS: u64 = 40;
+
 /// The scenarios and seeds of a new sweep.
 #[derive(Clone, Debug)]
 pub struct Selection {
@@ -39,7 +43,9 @@ pub struct Selection {
     pub shard: Option<Shard>,
     /// The planted bugs to enable.
     pub bugs: Vec<String>,
-    /// If true, the plans in `scenarios/regressions` run first. This is the default.
+    /// If true, the plans in `scenarios/regressions` run first. This is the default. A quick
+    /// sweep, which has fewer than 20 seeds or at most 20 of named files, omits them if they take more
+    /// than 40 runs and more than its own.
     pub regressions: bool,
     /// If true, the sweep checks that each scenario can detect a failure: it applies the change in
     /// the scenario's `sensitivity` section, such as a planted bug, and requires a violation.
@@ -87,7 +93,11 @@ impl Selection {
                     .inspect(|error| on_event(SweepEvent::OtherSystemSkipped(error)))
                     .is_none()
             });
-            return find_files(&[regressions, selected].concat());
+            let mut files = find_files(&[regressions, selected].concat())?;
+            if self.is_quick(reports) {
+                self.omit_costly_regressions(&mut files, systems, on_event);
+            }
+            return Ok(files);
         }
         let (mut originals, dir) = (find_files(&paths)?, reports.join("bites"));
         originals.retain(|file| !known::is_list(file));
@@ -102,6 +112,62 @@ impl Selection {
             });
         }
         find_files(&changed)
+    }
+
+    /// Returns true if the sweep has few seeds, or the default number of some files that the user
+    /// named. A shard and the sweep of `squall test`, whose files are in `reports`, are never quick.
+    fn is_quick(&self, reports: &Path) -> bool {
+        let is_whole_project = || {
+            let file = project::search::read(&project::path(PROJECT_FILE));
+            file.is_ok_and(|it| {
+                Vec::from_iter(it.scenarios.iter().map(project::path)) == self.paths
+            })
+        };
+        let count = self.seeds.end.saturating_sub(self.seeds.start);
+        let are_named = || !self.paths.iter().any(|it| it.is_dir()) && !is_whole_project();
+        self.shard.is_none()
+            && !self
+                .paths
+                .iter()
+                .any(|it| it.starts_with(reports.join("tests")))
+            && (count < DEFAULT_SEED_COUNT || (count == DEFAULT_SEED_COUNT && are_named()))
+    }
+
+    /// Removes the regressions that no path names from `files`, if they would dominate the sweep.
+    fn omit_costly_regressions(
+        &self,
+        files: &mut Vec<PathBuf>,
+        systems: &Systems,
+        on_event: OnEvent<'_>,
+    ) {
+        let Some(dir) = regressions_dir() else {
+            return;
+        };
+        let real = |path: &PathBuf| fs::canonicalize(path).unwrap_or_else(|_| path.clone());
+        let top = real(&dir);
+        let named = Vec::from_iter(
+            self.paths
+                .iter()
+                .map(real)
+                .filter(|it| it.starts_with(&top)),
+        );
+        let (mut others, mut runs) = (Vec::new(), 0);
+        for file in files.iter() {
+            let path = real(file);
+            let is_implied = path.starts_with(&top) && !named.iter().any(|it| path.starts_with(it));
+            // A file with an error stays, so that the sweep reports it.
+            let loaded = is_implied.then(|| scenario::load_unmeasured(file, &[], systems).ok());
+            match loaded.flatten().and_then(|it| regression::runs(&it, file)) {
+                Some(count) => runs += count,
+                None => others.push(file.clone()),
+            }
+        }
+        let own = (self.seeds.end.saturating_sub(self.seeds.start)) * others.len() as u64;
+        if !others.is_empty() && runs > own.max(QUICK_REGRESSION_RUNS) {
+            let (count, dir) = (files.len() - others.len(), &dir);
+            on_event(SweepEvent::RegressionsSkipped { count, runs, dir });
+            *files = others;
+        }
     }
 }
 

@@ -150,7 +150,9 @@ impl Search<'_, '_> {
         self.lab
             .results(experiments, self.finds_later, budget, |result| {
                 let variation = started.borrow_mut().pop_front();
-                found = variation.filter(|_| has_bug(&result)).map(|it| (it, result.clone()));
+                found = variation
+                    .filter(|_| has_bug(&result))
+                    .map(|it| (it, result.clone()));
                 is_done(result) || found.is_some()
             })?;
         Ok(found)

@@ -4,7 +4,10 @@ use crate::{request::Request, spec::WorkloadSpec};
 use serde_json::json;
 use squall_history::Op;
 use squall_scenario::{
-    as_written, language::schema::words, workloads::{Rename, ScriptSyntax}, yaml::Diagnostic,
+    as_written,
+    language::schema::words,
+    workloads::{Rename, ScriptSyntax},
+    yaml::Diagnostic,
 };
 
 pub(crate) static SYNTAX: ScriptSyntax = ScriptSyntax {
@@ -44,7 +47,11 @@ fn renamed(op: &Op, rename: &mut Rename<'_>) -> Op {
         return op.clone();
     };
     let steps = request.steps.iter_mut().map(|step| &mut step.value);
-    let own = [&mut request.expected, &mut request.value, &mut request.owner];
+    let own = [
+        &mut request.expected,
+        &mut request.value,
+        &mut request.owner,
+    ];
     for value in steps.chain(own).filter(|it| !it.is_empty()) {
         let mut new = value.clone();
         rename(&mut new);

@@ -122,7 +122,8 @@ pub fn with_total_loss(profile: &Profile, fault: &dyn Fault) -> Option<Box<dyn F
         _ => {}
     });
     let mut excluded = (profile.unsupported_faults.iter()).chain(&profile.opt_in_faults);
-    let is_supported = profile.capabilities.durable && excluded.all(|it| it.0 != LoseUnsynced::NAME);
+    let is_supported =
+        profile.capabilities.durable && excluded.all(|it| it.0 != LoseUnsynced::NAME);
     let target = target.filter(|_| is_power_loss && is_supported)?;
     Some(crash(CrashState::Lost, &target, down))
 }

@@ -51,7 +51,8 @@ pub(crate) struct Args {
     #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true)]
     #[arg(default_missing_value = "true")]
     cheap_repeats: Option<bool>,
-    /// Skip the regression plans in scenarios/regressions, which otherwise run first
+    /// Skip the regression plans in scenarios/regressions, which otherwise run first unless the
+    /// sweep is much smaller than they are
     #[arg(long)]
     no_regressions: bool,
     /// Enable this deliberate bug in the system under test; can be repeated
@@ -190,6 +191,13 @@ impl<'a> EventPrinter<'a> {
                  section"
             ),
             SweepEvent::OtherSystemSkipped(error) => eprintln!("note: skipped: {error}"),
+            SweepEvent::RegressionsSkipped {
+                count, runs, dir, ..
+            } => eprintln!(
+                "note: this quick sweep skips the regressions ({count}, with {runs} runs); to run \
+                 them, add the path {}",
+                CommandLine::quote(dir)
+            ),
             SweepEvent::BudgetAlreadySpent => eprintln!(
                 "note: the time budget is spent; to run more seeds, resume with a new --budget"
             ),
