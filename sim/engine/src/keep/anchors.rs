@@ -148,7 +148,7 @@ impl Before<'_> {
         }
     }
 
-    /// Returns the first message after the lost operation, which may promise that it is durable, and
+    /// Returns the first message after the lost operation, which may acknowledge it, and
     /// the operation itself.
     fn after_loss(&self, lost: &LostOperation) -> Vec<Anchor> {
         let site = site_pattern(lost.path.trim_end_matches('/'));

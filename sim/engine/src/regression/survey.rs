@@ -51,7 +51,7 @@ impl Call {
     }
 }
 
-/// What happened during a plan's `duration`. Each list is in the order of time.
+/// The calls and events within a plan's `duration`. Each list is in the order of time.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Survey {
     pub(crate) calls: Vec<Call>,
