@@ -29,7 +29,7 @@ fn a_failure_is_shown_with_roles_messages_and_new_log_lines() {
             assert!(text.contains(part), "{file} lacks `{part}`:\n{text}");
         }
     };
-    let story = ["cache restarts", "SET k", " → OK", line];
+    let story = ["cache restarts", "SET k", " → OK", " → nil", line];
     expect("story.txt", &story);
     expect("story.txt", &["n1 web-1, n2 web-2; n3 cache", " > cache "]);
     expect("report.html", &story);

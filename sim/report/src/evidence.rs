@@ -4,16 +4,48 @@ use crate::{
     BinaryDetails, FailureSummary, RunReport,
     chart::sorted_violations,
     excerpt::excerpt_with,
-    impact::{ImpactKind, impacts},
+    impact::{ImpactKind, describe, impacts},
     message_path::MessagePath,
+    narrative::{LineKind, StoryLine},
     new_lines::{Baseline, LogTemplates, NewLines},
 };
 use squall_history::{CompletedOp, Entry, EntryKind, OpEnd, SimTime, View};
 use squall_judge::{Witness, internal::symptom_of};
-use squall_wire::internal::Traffic;
+use squall_wire::{Destination, TraceEvent, internal::Traffic};
+use std::time::Duration;
 
 /// The maximum number of operations whose messages are followed.
 const OPS_MAX: usize = 4;
+
+/// The time after a message on a path in which a fault on one of its hosts may interrupt the path.
+const INTERRUPTION: Duration = Duration::from_millis(200);
+
+/// Returns a line for each fault that hit a host just after it took part in one of `messages`.
+fn interruptions(history: &[Entry], messages: &[&TraceEvent]) -> Vec<StoryLine> {
+    let mut lines: Vec<StoryLine> = Vec::new();
+    for impact in impacts(history) {
+        let is_hit = |it: &&TraceEvent| {
+            let takes_part = |host| it.from == host || it.to == Destination::Host(host);
+            (it.at..=it.at + INTERRUPTION).contains(&impact.from)
+                && impact.targets.iter().copied().any(takes_part)
+        };
+        if impact.kind == ImpactKind::Load || !messages.iter().any(is_hit) {
+            continue;
+        }
+        let (id, text) = (&impact.fault().id, describe(impact.effect));
+        match lines.iter_mut().find(|line| line.actor == *id) {
+            Some(line) if line.at_ns == impact.from.0 => line.text += &format!("; {text}"),
+            Some(_) => {}
+            None => lines.push(StoryLine {
+                at_ns: impact.from.0,
+                actor: id.clone(),
+                text,
+                kind: LineKind::Fault,
+            }),
+        }
+    }
+    lines
+}
 
 fn main_witness<'r>(
     report: &'r RunReport,
@@ -110,6 +142,7 @@ impl FailingOperations {
     pub fn add_messages(
         &self,
         traffic: Traffic,
+        history: &[Entry],
         summary: &FailureSummary,
         report: &mut RunReport,
         details: &mut BinaryDetails,
@@ -117,6 +150,11 @@ impl FailingOperations {
         let ops = Vec::from_iter(self.ops.iter().map(|(op, end)| (op, *end)));
         let path = (!ops.is_empty()).then(|| MessagePath::of(&traffic, &ops));
         let (events, mut lines) = path.map(|it| (it.events, it.lines)).unwrap_or_default();
+        // A tested cause already puts the needed faults in the story.
+        if summary.tested_violation().is_none() {
+            let messages = Vec::from_iter(events.iter().map(|it| &traffic.events[*it]));
+            lines.extend(interruptions(history, &messages));
+        }
         lines.retain(|line| Some(SimTime(line.at_ns)) <= summary.violation_time());
         details.hints.messages = lines;
         report.told = excerpt_with(traffic.events, &events);

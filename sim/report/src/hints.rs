@@ -14,7 +14,8 @@ use serde::{Deserialize, Serialize};
 pub(crate) struct Hints {
     #[serde(skip_serializing_if = "NodeNames::is_empty")]
     pub(crate) names: NodeNames,
-    /// The exchanges between nodes that belong to the failing operations.
+    /// The exchanges between nodes that belong to the failing operations, and the faults that
+    /// interrupted them.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub(crate) messages: Vec<StoryLine>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -31,7 +32,13 @@ impl Hints {
         let (mut lines, ending): (Vec<_>, Vec<_>) =
             own.partition(|line| line.kind != LineKind::Violation);
         let logs = self.new_lines.iter().flat_map(NewLines::story_lines);
-        for line in self.messages.iter().cloned().chain(logs) {
+        for mut line in self.messages.iter().cloned().chain(logs) {
+            if line.kind == LineKind::Fault {
+                if (story.iter()).any(|it| it.actor == line.actor && it.at_ns == line.at_ns) {
+                    continue;
+                }
+                line.text = self.names.apply(&line.text);
+            }
             let earlier = lines.iter().rposition(|it| it.at_ns <= line.at_ns);
             lines.insert(earlier.map_or(0, |index| index + 1), line);
         }

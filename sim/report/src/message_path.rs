@@ -6,13 +6,12 @@ use crate::{
     narrative::{LineKind, StoryLine},
     values::{find, shorten, written},
 };
-use squall_history::{CompletedOp, OpEnd, Party, SimTime};
+use squall_history::{CompletedOp, Party, SimTime};
 use squall_wire::{
-    Destination,
+    Destination, TraceEvent,
     internal::{Traffic, Turn, TurnKind},
 };
 use std::{
-    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
@@ -30,17 +29,25 @@ const RARE_MAX: usize = 24;
 /// The number of successive requests without an identifier through which background work is followed.
 const ANONYMOUS_MAX: u8 = 5;
 
-/// The time within which two writes, or a new connection and a write, belong together.
+/// The time within which two writes belong to one request.
 const TOGETHER: Duration = Duration::from_millis(2);
+
+/// The longest time that a service is assumed to work on an input before it sends a request, and the
+/// number of its latest inputs that are considered.
+const REACTION: Duration = Duration::from_millis(100);
+const INPUTS_MAX: usize = 16;
 
 /// The delay from which a response in the background ends a wait for new work.
 const LONG_POLL: Duration = Duration::from_millis(500);
 
-/// A request and the responses that follow it on its connection, as indexes of events.
+/// A request and the responses that follow it on its connection, as indexes of events. An attempt to
+/// connect that fails is a request too, and an error on the connection is a response.
 struct Exchange {
     requests: Vec<usize>,
     responses: Vec<usize>,
-    /// The message that made the client send the request.
+    /// The time at which the client began: that of the request, or of the connection made for it.
+    began: SimTime,
+    /// The message that most likely made the client send the request.
     trigger: Option<usize>,
 }
 
@@ -58,10 +65,11 @@ struct Graph<'t> {
     exchanges: Vec<Exchange>,
     /// The exchange of each request and response.
     owners: BTreeMap<usize, usize>,
-    /// The words with a digit that only a few requests have.
-    identifiers: BTreeSet<&'t str>,
+    /// The number of requests that have each of the [`words`].
+    counts: BTreeMap<&'t str, usize>,
 }
 
+/// Returns the words that have a digit.
 fn words(text: &str) -> impl Iterator<Item = &str> {
     let all = text.split(|c: char| !c.is_ascii_alphanumeric() && c != '-');
     all.filter(|word| word.contains(|c: char| c.is_ascii_digit()))
@@ -73,58 +81,89 @@ impl<'t> Graph<'t> {
             traffic,
             exchanges: Vec::new(),
             owners: BTreeMap::new(),
-            identifiers: BTreeSet::new(),
+            counts: BTreeMap::new(),
         };
-        let (mut connects, mut latest) = (BTreeMap::new(), BTreeMap::<_, usize>::new());
-        let mut counts: BTreeMap<&str, usize> = BTreeMap::new();
-        for (index, (event, turn)) in traffic.events.iter().zip(&traffic.turns).enumerate() {
-            let Some(turn) = turn else { continue };
-            let stream = (turn.connection, turn.call);
-            let current = latest.get(&stream).copied();
-            match (turn.kind, current) {
-                (TurnKind::Connect, _) => _ = connects.insert(turn.connection, index),
-                (TurnKind::Close, _) | (TurnKind::Response, None) => {}
-                (TurnKind::Response, Some(current)) => {
-                    graph.exchanges[current].responses.push(index);
-                    graph.owners.insert(index, current);
-                }
-                (TurnKind::Request, _) => {
-                    for word in BTreeSet::from_iter(words(&turn.content)) {
-                        *counts.entry(word).or_default() += 1;
-                    }
-                    let continued = current.filter(|it| {
-                        let exchange = &graph.exchanges[*it];
-                        let began = traffic.events[exchange.requests[0]].at;
-                        exchange.responses.is_empty() && event.at <= began + TOGETHER
-                    });
-                    let owner = continued.unwrap_or(graph.exchanges.len());
-                    if continued.is_none() {
-                        let connect = connects.remove(&turn.connection).filter(|it| {
-                            let connected = traffic.events[*it].arrived;
-                            connected.is_some_and(|at| event.at <= at + TOGETHER)
-                        });
-                        graph.exchanges.push(Exchange {
-                            requests: Vec::new(),
-                            responses: Vec::new(),
-                            trigger: graph.cause(connect.unwrap_or(index)),
-                        });
-                    }
-                    graph.exchanges[owner].requests.push(index);
-                    graph.owners.insert(index, owner);
-                    latest.insert(stream, owner);
-                }
+        graph.pair_messages();
+        let mut inputs: BTreeMap<Party, BTreeSet<(SimTime, usize)>> = BTreeMap::new();
+        for index in graph.owners.keys() {
+            let event = &traffic.events[*index];
+            if let (Destination::Host(to), Some(at)) = (event.to, event.arrived) {
+                inputs.entry(to).or_default().insert((at, *index));
             }
         }
-        counts.retain(|_, count| *count <= RARE_MAX);
-        graph.identifiers = counts.into_keys().collect();
+        for index in 0..graph.exchanges.len() {
+            let sender = traffic.events[graph.exchanges[index].requests[0]].from;
+            let trigger = inputs.get(&sender).and_then(|it| graph.trigger(index, it));
+            graph.exchanges[index].trigger = trigger;
+        }
         graph
     }
 
-    /// Returns the latest message among the causes of an event.
-    fn cause(&self, event: usize) -> Option<usize> {
-        let events = &self.traffic.events;
-        let mut causes = std::iter::successors(events[event].because, |it| events[*it].because);
-        causes.find(|it| self.owners.contains_key(it))
+    fn pair_messages(&mut self) {
+        let Traffic { events, turns } = self.traffic;
+        let (mut connects, mut latest) = (BTreeMap::new(), BTreeMap::<_, usize>::new());
+        for (index, (event, turn)) in events.iter().zip(turns).enumerate() {
+            let Some(turn) = turn else { continue };
+            let stream = (turn.connection, turn.call);
+            let current = latest.get(&stream).copied();
+            let pending = current.filter(|it| self.exchanges[*it].responses.is_empty());
+            let (is_request, owner) = match turn.kind {
+                TurnKind::Connect if event.arrived.is_some() => {
+                    connects.insert(turn.connection, event);
+                    continue;
+                }
+                TurnKind::Connect | TurnKind::Request => {
+                    let sent = |it: &usize| events[self.exchanges[*it].requests[0]].at;
+                    (true, pending.filter(|it| event.at <= sent(it) + TOGETHER))
+                }
+                TurnKind::Response if current.is_some() => (false, current),
+                TurnKind::Close if pending.is_some() && !turn.is_routine => (false, pending),
+                TurnKind::Response | TurnKind::Close => continue,
+            };
+            let owner = owner.unwrap_or_else(|| {
+                let is_recent = |it: &&TraceEvent| it.arrived >= Some(event.at - REACTION);
+                let connect = connects.remove(&turn.connection).filter(is_recent);
+                self.exchanges.push(Exchange {
+                    requests: Vec::new(),
+                    responses: Vec::new(),
+                    began: connect.unwrap_or(event).at,
+                    trigger: None,
+                });
+                self.exchanges.len() - 1
+            });
+            if is_request {
+                self.exchanges[owner].requests.push(index);
+                for word in BTreeSet::from_iter(words(&turn.content)) {
+                    *self.counts.entry(word).or_default() += 1;
+                }
+            } else {
+                self.exchanges[owner].responses.push(index);
+            }
+            self.owners.insert(index, owner);
+            latest.insert(stream, owner);
+        }
+    }
+
+    /// Chooses among the recent `inputs` of an exchange's client. A busy service handles several at
+    /// once, so this prefers one that shares a rare word, then one on the same connection, and only
+    /// then the latest.
+    fn trigger(&self, exchange: usize, inputs: &BTreeSet<(SimTime, usize)>) -> Option<usize> {
+        let Exchange {
+            requests, began, ..
+        } = &self.exchanges[exchange];
+        let own = requests.iter().flat_map(|it| words(&self.turn(*it).content));
+        let own = BTreeSet::from_iter(own.filter(|word| word.len() > 1));
+        let rank = |input: &usize| {
+            let context = &self.exchanges[self.owners[input]].requests;
+            let texts = context.iter().chain([input]);
+            let all = texts.flat_map(|it| words(&self.turn(*it).content));
+            let rarest = all.filter(|it| own.contains(it)).map(|it| self.counts[it]);
+            let is_same = self.turn(*input).connection == self.turn(requests[0]).connection;
+            (rarest.min().unwrap_or(usize::MAX), !is_same)
+        };
+        let recent = inputs.range((*began - REACTION, 0)..=(*began, usize::MAX));
+        let recent = recent.rev().take(INPUTS_MAX).map(|(_, input)| *input);
+        recent.filter(|it| *it < requests[0]).min_by_key(rank)
     }
 
     fn turn(&self, event: usize) -> &'t Turn {
@@ -132,9 +171,10 @@ impl<'t> Graph<'t> {
         turn.expect("an exchange has only messages on connections")
     }
 
-    fn identifiers_in(&self, event: usize) -> Vec<&'t str> {
-        let all = words(&self.turn(event).content);
-        all.filter(|it| self.identifiers.contains(it)).collect()
+    /// Returns the words of a message that only a few requests have.
+    fn identifiers_in(&self, event: usize) -> impl Iterator<Item = &'t str> {
+        let is_rare = |word: &&str| self.counts.get(word).is_some_and(|it| *it <= RARE_MAX);
+        words(&self.turn(event).content).filter(is_rare)
     }
 
     fn has(&self, events: &[usize], values: &[&str]) -> bool {
@@ -142,60 +182,54 @@ impl<'t> Graph<'t> {
         events.iter().any(|it| has(&self.turn(*it).content))
     }
 
-    /// Returns the messages that `op` led to, and the ids that a service gave to what it wrote.
-    fn follow(&self, op: &CompletedOp, until: SimTime) -> (BTreeMap<usize, Mark>, Vec<&'t str>) {
+    /// Returns the messages that `op` led to, and the ids that a service gave to what it wrote. Its
+    /// client moved on at the time `ended`.
+    fn follow(&self, op: &CompletedOp, ended: SimTime) -> (BTreeMap<usize, Mark>, Vec<&'t str>) {
         let (events, values) = (&self.traffic.events, Vec::from_iter(written(op)));
-        let ended = match op.end {
-            OpEnd::Ok(at, _) | OpEnd::Fail(at) => at,
-            OpEnd::Open => until,
-        };
+        // Other operations have these words too.
+        let shared = [op.ask.named_keys(), values.clone()].concat();
         let mut marks: BTreeMap<usize, Mark> = BTreeMap::new();
-        let (mut known, mut ids) = (BTreeSet::new(), Vec::new());
+        let (mut known, mut ids) = (BTreeSet::<&str>::new(), Vec::<&str>::new());
         let mut background_requests = BTreeSet::new();
+        let start = |is_background| Mark {
+            is_background,
+            anonymous: 0,
+        };
         for (&index, &owner) in &self.owners {
             let (event, exchange) = (&events[index], &self.exchanges[owner]);
             if event.at < op.invoked || (event.at > ended && !op.ask.may_write()) {
                 continue;
             }
-            let (turn, own) = (self.turn(index), self.identifiers_in(index));
+            let (turn, first) = (self.turn(index), exchange.requests[0]);
+            let own = Vec::from_iter(self.identifiers_in(index).filter(|it| !shared.contains(it)));
             let is_related = own.iter().any(|it| known.contains(it));
             // The mark of a message that follows one with the given mark.
             let next = |mark: &Mark, steps: u8| {
-                let is_background = mark.is_background || event.at > ended;
-                let anonymous = if is_related {
-                    0
-                } else {
-                    mark.anonymous + steps
-                };
-                let is_followed = is_related || (own.is_empty() && anonymous <= ANONYMOUS_MAX);
-                (!is_background || is_followed).then_some(Mark {
-                    is_background,
-                    anonymous: if is_background { anonymous } else { 0 },
-                })
-            };
-            let start = |is_background| Mark {
-                is_background,
-                anonymous: 0,
-            };
-            let (first, request) = (exchange.requests[0], marks.get(&exchange.requests[0]));
-            let mark = match (turn.kind, event.from, request) {
-                (TurnKind::Response, _, Some(mark)) => {
-                    let is_new_work = event.at > events[first].at + LONG_POLL && mark.anonymous > 0;
-                    match mark.is_background && mark.anonymous > 0 {
-                        true => next(mark, 0).filter(|_| is_related || !is_new_work),
-                        false => Some(*mark),
+                let anonymous = if is_related { 0 } else { mark.anonymous + steps };
+                match mark.is_background || event.at > ended {
+                    false => Some(start(false)),
+                    true if is_related || (own.is_empty() && anonymous <= ANONYMOUS_MAX) => {
+                        Some(Mark {
+                            is_background: true,
+                            anonymous,
+                        })
                     }
+                    true => None,
                 }
-                // A queue hands the work to a consumer that was waiting.
-                (TurnKind::Response, _, None) => {
-                    let is_caused = self.cause(index).is_some_and(|it| marks.contains_key(&it));
-                    (is_caused && is_related && op.ask.may_write()).then(|| start(true))
+            };
+            let is_request = exchange.requests.contains(&index);
+            let mark = match (is_request, event.from, marks.get(&first)) {
+                (false, _, Some(mark)) if mark.anonymous > 0 => {
+                    let is_prompt = event.at <= events[first].at + LONG_POLL;
+                    next(mark, 0).filter(|_| is_related || is_prompt)
                 }
                 (_, _, Some(mark)) => Some(*mark),
-                (_, Party::Client(client), None) => {
-                    (client == op.client && marks.is_empty()).then(|| start(false))
+                // A queue hands the work to a consumer.
+                (false, _, None) => (is_related && !values.is_empty()).then(|| start(true)),
+                (true, Party::Client(client), None) => {
+                    (client == op.client && event.at < ended).then(|| start(false))
                 }
-                (_, Party::Node(_), None) => {
+                (true, Party::Node(_), None) => {
                     let trigger = exchange.trigger.and_then(|it| marks.get(&it));
                     let is_resumed = background_requests.contains(&turn.content)
                         || own.iter().any(|it| ids.contains(it));
@@ -203,15 +237,14 @@ impl<'t> Graph<'t> {
                 }
             };
             let Some(mark) = mark else { continue };
-            if turn.kind == TurnKind::Request {
-                if mark.is_background && !own.is_empty() && !values.is_empty() {
-                    background_requests.insert(&turn.content);
-                }
-            } else if self.has(&exchange.requests, &values) {
+            if is_request && mark.is_background && !own.is_empty() && !values.is_empty() {
+                background_requests.insert(&turn.content);
+            } else if !is_request && self.has(&exchange.requests, &values) {
                 ids.extend(own.iter().filter(|it| !known.contains(*it)));
+                known.extend(&own);
             }
-            // A message in the background may list the work of other operations too.
-            if !mark.is_background || turn.kind == TurnKind::Request {
+            // A response may list the work of other operations too.
+            if is_request {
                 known.extend(own);
             }
             marks.insert(index, mark);
@@ -249,13 +282,14 @@ impl<'t> Graph<'t> {
         let (Party::Node(from), Destination::Host(to)) = (request.from, request.to) else {
             return None;
         };
-        let responses = &chosen[chosen.partition_point(|it| exchange.requests.contains(it))..];
+        let is_response = |it: &usize| !exchange.requests.contains(it);
+        let responses = Vec::from_iter(chosen.iter().copied().filter(is_response));
         let is_routine = exchange.requests.iter().all(|it| self.turn(*it).is_routine);
-        let response = match (responses, &exchange.responses[..]) {
+        let response = match (&responses[..], &exchange.responses[..]) {
             (_, []) => "no response".to_string(),
             ([], _) => return None,
             _ if is_routine => return None,
-            _ => shorten(&self.text(responses), values, RESPONSE_MAX),
+            _ => shorten(&self.text(&responses), values, RESPONSE_MAX),
         };
         let request = shorten(&self.text(&exchange.requests), values, REQUEST_MAX);
         Some(StoryLine {
@@ -286,8 +320,8 @@ impl MessagePath {
             .take_while(|_| carriers.len() <= 2 * RARE_MAX);
         let carried = carriers.flat_map(|it| it.requests.iter().chain(&it.responses));
         let mut events = BTreeSet::from_iter(carried.copied());
-        for (op, until) in ops {
-            let (marks, ids) = graph.follow(op, *until);
+        for (op, ended) in ops {
+            let (marks, ids) = graph.follow(op, *ended);
             events.extend(marks.into_keys());
             values.extend(ids);
         }
@@ -298,10 +332,13 @@ impl MessagePath {
         }
         let mut lines = Vec::new();
         for (exchange, chosen) in by_exchange {
-            let line = graph.line(&graph.exchanges[exchange], &chosen, &values);
-            lines.extend(line.map(|line| (!graph.has(&chosen, &values), line)));
+            let exchange = &graph.exchanges[exchange];
+            let mut responses = exchange.responses.iter().map(|it| graph.turn(*it).kind);
+            let is_minor = responses.any(|it| it == TurnKind::Response) && !graph.has(&chosen, &values);
+            let line = graph.line(exchange, &chosen, &values);
+            lines.extend(line.map(|line| (is_minor, line)));
         }
-        lines.sort_by_key(|(is_minor, line)| (*is_minor, Reverse(line.at_ns)));
+        lines.sort_by_key(|(is_minor, line)| (*is_minor, line.at_ns));
         lines.truncate(LINES_MAX);
         let mut lines = Vec::from_iter(lines.into_iter().map(|(_, line)| line));
         lines.sort_by_key(|line| line.at_ns);

@@ -19,7 +19,7 @@ const LINE_MAX: usize = 200;
 
 /// The maximum number of lines that are shown.
 const ALARMING_MAX: usize = 6;
-/// Lines without an alarming word are added only up to this total.
+/// The same if no line has an alarming word.
 const ORDINARY_MAX: usize = 3;
 
 /// The parts of words that make a line more likely to matter.
@@ -143,7 +143,10 @@ impl NewLines {
         let mut all = Vec::from_iter(found.into_values());
         all.sort_by_cached_key(|(line, _, last)| (!is_alarming(line), Reverse(*last)));
         let alarming = all.iter().filter(|it| is_alarming(&it.0)).count();
-        let shown = alarming.clamp(ORDINARY_MAX, ALARMING_MAX).min(all.len());
+        let shown = match alarming {
+            0 => all.len().min(ORDINARY_MAX),
+            _ => alarming.min(ALARMING_MAX),
+        };
         let omitted = all.split_off(shown).len();
         all.sort_by_key(|(_, first, _)| *first);
         let lines = Vec::from_iter(all.into_iter().map(|it| it.0));

@@ -86,7 +86,7 @@ fn nodes(history: &[Entry], at: SimTime, widths: Widths, names: &NodeNames) -> S
     let last = at.max(first + Duration::from_millis(1));
     let mut lanes = lanes(first, last, widths);
     let states = node_lanes(history, (first, last), widths.columns, 'C');
-    for (label, lane, note) in labelled(states, names) {
+    for (label, lane, note) in labelled(states, history, (first, last), names) {
         lanes.lane(&label, &lane, &one_line(&note, widths.notes));
     }
     draw_bands(

@@ -94,16 +94,23 @@ pub(crate) fn node_lanes(
     lanes.into_iter().map(whole).collect()
 }
 
-/// Labels the rows of [`node_lanes`], as (label, row, note). In a system with several roles, the
-/// nodes that only keep running share one row, whose note names them.
+/// Labels the rows that [`node_lanes`] has drawn for `window`, as (label, row, note). In a system with
+/// several roles, the nodes that only keep running share one row, whose note names them.
 pub(crate) fn labelled(
     lanes: Vec<(NodeId, String)>,
+    history: &[Entry],
+    (first, last): (SimTime, SimTime),
     names: &NodeNames,
 ) -> Vec<(String, String, String)> {
-    let is_steady = |lane: &str| !names.is_empty() && lane.chars().all(|it| it == '·');
-    let folds = lanes.iter().filter(|(_, lane)| is_steady(lane)).count() > 1;
+    let is_steady = |(node, lane): &(NodeId, String)| {
+        // A restart may be too short to appear in the row.
+        !names.is_empty()
+            && lane.chars().all(|it| it == '·')
+            && !changes(history).any(|(at, of, ..)| of == *node && first < at && at <= last)
+    };
+    let folds = lanes.iter().filter(|it| is_steady(it)).count() > 1;
     let (steady, others): (Vec<_>, Vec<_>) =
-        (lanes.into_iter()).partition(|(_, lane)| folds && is_steady(lane));
+        (lanes.into_iter()).partition(|it| folds && is_steady(it));
     let folded = steady.first().map(|(_, lane)| {
         let all = Vec::from_iter(steady.iter().map(|(node, _)| names.label(node)));
         (format!("{} nodes", all.len()), lane.clone(), all.join(", "))

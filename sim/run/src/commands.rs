@@ -378,7 +378,7 @@ impl Commands<'_> {
             (!self.stays_down(*node), exits, !nodes.contains(node))
         });
         let reasons = Vec::from_iter(broken.iter().map(|it| self.describe_unready(*it)));
-        let reasons = reasons.join(" Also not ready: ");
+        let reasons = reasons.join(" | Also not ready: ");
         let first = broken.first().unwrap_or(&nodes[0]);
         Err((*first, format!("{problem}: {reasons}")))
     }

@@ -112,7 +112,9 @@ impl StreamDecoder {
         let (text, is_routine) = match out.routine {
             _ if !out.text.is_empty() => (out.text, false),
             Some(routine) => (routine, true),
-            None if self.is_confirmed => return Write::Partial,
+            None if self.is_confirmed || matches!(self.protocol, Protocol::Redis) => {
+                return Write::Partial;
+            }
             None => return Write::Unknown,
         };
         self.is_confirmed = true;

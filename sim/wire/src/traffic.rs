@@ -33,7 +33,7 @@ pub struct Turn {
     pub kind: TurnKind,
     /// The decoded message, which may be longer than the text of its event.
     pub content: String,
-    /// True if the message only sets up the connection, or frames other messages.
+    /// True if the message only sets up or closes the connection, or frames other messages.
     pub is_routine: bool,
 }
 
@@ -91,7 +91,7 @@ pub fn connection_events(
         let (content, is_routine) = match write {
             Write::Unknown => {
                 let text = event.text.strip_prefix(prefix).unwrap_or(&event.text);
-                (text.to_string(), false)
+                (text.to_string(), message.what == MessageKind::Closed(None))
             }
             Write::Partial => (String::new(), true),
             Write::Messages {

@@ -309,7 +309,7 @@ fn with_trace(
     if let Ok((rerun, traffic)) = run_with_traffic(plan, checked.pack.clone(), options)
         && matches_original(&rerun)
     {
-        failing.add_messages(traffic, summary, &mut report, details);
+        failing.add_messages(traffic, &checked.run.history, summary, &mut report, details);
     }
     report
 }

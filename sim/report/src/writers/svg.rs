@@ -90,7 +90,8 @@ pub(super) fn picture(report: &RunReport, history: &[Entry], names: &NodeNames) 
             })
             .collect::<String>()
     };
-    let nodes = labelled(node_lanes(history, (first, last), COLUMNS, 'C'), names).into_iter();
+    let nodes = node_lanes(history, (first, last), COLUMNS, 'C');
+    let nodes = labelled(nodes, history, (first, last), names).into_iter();
     let clients = client_lanes(history, last, COLUMNS)
         .into_iter()
         .map(|(client, lane)| (client.to_string(), lane, String::new()));

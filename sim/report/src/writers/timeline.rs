@@ -38,7 +38,8 @@ pub(super) fn write(history: &[Entry], names: &NodeNames) -> String {
     let (first, last) = (SimTime(0), history.last().map_or(SimTime(1), |e| e.t));
     let mut lanes = Lanes::new(NAMES, COLUMNS);
     lanes.axis("0s", &last.to_string());
-    for (label, lane, note) in labelled(node_lanes(history, (first, last), COLUMNS, '·'), names) {
+    let states = node_lanes(history, (first, last), COLUMNS, '·');
+    for (label, lane, note) in labelled(states, history, (first, last), names) {
         lanes.lane(&label, &lane, &note);
     }
     for (client, lane) in client_lanes(history, last, COLUMNS) {
