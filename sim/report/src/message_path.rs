@@ -151,7 +151,9 @@ impl<'t> Graph<'t> {
         let Exchange {
             requests, began, ..
         } = &self.exchanges[exchange];
-        let own = requests.iter().flat_map(|it| words(&self.turn(*it).content));
+        let own = requests
+            .iter()
+            .flat_map(|it| words(&self.turn(*it).content));
         let own = BTreeSet::from_iter(own.filter(|word| word.len() > 1));
         let rank = |input: &usize| {
             let context = &self.exchanges[self.owners[input]].requests;
@@ -205,7 +207,11 @@ impl<'t> Graph<'t> {
             let is_related = own.iter().any(|it| known.contains(it));
             // The mark of a message that follows one with the given mark.
             let next = |mark: &Mark, steps: u8| {
-                let anonymous = if is_related { 0 } else { mark.anonymous + steps };
+                let anonymous = if is_related {
+                    0
+                } else {
+                    mark.anonymous + steps
+                };
                 match mark.is_background || event.at > ended {
                     false => Some(start(false)),
                     true if is_related || (own.is_empty() && anonymous <= ANONYMOUS_MAX) => {
@@ -334,7 +340,8 @@ impl MessagePath {
         for (exchange, chosen) in by_exchange {
             let exchange = &graph.exchanges[exchange];
             let mut responses = exchange.responses.iter().map(|it| graph.turn(*it).kind);
-            let is_minor = responses.any(|it| it == TurnKind::Response) && !graph.has(&chosen, &values);
+            let is_minor =
+                responses.any(|it| it == TurnKind::Response) && !graph.has(&chosen, &values);
             let line = graph.line(exchange, &chosen, &values);
             lines.extend(line.map(|line| (is_minor, line)));
         }

@@ -158,7 +158,8 @@ pub fn save_recorded_to(
             provenance["calls_not_saved"] = error.to_string().into();
         }
         fs::write(staging.provenance_path(), format!("{provenance:#}\n"))?;
-        write_summary(&staging, summary.clone(), details.stacks.clone())?;
+        let stored = summary.clone().with_hints(&details);
+        write_summary(&staging, stored, details.stacks.clone())?;
         if !summary.is_empty() {
             fs::write(staging.story_path(), story_text(&summary, &details))?;
         }
