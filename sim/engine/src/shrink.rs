@@ -1,7 +1,8 @@
 //! Searches for the smallest plan that fails in the same way as a given plan.
 //!
 //! [`squall_scenario::shrink`] proposes candidate plans, and this module runs them. A candidate is
-//! accepted if the same checker reports the same kind of witness.
+//! accepted if the same checker reports the same kind of witness, with the same family of symptoms
+//! or the same crash.
 //!
 //! A plan that fails with only one timing seed is of little use, so the search also looks for
 //! variations of the plan that fail with a larger share of 16 fixed timing seeds. Later candidates
@@ -9,8 +10,11 @@
 
 mod candidate_errors;
 mod oracle;
+mod origin;
+mod search;
 
 pub use oracle::ShrinkProgress;
+pub(crate) use search::CandidateJob;
 
 use crate::{
     Error, Exit, Systems,
@@ -18,26 +22,22 @@ use crate::{
     budget::Budget,
     bundle::{self, RunInput},
     executor::{Executor, Job},
-    experiment::{
-        AttemptProgress, Lab, OwnRun, Sample, Store, SystemName, Tally, Timings, find_failure,
-        timing_seed,
-    },
+    experiment::{AttemptProgress, Lab, OwnRun, Sample, Store, SystemName, Tally, Timings},
     plural::plural,
     regression::header::{RATE, SHRUNK, VIOLATION},
     run::Recording,
     scenario::load_plan,
     violation::{Failure, Selection, Target, Violation, saved_target},
 };
-use candidate_errors::CandidateErrors;
-use oracle::TrialOracle;
+use origin::Origin;
+use search::{Found, search};
 use serde::{Deserialize, Serialize};
-use squall_history::{History, SimTime};
+use squall_history::SimTime;
 use squall_input::internal::atomic;
 use squall_report::CommandLine;
-use squall_run::Overrides;
 use squall_scenario::{
     Plan, format_duration,
-    shrink::{FailingRun, Oracle, PlanSize, shrink_run},
+    shrink::PlanSize,
 };
 use std::{
     ffi::OsString,
@@ -46,9 +46,6 @@ use std::{
     sync::atomic::AtomicBool,
     time::Duration,
 };
-
-/// The number of timing seeds that the search uses, including the plan's own.
-const SEARCH_SEEDS: usize = 16;
 
 /// The number of additional timing seeds that are used to measure how reliably the shrunk plan
 /// fails, if the budget allows.
@@ -215,47 +212,37 @@ pub(crate) fn shrink_within(
     let plan = load_plan(&path, systems)?;
     let executor = Executor::new(systems, options.jobs, cancel);
     let selection = saved_target(&path)?.map_or(Selection::Primary, Selection::Matching);
-    let Some((failure, history)) = find_failure(&executor, &plan, selection)? else {
-        return Err(Error::DoesNotFail {
+    let fresh = || {
+        Origin::fresh(&executor, &plan, selection.clone())?.ok_or_else(|| Error::DoesNotFail {
             name: path.display().to_string(),
             operation: "shrink",
-        });
+        })
     };
-
+    let mut origin = Origin::saved(&path, &plan, &selection, systems).map_or_else(fresh, Ok)?;
+    let (mut failure, mut runs) = (origin.failure.clone(), u64::from(!origin.is_stored));
+    origin = origin.cause(&path, systems).unwrap_or(origin);
+    let (shrunk, Found { progress, stopped_early, errors, .. }) = loop {
+        let mut found = search(&executor, origin, budget, on_progress);
+        if let Some(shrunk) = found.plan.take() {
+            break (shrunk, found);
+        }
+        // Nothing has confirmed the stored run.
+        origin = fresh()?;
+        (failure, runs) = (origin.failure.clone(), runs + found.progress.runs + 1);
+    };
     let target = failure.exact.clone();
-    let errors = CandidateErrors::default();
-    let trial = |plan: &Plan, seed: u64| {
-        let plan = plan.with_world_seed(seed);
-        let result = executor.run(CandidateJob(target.clone()), &plan);
-        errors.record(&plan, result).unwrap_or_default()
-    };
-    let rerun = |plan: &Plan, seed: u64| {
-        let plan = plan.with_world_seed(seed);
-        let found = find_failure(&executor, &plan, Selection::Matching(target.clone()));
-        let (failure, history) = errors.record(&plan, found)??;
-        Some(failing_run(&failure, history))
-    };
-    // The result is chosen for failing under these timings, so its rate is measured under others.
-    let other_seeds = (1_001..).take(SEARCH_SEEDS - 1).map(timing_seed);
-    let seeds = std::iter::once(plan.world_seed()).chain(other_seeds);
-    let mut oracle = TrialOracle::new(&trial, seeds.collect(), budget, executor.pool());
-    (oracle.rerun, oracle.on_progress) = (&rerun, on_progress);
-    let shrunk = shrink_run(&plan, &failing_run(&failure, history), &mut oracle);
-    let stopped_early = oracle.is_spent();
-    let shrunk = shrunk.with_world_seed(oracle.failing_seed(&shrunk));
 
     let saved = SavedRun::new(path.with_file_name(""));
     let out = options.out.clone();
     let out = out.unwrap_or_else(|| saved.shrunk_plan_path());
     // The plan is written at once, in case the process is killed during the remaining runs.
     write_plan(&shrunk, &failure, Tally::default(), &out)?;
-    let search = oracle.progress();
     let on_progress = |AttemptProgress { runs, cpu_s }| {
-        let runs = search.runs + runs as u64;
+        let runs = progress.runs + runs as u64;
         on_progress(ShrinkProgress {
             runs,
             cpu_s,
-            ..search
+            ..progress
         })
     };
     let mut lab = Lab::new(&executor, &on_progress);
@@ -285,7 +272,7 @@ pub(crate) fn shrink_within(
         path: out,
         reproductions: (!budget.is_cancelled()).then_some(tally.failed),
         validation_runs: tally.total,
-        runs: 1 + search.runs + lab.runs as u64,
+        runs: runs + progress.runs + lab.runs as u64,
         cpu_s: budget.used_s(),
         stopped_early,
         error: error.err(),
@@ -342,14 +329,6 @@ fn run_from_scratch(
     }
 }
 
-/// Describes a failure for the shrinker. The hosts are those that the witness's summary names.
-fn failing_run(failure: &Failure, history: History) -> FailingRun {
-    let mut run = FailingRun::new(history, failure.at);
-    run.ops = failure.ops.clone();
-    run.hosts = squall_judge::internal::named_hosts(&failure.summary).collect();
-    run
-}
-
 fn describe_rate(tally: Tally) -> String {
     match tally.total {
         0 => "no other timing seeds were tried".to_string(),
@@ -370,20 +349,6 @@ fn describe_size(size: &PlanSize) -> String {
         plural(size.nodes as usize, "node"),
         format_duration(size.duration)
     )
-}
-
-/// A job that returns whether a candidate has the violation.
-#[derive(Serialize, Deserialize)]
-pub(crate) struct CandidateJob(Target);
-
-impl Job for CandidateJob {
-    const NAME: &'static str = "candidate";
-    type Output = bool;
-
-    fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
-        let found = self.0.detect(plan, Overrides::default(), systems)?;
-        Ok(found.is_some())
-    }
 }
 
 /// A job that runs a plan and saves the run in the given directory, including the messages sent

@@ -309,7 +309,7 @@ fn witnesses(checked: &CheckedRun) -> impl Iterator<Item = (&'static str, &Witne
 }
 
 /// A violation as it occurred in one run.
-#[derive(Serialize, Deserialize)]
+#[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Failure {
     /// The violation that modified plans must reproduce.
     pub(crate) target: Target,
@@ -321,6 +321,8 @@ pub(crate) struct Failure {
     pub(crate) summary: String,
     /// The operations that the checker gave as evidence of the violation.
     pub(crate) ops: Vec<OpId>,
+    /// The operations that prove its symptom, if it has one.
+    pub(crate) proof: Vec<OpId>,
 }
 
 impl Failure {
@@ -336,6 +338,7 @@ impl Failure {
             at: witness.at,
             summary: single_line(symptom.as_ref().map_or(&witness.summary, |it| &it.summary)),
             ops: witness.ops.clone(),
+            proof: symptom.iter().flat_map(|it| &it.ops).map(|op| OpId(*op)).collect(),
         }
     }
 }

@@ -94,6 +94,8 @@ enum Decision {
 /// An [`Oracle`] that runs candidates and caches the results.
 pub(super) struct TrialOracle<'a> {
     trial: &'a TrialFn<'a>,
+    /// Like `rerun`, but only returns a run that `trial` has already made.
+    pub(super) recall: &'a RerunFn<'a>,
     pub(super) rerun: &'a RerunFn<'a>,
     pub(super) on_progress: &'a (dyn Fn(ShrinkProgress) + Sync),
     seeds: Vec<u64>,
@@ -126,6 +128,7 @@ impl<'a> TrialOracle<'a> {
     ) -> TrialOracle<'a> {
         TrialOracle {
             trial,
+            recall: &|_, _| None,
             rerun: &|_, _| None,
             on_progress: &|_| {},
             failing_slot: 0,
@@ -156,6 +159,11 @@ impl<'a> TrialOracle<'a> {
             }
         }
         self.seeds[self.failing_slot]
+    }
+
+    /// Returns whether a run of `plan` has failed.
+    pub(super) fn has_failed(&self, plan: &Plan) -> bool {
+        self.count_failures(&Candidate::new(plan), &self.all_slots()) > 0
     }
 
     fn all_slots(&self) -> Vec<usize> {
@@ -329,8 +337,10 @@ impl Oracle for TrialOracle<'_> {
             return None;
         }
         let seed = self.failing_seed(accepted);
-        self.runs += 1;
-        (self.rerun)(accepted, seed)
+        (self.recall)(accepted, seed).or_else(|| {
+            self.runs += 1;
+            (self.rerun)(accepted, seed)
+        })
     }
 
     fn width(&self) -> usize {

@@ -135,7 +135,7 @@ fn choose_suspects<'e>(
 
 /// Replaces the targets that can no longer be resolved by the hosts that they resolved to in the
 /// failing run. These are `subject` without a trigger, and `as` names for which `is_bound` is false.
-fn name_lost_targets(
+pub(super) fn name_lost_targets(
     fault: &mut ScheduledFault,
     firing: &Firing,
     plan: &Scenario,
@@ -166,7 +166,7 @@ fn name_lost_targets(
 }
 
 /// Replaces the nodes that a fault names by the role that they had when it fired.
-fn target_roles(fault: &mut ScheduledFault, firing: &Firing, nodes: u32) {
+pub(super) fn target_roles(fault: &mut ScheduledFault, firing: &Firing, nodes: u32) {
     let Some(leader) = firing.leader else { return };
     fault.fault.parts(&mut |_, part| {
         let Part::Target(target) = part else { return };

@@ -32,7 +32,7 @@ pub(super) struct Firing {
     pub(super) hosts: Vec<Party>,
     pub(super) leader: Option<NodeId>,
     /// The rating of how disruptive the firing was, or 0 if it changed nothing.
-    severity: f64,
+    pub(super) severity: f64,
 }
 
 /// A fault that took effect before the violation.
@@ -131,12 +131,16 @@ impl Evidence {
     /// Estimates the cost of a run, in arbitrary units. `clients` is the number of clients in each
     /// of the failing plan's workloads. Measured CPU time would make the search nondeterministic.
     pub(super) fn cost(&self, candidate: &Scenario, clients: &[u32]) -> f64 {
-        let rates = self.workloads.iter().zip(clients);
-        let rate: f64 = rates
-            .map(|(activity, count)| (activity.rate + 1.0) * f64::from(*count))
-            .sum();
         let hosts = f64::from(candidate.cluster.smallest() + 1);
-        (candidate.duration.as_secs_f64() + OVERHEAD_S) * hosts * (IDLE_COST + rate)
+        (candidate.duration.as_secs_f64() + OVERHEAD_S) * hosts * (IDLE_COST + self.load(clients))
+    }
+
+    /// Estimates the operations per second, given the number of clients in each workload.
+    pub(super) fn load(&self, clients: &[u32]) -> f64 {
+        let rates = self.workloads.iter().zip(clients);
+        rates
+            .map(|(activity, count)| (activity.rate + 1.0) * f64::from(*count))
+            .sum()
     }
 }
 

@@ -1,12 +1,13 @@
 //! Searches for the smallest plan that still fails, by delta debugging (Zeller and Hildebrandt
 //! 2002). The entry point is [`shrink`].
 //!
-//! 1. Remove the faults that had no effect (`idle`).
+//! 1. If a run is expensive, make it cheap with a few bold edits (`descent`).
+//!    Remove the faults that had no effect (`idle`).
 //!    Then try small plans, with a few faults and operations from the failing run (`sketch`).
 //!    If none fails, remove workloads, clients and faults while the operations are still
 //!    generated, and then convert the remaining operations into a script. A large plan is first
-//!    reduced by running random smaller versions of it (`sampling`). For binaries, the removals
-//!    come before the small plans.
+//!    reduced by running random smaller versions of it (`sampling`). For expensive runs, the
+//!    removals come before the small plans.
 //! 2. Remove faults, operations, clients and nodes, until a round removes nothing.
 //! 3. Simplify the values: restore defaults, round times and shorten names.
 //!
@@ -17,6 +18,7 @@
 //! The shrinker runs nothing itself: an [`Oracle`] runs the candidates and accepts those that
 //! fail. A fault's start and end are always removed together.
 
+mod descent;
 mod draw;
 mod edits;
 mod evidence;
@@ -37,6 +39,8 @@ use crate::{
     reachability::faults_are_reachable,
     workloads::ScriptOp,
 };
+#[doc(hidden)]
+pub use descent::is_expensive;
 pub use edits::with_faults;
 use edits::{script_of, validated, with_nodes, with_script, without_orphans};
 use hosts::with_client_counts;
@@ -74,18 +78,27 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
         best,
         oracle,
         size_at_last_drop: None,
+        is_expensive: is_expensive(plan, &run.history),
     };
+    let cheaper = shrinker.is_expensive.then(|| shrinker.descend(run)).flatten();
+    if run.is_stored && cheaper.is_none() {
+        let itself = [(shrinker.best.clone(), 0)];
+        if shrinker.oracle.first_once(&itself).is_none() {
+            return shrinker.best;
+        }
+    }
+    let run = cheaper.as_ref().unwrap_or(run);
+    let is_large = sampling::is_large(&shrinker.best);
     let without_idle = shrinker.drop_idle_faults(run);
     let run = without_idle.as_ref().unwrap_or(run);
-    let is_large = sampling::is_large(plan);
     // Starting binaries makes even a small plan expensive, so sketches could use up the budget
     // before anything is removed.
-    if plan.system_file().is_some() || !shrinker.sketch(&run.history, run.at) {
+    if shrinker.is_expensive || !shrinker.sketch(&run.history, run.at) {
         // A generated workload depends on no single operation, so it may keep failing when most of
         // the plan is removed.
         if is_large {
             shrinker.sample(run);
-        } else {
+        } else if cheaper.is_none() {
             shrinker.cut_off(run.at);
         }
         shrinker.fewer_clients();
@@ -162,6 +175,8 @@ struct Shrinker<'o> {
     /// The plan's fault count, operation count and node count after the last attempt to remove
     /// operations. The shrinker does not try again until one of these counts changes.
     size_at_last_drop: Option<(usize, Option<usize>, u32)>,
+    /// True if the original run was [expensive](is_expensive).
+    is_expensive: bool,
 }
 
 impl Shrinker<'_> {
@@ -267,8 +282,8 @@ impl Shrinker<'_> {
     }
 
     /// Tries sketches, which are small plans built from the failing run. If no sketch reproduces
-    /// the failure, retries the smallest ones with more timing seeds. Returns whether a sketch
-    /// became the best plan.
+    /// the failure, retries the smallest ones with more timing seeds, unless runs are expensive.
+    /// Returns whether a sketch became the best plan.
     fn sketch(&mut self, history: &[Entry], violated: SimTime) -> bool {
         if self.oracle.is_spent() {
             return false;
@@ -279,8 +294,21 @@ impl Shrinker<'_> {
             self.as_script(history)
         };
         let Some(whole) = whole else { return false };
-        let sketches =
-            |size_max| sketch::sketches(&whole, Duration::from_nanos(violated.0), size_max);
+        let mut violated = Duration::from_nanos(violated.0);
+        if self.is_expensive {
+            // The final reads can be much later, and a sketch would last until then.
+            violated = violated.min(whole.duration);
+        }
+        let sketches = |size_max| sketch::sketches(&whole, violated, size_max);
+        if self.is_expensive {
+            let valid = sketches(sketch::LARGEST).into_iter().filter_map(to_candidate);
+            let mut once = Vec::from_iter(valid.map(|sketch| (sketch, 0)));
+            let Some(index) = self.oracle.first_once(&once) else {
+                return false;
+            };
+            (self.best, _) = once.swap_remove(index);
+            return true;
+        }
         if self.offer_first(sketches(sketch::LARGEST)) {
             return true;
         }

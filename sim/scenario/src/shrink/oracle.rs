@@ -70,6 +70,9 @@ pub struct FailingRun {
     pub ops: Vec<OpId>,
     /// The nodes and clients that the violation's witness names.
     pub hosts: Vec<Party>,
+    /// True if the run was read from files. If its plan no longer fails, the shrinker returns early.
+    #[doc(hidden)]
+    pub is_stored: bool,
 }
 
 impl FailingRun {
@@ -80,7 +83,13 @@ impl FailingRun {
             at,
             ops: vec![],
             hosts: vec![],
+            is_stored: false,
         }
+    }
+
+    /// Stands for a failing run of `plan` whose history is not available.
+    pub(super) fn unknown(plan: &Plan) -> FailingRun {
+        FailingRun::new(vec![], SimTime(0) + plan.duration)
     }
 }
 

@@ -22,7 +22,7 @@ use crate::{
     plan::Plan,
     target::{PlannedTarget, Target},
 };
-use squall_history::{SeededStream, SimTime, stream};
+use squall_history::{SeededStream, stream};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The largest number of faults, and of clients, in a plan that counts as small.
@@ -151,7 +151,7 @@ impl Shrinker<'_> {
             };
             self.best = smaller;
             let run = self.oracle.failing_run(&self.best);
-            let unknown = || FailingRun::new(vec![], SimTime(0) + self.best.duration);
+            let unknown = || FailingRun::unknown(&self.best);
             evidence = Evidence::new(&self.best, &run.unwrap_or_else(unknown));
         }
     }

@@ -1,0 +1,147 @@
+//! Lowers the cost of an expensive run quickly, before the thorough passes begin.
+//!
+//! If the budget pays for only a few runs of the original, each candidate must be cheap, and likely
+//! to save much. A candidate therefore combines many edits ([`Outline`]), and runs under one timing.
+//! The search estimates the probability that the failure has each [`Need`], and always runs the
+//! candidate with the highest expected gain for its cost. If that passes, Bayes' rule raises the
+//! probabilities of all that it lacked (as in ProbDD, Wang et al. 2021), so the next one is less bold.
+
+mod outline;
+
+use super::{Shrinker, oracle::FailingRun};
+use crate::plan::Plan;
+use outline::{Choice, Need, Outline, Survey};
+use squall_history::Entry;
+use std::collections::BTreeMap;
+
+/// The length of a history from which a run is expensive even without binaries.
+const LONG_HISTORY: usize = 100_000;
+
+/// The lowest probability of failing with which a candidate is worth a run.
+const CHANCE_MIN: f64 = 0.08;
+
+/// The lowest [gain](Outline::gain) for which a candidate is worth a run.
+const GAIN_MIN: f64 = 0.1;
+
+/// The number of candidates that are passed to the oracle together. It is a constant, so that the
+/// result does not depend on the number of parallel runs.
+const BATCH: usize = 4;
+
+/// Returns whether the run of `plan` that has this history is so expensive that the shrinker first
+/// lowers its cost. The measured CPU time would make the search nondeterministic.
+#[doc(hidden)]
+pub fn is_expensive(plan: &Plan, history: &[Entry]) -> bool {
+    plan.system_file().is_some() || history.len() >= LONG_HISTORY
+}
+
+/// The factor by which the candidates that passed have raised the odds of each need.
+#[derive(Clone, Default)]
+struct Beliefs(BTreeMap<Need, f64>);
+
+impl Beliefs {
+    /// Returns the probability that the failure has this need.
+    fn of(&self, need: Need, prior: f64) -> f64 {
+        let odds = prior / (1.0 - prior) * self.0.get(&need).unwrap_or(&1.0);
+        odds / (1.0 + odds)
+    }
+
+    /// Returns the probability that a run of the candidate fails.
+    fn chance(&self, outline: &Outline) -> f64 {
+        let unmet = outline.unmet.iter();
+        let survives = unmet.map(|(need, prior)| 1.0 - self.of(*need, *prior));
+        outline.rate() * survives.product::<f64>()
+    }
+
+    /// Records that a run of the candidate passed.
+    fn note_pass(&mut self, outline: &Outline) {
+        let chance = self.chance(outline);
+        for (need, prior) in &outline.unmet {
+            let absent = 1.0 - self.of(*need, *prior);
+            *self.0.entry(*need).or_insert(1.0) *= absent / (absent - chance);
+        }
+    }
+
+    /// Returns the expected gain of the candidate for its cost, or 0 if it is not worth a run.
+    fn value(&self, outline: &Outline) -> f64 {
+        let chance = self.chance(outline);
+        match chance >= CHANCE_MIN && outline.gain >= GAIN_MIN {
+            true => chance * outline.gain / outline.cost,
+            false => 0.0,
+        }
+    }
+
+    /// Finds a candidate of high value, by improving one edit at a time.
+    fn choose(&self, survey: &Survey) -> Option<Outline> {
+        let order = survey.removal_order(|need, prior| self.of(need, prior));
+        let value = |choice: &Choice| self.value(&survey.outline(choice, &order));
+        let climb = |start: Choice| {
+            let mut best = (value(&start), start);
+            loop {
+                let neighbours = survey.neighbours(&best.1).into_iter();
+                let rated = neighbours.map(|choice| (value(&choice), choice));
+                match rated.max_by(|a, b| a.0.total_cmp(&b.0)) {
+                    Some(better) if better.0 > best.0 => best = better,
+                    _ => return best,
+                }
+            }
+        };
+        let peaks = survey.starts().into_iter().map(climb);
+        let (value, best) = peaks.max_by(|a, b| a.0.total_cmp(&b.0))?;
+        (value > 0.0).then(|| survey.outline(&best, &order))
+    }
+}
+
+impl Shrinker<'_> {
+    /// Reduces the best plan, of which `run` is a failing run, until no candidate is worth a run.
+    /// Returns a failing run of the result if it is a different plan.
+    pub(super) fn descend(&mut self, run: &FailingRun) -> Option<FailingRun> {
+        let original = self.best.clone();
+        let (mut beliefs, mut latest) = (Beliefs::default(), None);
+        loop {
+            let survey = Survey::new(&original, &self.best, latest.as_ref().unwrap_or(run));
+            let Some(cheaper) = survey.and_then(|it| self.find_cheaper(&it, &mut beliefs)) else {
+                return latest;
+            };
+            if cheaper.workloads.len() < self.best.workloads.len() {
+                beliefs.0.retain(|need, _| !matches!(need, Need::Workload(_)));
+            }
+            self.best = cheaper;
+            beliefs.0.remove(&Need::Timing);
+            match self.oracle.failing_run(&self.best) {
+                Some(run) => latest = Some(run),
+                None => return Some(FailingRun::unknown(&self.best)),
+            }
+        }
+    }
+
+    /// Runs the most valuable candidates until one fails.
+    fn find_cheaper(&mut self, survey: &Survey, beliefs: &mut Beliefs) -> Option<Plan> {
+        let (mut runs, mut turn) = (BTreeMap::<String, usize>::new(), 0);
+        while !self.oracle.is_spent() {
+            // Each candidate is chosen on the assumption that the earlier ones pass.
+            let (mut batch, mut before) = (Vec::new(), Vec::new());
+            while batch.len() < BATCH
+                && let Some(outline) = beliefs.choose(survey)
+            {
+                if let Some(candidate) = survey.build(&self.best, &outline, turn) {
+                    let earlier = runs.entry(candidate.to_yaml_text()).or_default();
+                    batch.push((candidate, *earlier % self.oracle.trials()));
+                    before.push(beliefs.clone());
+                    (*earlier, turn) = (*earlier + 1, turn + 1);
+                }
+                beliefs.note_pass(&outline);
+            }
+            if batch.is_empty() {
+                break;
+            }
+            if let Some(index) = self.oracle.first_once(&batch) {
+                *beliefs = before.swap_remove(index);
+                return Some(batch.swap_remove(index).0);
+            }
+        }
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests;
