@@ -35,10 +35,7 @@ use serde::{Deserialize, Serialize};
 use squall_history::SimTime;
 use squall_input::internal::atomic;
 use squall_report::CommandLine;
-use squall_scenario::{
-    Plan, format_duration,
-    shrink::PlanSize,
-};
+use squall_scenario::{Plan, format_duration, shrink::PlanSize};
 use std::{
     ffi::OsString,
     fmt, fs,
@@ -220,15 +217,34 @@ pub(crate) fn shrink_within(
     };
     let mut origin = Origin::saved(&path, &plan, &selection, systems).map_or_else(fresh, Ok)?;
     let (mut failure, mut runs) = (origin.failure.clone(), u64::from(!origin.is_stored));
-    origin = origin.cause(&path, systems).unwrap_or(origin);
-    let (shrunk, Found { progress, stopped_early, errors, .. }) = loop {
+    let cause = origin.cause(&path, systems);
+    let mut plan_of_cause = cause.as_ref().map(|it| it.plan.clone());
+    origin = cause.unwrap_or(origin);
+    let (
+        shrunk,
+        Found {
+            progress,
+            stopped_early,
+            errors,
+            ..
+        },
+    ) = loop {
         let mut found = search(&executor, origin, budget, on_progress);
         if let Some(shrunk) = found.plan.take() {
             break (shrunk, found);
         }
-        // Nothing has confirmed the stored run.
+        // Nothing has confirmed the stored run, so it is repeated even if the budget is spent.
+        runs += found.progress.runs + 1;
+        if let Some(plan) = plan_of_cause.take() {
+            let same = Selection::Matching(failure.exact.clone());
+            if let Some(confirmed) = Origin::fresh(&executor, &plan, same)? {
+                origin = confirmed;
+                continue;
+            }
+            runs += 1;
+        }
         origin = fresh()?;
-        (failure, runs) = (origin.failure.clone(), runs + found.progress.runs + 1);
+        failure = origin.failure.clone();
     };
     let target = failure.exact.clone();
 

@@ -338,7 +338,11 @@ impl Failure {
             at: witness.at,
             summary: single_line(symptom.as_ref().map_or(&witness.summary, |it| &it.summary)),
             ops: witness.ops.clone(),
-            proof: symptom.iter().flat_map(|it| &it.ops).map(|op| OpId(*op)).collect(),
+            proof: symptom
+                .iter()
+                .flat_map(|it| &it.ops)
+                .map(|op| OpId(*op))
+                .collect(),
         }
     }
 }

@@ -5,6 +5,7 @@ use crate::{
     artifacts::SavedRun,
     executor::Executor,
     experiment::find_failure,
+    input,
     run::CheckedRun,
     violation::{Failure, Selection},
 };
@@ -48,7 +49,12 @@ impl Origin {
     }
 
     /// Reads the saved run of the plan at `path`, if it is a run of binaries that have not changed.
-    pub(super) fn saved(path: &Path, plan: &Plan, selection: &Selection, systems: &Systems) -> Option<Origin> {
+    pub(super) fn saved(
+        path: &Path,
+        plan: &Plan,
+        selection: &Selection,
+        systems: &Systems,
+    ) -> Option<Origin> {
         let saved = SavedRun::new(path.parent()?);
         (saved.plan_path() == path && plan.system_file().is_some()).then_some(())?;
         Origin::read(&saved, plan.clone(), selection, systems)
@@ -57,7 +63,8 @@ impl Origin {
     /// Reads the run with only the needed faults, if a sweep saved one next to the plan at `path`,
     /// and it has the same violation.
     pub(super) fn cause(&self, path: &Path, systems: &Systems) -> Option<Origin> {
-        let is_worthwhile = self.plan.system_file().is_some() || self.plan.faults.len() > FEW_FAULTS;
+        let is_worthwhile =
+            self.plan.system_file().is_some() || self.plan.faults.len() > FEW_FAULTS;
         (is_worthwhile && path.ends_with("plan.yaml")).then_some(())?;
         let saved = SavedRun::new(path.with_file_name(Cause::DIR));
         let plan = saved.load_plan(systems).ok()?;
@@ -67,9 +74,16 @@ impl Origin {
     }
 
     /// Checks a stored history. Any problem with it only means that the plan must run again.
-    fn read(saved: &SavedRun, plan: Plan, selection: &Selection, systems: &Systems) -> Option<Origin> {
+    fn read(
+        saved: &SavedRun,
+        plan: Plan,
+        selection: &Selection,
+        systems: &Systems,
+    ) -> Option<Origin> {
         let pack = systems.get(&plan.system).ok()?;
-        let digest = saved.digest()?;
+        let (digest, stored) = (saved.digest()?, input::read(&saved.plan_path()).ok()?);
+        // An option such as `--set` may have changed the plan.
+        stored.contains(&plan.to_yaml_text()).then_some(())?;
         saved.environment_mismatch(&*pack).is_none().then_some(())?;
         let run = Run {
             history: saved.load_history(&*pack).ok()?,

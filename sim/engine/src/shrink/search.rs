@@ -42,7 +42,12 @@ pub(super) fn search(
     budget: Budget<'_>,
     on_progress: &(dyn Fn(ShrinkProgress) + Sync),
 ) -> Found {
-    let Origin { plan, failure, history, is_stored } = origin;
+    let Origin {
+        plan,
+        failure,
+        history,
+        is_stored,
+    } = origin;
     let (target, is_expensive) = (&failure.exact, is_expensive(&plan, &history));
     let errors = CandidateErrors::default();
     // The latest failing runs, if repeating one for its history would be expensive.
@@ -63,7 +68,11 @@ pub(super) fn search(
     };
     let decode = |failure: &Failure, lines: &str| {
         let pack = executor.systems().get(&plan.system).ok()?;
-        Some(failing_run(failure, history::decode(lines, &*pack).ok()?, true))
+        Some(failing_run(
+            failure,
+            history::decode(lines, &*pack).ok()?,
+            true,
+        ))
     };
     let recall = |plan: &Plan, seed: u64| {
         let (yaml, latest) = (plan.with_world_seed(seed).to_yaml_text(), latest());
@@ -95,7 +104,12 @@ pub(super) fn search(
     let plan = is_confirmed.then(|| shrunk.with_world_seed(oracle.failing_seed(&shrunk)));
     let progress = oracle.progress();
     drop(oracle);
-    Found { plan, progress, stopped_early, errors }
+    Found {
+        plan,
+        progress,
+        stopped_early,
+        errors,
+    }
 }
 
 /// Describes a failure for the shrinker. The hosts are those that the witness's summary names.

@@ -103,7 +103,9 @@ impl Shrinker<'_> {
                 return latest;
             };
             if cheaper.workloads.len() < self.best.workloads.len() {
-                beliefs.0.retain(|need, _| !matches!(need, Need::Workload(_)));
+                beliefs
+                    .0
+                    .retain(|need, _| !matches!(need, Need::Workload(_)));
             }
             self.best = cheaper;
             beliefs.0.remove(&Need::Timing);

@@ -80,7 +80,10 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
         size_at_last_drop: None,
         is_expensive: is_expensive(plan, &run.history),
     };
-    let cheaper = shrinker.is_expensive.then(|| shrinker.descend(run)).flatten();
+    let cheaper = shrinker
+        .is_expensive
+        .then(|| shrinker.descend(run))
+        .flatten();
     if run.is_stored && cheaper.is_none() {
         let itself = [(shrinker.best.clone(), 0)];
         if shrinker.oracle.first_once(&itself).is_none() {
@@ -301,7 +304,9 @@ impl Shrinker<'_> {
         }
         let sketches = |size_max| sketch::sketches(&whole, violated, size_max);
         if self.is_expensive {
-            let valid = sketches(sketch::LARGEST).into_iter().filter_map(to_candidate);
+            let valid = sketches(sketch::LARGEST)
+                .into_iter()
+                .filter_map(to_candidate);
             let mut once = Vec::from_iter(valid.map(|sketch| (sketch, 0)));
             let Some(index) = self.oracle.first_once(&once) else {
                 return false;

@@ -145,7 +145,11 @@ struct Event {
 
 impl Event {
     fn slowdown(&self) -> f64 {
-        if self.kind == PREEMPTION { PREEMPTION_COST } else { 1.0 }
+        if self.kind == PREEMPTION {
+            PREEMPTION_COST
+        } else {
+            1.0
+        }
     }
 }
 
@@ -237,7 +241,8 @@ impl Survey {
             probability(event.need, event.prior) / (1.0 + extra / base) / event.slowdown()
         };
         let workloads = self.workloads.iter().enumerate();
-        let workloads = workloads.filter_map(|(i, prior)| Some((i, probability(Need::Workload(i), (*prior)?))));
+        let workloads =
+            workloads.filter_map(|(i, prior)| Some((i, probability(Need::Workload(i), (*prior)?))));
         RemovalOrder {
             faults: ascending(self.events.iter().map(risk).enumerate()),
             workloads: ascending(workloads),
@@ -248,7 +253,11 @@ impl Survey {
     /// with the time around it, so no single start reaches them all.
     pub(super) fn starts(&self) -> [Choice; 4] {
         let (none, second) = (Choice::default(), QUIET_LIMITS.len() - 2);
-        let with = |quiet, faults| Choice { quiet, faults, ..none };
+        let with = |quiet, faults| Choice {
+            quiet,
+            faults,
+            ..none
+        };
         let all_but_three = self.events.len().saturating_sub(3);
         [
             none,
@@ -287,24 +296,49 @@ impl Survey {
     pub(super) fn outline(&self, choice: &Choice, order: &RemovalOrder) -> Outline {
         let mut is_kept = vec![true; self.events.len()];
         is_kept[self.events.len() - choice.late_faults..].fill(false);
-        order.faults[..choice.faults].iter().for_each(|i| is_kept[*i] = false);
-        let removed = self.events.iter().zip(&is_kept).filter(|(_, is_kept)| !**is_kept);
+        order.faults[..choice.faults]
+            .iter()
+            .for_each(|i| is_kept[*i] = false);
+        let removed = self
+            .events
+            .iter()
+            .zip(&is_kept)
+            .filter(|(_, is_kept)| !**is_kept);
         let mut unmet = Vec::from_iter(removed.map(|(event, _)| (event.need, event.prior)));
         let (kept, end) = self.schedule(&is_kept, choice.quiet, &mut unmet);
         let clients = self.choose_clients(choice, order, &mut unmet);
         unmet.extend(choice.has_fewer_nodes.then_some((Need::Nodes, 0.25)));
-        let nodes = if choice.has_fewer_nodes { NODES } else { self.size.nodes };
+        let nodes = if choice.has_fewer_nodes {
+            NODES
+        } else {
+            self.size.nodes
+        };
 
-        let is_prefix = kept.iter().enumerate().all(|(i, it)| *it == (i, Duration::ZERO));
+        let is_prefix = kept
+            .iter()
+            .enumerate()
+            .all(|(i, it)| *it == (i, Duration::ZERO));
         let keeps_timing = is_prefix
             && self.moments.first().is_none_or(|first| *first < end)
             && (&clients, nodes) == (&self.clients, self.size.nodes);
-        unmet.push((if keeps_timing { Need::Rest } else { Need::Timing }, 0.05));
+        unmet.push((
+            if keeps_timing {
+                Need::Rest
+            } else {
+                Need::Timing
+            },
+            0.05,
+        ));
         let idle = self.idle.iter().filter(|due| keeps_timing && **due < end);
         let faults = kept.len() + idle.count();
 
         let unchanged = Vec::from_iter((0..self.events.len()).map(|i| (i, Duration::ZERO)));
-        let before = self.cost(&unchanged, self.size.duration, &self.clients, self.size.nodes);
+        let before = self.cost(
+            &unchanged,
+            self.size.duration,
+            &self.clients,
+            self.size.nodes,
+        );
         let cost = self.cost(&kept, end, &clients, nodes);
         let fewer_faults = (self.size.faults + 1) as f64 / (faults + 1) as f64;
         Outline {
@@ -336,10 +370,17 @@ impl Survey {
         let (mut shift, mut busy_until) = (Duration::ZERO, self.evidence.ready.min(self.end));
         let mut last = busy_until;
         for (i, event) in self.events.iter().enumerate().filter(|(i, _)| is_kept[*i]) {
-            let period = if kept.is_empty() { Quiet::Lead } else { Quiet::Gaps };
+            let period = if kept.is_empty() {
+                Quiet::Lead
+            } else {
+                Quiet::Gaps
+            };
             let quiet = event.first.at.saturating_sub(busy_until);
             longest[period as usize] = longest[period as usize].max(quiet);
-            shift += round(quiet.saturating_sub(limit(period)), Duration::from_millis(1));
+            shift += round(
+                quiet.saturating_sub(limit(period)),
+                Duration::from_millis(1),
+            );
             kept.push((i, shift));
             (last, busy_until) = (event.first.at, busy_until.max(event.until));
         }
@@ -347,19 +388,32 @@ impl Survey {
         longest[Quiet::Tail as usize] = tail;
         for period in [Quiet::Lead, Quiet::Gaps, Quiet::Tail] {
             let applied = limits(period).enumerate();
-            for (level, (limit, prior)) in applied.filter(|(_, it)| it.0 < longest[period as usize]) {
+            for (level, (limit, prior)) in applied.filter(|(_, it)| it.0 < longest[period as usize])
+            {
                 // A witness that follows the faults closely is probably their immediate effect.
                 let aftermath = last + limit..busy_until + Duration::from_secs(1);
-                let is_cut = period == Quiet::Tail && self.moments.iter().any(|at| aftermath.contains(at));
-                unmet.push((Need::Time(period, level), if is_cut { prior.max(0.3) } else { prior }));
+                let is_cut =
+                    period == Quiet::Tail && self.moments.iter().any(|at| aftermath.contains(at));
+                unmet.push((
+                    Need::Time(period, level),
+                    if is_cut { prior.max(0.3) } else { prior },
+                ));
             }
         }
         let end = (last + tail.min(limit(Quiet::Tail))).saturating_sub(shift);
-        (kept, round_up(end.max(Duration::from_millis(1))).min(self.size.duration))
+        (
+            kept,
+            round_up(end.max(Duration::from_millis(1))).min(self.size.duration),
+        )
     }
 
     /// Returns the number of clients in each workload.
-    fn choose_clients(&self, choice: &Choice, order: &RemovalOrder, unmet: &mut Vec<(Need, f64)>) -> Vec<u32> {
+    fn choose_clients(
+        &self,
+        choice: &Choice,
+        order: &RemovalOrder,
+        unmet: &mut Vec<(Need, f64)>,
+    ) -> Vec<u32> {
         let mut clients = self.clients.clone();
         for index in order.workloads.iter().take(choice.workloads) {
             clients[*index] = 0;
@@ -367,7 +421,9 @@ impl Survey {
         }
         for (limit, prior) in &CLIENT_LIMITS[..choice.clients] {
             if clients.iter().any(|count| count > limit) {
-                clients.iter_mut().for_each(|count| *count = (*count).min(*limit));
+                clients
+                    .iter_mut()
+                    .for_each(|count| *count = (*count).min(*limit));
                 unmet.push((Need::Clients(*limit), *prior));
             }
         }
@@ -394,7 +450,9 @@ impl Survey {
         if outline.keeps_timing {
             let (late, mut indexes) = (&self.events[outline.kept.len()..], 0..);
             let is_late = |index| late.iter().any(|event| event.index == index);
-            candidate.faults.retain(|_| !indexes.next().is_some_and(is_late));
+            candidate
+                .faults
+                .retain(|_| !indexes.next().is_some_and(is_late));
         } else {
             candidate = self.rearranged(plan, outline, turn);
         }
@@ -403,8 +461,14 @@ impl Survey {
     }
 
     fn rearranged(&self, plan: &Plan, outline: &Outline, turn: usize) -> Scenario {
-        let kept = || outline.kept.iter().map(|(i, shift)| (&self.events[*i], *shift));
-        let is_bound = |name: &str| kept().any(|(it, _)| plan.faults[it.index].bind.as_deref() == Some(name));
+        let kept = || {
+            outline
+                .kept
+                .iter()
+                .map(|(i, shift)| (&self.events[*i], *shift))
+        };
+        let is_bound =
+            |name: &str| kept().any(|(it, _)| plan.faults[it.index].bind.as_deref() == Some(name));
         // Without the earlier faults, another node may be the leader.
         let may_differ = outline.kept.iter().enumerate().any(|(i, it)| it.0 != i);
         let knows_leader = kept().all(|(event, _)| event.first.leader.is_some())
@@ -470,15 +534,31 @@ fn move_forward(when: &mut When, shift: Duration, at: Duration) {
 
 /// Describes the faults that took effect before `end`. A failure typically needs one or two, and
 /// those that are close to one of its `moments` are the likeliest.
-fn events(original: &Plan, plan: &Plan, evidence: &Evidence, moments: &[Duration], end: Duration) -> Vec<Event> {
+fn events(
+    original: &Plan,
+    plan: &Plan,
+    evidence: &Evidence,
+    moments: &[Duration],
+    end: Duration,
+) -> Vec<Event> {
     let mut all = Vec::new();
-    for suspect in evidence.suspects.iter().filter(|it| it.firings[0].at <= end) {
+    for suspect in evidence
+        .suspects
+        .iter()
+        .filter(|it| it.firings[0].at <= end)
+    {
         let length = length_of(&plan.faults[suspect.index]);
         let kind = plan.faults[suspect.index].fault.kind();
         // These surround other faults, and usually only make a failure more likely.
-        let importance = if [SPIKE, PREEMPTION].contains(&kind) { 0.25 } else { 1.0 };
+        let importance = if [SPIKE, PREEMPTION].contains(&kind) {
+            0.25
+        } else {
+            1.0
+        };
         let weight = |firing: &Firing| {
-            let distance = |at: &Duration| firing.at.saturating_sub(*at) + at.saturating_sub(firing.at + length);
+            let distance = |at: &Duration| {
+                firing.at.saturating_sub(*at) + at.saturating_sub(firing.at + length)
+            };
             let nearest = moments.iter().map(distance).min();
             let closeness = nearest.map_or(1.0, |it| 1.0 / (1.0 + it.as_secs_f64()));
             importance * firing.severity * (closeness * closeness + 0.02)

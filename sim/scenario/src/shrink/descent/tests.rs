@@ -52,7 +52,10 @@ impl<F: Fn(&Plan, usize) -> bool> Oracle for Counting<F> {
     fn first_once(&mut self, candidates: &[(Plan, usize)]) -> Option<usize> {
         candidates.iter().position(|(plan, timing)| {
             self.1.push(cost(plan));
-            time_of(plan, "first").and(time_of(plan, "second")).is_some() && (self.0)(plan, *timing)
+            time_of(plan, "first")
+                .and(time_of(plan, "second"))
+                .is_some()
+                && (self.0)(plan, *timing)
         })
     }
     fn failing_run(&mut self, accepted: &Plan) -> Option<FailingRun> {
@@ -94,9 +97,13 @@ fn descend(fails: impl Fn(&Plan, usize) -> bool) -> (Plan, f64) {
 
 #[test]
 fn flaky_failure_becomes_cheap_for_less_than_one_run_of_the_original() {
-    let (small, runs) = descend(|plan, timing| stream(timing as u64, &plan.to_yaml_text()).ratio(1, 2));
+    let (small, runs) =
+        descend(|plan, timing| stream(timing as u64, &plan.to_yaml_text()).ratio(1, 2));
     let text = small.to_yaml_text();
-    assert!(small.faults.len() <= 3 && small.duration.as_secs() < 5, "{text}");
+    assert!(
+        small.faults.len() <= 3 && small.duration.as_secs() < 5,
+        "{text}"
+    );
     assert!(runs < 1.0, "{runs}");
 }
 
@@ -106,7 +113,10 @@ fn needed_time_and_clients_remain() {
         time_of(plan, "first") >= Some(Duration::from_secs(10)) && plan.clients() >= 4
     });
     let text = small.to_yaml_text();
-    assert!(small.faults.len() <= 3 && small.duration.as_secs() < 25, "{text}");
+    assert!(
+        small.faults.len() <= 3 && small.duration.as_secs() < 25,
+        "{text}"
+    );
     assert!(runs < 3.0, "{runs}");
 }
 
