@@ -258,6 +258,28 @@ impl<'t> Graph<'t> {
         (marks, ids)
     }
 
+    /// Returns the requests that name only the key of `op`, which the hosts of its `path` sent while it
+    /// was pending. Nothing tells them from those of concurrent operations on that key.
+    fn requests_by_key(
+        &self,
+        op: &CompletedOp,
+        ended: SimTime,
+        path: &BTreeMap<usize, Mark>,
+    ) -> Vec<&Exchange> {
+        let (events, keys) = (&self.traffic.events, op.ask.named_keys());
+        let foreground = path.iter().filter(|(_, mark)| !mark.is_background);
+        let hosts = Vec::from_iter(foreground.map(|(event, _)| events[*event].to));
+        let is_wanted = |exchange: &&Exchange| {
+            let (first, requests) = (&events[exchange.requests[0]], &exchange.requests);
+            let mut identifiers = requests.iter().flat_map(|it| self.identifiers_in(*it));
+            (op.invoked..ended).contains(&first.at)
+                && hosts.contains(&Destination::Host(first.from))
+                && self.has(requests, &keys)
+                && identifiers.all(|it| keys.contains(&it))
+        };
+        self.exchanges.iter().filter(is_wanted).collect()
+    }
+
     /// Returns the requests between nodes that have one of `values`, as when a cache is filled. If
     /// the sender had just received the value, also returns the exchange in which it did.
     fn carriers(&self, values: &[&str]) -> Vec<&Exchange> {
@@ -328,6 +350,9 @@ impl MessagePath {
         let mut events = BTreeSet::from_iter(carried.copied());
         for (op, ended) in ops {
             let (marks, ids) = graph.follow(op, *ended);
+            for exchange in graph.requests_by_key(op, *ended, &marks) {
+                events.extend(exchange.requests.iter().chain(&exchange.responses));
+            }
             events.extend(marks.into_keys());
             values.extend(ids);
         }

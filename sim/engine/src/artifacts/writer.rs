@@ -28,6 +28,10 @@ use std::{fs, io, path::Path};
 /// messages. A system with several roles is exempt, because its story needs them.
 const MAX_RETRACE_CPU_S: f64 = 10.0;
 
+/// The time by which an entry may move in the second simulation. A program that lists the project's
+/// directory takes slightly longer once the reports' directory exists.
+const MAX_RETRACE_SHIFT_NS: u64 = 100_000;
+
 /// Renders the report of a run in `format`. An HTML report also includes the violated rules, and
 /// the log lines and messages around the violation.
 pub fn render(format: &Format, plan: &Plan, checked: &CheckedRun) -> Result<String, Error> {
@@ -303,7 +307,7 @@ fn with_trace(
         let pairs = rerun.history.iter().zip(&checked.run.history);
         pairs
             .take_while(|(_, original)| original.t < to)
-            .all(|(a, b)| a == b)
+            .all(|(a, b)| a.what == b.what && a.t.0.abs_diff(b.t.0) <= MAX_RETRACE_SHIFT_NS)
     };
     let mut options = RunOptions::default();
     (options.trace, options.until) = (Some((from, to)), Some(to));
