@@ -9,6 +9,8 @@ mod binary_reports;
 mod budgets;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod call_triggers;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod causes;
 mod check;
 mod cli;
 mod clones;

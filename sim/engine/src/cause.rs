@@ -79,6 +79,9 @@ fn inquire(
     {
         cause.extent = Extent::Partial;
     }
+    if cause.extent == Extent::Complete {
+        _ = files::resolve_doubts(bench, &mut inquiry, &mut cause);
+    }
     cause.signature.needs = signature::classes(inquiry.classes());
     if cause.extent == Extent::Complete && is_new(&cause.signature) {
         cause.disk_model = files::test_ext4(bench, &inquiry.plan, &cause.lost)

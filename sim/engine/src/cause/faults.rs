@@ -328,6 +328,27 @@ impl Inquiry {
         })
     }
 
+    /// Returns whether a fault besides a power loss may be harmless, for all the timings have shown.
+    pub(super) fn has_doubts(&self) -> bool {
+        let is_doubtful = |class| self.by_class.get(class).is_some_and(|it| !it.is_certain);
+        self.classes()
+            .any(|class| class != POWER_LOSS && is_doubtful(class))
+    }
+
+    /// Adopts `candidate` if it fails, and then tests the doubtful classes again.
+    pub(super) fn restart_from(
+        &mut self,
+        bench: &mut Bench<'_>,
+        candidate: Option<Plan>,
+    ) -> Result<bool, Stopped> {
+        if !self.offer(bench, candidate)? {
+            return Ok(false);
+        }
+        self.by_class
+            .retain(|class, it| it.is_certain || *class == POWER_LOSS);
+        self.find_classes(bench).map(|()| true)
+    }
+
     pub(super) fn has_power_loss(&self) -> bool {
         self.fired().any(|it| class_of(it) == POWER_LOSS)
     }

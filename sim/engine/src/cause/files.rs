@@ -3,15 +3,19 @@
 use super::{
     bench::{Bench, Stopped, under},
     faults::{Inquiry, control},
+    signature::without,
 };
 use crate::experiment::{Experiment, Timings};
-use squall_history::{LostOperation, SimTime};
+use squall_history::{
+    LostOperation, SimTime,
+    calls::{CallFilter, CallPoint, Callers, Side, site_pattern},
+};
 use squall_report::internal::{Cause, Ext4Test, FileSite};
 use squall_scenario::{
-    Plan,
+    Plan, Span, Trigger, When,
     internal::{WhatIf, with_what_if},
 };
-use std::{cmp::Reverse, collections::BTreeSet};
+use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
 
 /// The most lost operations that a cause lists.
 const LISTED_MAX: usize = 6;
@@ -32,6 +36,30 @@ pub(super) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s Fil
     what_if.contents.sort();
     what_if.names.sort();
     with_what_if(plan, what_if)
+}
+
+/// Retests the faults that a rare failure left in doubt, with a power loss that follows the guilty
+/// operation. The cause is unchanged unless that succeeds.
+pub(super) fn resolve_doubts(
+    bench: &mut Bench<'_>,
+    inquiry: &mut Inquiry,
+    cause: &mut Cause,
+) -> Result<(), Stopped> {
+    let Some(lost) = cause.lost.first().filter(|_| inquiry.has_doubts()) else {
+        return Ok(());
+    };
+    let mut fired = inquiry.run.fired.iter();
+    let aimed = fired.rfind(|it| it.at_ns <= lost.power_loss.0);
+    let mut retested = inquiry.clone();
+    if retested.restart_from(
+        bench,
+        aimed.and_then(|it| following(&inquiry.plan, &it.id, lost)),
+    )? && retested.has_power_loss()
+        && let Some(lost) = guilty_in(bench, &retested.plan, &cause.signature.files)?
+    {
+        (*inquiry, cause.lost) = (retested, lost);
+    }
+    Ok(())
 }
 
 /// Adds the guilty files and their lost operations to `cause`, if data must be lost.
@@ -111,6 +139,34 @@ fn smallest<T: Clone>(
         return Ok(late);
     }
     Ok([smallest(&with_late, first, cures)?, late].concat())
+}
+
+/// Returns `plan`, in which the power loss `id` follows the operation that it must lose, instead of
+/// having a fixed time. It then fails under far more timings.
+fn following(plan: &Plan, id: &str, lost: &LostOperation) -> Option<Plan> {
+    let mut filter = CallFilter::new(CallPoint::Change(Side::After));
+    filter.path = Some(site_pattern(lost.path.trim_end_matches('/')));
+    filter.on = (plan.nodes() > 1).then_some(Callers::Node(lost.node));
+    let micros = |time: Duration| Duration::from_micros(time.as_micros() as u64);
+    let mut scenario = plan.clone().into_scenario();
+    // Another timing may reach the operation later.
+    scenario.duration = micros(plan.duration * 3 / 2);
+    let within = Span {
+        min: micros(lost.at.since(SimTime(0))),
+        max: scenario.duration,
+    };
+    let fault = scenario
+        .faults
+        .iter_mut()
+        .find(|it| it.id.as_deref() == Some(id));
+    fault.filter(|it| matches!(it.when, When::At(_)))?.when = When::On(Trigger {
+        event: filter.into_event(),
+        count: 1,
+        after: Span::fixed(micros(lost.power_loss.since(lost.at))),
+        repeat: 1,
+        within: Some(within),
+    });
+    without(&Plan::try_from(scenario).ok()?, |_| false)
 }
 
 /// Repeats the power losses that undid `lost`, with other random choices, on both models.

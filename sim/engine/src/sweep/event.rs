@@ -53,6 +53,8 @@ pub enum SweepEvent<'a> {
         /// another process.
         total: usize,
     },
+    /// Experiments are about to look for the cause of this failure.
+    FindingCause(&'a Record),
     /// A run has failed, and not only in known ways.
     RunFailed(&'a Record),
     /// A run has been recorded.

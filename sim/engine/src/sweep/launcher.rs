@@ -1,6 +1,7 @@
 //! Executes one run of a sweep, and repeats it to confirm a clone's failure or to check determinism.
 
 use super::{
+    event::{OnEvent, SweepEvent},
     schedule::ScenarioEntry,
     seed::{ParamChoice, Save, SeedRun, SeedTask, Source, calls_path, set_system},
     selection::seed_from_text,
@@ -126,6 +127,7 @@ pub(crate) struct Launcher<'a> {
     pub(crate) executor: Executor<'a>,
     pub(crate) known: KnownFailures,
     pub(crate) causes: Ledger,
+    pub(crate) on_event: OnEvent<'a>,
     /// The directory for the histories that are compared.
     dir: &'a Path,
     /// The fingerprints of the failures that have been confirmed from scratch.
@@ -139,6 +141,7 @@ impl<'a> Launcher<'a> {
             executor,
             known,
             causes: Ledger::default(),
+            on_event: &|_| {},
             dir,
             confirmed: Mutex::default(),
             launched: AtomicU64::new(0),
@@ -219,6 +222,7 @@ impl<'a> Launcher<'a> {
             }
         }
         if let Some(plan) = unexplained {
+            (self.on_event)(SweepEvent::FindingCause(&run.record.to_record()));
             self.causes.investigate(context, &plan, &mut run.record);
         }
         self.causes.note(&run.record);

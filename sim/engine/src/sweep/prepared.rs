@@ -313,6 +313,7 @@ impl PreparedSweep {
             deadline,
         };
         launcher.causes = Ledger::new(self.settings.causes, size);
+        launcher.on_event = on_event;
         for failure in log.sweep.failures() {
             let result = log.sweep.failed_result(&failure.scenario, &failure.seed);
             result.inspect(|it| launcher.causes.note(it));

@@ -215,6 +215,7 @@ impl<'a> EventPrinter<'a> {
                 self.bar.reset();
                 self.bar.set_draw_target(ProgressDrawTarget::stderr());
             }
+            SweepEvent::FindingCause(record) => self.bar.suspend(|| print_finding_cause(record)),
             SweepEvent::RunFailed(record) => self.bar.suspend(|| {
                 let (scenario, seed) = (&record.scenario, &record.seed);
                 let fingerprint = record.fingerprint.as_deref().unwrap_or("-");
@@ -241,9 +242,17 @@ impl<'a> EventPrinter<'a> {
     }
 }
 
-/// Shows `event` on standard error if it is about shrinking.
+fn print_finding_cause(record: &squall_report::Record) {
+    eprintln!(
+        "{} seed {}: failed; testing its cause",
+        record.scenario, record.seed
+    );
+}
+
+/// Shows `event` on standard error if it is about causes or shrinking.
 pub(super) fn print_shrinking(event: SweepEvent<'_>, progress: &Progress) {
     match event {
+        SweepEvent::FindingCause(record) => print_finding_cause(record),
         SweepEvent::Shrinking(dir) => eprintln!("shrinking {}", dir.display()),
         SweepEvent::ShrinkProgress(state) => progress.update(|| state.to_string()),
         SweepEvent::Shrunk(report) => {

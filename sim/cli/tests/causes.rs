@@ -1,0 +1,108 @@
+//! Tests that a sweep finds the causes of its failures by experiment, and groups them into bugs.
+
+use crate::empty_runs::Project;
+use serde_json::{Value, json};
+use std::fs;
+
+const SWEEP: &str = "sweep plans --cause-budget 25% --jobs 1 --recheck 0% --system system.yaml";
+
+const POWER_LOSS: &str = "{ id: cut, at: 500ms, disk: { lose-unsynced: { target: n1 } } }";
+const HARMLESS: &str = "{ id: nap, at: 200ms, pause: { target: n1, for: 10ms } }, \
+    { id: skew, at: 300ms, clock: { jump: { target: n1, by: 1s } } }";
+
+/// Creates a plan for each name, which writes a key and then has these faults.
+fn project(plans: &[(&str, &str, &str)]) -> Project {
+    let project = Project::with_program(include_str!("causes/store.c"));
+    project.system("");
+    fs::create_dir(project.path().join("plans")).unwrap();
+    for (name, key, faults) in plans {
+        let write = format!("{{ workload: register, op: write, key: {key}, value: '1001' }}");
+        let plan = format!(
+            "format: 1\nname: {name}\nseed: '0'\nworld_seed: 1\nsystem_file: r\n\
+             cluster: {{ nodes: 1 }}\nduration: 600ms\n\
+             workloads: [script: {{ ops: [{{ at: 100ms, op: {write} }}] }}]\nfaults: [{faults}]\n"
+        );
+        project.write(&format!("plans/{name}.yaml"), &plan);
+    }
+    project
+}
+
+fn causes(project: &Project, reports: &str) -> Vec<Value> {
+    let records = project.path().join(reports).join("latest/records.jsonl");
+    let cause = |line| serde_json::from_str::<Value>(line).unwrap()["findings"][0]["cause"].take();
+    fs::read_to_string(records)
+        .unwrap()
+        .lines()
+        .map(cause)
+        .collect()
+}
+
+fn bugs(output: &str) -> Vec<(String, u64)> {
+    let sweep: Value = serde_json::from_str(output).unwrap();
+    let all = sweep["bugs"].as_array().unwrap().iter();
+    all.map(|it| (it["id"].to_string(), it["count"].as_u64().unwrap()))
+        .collect()
+}
+
+#[test]
+fn bugs_with_one_fingerprint_are_told_apart_by_their_causes() {
+    let all = format!("{HARMLESS}, {POWER_LOSS}");
+    let project = project(&[
+        ("a", "k1", &all),
+        ("b", "k2", &all),
+        ("c", "k2", POWER_LOSS),
+    ]);
+    let whole = bugs(&project.expect(&format!("{SWEEP} --json"), 1, &[]));
+    assert_eq!(Vec::from_iter(whole.iter().map(|it| it.1)), [2, 1]);
+
+    let [buffered, unsynced, repeat] = &causes(&project, "reports")[..] else {
+        panic!("each plan must have a record");
+    };
+    assert_eq!(buffered["needs"], json!(["restart"]));
+    assert_eq!(buffered["kill_is_enough"], true);
+    assert_eq!(buffered["files"], Value::Null);
+    // The trace is lost too, but its survival cures nothing.
+    assert_eq!(unsynced["files"], json!(["contents of k*"]));
+    assert_eq!(unsynced["harmless"], json!(["nap", "skew"]));
+    assert_eq!(unsynced["faults"][0]["is_certain"], true);
+    assert_eq!(unsynced["disk_model"]["ext4"]["failed"], 1);
+    assert_eq!(repeat["extent"], "repeat");
+    assert!(repeat["runs"].as_u64() <= Some(2), "{repeat}");
+    let replay = "replay reports/latest/b/0/cause --system system.yaml";
+    assert!(!project.expect(replay, 1, &[]).contains("pause n1"));
+
+    for shard in 1..=2 {
+        project.expect(
+            &format!("{SWEEP} --shard {shard}/2 --reports s{shard}"),
+            1,
+            &[],
+        );
+    }
+    let merged = project.expect("merge s1/latest s2/latest --json", 1, &[]);
+    assert_eq!(bugs(&merged), whole);
+}
+
+#[test]
+fn a_new_name_is_lost_only_under_strict_posix() {
+    let project = project(&[("a", "k3", POWER_LOSS)]);
+    project.system("disk: { journaled_names: false }");
+    project.expect(SWEEP, 1, &["needs strict POSIX", "create k3"]);
+    let cause = &causes(&project, "reports")[0];
+    assert_eq!(cause["files"], json!(["name of k*"]));
+    assert_eq!(cause["disk_model"]["ext4"]["failed"], 0);
+}
+
+#[test]
+fn cheap_repeats_are_not_saved_and_do_not_end_a_sweep() {
+    let names = ["a", "b", "c", "d", "e"].map(|name| (name, "k1", POWER_LOSS));
+    let project = project(&[&names[..], &[("f", "k2", POWER_LOSS)]].concat());
+    let sweep = format!("{SWEEP} --max-fail 2");
+    project.expect(&sweep.replace("25%", "0%"), 1, &["2 failed", "not tested"]);
+    project.write("squall.toml", "format = 1\ncheap_repeats = true\n");
+    project.expect(&sweep, 1, &["6 failed"]);
+    let is_saved = |name| project.path().join("reports/latest").join(name).exists();
+    assert_eq!(
+        ["c", "d", "e", "f"].map(is_saved),
+        [true, false, false, true]
+    );
+}
