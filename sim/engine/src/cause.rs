@@ -13,7 +13,7 @@ mod ledger;
 mod repeat;
 mod signature;
 
-pub(crate) use jobs::{ObserveJob, SaveCauseJob};
+pub(crate) use jobs::{ObserveJob, OutputJob, SaveCauseJob};
 pub(crate) use ledger::{CauseOptions, Ledger, SweepSize};
 
 use crate::{Error, budget::Budget, executor::Executor, violation::Target};

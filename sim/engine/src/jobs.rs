@@ -1,7 +1,7 @@
 //! The list of the jobs that worker processes can execute.
 
 use crate::{
-    cause::{ObserveJob, SaveCauseJob},
+    cause::{ObserveJob, OutputJob, SaveCauseJob},
     error_control::ErrorControlJob,
     executor::{Handler, handler},
     experiment::{DetectJob, FindFailureJob, ResultJob},
@@ -21,6 +21,7 @@ pub(crate) const JOBS: &[Handler] = &[
     handler::<FindFailureJob>(),
     handler::<LossJob>(),
     handler::<ObserveJob>(),
+    handler::<OutputJob>(),
     handler::<RerunJob>(),
     handler::<ResultJob>(),
     handler::<SaveCauseJob>(),

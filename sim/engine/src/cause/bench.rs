@@ -2,7 +2,7 @@
 
 use super::{
     Investigation,
-    jobs::{ObserveJob, Observed, SaveCauseJob},
+    jobs::{ObserveJob, Observed, OutputJob, SaveCauseJob},
 };
 use crate::{
     Error,
@@ -11,7 +11,7 @@ use crate::{
     experiment::{Experiment, Timings},
     violation::Target,
 };
-use squall_report::internal::Cause;
+use squall_report::internal::{Cause, LogTemplates};
 use squall_scenario::Plan;
 use std::{collections::BTreeMap, path::Path, rc::Rc};
 
@@ -31,6 +31,8 @@ pub(super) struct Bench<'a> {
     /// If true, no run waits for a late recovery.
     skips_overtime: bool,
     results: BTreeMap<String, Rc<Observed>>,
+    /// The plans that did not have the violation.
+    passing: Vec<Plan>,
     error: Option<Error>,
     runs: u32,
     pub(super) cpu_s: f64,
@@ -55,6 +57,7 @@ impl<'a> Bench<'a> {
             alike: None,
             skips_overtime: false,
             results: BTreeMap::new(),
+            passing: Vec::new(),
             error: None,
             runs: 0,
             cpu_s: 0.0,
@@ -122,6 +125,9 @@ impl<'a> Bench<'a> {
                 return Err(Stopped);
             }
         };
+        if !observed.fails() && !lists_losses && it.overrides == Default::default() {
+            self.passing.push(it.plan);
+        }
         self.runs += 1;
         self.cpu_s += observed.cpu_s;
         Ok(self.results.entry(key).or_insert(observed.into()).clone())
@@ -131,6 +137,7 @@ impl<'a> Bench<'a> {
     pub(super) fn save(&mut self, found: &mut Investigation, dir: &Path) {
         let job = SaveCauseJob {
             target: self.target.clone(),
+            passing_output: self.passing_output(&found.plan),
             cause: found.cause.clone(),
             dir: dir.join(Cause::DIR).into(),
         };
@@ -139,6 +146,25 @@ impl<'a> Bench<'a> {
             found.cause.is_saved = is_saved;
             self.charge(&mut found.cause);
         }
+    }
+
+    /// Returns the output of the passing run whose faults are the most like those of `failing`.
+    fn passing_output(&mut self, failing: &Plan) -> Option<LogTemplates> {
+        let pack = self.executor.systems().get(&failing.system).ok()?;
+        let shared = |plan: &&Plan| {
+            plan.faults
+                .iter()
+                .filter(|it| failing.faults.contains(it))
+                .count()
+        };
+        let closest = self
+            .passing
+            .iter()
+            .max_by_key(shared)
+            .filter(|_| pack.runs_binaries())?;
+        let (templates, cpu_s) = self.executor.run(OutputJob, closest).ok()?;
+        (self.runs, self.cpu_s) = (self.runs + 1, self.cpu_s + cpu_s);
+        templates
     }
 
     /// Notes the cost so far in `cause`.

@@ -10,7 +10,9 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use squall_history::{LostOperation, SimTime};
-use squall_report::internal::{Cause, FiredFault, RunResult, fired_faults, stalled_functions};
+use squall_report::internal::{
+    Cause, FiredFault, LogTemplates, RunResult, fired_faults, stalled_functions,
+};
 use squall_run::Overrides;
 use squall_scenario::Plan;
 use std::{ffi::OsString, path::Path};
@@ -78,12 +80,33 @@ impl Job for ObserveJob {
     }
 }
 
+/// A job that runs a plan from scratch. It returns the kinds of lines that the nodes printed if the
+/// run has no violation, and its CPU-seconds.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct OutputJob;
+
+impl Job for OutputJob {
+    const NAME: &'static str = "output";
+    type Output = (Option<LogTemplates>, f64);
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
+        let recording = Recording::of_output(plan, systems)?;
+        let report = recording.run_until(plan, None, systems)?.report;
+        let templates = report
+            .violated()
+            .is_empty()
+            .then(|| recording.log_templates());
+        Ok((templates, job_cpu_s(report.cpu_s)))
+    }
+}
+
 /// A job that runs a plan from scratch, and saves the run with its cause if it has the violation. It
 /// returns whether it did, and its CPU-seconds.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SaveCauseJob {
     pub(super) target: Target,
     pub(super) cause: Cause,
+    pub(super) passing_output: Option<LogTemplates>,
     pub(super) dir: OsString,
 }
 
@@ -92,7 +115,9 @@ impl Job for SaveCauseJob {
     type Output = (bool, f64);
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<(bool, f64), Error> {
-        let recording = Recording::new(plan, systems)?;
+        let mut recording = Recording::new(plan, systems)?;
+        recording.passing_output = self.passing_output;
+        recording.cause = Some((self.target.violation.checker.clone(), self.cause));
         let checked = recording.run_until(plan, None, systems)?;
         let fails = self.target.find(&checked).is_some();
         if fails {
