@@ -43,6 +43,7 @@ impl Sweep {
         }
         let problems = self.problems();
         for (kind, one, many) in [
+            ("rate-jump", "jump in a rate", "jumps in rates"),
             ("mute-canary", "canary not caught", "canaries not caught"),
             ("undecided-canary", "canary undecided", "canaries undecided"),
             ("untested", "scenario untested", "scenarios untested"),

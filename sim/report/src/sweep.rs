@@ -498,7 +498,8 @@ impl Sweep {
     }
 
     /// Returns the worst status among the failures, or `None` if nothing failed. A canary whose bug
-    /// was not found counts as invalid if all its seeds ran, and otherwise as unknown.
+    /// was not found counts as invalid if all its seeds ran, and otherwise as unknown. A jump in the
+    /// rate of a known failure counts as invalid.
     pub fn worst(&self) -> Option<RunStatus> {
         let is_new = |canary| self.known_miss(canary).is_none();
         let missed = self
@@ -506,6 +507,7 @@ impl Sweep {
             .into_iter()
             .any(is_new)
             .then_some(RunStatus::Invalid);
+        let jumped = (!self.rate_jumps().is_empty()).then_some(RunStatus::Invalid);
         let undecided = (!self.undecided_canaries().is_empty()).then_some(RunStatus::Unknown);
         self.failed_runs()
             .map(|run| match (run.result.verdict, run.result.main_class()) {
@@ -515,6 +517,7 @@ impl Sweep {
             })
             .max()
             .max(missed)
+            .max(jumped)
             .max(undecided)
     }
 }

@@ -207,9 +207,10 @@ fn a_jump_fails_every_night_until_the_rate_is_accepted() {
         for status in ["regressed 53", "ongoing 93", "ongoing 133"] {
             let sweep = job.night(&[(40, lost(file))]);
             assert!(job.table()[0].ends_with(status), "{:?}", job.table());
-            assert!(!sweep.passed());
+            assert_eq!(sweep.worst(), Some(RunStatus::Invalid));
             for format in [
                 Format::TEXT,
+                Format::JSON,
                 Format::JUNIT,
                 Format::MARKDOWN,
                 Format::GITHUB,

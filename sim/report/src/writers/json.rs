@@ -230,8 +230,13 @@ fn sweep(sweep: &Sweep) -> String {
             "fails_strict": it.fails_strict(),
         })
     });
+    let jumps = sweep.rate_jumps();
     let known = sweep.known_groups().into_iter().map(|group| {
+        let own = (jumps.iter()).filter(|it| sweep.known.entries[it.entry] == *group.entry);
+        let own = own.map(|it| json!({ "scenario": it.scenario, "message": it.message }));
         json!({
+            "bug": group.entry.bug().map(|bug| bug.id()),
+            "rate_jumps": Value::from_iter(own),
             "fingerprints": group.fingerprints,
             "count": group.count,
             "unexamined": group.unexamined,

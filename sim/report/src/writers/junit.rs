@@ -190,6 +190,7 @@ fn problem_case(suite: &str, problem: &Problem) -> TestCase {
     use NonSuccessKind::{Error, Failure};
     let (name, kind) = match problem.kind {
         "mute-canary" => ("canary".to_string(), Failure),
+        "rate-jump" => (one_line(&problem.message, 200), Failure),
         "undecided-canary" => ("canary".to_string(), Error),
         // Servers merge cases that have the same name, and a scenario can have several gaps.
         "coverage-gap" => (one_line(&problem.message, 200), Error),
