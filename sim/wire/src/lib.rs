@@ -30,6 +30,7 @@ mod capture;
 mod cause;
 mod compat;
 mod connection;
+mod description;
 mod hpack;
 mod http1;
 mod http2;

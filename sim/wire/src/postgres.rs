@@ -2,7 +2,7 @@
 
 use crate::{
     ConnectionEnd,
-    protocol::{Description, show_value},
+    description::{Description, show_value},
 };
 use bytes::BytesMut;
 use pgwire::messages::{

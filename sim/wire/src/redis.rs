@@ -3,7 +3,7 @@
 
 use crate::{
     ConnectionEnd,
-    protocol::{Description, show_value},
+    description::{Description, show_value},
 };
 use bytes::{Buf as _, BytesMut};
 use redis_protocol::{

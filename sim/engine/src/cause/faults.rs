@@ -7,7 +7,7 @@
 use super::{
     bench::{Bench, Stopped, under},
     jobs::Observed,
-    signature::{class_of, rank, replaced, weakened, without},
+    signature::{class_of, is_on_ladder, rank, replaced, weakened, without},
 };
 use crate::experiment::{Experiment, Tally, Timings};
 use squall_history::SimTime;
@@ -36,6 +36,9 @@ const CONFIDENCE: f64 = 0.9;
 /// The most other timings for one change, and for the removal of all remaining classes at once.
 const TIMINGS_MAX: u64 = 6;
 const JOINT_TIMINGS_MAX: u64 = 20;
+
+/// The most other timings under which a kill is tried in place of a disk error.
+const SUBSTITUTE_TIMINGS: u64 = 2;
 
 /// The most parts into which the faults are split, to remove each part with one run.
 const CHUNKS_MAX: usize = 10;
@@ -141,6 +144,16 @@ impl Inquiry {
                 }
             }
             let evidence = match weakened(&self.plan, class) {
+                // Such a kill is a new fault, so it is tried only if the class is needed at all.
+                weaker if !is_on_ladder(class) => {
+                    let evidence = self.insist(bench, self.without(|it| class_of(it) == class))?;
+                    match evidence {
+                        Some(_) if weaker.is_some() => self
+                            .search(bench, weaker, SUBSTITUTE_TIMINGS)?
+                            .and(evidence),
+                        _ => evidence,
+                    }
+                }
                 Some(weaker) => match self.insist(bench, Some(weaker))? {
                     Some(_) if self.offer(bench, self.without(|it| class_of(it) == class))? => None,
                     evidence => evidence,

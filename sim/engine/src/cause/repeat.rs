@@ -58,9 +58,9 @@ pub(super) fn has_signature(
     for class in &signature.needs {
         let cured = match class == POWER_LOSS && !signature.files.is_empty() {
             true => Some(surviving(plan, &signature.files)),
-            false => {
-                weakened(&failing, class).or_else(|| without(&failing, |it| class_of(it) == class))
-            }
+            false => weakened(&failing, class)
+                .filter(|_| is_on_ladder(class))
+                .or_else(|| without(&failing, |it| class_of(it) == class)),
         };
         if cured.map_or(Ok(true), |plan| bench.fails(plan))? {
             return Ok(false);

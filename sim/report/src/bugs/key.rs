@@ -1,13 +1,9 @@
 //! Decides which failed runs have the same bug.
 
 use super::{Extent, Signature};
-use crate::{
-    Sweep,
-    result::{RunFinding, RunResult},
-};
+use crate::result::{RunFinding, RunResult};
 use sha2::{Digest, Sha256};
 use squall_judge::internal::SymptomKind;
-use std::collections::BTreeSet;
 
 /// The identity of a bug. It depends on one run only, so that merged shards have the same bugs as
 /// one sweep.
@@ -67,18 +63,5 @@ impl RunResult {
             signature: None,
         };
         self.findings.first().map_or_else(unnamed, RunFinding::bug)
-    }
-}
-
-impl Sweep {
-    /// Returns the number of failed runs without the repeats of a violation. A run that has no
-    /// violation, such as one that timed out, always counts.
-    #[doc(hidden)]
-    pub fn distinct_failures(&self) -> usize {
-        let mut bugs = BTreeSet::new();
-        let results = self.failed_runs().map(|run| &run.result);
-        results
-            .filter(|it| it.filed_violation().is_none() || bugs.insert(it.bug()))
-            .count()
     }
 }

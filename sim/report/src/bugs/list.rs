@@ -7,7 +7,10 @@ use crate::{
     seed::Seed,
     tally::FullRun,
 };
-use std::{cmp::Reverse, collections::BTreeMap};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+};
 
 /// The failed runs of a sweep that have one manifestation and one cause.
 #[derive(Clone, Debug, PartialEq)]
@@ -145,5 +148,18 @@ impl Sweep {
         }
         bugs.sort_by_key(|bug| Reverse(bug.count()));
         bugs
+    }
+}
+
+impl Sweep {
+    /// Returns the number of failed runs without the repeats of a violation. A run that has no
+    /// violation, such as one that timed out, always counts.
+    #[doc(hidden)]
+    pub fn distinct_failures(&self) -> usize {
+        let mut bugs = BTreeSet::new();
+        let results = self.failed_runs().map(|run| &run.result);
+        results
+            .filter(|it| it.filed_violation().is_none() || bugs.insert(it.bug()))
+            .count()
     }
 }

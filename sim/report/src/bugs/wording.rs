@@ -88,7 +88,8 @@ fn enumerate(phrases: impl IntoIterator<Item = String>) -> String {
 
 fn need_phrase(need: &str) -> String {
     match need {
-        "preempt" => "stalled threads".to_string(),
+        "stall" => "a stalled thread".to_string(),
+        "clock" => "a clock fault".to_string(),
         "membership" => "a membership change".to_string(),
         "outage" => "a slow or unreachable node".to_string(),
         "connection-reset" | "disk-error" | "failed-read" | "failed-sync" | "failed-write"

@@ -199,6 +199,14 @@ impl Kind for IoError {
             _ => "disk-error",
         }
     }
+
+    /// An error may matter only because the service exits on it.
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        Some(super::kill::plain(
+            &self.target.0,
+            Some(self.restart_after?),
+        ))
+    }
 }
 
 impl Kind for Misdirect {

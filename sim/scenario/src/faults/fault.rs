@@ -69,8 +69,8 @@ pub trait Fault: Debug + Send + Sync {
         self.kind()
     }
 
-    /// Returns the next weaker fault with the same targets: a kill for a power loss, and a pause for
-    /// a kill.
+    /// Returns the next weaker fault with the same targets: a kill for a power loss or a disk error,
+    /// and a pause for a kill.
     #[doc(hidden)]
     fn weaker(&self) -> Option<Box<dyn Fault>> {
         None
