@@ -134,9 +134,8 @@ pub fn run(binary: &Path, dir: &Path, args: &[&str]) -> Output {
         .iter()
         .for_each(|name| _ = command.env_remove(name));
     // The experiments on a failure cost dozens of runs, so a test must ask for them.
-    if !args.contains(&"--cause-budget") {
-        command.env("SQUALL_CAUSES", "0");
-    }
+    let has_causes = args.contains(&"--cause-budget");
+    command.env("SQUALL_CAUSES", if has_causes { "1" } else { "0" });
     command.args(args).current_dir(dir).output().unwrap()
 }
 

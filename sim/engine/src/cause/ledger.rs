@@ -4,7 +4,7 @@ use super::{
     bench::Bench,
     faults::ending_after,
     inquire, is_enabled,
-    repeat::{has_signature, restricted, strength},
+    repeat::{has_signature, order, restricted},
 };
 use crate::{clock::unix_ms, executor::Executor, violation::Target};
 use serde::{Deserialize, Serialize};
@@ -86,7 +86,7 @@ fn signatures<'b>(bugs: impl IntoIterator<Item = &'b BugKey>, of: &RunFinding) -
         .into_iter()
         .filter(|it| it.manifestation == of.manifestation());
     let mut all = Vec::from_iter(alike.filter_map(|it| it.signature.clone()));
-    all.sort_by_key(strength);
+    all.sort_by_key(order);
     all
 }
 

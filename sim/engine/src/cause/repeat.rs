@@ -69,12 +69,13 @@ pub(super) fn has_signature(
     Ok(true)
 }
 
-/// Returns a key by which the weaker of two signatures is tested first.
-pub(super) fn strength(signature: &Signature) -> impl Ord + use<> {
+/// Returns the order in which signatures are tested. A cure by files takes one run, and excludes the
+/// others. Among those, a run is filed under the weakest.
+pub(super) fn order(signature: &Signature) -> impl Ord + use<> {
     let ranks = signature.needs.iter().map(|it| rank(it));
     (
-        ranks.sum::<usize>(),
         signature.files.is_empty(),
+        ranks.sum::<usize>(),
         signature.files.len(),
     )
 }

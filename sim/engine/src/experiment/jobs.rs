@@ -7,8 +7,8 @@ use crate::{
     history,
     later::{THOROUGH, add_later_violations},
     overrides_def::OverridesDef,
-    run::{CheckedRun, Recording, StopAt, has_violation, run_with_overrides},
-    violation::{Failure, Selection, Target, Violation},
+    run::{CheckedRun, Recording, run_with_overrides},
+    violation::{Failure, Selection, Target},
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -39,16 +39,7 @@ impl Job for DetectJob {
 
     fn execute(self, plan: &Plan, systems: &Systems) -> Result<bool, Error> {
         let DetectJob(target, overrides) = self;
-        let Violation { checker, kind } = &target.violation;
-        let run = |stop_at| run_with_overrides(plan, overrides, stop_at, systems);
-        let checked = if !target.is_plain() {
-            run(None)?
-        } else if overrides == Overrides::default() {
-            return has_violation(plan, (checker, kind), systems);
-        } else {
-            without_minimization(|| run(Some(StopAt::violation(checker, kind))))?
-        };
-        Ok(target.find(&checked).is_some())
+        Ok(target.detect(plan, overrides, systems)?.is_some())
     }
 }
 

@@ -8,16 +8,16 @@ use super::{
 };
 use crate::{Error, Exit, Systems, process::peak_rss_mb};
 use squall_history::{
-    Entry, EntryKind, Event, SimTime, View,
+    Entry, EntryKind, Event, SimTime,
     assertions::{ASSERTION_EVALUATED, Facts},
     internal::assertions,
 };
-use squall_judge::{Verdict, check_all, check_history, without_minimization};
+use squall_judge::check_history;
 use squall_report::{
     BinaryDetails, FailureSummary, Format, PlanInfo, RunReport, RunStatus, TestResult,
     internal::run::set_system,
 };
-use squall_run::{Branch, ContinueFn, Overrides, Pack, Run, RunOptions};
+use squall_run::{Branch, Overrides, Pack, Run, RunOptions};
 use squall_scenario::Plan;
 use std::{
     collections::BTreeSet,
@@ -207,45 +207,6 @@ pub fn run_traced(
     systems: &Systems,
 ) -> Result<CheckedRun, Error> {
     Recording::default().run_traced(plan, (from, to), systems)
-}
-
-/// Runs the plan, and returns whether `checker` reports a violation of the given `kind`. No other
-/// checker runs, and the run ends as soon as the violation is found.
-pub(crate) fn has_violation(
-    plan: &Plan,
-    (checker, kind): (&str, &str),
-    systems: &Systems,
-) -> Result<bool, Error> {
-    let pack = systems.get(&plan.system)?;
-    let (pack_checkers, selected) = (pack.checkers(), [checker.to_string()]);
-    let monitor = || -> ContinueFn {
-        let (_, mut should_continue) =
-            Monitor::start(StopAt::violation(checker, kind), pack_checkers);
-        // The monitor never stops a run during the final reads. Hiding their start marker lets it
-        // stop the run just before them.
-        Box::new(move |entries: &[Entry]| match entries.split_last() {
-            Some((last, earlier)) if last.what == EntryKind::FinalReads => should_continue(earlier),
-            _ => should_continue(entries),
-        })
-    };
-    let cloned = plan.has_setup_phase().then(|| {
-        let mut branch = Branch::new(plan.clone());
-        (branch.should_continue, branch.by_phases) = (Some(monitor()), true);
-        systems.clones().run(branch, &pack)
-    });
-    let mut run = match cloned.flatten() {
-        Some((run, _)) => run,
-        None => squall_run::run_by_phases(plan, pack.clone(), monitor())?,
-    };
-    follow_up(plan, Overrides::default(), Some(kind), &mut run, systems)?;
-    let check =
-        || without_minimization(|| check_all(&View::new(&run.history), &selected, pack_checkers));
-    let verdicts = catch_unwind(AssertUnwindSafe(check))
-        .map_err(|_| Error::harness(format!("the checker `{checker}` panicked")))?;
-    let found = verdicts
-        .iter()
-        .any(|(_, verdict)| matches!(verdict, Verdict::Invalid(witness) if witness.kind == kind));
-    Ok(found)
 }
 
 /// Checks a finished run. `monitor_cpu` is the CPU time that the monitor thread spent on checking
