@@ -56,7 +56,7 @@ check_finding() {
   local checker=$1 plan=$2 system=$3 reruns=${SQUALL_RERUNS:-3} run
   shift 3
   expect_exit 1 "$@"
-  expect_output "FAIL  .*$checker/"
+  expect_failure "$checker/"
   cat "$work/output"
   if [ -n "${SQUALL_WRITE_PLANS:-}" ]; then
     run=$(awk -v failure="^FAIL  .*$checker/" '$0 ~ failure { found = 1 } found && $2 == "replay" { print $NF; exit }' "$work/output")
@@ -77,6 +77,6 @@ check_finding() {
 # sweep_finds VIOLATION SWEEP...: the command SWEEP must fail with a fingerprint that starts with VIOLATION.
 sweep_finds() {
   expect_exit 1 "${@:2}"
-  expect_output "FAIL  .*$1"
+  expect_failure "$1"
   echo "${*:2}: finds $1"
 }

@@ -37,6 +37,11 @@ expect_output() {
   grep -qF -- "$1" "$work/output" || { cat "$work/output"; fail "the output does not contain: $1"; }
 }
 
+# Fails unless the last command's output lists a bug with a fingerprint that starts with the text.
+expect_failure() {
+  grep -qE -- "^FAIL  (.*, )?$1" "$work/output" || { cat "$work/output"; fail "no bug has the fingerprint $1"; }
+}
+
 # Runs a command with an empty RUSTFLAGS, so that cargo builds as it does for production.
 without_flags() {
   RUSTFLAGS='' "$@"
@@ -47,6 +52,8 @@ build_release() {
   cargo build --release --locked
   squall=$work/bin/squall
   install -D target/release/squall "$squall"
+  # Finding a cause takes up to a minute for each failure. The stage `test-command` turns it back on.
+  export SQUALL_CAUSES=0
 }
 
 # Builds the release server and sets $node to a copy of squall-node, with squall-ctl next to it.

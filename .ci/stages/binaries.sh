@@ -43,7 +43,7 @@ expect_output 'node-upgraded 6'
 echo "etcd 3.4.23 lets a progress notification overtake events, and 3.5.16 does not"
 watches=(squall sweep scenarios/binaries/watches.yaml "${etcd[@]}" --count 4 --recheck 0%)
 expect_exit 1 "${watches[@]}" --node-binary "$SQUALL_ETCD_34/etcd"
-expect_output 'FAIL  watch/'
+expect_failure watch/
 expect_exit 0 "${watches[@]}"
 
 echo "The plans of the findings still fail"

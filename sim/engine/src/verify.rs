@@ -9,6 +9,7 @@ use crate::{
     artifacts::{SavedRun, create_report_dir, run_dir, save_plan, smallest_plan_path},
     budget::{Budget, round_cpu_s},
     bundle::RunInput,
+    cause::Ledger,
     executor::Executor,
     experiment::{
         AttemptProgress, Experiment, Lab, Sample, Store, SystemName, Tally, Timings,
@@ -234,7 +235,11 @@ pub fn verify(
     let finds_later = !known.is_empty() || target.iter().any(Target::is_narrow);
     let (executor, mut results) = (Executor::new(systems, options.jobs, cancel), Vec::new());
     let (mut lab, mut survived) = (Lab::new(&executor, on_progress), 0);
-    lab.results(experiments, finds_later, budget, |result| {
+    lab.results(experiments, finds_later, budget, |mut result| {
+        if !has_bug(&result) {
+            let attempt = attempt_plan(&plan, results.len() as u64);
+            Ledger::recognize((&executor, &known), &attempt, &mut result);
+        }
         survived += u64::from(has_survived(&result));
         results.push(result);
         let is_clear = || survived == 0 || results.iter().any(has_bug);
