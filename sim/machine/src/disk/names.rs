@@ -311,20 +311,14 @@ impl Names {
         self.move_to_front(survives)
     }
 
-    /// Like [`Names::reorder`], for the changes to the paths that `is_rescued` selects. If changes
-    /// survive `in_order`, all earlier ones survive with them.
-    pub(super) fn rescue(
-        &mut self,
-        kept: usize,
-        in_order: bool,
-        is_rescued: impl Fn(&str) -> bool,
-    ) -> usize {
+    /// Like [`Names::reorder`], for the changes to the paths that `is_rescued` selects. A rename has
+    /// the path of its destination. Unrelated changes stay lost, even on a disk with a journal.
+    pub(super) fn rescue(&mut self, kept: usize, is_rescued: impl Fn(&str) -> bool) -> usize {
         let mut survives = self.with_dependencies(true, |change| {
-            let mut entries = change.from.iter().chain(&change.to);
-            entries.any(|entry| is_rescued(&self.path_at(entry, change.node)))
+            let entry = change.to.as_ref().or(change.from.as_ref());
+            entry.is_some_and(|entry| is_rescued(&self.path_at(entry, change.node)))
         });
-        let last = survives.iter().rposition(|it| *it).filter(|_| in_order);
-        survives[..kept.max(last.unwrap_or(0))].fill(true);
+        survives[..kept].fill(true);
         self.move_to_front(survives)
     }
 

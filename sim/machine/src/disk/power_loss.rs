@@ -31,8 +31,7 @@ impl DiskState {
         if self.safer.names.is_empty() {
             return kept;
         }
-        let in_order = self.guarantees.journaled_names;
-        (self.names).rescue(kept, in_order, |path| self.safer.keeps_name(path))
+        (self.names).rescue(kept, |path| self.safer.keeps_name(path))
     }
 
     /// Applies a power loss, which the first `kept` changes to names survive. Returns the number of
