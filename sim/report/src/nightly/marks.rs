@@ -11,6 +11,8 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
+const FAILED_CHECK: &str = "no-panic/failed-check";
+
 /// The value of a `known` line. It has a `fingerprint` only if it covers every failure with that one,
 /// so that earlier releases, which know no other condition, skip a narrower mark.
 #[derive(Serialize, Deserialize)]
@@ -218,9 +220,18 @@ impl NightlyHistory {
             if bugs.is_empty() {
                 bugs.extend(latest().filter_map(bug));
             }
-            entries.extend(bugs.into_iter().map(|bug| KnownFailure {
-                bug: Some(bug),
-                ..template.clone()
+            entries.extend(bugs.into_iter().map(|bug| {
+                let mut entry = template.clone();
+                // Every program of `squall test` has a check with the same name.
+                if bug.manifestation.starts_with(FAILED_CHECK) && entry.scenarios.is_empty() {
+                    let own = named
+                        .iter()
+                        .filter(|it| it.details.bug.as_ref() == Some(&bug));
+                    let scenarios = BTreeSet::from_iter(own.map(|it| it.found.scenario.clone()));
+                    entry.scenarios = scenarios.into_iter().collect();
+                }
+                entry.bug = Some(bug);
+                entry
             }));
         }
         let is_missed = |it: &&Occurrence<'_>| it.night == last && !it.is_tested();
