@@ -1,10 +1,13 @@
 //! Tests that a sweep finds the causes of its failures by experiment, and groups them into bugs.
 
-use crate::empty_runs::Project;
+use crate::{
+    empty_runs::Project,
+    support::{expect_exit, squall},
+};
 use serde_json::{Value, json};
 use std::fs;
 
-const SWEEP: &str = "sweep plans --cause-budget 25% --jobs 1 --recheck 0% --system system.yaml";
+const SWEEP: &str = "sweep plans --cause-share 25% --jobs 1 --recheck 0% --system system.yaml";
 
 const POWER_LOSS: &str = "{ id: cut, at: 500ms, disk: { lose-unsynced: { target: n1 } } }";
 const HARMLESS: &str = "{ id: nap, at: 200ms, pause: { target: n1, for: 10ms } }, \
@@ -105,4 +108,27 @@ fn cheap_repeats_are_not_saved_and_do_not_end_a_sweep() {
         ["c", "d", "e", "f"].map(is_saved),
         [true, false, false, true]
     );
+}
+
+#[test]
+#[ignore = "makes about fifty runs of a shell; CI runs it"]
+fn a_kill_between_two_renames_names_both() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("data"), "old\n").unwrap();
+    let line = "test --cause-share 25% --count 1 --states killed --check";
+    let program = [
+        "test -f data",
+        "--",
+        "sh",
+        "-c",
+        "echo new >tmp; mv data old; mv tmp data",
+    ];
+    let args = Vec::from_iter(line.split(' ').chain(program));
+    let output = expect_exit(&squall(dir.path(), &args), 1);
+    for part in [
+        "kill n1 before renaming tmp to data",
+        "passes with `kill n1 before renaming data to old`",
+    ] {
+        assert!(output.contains(part), "{output}");
+    }
 }

@@ -50,6 +50,7 @@ pub(crate) fn opens_and_output(dir: &Path, line: &str, clones: &str, code: i32) 
     command.args(line.split(' ')).arg("--system=system.yaml");
     let output = command
         .env("SQUALL_CLONES", clones)
+        .env("SQUALL_CAUSES", "0")
         .current_dir(dir)
         .output()
         .unwrap();

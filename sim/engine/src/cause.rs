@@ -12,6 +12,7 @@ mod jobs;
 mod ledger;
 mod repeat;
 mod signature;
+mod window;
 
 pub(crate) use jobs::{ObserveJob, OutputJob, SaveCauseJob};
 pub(crate) use ledger::{CauseOptions, Ledger, SweepSize};
@@ -95,6 +96,7 @@ fn inquire(
         {
             (inquiry, cause.lost) = (refined, lost);
         }
+        cause.earlier_kill = window::latest_harmless(bench, &inquiry).ok().flatten();
     }
     inquiry.describe_in(&mut cause);
     // The run passes if only the data survives, whatever the other timings do.

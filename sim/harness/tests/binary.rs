@@ -251,7 +251,7 @@ liveness: { within: 2s }
         assert!(report.contains(part), "{part}: {report}");
     }
     assert!(
-        !report.contains("step 1") && !report.contains("last index"),
+        !report.contains("s| recovery step 1") && !report.contains("last index"),
         "{report}"
     );
 }

@@ -163,7 +163,7 @@ mod tests {
             (
                 "format = 1\nsytem = 'a'",
                 "line 2: unknown key `sytem`: use one of `format`, `system`, `harness`, \
-                 `scenarios`, `reports`",
+                 `scenarios`, `reports`, `cheap_repeats`",
             ),
             (
                 "format = 1\n\n[system]\nfile = 'a'",

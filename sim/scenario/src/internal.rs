@@ -14,7 +14,7 @@ use std::{fmt, str::FromStr};
 pub use crate::faults::{build::with_total_loss, fault::Unseen};
 /// The names that [`Fault::need`](crate::faults::Fault::need) shares between kinds.
 pub mod need {
-    pub use crate::faults::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STOP};
+    pub use crate::faults::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STALL, STOP};
 }
 
 pub use crate::model::{Capacity, FAULTS_EXTENDED, WhatIf};

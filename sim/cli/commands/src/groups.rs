@@ -94,7 +94,7 @@ pub(crate) struct Search {
     /// causes of failures. Without --budget, each of the first five symptoms gets at least
     /// 60 CPU-seconds [default: 25%]
     #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
-    pub(crate) cause_budget: Option<u64>,
+    pub(crate) cause_share: Option<u64>,
     /// For each bug, shrink the failing run that used the least CPU time
     #[arg(long)]
     shrink: bool,

@@ -28,6 +28,8 @@ pub(super) struct Bench<'a> {
     may_run: &'a dyn Fn(f64) -> bool,
     /// See [`ObserveJob::alike`].
     pub(super) alike: Option<String>,
+    /// If true, any violation of the target's kind counts, whatever its symptom or crash.
+    pub(super) is_broad: bool,
     /// If true, no run waits for a late recovery.
     skips_overtime: bool,
     results: BTreeMap<String, Rc<Observed>>,
@@ -55,6 +57,7 @@ impl<'a> Bench<'a> {
             target,
             may_run,
             alike: None,
+            is_broad: false,
             skips_overtime: false,
             results: BTreeMap::new(),
             passing: Vec::new(),
@@ -94,7 +97,8 @@ impl<'a> Bench<'a> {
             it.plan = it.plan.without_overtime();
         }
         let key = format!(
-            "{lists_losses} {:?} {}",
+            "{lists_losses} {} {:?} {}",
+            self.is_broad,
             it.overrides,
             it.plan.to_yaml_text()
         );
@@ -105,7 +109,10 @@ impl<'a> Bench<'a> {
             return Err(Stopped);
         }
         let job = ObserveJob {
-            target: self.target.clone(),
+            target: match self.is_broad {
+                true => self.target.violation.clone().into(),
+                false => self.target.clone(),
+            },
             overrides: it.overrides,
             lists_losses,
             alike: self.alike.clone(),

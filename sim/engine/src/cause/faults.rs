@@ -10,10 +10,10 @@ use super::{
     signature::{class_of, is_on_ladder, rank, replaced, weakened, without},
 };
 use crate::experiment::{Experiment, Tally, Timings};
-use squall_history::SimTime;
+use squall_history::{SimTime, calls::Period};
 use squall_report::internal::{Cause, NeededFault, Trials};
 use squall_scenario::{
-    Plan, ScheduledFault,
+    Plan, ScheduledFault, When,
     internal::need::{KILL, LOAD, POWER_LOSS},
     shrink::cut_off,
 };
@@ -62,6 +62,8 @@ pub(super) struct Inquiry {
     /// The ids of the faults that took effect in the original run.
     original: Vec<String>,
     had_power_loss: bool,
+    /// The need of each fault in the original plan, by its id.
+    planned: BTreeMap<String, &'static str>,
     by_class: BTreeMap<&'static str, Evidence>,
     by_id: BTreeMap<String, Evidence>,
     /// The function whose stalls are enough.
@@ -115,6 +117,11 @@ impl Inquiry {
             run: run.clone(),
             original,
             had_power_loss,
+            planned: (plan
+                .faults
+                .iter()
+                .map(|it| (id_of(it).to_string(), it.fault.need())))
+            .collect(),
             by_class: BTreeMap::new(),
             by_id: BTreeMap::new(),
             function: None,
@@ -169,11 +176,11 @@ impl Inquiry {
 
     /// Tests each remaining fault, and looks for the function in which a stall matters.
     pub(super) fn refine(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+        self.find_function(bench)?;
         if self.fired().any(|it| class_of(it) == LOAD) {
             let evidence = self.insist(bench, self.without(|it| class_of(it) == LOAD))?;
             self.by_class.extend(evidence.map(|it| (LOAD, it)));
         }
-        self.find_function(bench)?;
         while let Some(id) = (self.redundant().into_iter()).find(|id| !self.by_id.contains_key(id))
         {
             let evidence = self.insist(bench, self.without(|it| id_of(it) == id))?;
@@ -249,6 +256,26 @@ impl Inquiry {
         without(&self.plan, |it| is_removed(it) || is_idle(it))
     }
 
+    /// Returns `candidate` with fixed times for the faults that wait for a recovery. Returns `None` if
+    /// it has none.
+    fn without_waiting(&self, candidate: &Plan) -> Option<Plan> {
+        let (mut scenario, mut is_changed) = (candidate.clone().into_scenario(), false);
+        for fault in &mut scenario.faults {
+            let waits = fault
+                .when
+                .call_filter()
+                .is_some_and(|it| it.during == Some(Period::Recovery));
+            if let Some(fired) = self.run.fault(id_of(fault)).filter(|_| waits) {
+                (fault.when, is_changed) =
+                    (When::At(Duration::from_micros(fired.at_ns / 1_000)), true);
+            }
+        }
+        without(
+            &Plan::try_from(scenario).ok().filter(|_| is_changed)?,
+            |_| false,
+        )
+    }
+
     /// Adopts `candidate` if it fails, and returns whether it did.
     fn offer(&mut self, bench: &mut Bench<'_>, candidate: Option<Plan>) -> Result<bool, Stopped> {
         let Some(plan) = candidate else {
@@ -275,8 +302,11 @@ impl Inquiry {
             let (runs, is_certain) = (0, false);
             return Ok(Some(Evidence { runs, is_certain }));
         };
-        if self.offer(bench, Some(candidate.clone()))? {
-            return Ok(None);
+        // A fault may serve only to set off the trigger of another.
+        for variant in [Some(candidate.clone()), self.without_waiting(&candidate)] {
+            if self.offer(bench, variant)? {
+                return Ok(None);
+            }
         }
         let (rate, failing) = control(bench, &self.plan)?;
         let enough = enough_timings(rate, limit);
@@ -383,10 +413,19 @@ impl Inquiry {
             };
             let function =
                 (self.function.as_ref()).filter(|it| fault.fault.in_function(it).is_some());
+            let mut text =
+                function.map_or(fired.text.clone(), |it| format!("stall threads in {it}"));
+            if let Some(need) = self
+                .planned
+                .get(&fired.id)
+                .filter(|it| **it != fault.fault.need())
+            {
+                text += &format!(", in place of the planned {}", need.replace('-', " "));
+            }
             cause.faults.push(NeededFault {
                 id: fired.id.clone(),
                 need: fault.fault.need().to_string(),
-                text: function.map_or(fired.text.clone(), |it| format!("stall threads in {it}")),
+                text,
                 at_ns: fired.at_ns,
                 without: Trials { failed: 0, runs },
                 is_certain,

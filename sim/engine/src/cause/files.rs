@@ -15,10 +15,14 @@ use squall_scenario::{
     Plan, Span, Trigger, When,
     internal::{WhatIf, with_what_if},
 };
-use std::{cmp::Reverse, collections::BTreeSet, time::Duration};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
-/// The most lost operations that a cause lists.
-const LISTED_MAX: usize = 6;
+/// The most lost operations that a cause lists for one site.
+const LISTED_MAX: usize = 4;
 
 /// The number of failing runs that the ext4 model must pass, and the most draws to find them.
 const EXT4_FAILURES: u32 = 6;
@@ -72,31 +76,53 @@ pub(super) fn find_cure(
         return Ok(());
     }
     let (plan, run) = (&inquiry.plan, bench.observe_losses(&inquiry.plan)?);
-    let sites = Vec::from_iter(BTreeSet::from_iter(run.lost.iter().map(FileSite::of)));
-    if sites.is_empty() || bench.fails(surviving(plan, &sites))? {
+    let sites = Vec::from_iter(BTreeSet::from_iter(run.lost.iter().map(|it| it.0.clone())));
+    if sites.is_empty() {
         return Ok(());
     }
-    // A harmless file can prevent one failure by shifting its timing, but hardly several.
-    let mut runs = vec![plan.clone()];
+    let mut plans = vec![plan.clone()];
     if sites.len() > 1 {
-        for number in control(bench, plan)?.1.into_iter().take(2) {
-            let other = under(plan, number);
-            if !bench.fails(surviving(&other, &sites))? {
-                runs.push(other);
-            }
+        // A harmless file can prevent one failure by shifting its timing, but hardly several.
+        let others = control(bench, plan)?.1.into_iter().take(2);
+        plans.extend(others.map(|number| under(plan, number)));
+    }
+    // A survivor that only turns zeros into an empty file has cured nothing. Another symptom may
+    // remain only if it does so whatever survives.
+    for is_broad in [true, false] {
+        bench.is_broad = is_broad;
+        let cure = smallest_cure(bench, &plans, &sites);
+        bench.is_broad = false;
+        cause.signature.files = BTreeSet::from_iter(cure?);
+        if !cause.signature.files.is_empty() {
+            break;
         }
     }
-    let mut cures = |sites: &[FileSite]| {
-        for run in &runs {
-            if bench.fails(surviving(run, sites))? {
+    cause.lost = guilty_in(bench, plan, &cause.signature.files)?.unwrap_or_default();
+    Ok(())
+}
+
+/// Returns the fewest `sites` that cure the first of `plans`, and each other one that all of them cure.
+fn smallest_cure(
+    bench: &mut Bench<'_>,
+    plans: &[Plan],
+    sites: &[FileSite],
+) -> Result<Vec<FileSite>, Stopped> {
+    let mut curable = Vec::new();
+    for plan in plans {
+        match bench.fails(surviving(plan, sites))? {
+            true if curable.is_empty() => return Ok(vec![]),
+            true => {}
+            false => curable.push(plan),
+        }
+    }
+    smallest(&[], sites, &mut |sites| {
+        for plan in &curable {
+            if bench.fails(surviving(plan, sites))? {
                 return Ok(false);
             }
         }
         Ok(true)
-    };
-    cause.signature.files = BTreeSet::from_iter(smallest(&[], &sites, &mut cures)?);
-    cause.lost = guilty_in(bench, plan, &cause.signature.files)?.unwrap_or_default();
-    Ok(())
+    })
 }
 
 /// Returns the operations that `plan` loses at `sites`, or `None` if it fails even with them.
@@ -111,11 +137,16 @@ pub(super) fn guilty_in(
     if bench.fails(surviving(plan, sites))? {
         return Ok(None);
     }
-    let mut lost = bench.observe_losses(plan)?.lost.clone();
-    lost.retain(|it| sites.contains(&FileSite::of(it)));
-    lost.sort_by_key(|it| (Reverse(it.power_loss), it.at));
-    lost.truncate(LISTED_MAX);
-    Ok(Some(lost))
+    let run = bench.observe_losses(plan)?;
+    let guilty = run.lost.iter().filter(|(site, _)| sites.contains(site));
+    let mut lost = Vec::from_iter(guilty);
+    lost.sort_by_key(|(_, it)| (Reverse(it.power_loss), it.at));
+    // Each site must be listed, however many operations the others have.
+    let mut counts = BTreeMap::new();
+    lost.retain(|(site, _)| {
+        *counts.entry(site).and_modify(|it| *it += 1).or_insert(1) <= LISTED_MAX
+    });
+    Ok(Some(lost.into_iter().map(|it| it.1.clone()).collect()))
 }
 
 /// Returns a minimal part of `candidates` that `cures` together with `given`, preferring early

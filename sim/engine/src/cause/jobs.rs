@@ -9,15 +9,15 @@ use crate::{
     violation::Target,
 };
 use serde::{Deserialize, Serialize};
-use squall_history::{LostOperation, SimTime};
+use squall_history::{Entry, EntryKind, LostOperation, SimTime, calls::site_pattern};
 use squall_report::internal::{
-    Cause, FiredFault, LogTemplates, RunResult, fired_faults, stalled_functions,
+    Cause, FileSite, FiredFault, LogTemplates, RunResult, fired_faults, stalled_functions,
 };
 use squall_run::Overrides;
 use squall_scenario::Plan;
-use std::{ffi::OsString, path::Path};
+use std::{collections::BTreeSet, ffi::OsString, path::Path};
 
-/// What an experiment learns from one run.
+/// The result of one run of an experiment.
 #[derive(Default, Serialize, Deserialize)]
 pub(crate) struct Observed {
     /// The time of the violation, if the run has it.
@@ -25,8 +25,8 @@ pub(crate) struct Observed {
     pub(super) fired: Vec<FiredFault>,
     /// The functions in which threads were stalled shortly before the violation.
     pub(super) stalled: Vec<String>,
-    /// The operations that power losses undid, if the job asked for them.
-    pub(super) lost: Vec<LostOperation>,
+    /// The operations that power losses undid, if the job lists them.
+    pub(super) lost: Vec<(FileSite, LostOperation)>,
     pub(super) cpu_s: f64,
 }
 
@@ -40,13 +40,34 @@ impl Observed {
     }
 }
 
+/// Returns the patterns of the keys that clients have used.
+fn key_patterns(history: &[Entry]) -> BTreeSet<String> {
+    let key = |entry: &Entry| {
+        let EntryKind::Invoke { ask, .. } = &entry.what else {
+            return None;
+        };
+        Some(site_pattern(ask.independent_part()?.rsplit('/').next()?))
+    };
+    history.iter().filter_map(key).collect()
+}
+
+/// Returns the site of `lost`. The files in a directory that are named after keys have one purpose.
+fn site_of(lost: &LostOperation, keys: &BTreeSet<String>) -> FileSite {
+    let mut site = FileSite::of(lost);
+    let (FileSite::Contents(pattern) | FileSite::Name(pattern)) = &mut site;
+    if let Some((dir, _)) = pattern.rsplit_once('/').filter(|it| keys.contains(it.1)) {
+        *pattern = format!("{dir}/*");
+    }
+    site
+}
+
 /// A job that runs a plan and looks for one violation.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct ObserveJob {
     pub(super) target: Target,
     #[serde(with = "OverridesDef")]
     pub(super) overrides: Overrides,
-    /// If true, the run only lists its lost operations. That needs a run from scratch, without overrides.
+    /// If true, the run only lists its faults and lost operations. That needs a run from scratch, without overrides.
     pub(super) lists_losses: bool,
     /// A manifestation with which the violation of any checker counts too.
     pub(super) alike: Option<String>,
@@ -60,8 +81,11 @@ impl Job for ObserveJob {
         let mut observed = Observed::default();
         if self.lists_losses {
             let recording = Recording::default();
-            recording.run_until(plan, None, systems)?;
-            observed.lost = recording.lost_operations();
+            let history = recording.run_until(plan, None, systems)?.run.history;
+            let keys = key_patterns(&history);
+            observed.fired = fired_faults(&history);
+            let lost = recording.lost_operations().into_iter();
+            observed.lost = lost.map(|it| (site_of(&it, &keys), it)).collect();
         } else if let Some(alike) = &self.alike {
             let checked = run_with_overrides(plan, self.overrides, None, systems)?;
             let result = RunResult::of(&checked.report, &checked.run.history);

@@ -3,7 +3,7 @@
 use squall_scenario::{
     Plan, ScheduledFault,
     faults::Fault,
-    internal::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STOP},
+    internal::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STALL, STOP},
     shrink::with_faults,
 };
 use std::collections::BTreeSet;
@@ -11,8 +11,8 @@ use std::collections::BTreeSet;
 /// The class of kills and graceful stops.
 pub(super) const RESTART: &str = "restart";
 
-/// The classes in which each includes the effects of those before it.
-const LADDER: [&str; 5] = [LOAD, OUTAGE, RESET, RESTART, POWER_LOSS];
+/// The general classes, from the weakest to the strongest.
+const LADDER: [&str; 6] = [LOAD, OUTAGE, STALL, RESET, RESTART, POWER_LOSS];
 
 /// Returns the class of a fault's need.
 pub(super) fn class(need: &str) -> &str {

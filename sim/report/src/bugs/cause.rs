@@ -130,6 +130,10 @@ pub struct Cause {
     /// True if the plan has a power loss, but a kill in its place was enough.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kill_is_enough: bool,
+    /// The description of the latest earlier kill with which the run passes. The call at which it
+    /// fires opens the window of the bug.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub earlier_kill: Option<String>,
     /// The lost operations at the signature's files, the one closest to the violation first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lost: Vec<LostOperation>,
@@ -159,6 +163,7 @@ impl Cause {
             harmless: vec![],
             untested: vec![],
             kill_is_enough: false,
+            earlier_kill: None,
             lost: vec![],
             disk_model: None,
             is_saved: false,

@@ -7,7 +7,7 @@ use crate::{
     plain::{count, flat, one_line},
 };
 use squall_history::{FileChange, LossCause, LostOperation, SimTime};
-use std::fmt;
+use std::{collections::BTreeSet, fmt};
 
 /// The most lost operations that a cause shows.
 const LOST_MAX: usize = 3;
@@ -89,11 +89,13 @@ fn enumerate(phrases: impl IntoIterator<Item = String>) -> String {
 fn need_phrase(need: &str) -> String {
     match need {
         "stall" => "a stalled thread".to_string(),
+        "restart" => "a kill or a stop".to_string(),
+        "stop" => "a graceful stop".to_string(),
         "clock" => "a clock fault".to_string(),
         "membership" => "a membership change".to_string(),
         "outage" => "a slow or unreachable node".to_string(),
         "connection-reset" | "disk-error" | "failed-read" | "failed-sync" | "failed-write"
-        | "kill" | "power-loss" | "restart" => format!("a {}", need.replace('-', " ")),
+        | "kill" | "power-loss" => format!("a {}", need.replace('-', " ")),
         kind => format!("a fault of the kind `{kind}`"),
     }
 }
@@ -149,6 +151,14 @@ fn is_unsynced_rename(lost: &LostOperation) -> bool {
 impl Cause {
     /// Returns the cause as one phrase.
     pub fn headline(&self) -> String {
+        let mut signature = self.signature.clone();
+        // The faults show which of the two it was.
+        let needs = self.faults.iter().map(|it| &it.need);
+        let restarts =
+            BTreeSet::from_iter(needs.filter(|it| matches!(it.as_str(), "kill" | "stop")));
+        if restarts.len() == 1 && signature.needs.remove("restart") {
+            signature.needs.extend(restarts.into_iter().cloned());
+        }
         match self.extent {
             Extent::Partial => "only partly tested; `squall explain` tests the rest".to_string(),
             // A signature omits the faults that only make a failure more likely.
@@ -156,9 +166,9 @@ impl Cause {
                 "needs only a change of load or speed".to_string()
             }
             _ if self.faults.iter().any(|it| self.is_doubt(it)) => {
-                format!("probably {}", self.signature.headline())
+                format!("probably {}", signature.headline())
             }
-            Extent::Complete | Extent::Repeat => self.signature.headline(),
+            Extent::Complete | Extent::Repeat => signature.headline(),
         }
     }
 
@@ -185,6 +195,10 @@ impl Cause {
             let text = "a kill is enough: it also fails if no unsynced data is lost";
             lines.push(CauseLine::new("disk", text));
         }
+        lines.extend(self.earlier_kill.as_ref().map(|kill| {
+            let text = format!("the run passes with `{kill}`, and fails once that call is made");
+            CauseLine::new("window", text)
+        }));
         lines.extend(self.lost_line());
         lines.extend(self.disk_model.and_then(|test| self.disk_line(test)));
         if !self.harmless.is_empty() {

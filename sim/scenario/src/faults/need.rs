@@ -5,6 +5,8 @@
 pub const LOAD: &str = "load";
 /// A node that is slow or unreachable for a while.
 pub const OUTAGE: &str = "outage";
+/// A thread that stops in the middle of its code.
+pub const STALL: &str = "stall";
 /// The loss of connections.
 pub const RESET: &str = "connection-reset";
 /// A graceful stop.

@@ -107,7 +107,7 @@ impl Kind for Preempt {
     }
 
     fn need(&self) -> &'static str {
-        "stall"
+        super::need::STALL
     }
 
     fn in_function(&self, name: &str) -> Option<Box<dyn super::Fault>> {

@@ -140,7 +140,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         };
         let sweep = sweep.with_known_failures(&output.known.sources())?;
         let sweep = sweep.with_reports(&output.reports());
-        let sweep = sweep.with_causes(args.search.cause_budget, args.cheap_repeats == Some(true));
+        let sweep = sweep.with_causes(args.search.cause_share, args.cheap_repeats == Some(true));
         if systems.binary_system().is_some() {
             for selected in sweep.scenarios() {
                 let loaded = squall_engine::scenario::load_unmeasured(

@@ -178,7 +178,7 @@ fn run_all(args: &Args, builtin: &Systems, sweeps: &mut Vec<Sweep>) -> Result<Ex
         shard: args.search.shard,
         // In a whole project, some binaries have no tests or no threads.
         skips_idle: programs.len() > 1,
-        cause_percent: args.search.cause_budget,
+        cause_percent: args.search.cause_share,
     };
     for files in &programs {
         let (outcome, word) = run_one(args, &search, files, builtin)?;

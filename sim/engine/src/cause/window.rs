@@ -1,0 +1,43 @@
+//! Finds the file operation that opens the window in which a kill does harm.
+
+use super::{
+    bench::{Bench, Stopped},
+    faults::Inquiry,
+};
+use squall_history::calls::{CallPoint, Side};
+use squall_scenario::{Plan, When, internal::need::KILL};
+
+/// The most calls by which the kill is moved.
+const STEPS_MAX: u32 = 8;
+
+/// If the only fault is a kill before some change to a file, moves it to earlier changes. Returns the
+/// description of the first with which the run passes.
+pub(super) fn latest_harmless(
+    bench: &mut Bench<'_>,
+    inquiry: &Inquiry,
+) -> Result<Option<String>, Stopped> {
+    let [kill] = &inquiry.plan.faults[..] else {
+        return Ok(None);
+    };
+    // With any other trigger, an earlier kill would skip calls, and blame the wrong one.
+    let counts_all = kill
+        .when
+        .call_filter()
+        .is_some_and(|it| it.point == CallPoint::Change(Side::Before) && it.path.is_none());
+    let (When::On(mut trigger), true) = (kill.when, counts_all && kill.fault.need() == KILL) else {
+        return Ok(None);
+    };
+    for count in (1..trigger.count).rev().take(STEPS_MAX as usize) {
+        let mut scenario = inquiry.plan.clone().into_scenario();
+        trigger.count = count;
+        scenario.faults[0].when = When::On(trigger);
+        let Ok(earlier) = Plan::try_from(scenario) else {
+            break;
+        };
+        if !bench.fails(earlier.clone())? {
+            let run = bench.observe_losses(&earlier)?;
+            return Ok(run.fired.first().map(|it| it.text.clone()));
+        }
+    }
+    Ok(None)
+}
