@@ -370,6 +370,11 @@ const CASES: &[(&str, &str)] = &[
         "name: good",
         "name: good\nworld_seed: 1\nregression: { attempts: 5, timings: 2 }",
     ),
+    (
+        "name: good",
+        "name: good\nworld_seed: 1\nregression: { attempts: 5, variations: 2 }",
+    ),
+    ("name: good", "name: good\nwhat_if: { names: [/wal] }"),
     ("name: good", "name: good\ncalibration: automatic"),
     (
         "name: good",
