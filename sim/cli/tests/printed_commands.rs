@@ -332,7 +332,11 @@ fn full_runs_without_a_verdict_are_reproduced_with_their_limits() {
             .lines()
             .filter(|line| line.contains("examples/misbehaving"))
             .collect();
-        assert_eq!(commands.len(), 1, "{junit}");
+        // The case and the list of bugs give the same command.
+        assert!(
+            commands.iter().all(|it| it.contains(commands[0])),
+            "{junit}"
+        );
         assert_eq!(
             kind(&expect_exit(
                 &shell(dir.path(), &format!("{} --format junit", commands[0])),

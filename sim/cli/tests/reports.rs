@@ -251,7 +251,7 @@ fn full_the_story_of_a_shrunk_run_ends_with_the_violating_action() {
         body(&page),
         &[
             "Rule broken",
-            "<dt>Trigger",
+            "<dt>Faults",
             "left after shrinking",
             "Shrunk plan",
             "plan.min.yaml",
