@@ -92,7 +92,7 @@ pub(crate) struct Search {
     recheck: Option<u64>,
     /// The share of --budget, or else of the cost of all runs, that experiments may use to find the
     /// causes of failures. Without --budget, each of the first five symptoms gets at least
-    /// 60 CPU-seconds [default: 25%]
+    /// a CPU-minute [default: 25%]
     #[arg(long, value_name = "PERCENT", value_parser = parse_percent)]
     pub(crate) cause_share: Option<u64>,
     /// For each bug, shrink the failing run that used the least CPU time

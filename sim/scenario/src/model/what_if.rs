@@ -1,35 +1,21 @@
 //! The `what_if` section, with which an experiment changes the effect of a plan's power losses.
 
-use super::names::Prose;
-use crate::{
-    language::{Check, arguments},
-    values::UniqueList,
-};
-use squall_history::calls::is_valid_pattern;
+use super::call_filter::PathPattern;
+use crate::{language::arguments, values::UniqueList};
 
 arguments! {
     /// The `what_if` section as it is written.
     pub(crate) struct WhatIfSection, "`what_if`" {
         /// patterns of the files whose contents survive every power loss
-        contents: Option<UniqueList<Prose>>,
+        contents: Option<UniqueList<PathPattern>>,
         /// patterns of the paths whose creation, renaming and removal survive every power loss
-        names: Option<UniqueList<Prose>>,
+        names: Option<UniqueList<PathPattern>>,
         /// whether all disks follow the ext4 model
         ext4: bool = false,
     }
-    check check_patterns
 }
 
-fn check_patterns(args: &WhatIfSection, check: &mut Check<'_>) {
-    for (key, list) in [("contents", &args.contents), ("names", &args.names)] {
-        for pattern in texts(list).iter().filter(|it| !is_valid_pattern(it)) {
-            let text = format!("`{key}` needs patterns such as `db/*.log`, found `{pattern}`");
-            check.error(key, text);
-        }
-    }
-}
-
-fn texts(list: &Option<UniqueList<Prose>>) -> Vec<String> {
+fn texts(list: &Option<UniqueList<PathPattern>>) -> Vec<String> {
     let all = list.iter().flat_map(|it| &it.0);
     all.map(|it| it.0.clone()).collect()
 }
@@ -56,7 +42,7 @@ impl WhatIf {
 
     pub(super) fn section(&self) -> Option<WhatIfSection> {
         let list = |all: &[String]| {
-            (!all.is_empty()).then(|| UniqueList(all.iter().cloned().map(Prose).collect()))
+            (!all.is_empty()).then(|| UniqueList(all.iter().cloned().map(PathPattern).collect()))
         };
         (*self != WhatIf::default()).then(|| WhatIfSection {
             contents: list(&self.contents),
