@@ -153,7 +153,7 @@ fn every_format_lists_the_bugs_with_their_causes() {
         let report = render(format);
         for part in [
             id.as_str(),
-            "needs a failed sync and a restart",
+            "needs a failed sync and a kill",
             "write tmp (then renamed to table)",
             "replay reports/s/2/cause",
             "2 more runs with this symptom were not tested",
