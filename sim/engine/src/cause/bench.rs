@@ -119,8 +119,8 @@ impl<'a> Bench<'a> {
         };
         let observed = match self.executor.run(job, &it.plan) {
             Ok(observed) => observed,
-            // The change keeps the service from running, and so prevents this failure.
-            Err(Error::Aborted(aborted)) if !aborted.lacks_file => Observed::default(),
+            // An aborted run has no verdict. As a cure, it could make a new bug pass for a known one.
+            Err(Error::Aborted(aborted)) if !aborted.lacks_file => return Err(Stopped),
             Err(Error::Interrupted) => return Err(Stopped),
             // A run that exceeds a limit proves nothing, and must not count as a cure.
             Err(Error::Unfinished { cpu_s, .. }) => {
