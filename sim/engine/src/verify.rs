@@ -384,7 +384,7 @@ fn rare_situation(survived: u64, enough: u64, runs: usize) -> Option<String> {
     })
 }
 
-/// Returns the reason why a search of so many `variations` does not suffice, if it does not.
+/// Returns the reason why this number of `variations` does not suffice, if it does not.
 fn short_search(variations: u64) -> Option<String> {
     (variations < nearby::ROUND).then(|| {
         format!(

@@ -29,7 +29,7 @@ pub(crate) struct Diagnosis<'s> {
     /// The run that `violation` is from. If the cause is known, that is the run to whose times it
     /// refers.
     pub(crate) origin: Origin,
-    /// The sentence that states the symptom.
+    /// The description of the symptom.
     pub(crate) reason: &'s str,
     /// The shrunk plan in YAML.
     pub(crate) plan: Option<&'s str>,

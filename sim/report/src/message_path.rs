@@ -259,7 +259,7 @@ impl<'t> Graph<'t> {
     }
 
     /// Returns the requests that name only the key of `op`, which the hosts of its `path` sent while it
-    /// was pending. Nothing tells them from those of concurrent operations on that key.
+    /// was pending. They cannot be distinguished from those of concurrent operations on that key.
     fn requests_by_key(
         &self,
         op: &CompletedOp,

@@ -133,7 +133,7 @@ pub fn run(binary: &Path, dir: &Path, args: &[&str]) -> Output {
     ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"]
         .iter()
         .for_each(|name| _ = command.env_remove(name));
-    // The experiments on a failure cost dozens of runs, so a test must ask for them.
+    // The experiments on a failure cost dozens of runs, so a test must enable them.
     let has_causes = args.contains(&"--cause-share");
     command.env("SQUALL_CAUSES", if has_causes { "1" } else { "0" });
     command.args(args).current_dir(dir).output().unwrap()

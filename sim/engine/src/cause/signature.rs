@@ -73,7 +73,7 @@ pub(super) fn replaced(
 
 /// Returns `plan` with the next weaker fault for each of `class`, if that can have the same effect.
 pub(super) fn weakened(plan: &Plan, class: &str) -> Option<Plan> {
-    // A pause stands in for a kill only where other nodes take over.
+    // A pause can replace a kill only where other nodes take over.
     if class == RESTART && plan.nodes() == 1 {
         return None;
     }

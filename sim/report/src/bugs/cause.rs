@@ -106,7 +106,7 @@ pub enum Extent {
 pub struct Ext4Test {
     /// The runs on the ext4 model. If none failed, the failure needs strict POSIX.
     pub ext4: Trials,
-    /// The same runs on the system's own disks.
+    /// The corresponding runs on the system's own disks.
     pub own: Trials,
 }
 

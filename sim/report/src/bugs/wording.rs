@@ -1,4 +1,4 @@
-//! Words a cause for people, in lines that all formats share.
+//! Describes a cause in lines that all formats share.
 
 use super::{Cause, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials};
 use crate::{
