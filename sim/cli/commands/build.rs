@@ -36,8 +36,8 @@ fn bundle(root: &Path, folders: &[&str], table_name: &str) -> io::Result<()> {
         println!("cargo::rerun-if-changed={}", root.join(folder).display());
         let entries = WalkDir::new(root.join(folder)).into_iter();
         // A checkout may have the libraries of a Python client installed next to it.
-        // The benchmark needs its sources, which are not bundled.
-        let skipped = ["site-packages", "benchmark"];
+        // The benchmarks need their sources, which are not bundled.
+        let skipped = ["site-packages", "benchmark", "real-bugs"];
         for entry in entries.filter_entry(|e| !skipped.iter().any(|name| e.file_name() == *name)) {
             let path = entry?.into_path();
             let extension = path.extension().unwrap_or_default();

@@ -1,0 +1,14 @@
+#!/usr/bin/env bash
+# Each bug in systems/real-bugs, outside sealed/, causes a violation in its affected release and not in the fixed one.
+# shellcheck source=.ci/lib.sh
+source "$(dirname "$0")/../lib.sh"
+
+install_debian golang-go
+{ python3 -m venv "$work/venv" && "$work/venv/bin/pip" --quiet install PyYAML==6.0.3; } || skip "cannot install PyYAML"
+build_release
+# The servers are built as their users would build them.
+unset CARGO_TARGET_DIR CARGO_PROFILE_DEV_DEBUG
+export PYTHONDONTWRITEBYTECODE=1
+
+"$work/venv/bin/python" systems/real-bugs/install "$work/installed"
+"$work/venv/bin/python" systems/real-bugs/prove "$work/installed" --squall "$squall"

@@ -1,0 +1,94 @@
+"""Runs a sweep within a budget of CPU time, and notes the time at which each run finishes."""
+
+import json
+import os
+import subprocess
+import threading
+from collections import defaultdict
+from collections.abc import Iterator
+from pathlib import Path
+from queue import SimpleQueue
+
+from runs import Run, RunError, Squall
+
+POLL_SECONDS = 0.25
+
+
+def tree_cpu_seconds(root: int) -> float:
+    """Returns the CPU time of a process and of its descendants, whether they are running or have been waited for."""
+    ticks, children = {}, defaultdict(list)
+    for pid in filter(str.isdigit, os.listdir("/proc")):
+        try:
+            fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
+        except OSError:
+            continue
+        ticks[int(pid)] = sum(map(int, fields[11:15]))
+        children[int(fields[1])].append(int(pid))
+    tree = [root]
+    for parent in tree:
+        tree += children[parent]
+    return sum(ticks.get(pid, 0) for pid in tree) / os.sysconf("SC_CLK_TCK")
+
+
+class Sweep:
+    """A running sweep. A thread watches it, so that the caller may take its time over each run."""
+
+    def __init__(self, squall: Squall, arguments: list[str], budget: float) -> None:
+        self.work, self.budget = squall.work, budget
+        self.cpu_s = 0.0
+        self.stopping = threading.Event()
+        self.finished: SimpleQueue[tuple[Run, float] | None] = SimpleQueue()
+        with (self.work / "sweep.log").open("w") as log:
+            command = [squall.program, "sweep", *arguments]
+            self.process = subprocess.Popen(command, cwd=self.work, env=squall.env, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+        self.watcher = threading.Thread(target=self.watch)
+        self.watcher.start()
+
+    def __iter__(self) -> Iterator[tuple[Run, float]]:
+        """Yields each run that finishes within the budget, with the CPU-seconds that the sweep had used by then."""
+        while item := self.finished.get():
+            yield item
+        if self.cpu_s < self.budget:
+            output = (self.work / "sweep.log").read_text()[-2000:]
+            raise RunError(f"the sweep ended after {self.cpu_s:.1f} CPU-seconds with exit code {self.process.returncode}:\n{output}")
+
+    def stop(self) -> None:
+        self.stopping.set()
+        self.watcher.join()
+
+    def watch(self) -> None:
+        offset, recorded_s = 0, 0.0
+        try:
+            while self.cpu_s < self.budget and not self.stopping.wait(POLL_SECONDS):
+                # This leaves an ended process in /proc, with its final times.
+                has_ended = os.waitid(os.P_PID, self.process.pid, os.WEXITED | os.WNOHANG | os.WNOWAIT)
+                lines = self.lines_from(offset)
+                offset += sum(map(len, lines))
+                runs = [Run(json.loads(line), self.work) for line in lines]
+                # The records are a lower bound, in case a process of a run was never waited for.
+                recorded_s += sum(run.record.get("cpu_s", 0) for run in runs)
+                self.cpu_s = max(self.cpu_s, recorded_s, tree_cpu_seconds(self.process.pid))
+                for run in runs if self.cpu_s <= self.budget else []:
+                    self.finished.put((run, self.cpu_s))
+                if has_ended:
+                    break
+        finally:
+            self.end_process()
+            self.finished.put(None)
+
+    def lines_from(self, offset: int) -> list[bytes]:
+        for path in self.work.glob("reports/runs/*/records.jsonl"):
+            with path.open("rb") as file:
+                file.seek(offset)
+                return [line for line in file.read().splitlines(keepends=True) if line.endswith(b"\n")]
+        return []
+
+    def end_process(self) -> None:
+        # After the first signal, Squall writes its report. After the second, it exits at once.
+        for end in (self.process.terminate, self.process.terminate, self.process.kill):
+            end()
+            try:
+                self.process.wait(20)
+                return
+            except subprocess.TimeoutExpired:
+                continue
