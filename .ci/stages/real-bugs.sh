@@ -3,18 +3,20 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
+command -v micromamba >/dev/null || skip "micromamba is not installed"
+# The install scripts look up the Debian mirror in apt's lists.
+apt-get update >/dev/null || skip "cannot update apt's lists"
 install_debian golang-go
 { python3 -m venv "$work/venv" && "$work/venv/bin/pip" --quiet install PyYAML==6.0.3; } || skip "cannot install PyYAML"
 build_release
 
 for source in systems/real-bugs/{shared/http,redb/main,raft-engine/main}.rs; do
   # With a file name, rustfmt would look for the module `http` next to it.
-  rustfmt --edition 2021 <"$source" | diff "$source" -
+  rustfmt --edition 2021 <"$source" >"$work/formatted.rs"
+  diff "$source" "$work/formatted.rs"
 done
 [ -z "$(gofmt -l systems/real-bugs)" ] || fail "run gofmt -w systems/real-bugs"
 
-# The servers are built as their users would build them.
-unset CARGO_TARGET_DIR CARGO_PROFILE_DEV_DEBUG
 export PYTHONDONTWRITEBYTECODE=1
 
 "$work/venv/bin/python" systems/real-bugs/install "$work/installed"

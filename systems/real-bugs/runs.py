@@ -77,7 +77,8 @@ class Squall:
         reports = Path(tempfile.mkdtemp(prefix="run-", dir=self.work))
         output = self.call("run", scenario, "--system", system_file, "--reports", reports, "--json", "--no-known-failures", *options)
         saved = {plan.parent.name: str(plan.parent) for plan in reports.glob("runs/*/*/*/plan.yaml")}
-        return [Run(record | {"kept": saved.get(record["seed"])}, self.work) for record in map(json.loads, output.splitlines())]
+        # The run of a plan that has no seed is saved as "plan".
+        return [Run(record | {"kept": saved.get(record["seed"] or "plan")}, self.work) for record in map(json.loads, output.splitlines())]
 
     def run_plan(self, plan: str, system_file: Path) -> Run:
         with tempfile.NamedTemporaryFile("w", suffix=".yaml", dir=self.work) as file:

@@ -6,6 +6,8 @@ version=${1:?usage: install VERSION DIR}
 dir=$(realpath -m "${2:?usage: install VERSION DIR}")
 system=$(realpath "$(dirname "$0")")
 shared=$system/../shared
+# shellcheck source=systems/real-bugs/debian.sh
+source "$system/../debian.sh"
 build=$(mktemp -d)
 trap 'rm -rf "$build"' EXIT
 mkdir -p "$dir"
@@ -23,18 +25,9 @@ install_rust() {
   cat "$system/system.yaml" "$shared/store.yaml" >"$dir/system.yaml"
 }
 
-# install_go PACKAGE [DEPENDENCY...]: takes the libraries from Debian 12, without installing them.
+# install_go DEBIAN_VERSION PACKAGE [DEPENDENCY...]: takes the libraries from Debian 12.
 install_go() {
-  local lists=$dir/../debian-bookworm mirror package
-  # shellcheck disable=SC2016 # This is apt's own syntax.
-  mirror=$(apt-get indextargets --no-release-info --format '$(REPO_URI)' | grep -E '/debian/?$' | sed -n 1p)
-  mkdir -p "$lists/partial"
-  echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $mirror bookworm main" >"$build/sources.list"
-  local apt=(apt-get -qq -o Dir::Etc::SourceList="$build/sources.list" -o Dir::Etc::SourceParts=/dev/null -o Dir::State::Lists="$lists"
-    -o Dir::State::status=/dev/null -o Dir::Cache="$build" -o APT::Sandbox::User=root)
-  (cd "$build" && "${apt[@]}" update && "${apt[@]}" download "$@")
-  [[ $(dpkg-deb --field "$build/$1"_*.deb Version) == *"$version"* ]] || { echo "error: Debian 12 does not have $1 $version" >&2 && exit 1; }
-  for package in "$build"/*.deb; do dpkg-deb --extract "$package" "$build"; done
+  unpack_debian bookworm "$build" "$@"
   mkdir "$build/server"
   cp "$system/store.go" "$shared/http.go" "$build/server"
   (
