@@ -43,6 +43,9 @@ pub(super) fn rt_sigaction(
             flags: new.sa_flags,
             mask: new.sa_mask.sig[0],
         };
+        let restorer = new.sa_restorer.map_or(0, |code| code as usize as u64);
+        let words = [action.handler, action.flags, restorer, action.mask];
+        k.tracee().trap_signal().note_action(number.0, words);
         k.set_action(number.0, action);
     }
     Ok(result)

@@ -52,7 +52,9 @@ impl Kernel {
         let (number, now, can_race) = (self.preemption.number, self.clock.now(), self.can_race());
         let process = self.processes.get_mut(&self.pid).expect(ALIVE);
         if let Some(outdated) = process.sites.take_if(|it| it.origin.0 != number) {
-            outdated.breakpoints.remove_all(&process.tracee)?;
+            let (tracee, thread) = (&process.tracee, &self.threads[self.current].traced);
+            outdated.breakpoints.remove_all(tracee)?;
+            tracee.line_probes().restore(thread, &tracee.memory)?;
         }
         let Some((_, selection)) = self.preemption.fault.as_ref().filter(|_| can_race) else {
             return Ok(());

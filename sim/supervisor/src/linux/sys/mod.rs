@@ -13,6 +13,7 @@ pub(crate) mod maps;
 pub(crate) mod pages;
 pub(crate) mod plain;
 pub(crate) mod sdk_code;
+pub(crate) mod shared_bytes;
 pub(crate) mod spawn;
 pub(crate) mod trace;
 pub(crate) mod vdso_code;

@@ -12,6 +12,8 @@ pub(crate) mod host_limits;
 mod inject;
 mod inspect;
 mod leak_check;
+mod line_probes;
+mod line_table;
 mod loader;
 mod memory;
 mod outer_filter;
@@ -26,6 +28,7 @@ mod stack;
 mod startup;
 mod thread;
 mod tracer;
+mod trap_signal;
 mod vdso;
 mod watchdog;
 

@@ -3,8 +3,10 @@
 use super::{
     FIRST_REALTIME_SIGNAL,
     address_space::{AddressSpace, Backing},
+    line_probes::LineProbes,
     memory::Memory,
     thread::{TracedThread, next_event},
+    trap_signal::TrapSignal,
 };
 use crate::linux::{
     end::End,
@@ -39,6 +41,9 @@ pub(crate) struct Tracee {
     executable: Arc<File>,
     /// The free addresses, if they are cached. Processes that share their memory share this too.
     pub(super) space: Arc<Mutex<Option<AddressSpace>>>,
+    /// Processes that share their memory share these too.
+    line_probes: Arc<Mutex<LineProbes>>,
+    trap_signal: Mutex<TrapSignal>,
     /// True if the process has inherited a seccomp filter from the supervisor.
     pub(super) has_outer_filter: bool,
 }
@@ -84,6 +89,8 @@ impl Tracee {
             pages,
             executable,
             space: Arc::default(),
+            line_probes: Arc::default(),
+            trap_signal: Mutex::default(),
             has_outer_filter: trace::has_seccomp_filter(),
         }
     }
@@ -95,6 +102,18 @@ impl Tracee {
 
     pub(super) fn threads(&self) -> MutexGuard<'_, Vec<Pid>> {
         self.threads.lock().expect("this mutex is never poisoned")
+    }
+
+    pub(crate) fn line_probes(&self) -> MutexGuard<'_, LineProbes> {
+        self.line_probes
+            .lock()
+            .expect("this mutex is never poisoned")
+    }
+
+    pub(crate) fn trap_signal(&self) -> MutexGuard<'_, TrapSignal> {
+        self.trap_signal
+            .lock()
+            .expect("this mutex is never poisoned")
     }
 
     /// Executes `clone` in `parent`, and returns the new thread.
@@ -120,7 +139,11 @@ impl Tracee {
             let mut child = Tracee::new(pid, self.pages.clone(), self.executable.clone());
             if args[0] & libc::CLONE_VM as u64 != 0 {
                 child.space = self.space.clone();
+                child.line_probes = self.line_probes.clone();
+            } else {
+                child.line_probes().clone_from(&self.line_probes());
             }
+            *child.trap_signal() = *self.trap_signal();
             child
         })
     }

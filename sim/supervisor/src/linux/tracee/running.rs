@@ -223,11 +223,17 @@ impl Tracee {
                     thread.load_registers()?;
                     let info =
                         trace::signal_info(thread.tid).map_err(End::failed("read a signal"))?;
-                    if (number, info.code) == (libc::SIGTRAP, libc::SI_KERNEL)
-                        && let Some(site) =
-                            breakpoints.and_then(|it| it.site_at(thread.regs.rip - 1))
-                    {
-                        return Ok(Trap::Breakpoint(site.address));
+                    if (number, info.code) == (libc::SIGTRAP, libc::SI_KERNEL) {
+                        let address = thread.regs.rip - 1;
+                        let is_site = |at| breakpoints.is_some_and(|it| it.site_at(at).is_some());
+                        if self.line_probes().pass(thread, address, &is_site)? || is_site(address) {
+                            self.trap_signal().restore(thread, &self.pages)?;
+                            if is_site(address) {
+                                return Ok(Trap::Breakpoint(address));
+                            }
+                            thread.continue_at(address)?;
+                            continue;
+                        }
                     }
                     if (number, info.code) == (libc::SIGSEGV, libc::SI_KERNEL)
                         && thread.pass_panic_trap(&self.memory)?

@@ -7,6 +7,7 @@ use super::{
     process::Tracee,
     sdk_environment,
     thread::{TracedThread, next_event},
+    trap_signal::TrapSignal,
     vdso,
 };
 use crate::linux::{
@@ -243,6 +244,7 @@ impl Launch<'_> {
         };
         let pid = child.spawn().map_err(failed)?;
         let tracee = Tracee::new(pid, Arc::new(pages), executable.file.clone());
+        *tracee.trap_signal() = TrapSignal::at_start(self.ignored_signals);
         ptrace::seize(pid, TRACE_OPTIONS).map_err(describe_ptrace)?;
         opener.write_all(&[1]).map_err(failed)?;
         Ok(tracee)

@@ -14,6 +14,9 @@ pub(super) const NO_CALL: u64 = u64::MAX;
 /// The instruction that replaces one which the supervisor executes. It faults as `rdtsc` does.
 pub(super) const HLT: u8 = 0xf4;
 
+/// The instruction of a breakpoint.
+pub(super) const INT3: u8 = 0xcc;
+
 /// The length of the `syscall` instruction in bytes.
 pub(super) const SYSCALL_LEN: u64 = 2;
 

@@ -109,16 +109,37 @@ impl<'a> GoTable<'a> {
         string(self.names, self.field(function, NAME)?)
     }
 
-    /// Looks up the instruction at `offset` in the function's table that `field` points to.
-    fn value(&self, function: usize, field: usize, offset: u64) -> Option<usize> {
-        let start = self.field(function, field).filter(|it| *it != 0)?;
-        let (mut bytes, mut value, mut end) = (self.values.get(start..)?, -1i32, 0);
-        while end <= offset {
-            let zigzag = varint(&mut bytes).filter(|it| *it != 0 || end == 0)?;
+    /// Reads the function's table that `field` points to, which has a value for each range of offsets.
+    fn rows(&self, function: usize, field: usize) -> impl Iterator<Item = (Range<u64>, i32)> {
+        let start = self.field(function, field).filter(|it| *it != 0);
+        let mut bytes = start
+            .and_then(|it| self.values.get(it..))
+            .unwrap_or_default();
+        let (mut value, mut end) = (-1i32, 0);
+        std::iter::from_fn(move || {
+            let (start, zigzag) = (end, varint(&mut bytes).filter(|it| *it != 0 || end == 0)?);
             value = value.wrapping_add((zigzag >> 1) as i32 ^ -((zigzag & 1) as i32));
             end += u64::from(varint(&mut bytes)?);
-        }
+            Some((start..end, value))
+        })
+    }
+
+    /// Looks up the instruction at `offset` in the function's table that `field` points to.
+    fn value(&self, function: usize, field: usize, offset: u64) -> Option<usize> {
+        let (_, value) = self.rows(function, field).find(|it| offset < it.0.end)?;
         value.try_into().ok()
+    }
+
+    /// Returns the files of the function's code, including inlined code.
+    pub(super) fn files_of(&self, function: usize) -> impl Iterator<Item = String> {
+        let indexes = self.rows(function, FILES).map(|(_, index)| index);
+        indexes.filter_map(move |it| self.file_name(function, it.try_into().ok()?))
+    }
+
+    /// Returns the offsets at which the function's file or line changes.
+    pub(super) fn line_starts(&self, function: usize) -> Vec<u64> {
+        let rows = self.rows(function, FILES).chain(self.rows(function, LINES));
+        rows.map(|(offsets, _)| offsets.start).collect()
     }
 
     /// Returns the bytes of stack that the function uses at `offset`, without its return address.
@@ -127,7 +148,11 @@ impl<'a> GoTable<'a> {
     }
 
     fn file(&self, function: usize, offset: u64) -> Option<String> {
-        let index = self.field(function, FIRST_FILE)? + self.value(function, FILES, offset)?;
+        self.file_name(function, self.value(function, FILES, offset)?)
+    }
+
+    fn file_name(&self, function: usize, index: usize) -> Option<String> {
+        let index = self.field(function, FIRST_FILE)? + index;
         string(self.files, number(self.units, 4 * index, 4)?)
     }
 

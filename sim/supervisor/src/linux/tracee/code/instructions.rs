@@ -11,15 +11,29 @@ pub(crate) fn prepare_decoder() {
     _ = decoder(&[]);
 }
 
+pub(super) fn is_indirect_jump(it: &Instruction) -> bool {
+    it.mnemonic() == Mnemonic::Jmp && it.op0_kind() != OpKind::NearBranch64
+}
+
 /// Returns the instructions of a function, in any order. Their addresses count from its start.
 pub(super) fn instructions(function: &[u8]) -> Vec<Instruction> {
     let reached = reachable(function);
-    let is_indirect_jump =
-        |it: &Instruction| it.mnemonic() == Mnemonic::Jmp && it.op0_kind() != OpKind::NearBranch64;
     if !reached.iter().any(is_indirect_jump) {
         return reached;
     }
-    // The targets of a `switch` are unknown, so all bytes count as code unless some look like data.
+    // The targets of a `switch` are unknown.
+    with_unreached(function, reached)
+}
+
+/// Like [`instructions`], but in ascending order, and with the handlers of exceptions.
+pub(super) fn all_instructions(function: &[u8]) -> Vec<Instruction> {
+    let mut all = with_unreached(function, reachable(function));
+    all.sort_by_key(Instruction::ip);
+    all
+}
+
+/// Decodes all bytes of a function, or returns only `reached` if some look like data.
+fn with_unreached(function: &[u8], reached: Vec<Instruction>) -> Vec<Instruction> {
     let all = Vec::from_iter(decoder(function));
     let is_listed = |it: &Instruction| all.binary_search_by_key(&it.ip(), Instruction::ip).is_ok();
     let is_code = !all.iter().any(Instruction::is_invalid) && reached.iter().all(is_listed);

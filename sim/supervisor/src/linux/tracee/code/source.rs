@@ -6,8 +6,8 @@ use super::{
     module::{Module, guarded},
     symbols::Function,
 };
-use addr2line::Context;
-use std::cell::OnceCell;
+use addr2line::{Context, gimli::SectionId};
+use std::{borrow::Cow, cell::OnceCell, ops::Range};
 
 /// A position in the source code, as far as it is known.
 #[derive(Clone, Default)]
@@ -86,6 +86,50 @@ impl<'a> SourceMap<'a> {
         lines
     }
 
+    pub(super) fn has_lines(&self) -> bool {
+        let file = self.separate.unwrap_or(&self.module.file);
+        self.module.go.is_some() || file.debug_section(SectionId::DebugLine).is_some()
+    }
+
+    /// Like [`SourceMap::lines`], but returns only files and lines, which is faster.
+    pub(super) fn places(&self, address: u64) -> Vec<(Cow<'_, str>, u32)> {
+        let mut places = Vec::new();
+        if let Some(calls) = self.go_lines(address) {
+            let known = calls.into_iter().filter_map(|it| it.file.zip(it.line));
+            places.extend(known.map(|(file, line)| (Cow::Owned(file), line)));
+        } else if let Some(context) = self.context()
+            && let Ok(mut frames) = context.find_frames(address).skip_all_loads()
+        {
+            while let Ok(Some(frame)) = frames.next() {
+                let known = frame.location.and_then(|it| it.file.zip(it.line));
+                places.extend(known.map(|(file, line)| (Cow::Borrowed(file), line)));
+            }
+        }
+        places.retain(|(_, line)| *line > 0);
+        places
+    }
+
+    /// Returns the offsets in the function at `addresses` at which a line starts, or `None` if none
+    /// of its code is from a file that `is_wanted`.
+    pub(super) fn line_starts(
+        &self,
+        addresses: &Range<u64>,
+        is_wanted: &mut dyn FnMut(&str) -> bool,
+    ) -> Option<Vec<u64>> {
+        let &Range { start, end } = addresses;
+        if let Some(go) = &self.module.go
+            && let Some((index, _)) = go.find(start)
+        {
+            let table = GoTable::at(&self.module.file.code()?, go.table)?;
+            let has_wanted = table.files_of(index).any(|it| is_wanted(&it));
+            return has_wanted.then(|| table.line_starts(index));
+        }
+        let rows = Vec::from_iter(self.context()?.find_location_range(start, end).ok()?);
+        let mut files = rows.chunk_by(|a, b| a.2.file == b.2.file);
+        let has_wanted = files.any(|it| it[0].2.file.is_some_and(&mut *is_wanted));
+        has_wanted.then(|| rows.iter().map(|it| it.0.saturating_sub(start)).collect())
+    }
+
     fn go_lines(&self, address: u64) -> Option<Vec<SourceLine>> {
         let (go, file) = (self.module.go.as_ref()?, self.module.file.code()?);
         let (index, offset) = go.find(address)?;
@@ -112,12 +156,13 @@ impl<'a> SourceMap<'a> {
         Context::from_dwarf(dwarf).ok()
     }
 
+    fn context(&self) -> Option<&Context<Bytes<'a>>> {
+        let context = self.dwarf.get_or_init(|| guarded(|| self.read_dwarf()));
+        context.as_ref()
+    }
+
     fn dwarf_lines(&self, address: u64) -> Option<Vec<SourceLine>> {
-        let context = self
-            .dwarf
-            .get_or_init(|| guarded(|| self.read_dwarf()))
-            .as_ref()?;
-        let mut frames = context.find_frames(address).skip_all_loads().ok()?;
+        let mut frames = self.context()?.find_frames(address).skip_all_loads().ok()?;
         let mut lines = Vec::new();
         while let Some(frame) = frames.next().ok()? {
             let mut source = SourceLine::default();

@@ -189,6 +189,8 @@ impl Loader<'_> {
             let (start, len) = (stored.start, stored.end - stored.start);
             self.main.trap_random(&elf.file, offset, start, len)?;
             self.main.trap_panics(&elf.file, offset, start, len)?;
+            let (file, mut probes) = ((&*elf.file, fd == EXECUTABLE_FD), self.tracee.line_probes());
+            probes.add(self.main, file, offset, stored.clone(), &|_| false)?;
         }
         if segment.p_memsz > segment.p_filesz && access & PROT_WRITE != 0 {
             let end = (segment.p_vaddr + segment.p_filesz).wrapping_add(bias);
