@@ -34,6 +34,8 @@ mod import_cycles;
 mod isolation;
 mod known_causes;
 mod known_failures;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod lines;
 mod members;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod message_paths;

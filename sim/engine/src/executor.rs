@@ -25,6 +25,7 @@ use squall_report::RunStatus;
 use squall_scenario::Plan;
 use std::{
     ops::ControlFlow,
+    path::Path,
     sync::{
         Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering},
@@ -114,6 +115,7 @@ impl<'a> Executor<'a> {
                 limits: systems.limits,
                 is_contained: false,
                 cancel,
+                lines_dir: None,
             },
             idle: Mutex::default(),
             can_fork: AtomicBool::new(true),
@@ -124,6 +126,12 @@ impl<'a> Executor<'a> {
     /// task then counts as a crash of that one run.
     pub(crate) fn contained(mut self, limits: Limits) -> Executor<'a> {
         (self.options.limits, self.options.is_contained) = (limits, true);
+        self
+    }
+
+    /// Makes workers record in `dir`, if there is one, the lines that their programs reach.
+    pub(crate) fn measuring_lines(mut self, dir: Option<&'a Path>) -> Executor<'a> {
+        self.options.lines_dir = dir;
         self
     }
 

@@ -32,6 +32,7 @@ mod event;
 mod goals;
 pub(crate) mod launcher;
 pub(crate) mod legacy;
+pub(crate) mod lines;
 pub(crate) mod manifest;
 pub(crate) mod outcome;
 mod prepared;

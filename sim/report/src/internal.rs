@@ -10,6 +10,7 @@ pub use crate::{
     },
     coverage::{Coverage, GoalKind},
     known::FailureRate,
+    lines::{Lines, SourceFile},
     new_lines::LogTemplates,
     nightly::{FailureDetails, Marking, details_of, mark_line, system_of},
     plain::escape_for_log,

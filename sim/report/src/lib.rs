@@ -50,6 +50,7 @@ mod impact;
 pub mod internal;
 mod known;
 mod known_groups;
+mod lines;
 mod lost_operations;
 mod message_path;
 mod model;

@@ -7,6 +7,7 @@ use crate::{
     cause::NOT_CAUGHT,
     coverage::{Coverage, GoalKind},
     known::Match,
+    lines::Lines,
     result::{FindingClass, RunFinding, RunResult},
     tally::{Frequency, FullRun, Tally, list_systems, slot},
 };
@@ -50,6 +51,8 @@ pub struct Sweep {
     pub(crate) assertions: AssertionSummary,
     /// The CPU-seconds that were spent on shrinking failures.
     pub(crate) shrinking_cpu_s: f64,
+    /// The lines that the runs have reached, if they were measured.
+    pub(crate) lines: Option<Lines>,
     /// The reason why the sweep stopped early, if it did.
     pub cut_short: Option<String>,
     /// Whether the text report includes the coverage counts and the recovery times.
@@ -123,9 +126,23 @@ pub trait SweepResults {
 
     /// Returns a run that fails the sweep, filed under its first new finding.
     fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult>;
+
+    /// Returns the lines that the runs have reached, if they were measured.
+    fn lines(&self) -> Option<&Lines>;
+
+    /// Sets the result of [`SweepResults::lines`].
+    fn set_lines(&mut self, lines: Lines);
 }
 
 impl SweepResults for Sweep {
+    fn lines(&self) -> Option<&Lines> {
+        self.lines.as_ref()
+    }
+
+    fn set_lines(&mut self, lines: Lines) {
+        self.lines = Some(lines);
+    }
+
     fn add_result(&mut self, mut result: RunResult) -> AddResult {
         self.omit_repeated_assertions(&mut result);
         result.coverage.retain(|it| it.goal != GoalKind::Assertion);

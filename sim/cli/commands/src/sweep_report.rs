@@ -7,9 +7,16 @@ use crate::{
     groups::Junit,
     terminal::{columns, print_error, print_nondeterminism_causes, show},
 };
-use squall_engine::{Error, Exit, internal::executor::ReportOptions, sweep::SweepOutcome};
+use squall_engine::{
+    Error, Exit,
+    internal::executor::{LCOV_FILE, ReportOptions},
+    sweep::SweepOutcome,
+};
 use squall_input::internal::atomic;
-use squall_report::{Format, ReportKind, Sweep};
+use squall_report::{
+    Format, ReportKind, Sweep,
+    internal::{SweepResults, escape_for_log},
+};
 use std::path::Path;
 
 /// The JUnit report that is written when `--shard` selects no runs.
@@ -117,6 +124,10 @@ impl Output {
 
     fn write_reports(&self, outcome: &SweepOutcome) -> Result<(), Error> {
         let text = self.format().sweep(&outcome.sweep)?;
+        let lines = outcome.sweep.lines();
+        for warning in lines.iter().flat_map(|it| it.warnings()) {
+            warn_about_lines(&warning);
+        }
         if self.format().for_people {
             // The paths go above the last line, which states the result.
             let text = text.trim_end();
@@ -124,6 +135,9 @@ impl Output {
             let dir = outcome.dir.display().to_string();
             let dir = dir.replace(char::is_control, "\u{fffd}");
             show(&format!("{body}\n"));
+            if let Some(lines) = lines {
+                println!("lines: {}; see {dir}/{LCOV_FILE}", lines.summary());
+            }
             println!("page: {dir}/report.html\nrecords: {dir}");
             show(&format!("{result}\n"));
         } else {
@@ -151,6 +165,11 @@ impl Output {
         let markdown = Format::MARKDOWN.sweep(sweep)?;
         atomic::append(path.as_ref(), markdown).map_err(Error::io(Path::new(&path)))
     }
+}
+
+/// Prints a warning about `--lines`, which may contain the names of programs.
+pub(crate) fn warn_about_lines(warning: &str) {
+    eprintln!("warning: {}", escape_for_log(warning));
 }
 
 /// Warns that a saved run's `failure.json` could not be parsed.

@@ -17,6 +17,7 @@ use std::{
         fd::{AsRawFd, OwnedFd},
         unix::{net::UnixStream, process::CommandExt},
     },
+    path::Path,
     process::{Child, Stdio},
     sync::{
         atomic::{AtomicBool, Ordering},
@@ -37,6 +38,9 @@ const REUSE_BYTES: u64 = 256 << 20;
 /// The time allowed for an idle process to exit on request.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// The variable from which the supervisor reads [`WorkerOptions::lines_dir`].
+const LINES_VARIABLE: &str = "SQUALL_LINES_DIR";
+
 /// The settings that all workers of an executor share.
 #[derive(Clone, Copy)]
 pub(super) struct WorkerOptions<'a> {
@@ -44,6 +48,8 @@ pub(super) struct WorkerOptions<'a> {
     /// If false, a worker's output appears as that of this process.
     pub(super) is_contained: bool,
     pub(super) cancel: &'a AtomicBool,
+    /// The directory in which the supervisor records the lines that programs reach.
+    pub(super) lines_dir: Option<&'a Path>,
 }
 
 /// The handle to a worker process. Dropping it ends the process.
@@ -71,11 +77,13 @@ impl Worker {
         socket.set_nonblocking(true).map_err(failed)?;
         rustix::io::ioctl_fionbio(&stderr, true).map_err(|error| failed(error.into()))?;
         let is_contained = options.is_contained;
+        let lines_dir = options.lines_dir.map(Path::to_path_buf);
         let spawn = move || {
             let mut command = worker_command(if forks { FORKING_MODE } else { FRESH_MODE })?;
             // A separate process group keeps Ctrl-C from the worker, which would look like a crash.
             command.process_group(0).stderr(its_stderr);
             command.stdin(OwnedFd::from(its_socket));
+            command.envs(lines_dir.map(|dir| (LINES_VARIABLE, dir)));
             if is_contained {
                 command.stdout(Stdio::null());
             } else {
@@ -311,6 +319,7 @@ impl Drop for Worker {
             limits: Limits::default(),
             is_contained: true,
             cancel: &AtomicBool::new(false),
+            lines_dir: None,
         });
         self.reap();
     }

@@ -66,6 +66,8 @@ pub enum SweepEvent<'a> {
         /// The number of failed runs.
         failures: usize,
     },
+    /// The first run has shown that the lines of a program cannot be measured, for this reason.
+    LinesMissing(&'a str),
     /// The sweep has finished executing runs, and will start no more.
     RunsEnded,
     /// Failures are about to be shrunk. The receiver should write its reports for these results

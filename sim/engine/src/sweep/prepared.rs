@@ -4,6 +4,7 @@ use super::{
     error::SweepError,
     event::{OnEvent, SweepEvent},
     launcher::{Launcher, remove_orphaned_histories},
+    lines,
     manifest::Manifest,
     outcome::{SweepOutcome, load_shrunk_plans, load_summaries, write_html},
     records::RecordLog,
@@ -25,7 +26,10 @@ use crate::{
     known::KnownSources,
     scenario,
 };
-use squall_report::{SelectedScenario, Sweep, internal::SweepResults};
+use squall_report::{
+    SelectedScenario, Sweep,
+    internal::{Lines, SweepResults},
+};
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -44,6 +48,8 @@ pub struct PreparedSweep {
     resumed_dir: Option<PathBuf>,
     /// True if the sweep had used up its time budget, and was resumed without a new budget.
     is_budget_spent: bool,
+    /// The choice of source files, if a new sweep measures lines.
+    lines: Option<String>,
 }
 
 impl PreparedSweep {
@@ -135,6 +141,7 @@ impl PreparedSweep {
             reports: options.reports.clone(),
             resumed_dir,
             is_budget_spent,
+            lines: None,
         })
     }
 
@@ -171,6 +178,15 @@ impl PreparedSweep {
     #[doc(hidden)]
     pub fn with_reports(mut self, reports: &ReportOptions) -> PreparedSweep {
         self.manifest.reports = reports.stored();
+        self
+    }
+
+    /// Makes a new sweep of binaries record the lines that its runs reach, in the files whose path
+    /// contains a part of the comma-separated `selection`. If that is empty, it measures the programs'
+    /// own files. A resumed sweep keeps its choice.
+    #[doc(hidden)]
+    pub fn with_lines(mut self, selection: Option<&str>) -> PreparedSweep {
+        self.lines = selection.map(String::from);
         self
     }
 
@@ -214,6 +230,9 @@ impl PreparedSweep {
             None => create_report_dir(&self.reports)?,
         };
         self.manifest.save(&dir)?;
+        if let (Some(selection), None) = (&self.lines, &self.resumed_dir) {
+            lines::start(&dir, selection)?;
+        }
         let mut log = RecordLog::open(&dir, known, on_event)?;
         let selected = self.scenarios();
         if selected.is_empty() && self.manifest.shard.is_some() {
@@ -223,9 +242,29 @@ impl PreparedSweep {
         }
 
         let deadline = self.deadline(&mut log, on_event);
+        let on_run_event = |event: SweepEvent<'_>| {
+            // A long sweep should not take until its end to report a build without line tables.
+            let mut found = Lines::default();
+            if matches!(
+                event,
+                SweepEvent::Progress {
+                    done: 1,
+                    total: 2..,
+                    ..
+                }
+            ) && self.lines.is_some()
+                && lines::read_into(&mut found, &dir).is_ok()
+            {
+                for warning in found.warnings() {
+                    on_event(SweepEvent::LinesMissing(&warning));
+                }
+            }
+            on_event(event);
+        };
         let Execution { log, stop, error } =
-            self.execute(log, &dir, deadline, systems, cancel, on_event);
+            self.execute(log, &dir, deadline, systems, cancel, &on_run_event);
         let mut sweep = log.sweep;
+        let error = error.or(lines::report(&mut sweep, &dir).err());
         for entry in &self.manifest.scenarios {
             let name = &entry.expected.scenario;
             if sweep.runs() == 0 && selected.iter().any(|it| it.scenario == *name) {
@@ -305,6 +344,8 @@ impl PreparedSweep {
         let cores = || std::thread::available_parallelism().map_or(1, usize::from);
         let jobs = self.settings.jobs.map_or_else(cores, |jobs| jobs as usize);
         let executor = Executor::new(systems, jobs, cancel).contained(self.settings.limits());
+        let lines_dir = lines::lines_dir(dir);
+        let executor = executor.measuring_lines(lines_dir.as_deref());
         let mut launcher = Launcher::new(executor, log.sweep.known_failures().clone(), dir);
         let budget_s = (self.settings.time_budget_ms).map(|ms| ms as f64 / 1e3 * jobs as f64);
         let size = SweepSize {

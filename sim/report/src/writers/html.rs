@@ -5,6 +5,7 @@
 
 mod binaries;
 mod failure;
+mod lines;
 mod nightly;
 mod orders;
 mod run;

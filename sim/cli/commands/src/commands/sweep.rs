@@ -2,7 +2,7 @@
 
 use crate::{
     groups::{Search, Seeds, default},
-    sweep_report::{Output, warn_damaged_summary},
+    sweep_report::{Output, warn_about_lines, warn_damaged_summary},
     terminal::{Progress, print_error},
 };
 use clap::value_parser;
@@ -62,6 +62,12 @@ pub(crate) struct Args {
     /// scenario to fail
     #[arg(long, aliases = ["bites", "expect-detection"], conflicts_with = "resume")]
     sensitivity: bool,
+    /// List the lines of compiled programs that no run reached, on the page and in lcov.info. With
+    /// a value, measure the source files whose path contains one of these comma-separated parts
+    /// [default: your own files, without dependencies]
+    #[arg(long, value_name = "PARTS", num_args = 0..=1, require_equals = true)]
+    #[arg(default_missing_value = "", conflicts_with = "resume")]
+    lines: Option<String>,
     #[command(flatten)]
     output: Output,
     /// Validate and list the selected scenarios without running them
@@ -127,6 +133,11 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         // Preparing a sweep runs its probes, which Ctrl-C must end too.
         let (printer, cancel) = (EventPrinter::new(&output), interrupt::flag());
         let on_event = |event: SweepEvent<'_>| printer.print(event);
+        if args.lines.is_some() && systems.binary_system().is_none() {
+            return Err(Error::Usage(
+                "--lines measures the programs of a system file: pass `--system FILE`".to_string(),
+            ));
+        }
         let sweep = match args.resume_dir()? {
             Some(dir) => PreparedSweep::resume(&dir, &args.options(), systems)?,
             None => {
@@ -140,6 +151,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         };
         let sweep = sweep.with_known_failures(&output.known.sources())?;
         let sweep = sweep.with_reports(&output.reports());
+        let sweep = sweep.with_lines(args.lines.as_deref());
         let sweep = sweep.with_causes(args.search.cause_share, args.cheap_repeats == Some(true));
         if systems.binary_system().is_some() {
             for selected in sweep.scenarios() {
@@ -234,6 +246,7 @@ impl<'a> EventPrinter<'a> {
                     eprintln!("{done}/{total} runs, {failures} failed");
                 }
             }
+            SweepEvent::LinesMissing(warning) => self.bar.suspend(|| warn_about_lines(warning)),
             SweepEvent::RunsEnded => self.bar.finish_and_clear(),
             // If this fails, writing the final report returns the error.
             SweepEvent::BeforeShrinking(sweep) => _ = self.output.junit.write_sweep(sweep),

@@ -3,7 +3,7 @@
 use super::{
     binaries,
     failure::{ending, failure, link},
-    format_date, page, remark,
+    format_date, lines, page, remark,
 };
 use crate::{
     RunStatus, Sweep, TestResult, VerdictCounts,
@@ -416,6 +416,7 @@ pub(super) fn write(sweep: &Sweep) -> String {
                     } } }
                 }
             }
+            @if let Some(reached) = &sweep.lines { (lines::section(reached)) }
             (binaries::environment(&sweep.context.environment))
         }
     };
