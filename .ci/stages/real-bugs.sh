@@ -10,11 +10,7 @@ install_debian golang-go
 { python3 -m venv "$work/venv" && "$work/venv/bin/pip" --quiet install PyYAML==6.0.3; } || skip "cannot install PyYAML"
 build_release
 
-for source in systems/real-bugs/{shared/http,redb/main,raft-engine/main}.rs; do
-  # With a file name, rustfmt would look for the module `http` next to it.
-  rustfmt --edition 2021 <"$source" >"$work/formatted.rs"
-  diff "$source" "$work/formatted.rs"
-done
+rustfmt --edition 2021 --check systems/real-bugs/{redb,raft-engine}/main.rs
 [ -z "$(gofmt -l systems/real-bugs)" ] || fail "run gofmt -w systems/real-bugs"
 
 export PYTHONDONTWRITEBYTECODE=1

@@ -1,6 +1,7 @@
 //! A store on Raft Engine, in which each key is the log of one Raft group. A set is all the entries of its log. A register is
 //! the last entry, and its log is compacted every few writes.
 
+#[path = "../shared/http.rs"]
 mod http;
 
 use http::Result;
@@ -74,13 +75,15 @@ impl http::Store for Logs {
             ..Config::default()
         })?);
         let purged = Arc::downgrade(&engine);
-        std::thread::spawn(move || loop {
-            std::thread::sleep(Duration::from_millis(200));
-            let Some(engine) = purged.upgrade() else {
-                return;
-            };
-            if let Err(error) = engine.purge_expired_files() {
-                eprintln!("cannot purge: {error}");
+        std::thread::spawn(move || {
+            loop {
+                std::thread::sleep(Duration::from_millis(200));
+                let Some(engine) = purged.upgrade() else {
+                    return;
+                };
+                if let Err(error) = engine.purge_expired_files() {
+                    eprintln!("cannot purge: {error}");
+                }
             }
         });
         Ok(Logs {

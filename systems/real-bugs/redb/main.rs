@@ -1,5 +1,6 @@
 //! A store on redb, with its default durability. After an error, it closes and reopens the database, as redb requires.
 
+#[path = "../shared/http.rs"]
 mod http;
 
 use http::Result;

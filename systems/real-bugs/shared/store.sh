@@ -16,8 +16,7 @@ mkdir -p "$dir"
 install_rust() {
   # The versions share the builds of their dependencies.
   local target=$dir/../cargo-target
-  cp "$system/main.rs" "$shared/http.rs" "$build"
-  printf '%s\n' '[package]' 'name = "server"' 'edition = "2021"' '[[bin]]' 'name = "server"' 'path = "main.rs"' \
+  printf '%s\n' '[package]' 'name = "server"' 'edition = "2021"' '[[bin]]' 'name = "server"' "path = \"$system/main.rs\"" \
     '[profile.release]' 'opt-level = 1' 'debug = "line-tables-only"' '[workspace]' \
     '[dependencies]' "$1 = \"=$version\"" "${@:2}" >"$build/Cargo.toml"
   (cd "$build" && cargo build --quiet --release --target-dir "$target")
