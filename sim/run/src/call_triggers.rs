@@ -43,7 +43,9 @@ struct Group {
 impl Group {
     /// Returns whether the call has the filter's kind and path.
     fn selects(&mut self, context: &RunContext, it: &Occurrence<'_>) -> bool {
-        let CallFilter { point, path, .. } = self.filter;
+        let CallFilter {
+            point, path, to, ..
+        } = self.filter;
         let is_match = |name: &String| path.as_ref().is_none_or(|path| matches_pattern(path, name));
         let follows_change =
             path.is_some() && matches!(point, CallPoint::Send(_) | CallPoint::Reply(_));
@@ -55,6 +57,7 @@ impl Group {
                 false
             }
             _ if !point.includes(it.side, it.call) => false,
+            NodeCall::Send(Some(node)) if !to.is_empty() && !to.contains(node) => false,
             NodeCall::File(_, paths) => paths.iter().any(is_match),
             NodeCall::Reach(message) => self.filter.message.as_ref() == Some(message),
             _ if *point == CallPoint::UnsyncedSend => {

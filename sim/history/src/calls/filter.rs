@@ -131,6 +131,8 @@ pub struct CallFilter {
     pub during: Option<Period>,
     /// The calling nodes.
     pub on: Option<Callers>,
+    /// For [`CallPoint::Send`], the receiving nodes. If empty, any node may receive.
+    pub to: Vec<NodeId>,
 }
 
 /// The filters that have become events, by name. Each is leaked once, because an event is `Copy`.
@@ -150,6 +152,7 @@ impl CallFilter {
             message: None,
             during: None,
             on: None,
+            to: Vec::new(),
         }
     }
 
@@ -188,6 +191,9 @@ impl fmt::Display for CallFilter {
         }
         if let Some(on) = self.on {
             write!(f, " on {on}")?;
+        }
+        for (index, node) in self.to.iter().enumerate() {
+            write!(f, " {} {node}", if index == 0 { "to" } else { "or" })?;
         }
         f.write_str(match self.during {
             Some(Period::Recovery) => " during recovery",

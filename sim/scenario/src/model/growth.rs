@@ -110,6 +110,12 @@ impl Growth {
         if let Some(Callers::Node(node)) = scheduled.when.call_filter().and_then(|it| it.on) {
             named.push(Party::Node(node));
         }
+        let receivers = scheduled
+            .when
+            .call_filter()
+            .into_iter()
+            .flat_map(|it| &it.to);
+        named.extend(receivers.copied().map(Party::Node));
         for party in named {
             let Party::Node(id) = party else { continue };
             let Some(index) = id.0.checked_sub(self.initial + 1) else {

@@ -11,7 +11,7 @@ use crate::{
 use serde_json::Value as Json;
 use serde_yaml::Value as Yaml;
 use squall_history::{
-    Event,
+    Event, NodeId,
     calls::{CallFilter, CallPoint, Callers, Period},
 };
 use squall_input::{
@@ -180,6 +180,8 @@ arguments! {
         during: Option<Period> = None,
         /// for a call: the nodes whose calls count
         on: Option<Callers> = None,
+        /// for a send: the nodes that may receive it
+        to: Option<Vec<NodeId>> = None,
         /// the number of occurrences of the event to wait for
         count: Number<1, 1_000_000> = Number(1),
         /// the delay from the `count`-th occurrence of the event until the fault fires
@@ -196,6 +198,7 @@ impl EventTrigger {
             path: filter.and_then(|it| it.path.clone()).map(PathPattern),
             during: filter.and_then(|it| it.during),
             on: filter.and_then(|it| it.on),
+            to: filter.map(|it| it.to.clone()).filter(|it| !it.is_empty()),
             count: Number(count.into()),
             after: TriggerDelay(after),
         }
@@ -215,7 +218,13 @@ impl EventTrigger {
             let help = "to wait for an assertion, write `event: reached, message: TEXT`";
             return d.error(Diagnostic::new(node.place, problem).help(help));
         }
+        let point = CallFilter::of(self.event.0).map(|it| it.point);
+        if self.to.is_some() && !matches!(point, Some(CallPoint::Send(_))) {
+            let error = Diagnostic::new(node.place, "`to` applies only to sends");
+            return d.error(error.help("remove it, or wait for `before-send` or `after-send`"));
+        }
         if let Some(mut filter) = CallFilter::of(self.event.0).cloned() {
+            filter.to = self.to.clone().unwrap_or_default();
             filter.message = self.message.clone().map(|message| message.0);
             filter.path = self.path.clone().map(|path| path.0);
             (filter.during, filter.on) = (self.during, self.on);

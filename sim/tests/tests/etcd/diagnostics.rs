@@ -626,6 +626,10 @@ const CASES: &[(&str, &str)] = &[
         "event: leader-changed, count: 2",
         "event: leader-changed, path: wal",
     ),
+    (
+        "event: leader-changed, count: 2",
+        "event: after-sync, to: [n2]",
+    ),
     ("event: leader-changed, count: 2", "event: after-rename"),
     (
         "event: leader-changed, count: 2",
