@@ -141,7 +141,7 @@ impl PlacedCommand {
             b"all" => Ok(Placement::All),
             b"leader" if has_leader => Ok(Placement::Leader),
             b"leader" => error(
-                "the leader is unknown",
+                "only an action can run on an inferred leader",
                 "add `leadership`, or name a node or a role".into(),
             ),
             [b'n', digit @ b'1'..=b'9'] => Ok(Placement::Node(NodeId((digit - b'0').into()))),

@@ -355,11 +355,16 @@ impl Document {
                 .map(move |(name, it)| (phase, name.clone(), it))
         });
         let roles = Vec::from_iter(self.nodes.0.iter().map(|(name, _)| name.as_str()));
-        let has_leader = self.roles.is_some() || self.nodes.0.iter().any(|it| it.1.roles.is_some());
         steps.chain(named).map(move |(phase, name, placed)| {
+            // An inferred leader may be wrong, which only a fault can afford.
+            let has_leader = self.reports_leader() || phase == CommandPhase::Action;
             let on = placed.placement(&roles, has_leader)?;
             Ok((CommandSpec::new(phase, name, on), &placed.command))
         })
+    }
+
+    pub(crate) fn reports_leader(&self) -> bool {
+        self.roles.is_some() || self.nodes.0.iter().any(|it| it.1.roles.is_some())
     }
 
     /// Returns the setup steps, actions and checks of a valid document.

@@ -84,7 +84,7 @@ fn command_args<'d>(
     let own = document.commands().filter(|(spec, _)| match spec.on {
         Placement::Role(role) => role == node.kind,
         Placement::Node(id) => id == node.id || kind.role.is_none(),
-        Placement::Leader => kind.roles.is_some(),
+        Placement::Leader => kind.roles.is_some() || !document.reports_leader(),
         _ => true,
     });
     own.map(|it| it.1)

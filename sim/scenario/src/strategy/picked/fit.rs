@@ -59,6 +59,8 @@ fn draw_for_nodes(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Optio
     };
     let can_match = |fault: &dyn Fault| {
         scenario.profile.capabilities.leaders
+            // The system file decides where an action runs.
+            || (fault.kind() == "action" && scenario.can_infer_leader())
             || !faults::targets(fault).iter().any(Target::needs_leader)
     };
     let mut fault = candidates()
