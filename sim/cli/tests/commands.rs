@@ -21,6 +21,8 @@ mod compat;
 mod dead_threads;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod debugger;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod dependencies;
 mod determinism;
 mod docs;
 mod empty_runs;

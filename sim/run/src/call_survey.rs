@@ -1,9 +1,10 @@
 //! Collects the calls of a run, without changing it.
 
+use crate::link_survey::Links;
 use squall_history::{Party, SimTime, calls::CallRecord};
 use std::{
     collections::BTreeMap,
-    sync::{Mutex, MutexGuard},
+    sync::{Arc, Mutex, MutexGuard},
 };
 
 /// The time between two samples of the number of system calls, in nanoseconds.
@@ -15,7 +16,10 @@ const TIMES_MAX: usize = 8;
 
 /// The calls of one run. Pass it as [`RunOptions::calls`](crate::RunOptions::calls).
 #[derive(Debug, Default)]
-pub struct CallSurvey(Mutex<Collected>);
+pub struct CallSurvey {
+    collected: Mutex<Collected>,
+    pub(crate) links: Arc<Mutex<Links>>,
+}
 
 #[derive(Debug, Default)]
 struct Collected {
@@ -48,6 +52,15 @@ impl CallSurvey {
     /// [records](Self::records).
     pub fn prints(&self) -> Vec<usize> {
         self.lock().prints.clone()
+    }
+
+    /// Returns the traffic between the roles, if the system has several.
+    #[doc(hidden)]
+    pub fn links(&self) -> Links {
+        self.links
+            .lock()
+            .expect("this mutex is never poisoned")
+            .clone()
     }
 
     pub(crate) fn record_print(&self) {
@@ -89,6 +102,6 @@ impl CallSurvey {
     }
 
     fn lock(&self) -> MutexGuard<'_, Collected> {
-        self.0.lock().expect("this mutex is never poisoned")
+        self.collected.lock().expect("this mutex is never poisoned")
     }
 }

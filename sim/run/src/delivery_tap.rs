@@ -1,4 +1,7 @@
 //! Reports the data that nodes deliver to the recorder, which infers the leader from it.
+//!
+//! An empty delivery represents the opening of a connection. It precedes all data on that connection,
+//! because the recorder may start to listen long after the handshake.
 
 use crate::{recorder::Recorder, trace::party};
 use squall_history::SimTime;
@@ -34,6 +37,10 @@ impl DeliveryTap {
 impl Tap for DeliveryTap {
     fn wire(&self, wire: Wire<'_>) {
         if let WireEvent::Arrived(bytes @ 1..) = wire.what {
+            let hosts = [wire.from, wire.to];
+            if hosts.iter().all(|it| it.node(self.nodes).is_ok()) {
+                self.delivered(wire.at, hosts[wire.end], hosts[1 - wire.end], 0);
+            }
             self.delivered(wire.at, wire.from, wire.to, bytes);
         }
     }
@@ -43,7 +50,7 @@ impl Tap for DeliveryTap {
         match event {
             PacketEvent::DatagramSent { id, bytes, .. } => _ = sizes.insert(id, bytes.len()),
             PacketEvent::DatagramEnded { id, loss } => {
-                if let (Some(bytes), None) = (sizes.remove(&id), loss) {
+                if let (Some(bytes @ 1..), None) = (sizes.remove(&id), loss) {
                     self.delivered(at, from, to, bytes);
                 }
             }

@@ -6,12 +6,14 @@ use crate::{
     capture::Capture,
     disk_survey::DiskSurvey,
     finished::Run,
+    link_survey::LinkTap,
     membership::node_hosts,
     overrides::Overrides,
     pack::Pack,
     pauses::{PauseFn, PauseSchedule},
     recorder::ContinueFn,
     simulation::{Branch, ForkFn, Observer, RunError, simulate},
+    tee::tee,
     trace::Trace,
     trial::Trial,
 };
@@ -101,6 +103,11 @@ pub fn run_with_traffic(
             command_host: plan.command_host(),
             next,
         }));
+    }
+    if let Some(survey) = &options.calls
+        && plan.roles(plan.nodes()).len() > 1
+    {
+        tap = Some(tee(Arc::new(LinkTap::new(plan, survey.links.clone())), tap));
     }
     let branch = Branch {
         overrides: options.overrides,

@@ -1,4 +1,6 @@
 //! Infers the leader of a system that does not report one. The result only aims faults and losses.
+//!
+//! In a stack of services, only peers can lead. The other services then count as their clients.
 
 mod model;
 #[cfg(test)]
@@ -10,12 +12,15 @@ use squall_effect::Party;
 use squall_history::{
     ClientId, EntryKind, Event, LEADER_INFERRED, NodeId, Observation, OpId, SimTime,
 };
-use squall_scenario::Plan;
+use squall_scenario::{Plan, internal::Topology};
 use std::collections::BTreeMap;
 
 /// Feeds a run's history and traffic to the [`Model`], and derives events from its decisions.
 pub(crate) struct InferredLeader {
     model: Model,
+    topology: Topology,
+    /// In a stack, the peer that last responded to another service, and the time.
+    last_responder: Option<(NodeId, SimTime)>,
     open_writes: BTreeMap<OpId, (ClientId, SimTime)>,
     /// The node that each client last received data from.
     responders: BTreeMap<ClientId, NodeId>,
@@ -35,6 +40,8 @@ impl InferredLeader {
         let mut ops = plan.workloads.iter().flat_map(|workload| workload.asks());
         InferredLeader {
             model: Model::new(ops.any(|op| op.may_write())),
+            topology: Topology::new(plan, plan.nodes()),
+            last_responder: None,
             open_writes: BTreeMap::new(),
             responders: BTreeMap::new(),
             servers: BTreeMap::new(),
@@ -77,7 +84,7 @@ impl InferredLeader {
             }
             EntryKind::Ok { op, .. } => {
                 if let Some((client, invoked)) = self.open_writes.remove(op)
-                    && let Some(server) = self.server_of(client)
+                    && let Some(server) = self.server_of(client, invoked)
                 {
                     self.model.acknowledged(now, server, invoked);
                 }
@@ -91,6 +98,7 @@ impl InferredLeader {
         self.take_events()
     }
 
+    /// Notes that data has reached a host or, if there are no `bytes`, that `from` has connected to it.
     pub(crate) fn delivered(
         &mut self,
         now: SimTime,
@@ -98,15 +106,33 @@ impl InferredLeader {
         to: Party,
         bytes: usize,
     ) -> Vec<DerivedEvent> {
+        if let (Party::Node(to), 0) = (to, bytes) {
+            self.topology.add_call(from, to);
+            return vec![];
+        }
+        self.topology.add_data(from, to, bytes);
         match to {
             Party::Node(to) if to == from => {}
+            Party::Node(to) if self.topology.is_stack() => {
+                match [from, to].map(|node| self.topology.group(node)) {
+                    [Some(_), None] => self.last_responder = Some((from, now)),
+                    [own @ Some(_), other] if own == other => {
+                        self.model.delivered(now, from, to, bytes);
+                    }
+                    _ => {}
+                }
+            }
             Party::Node(to) => self.model.delivered(now, from, to, bytes),
             Party::Client(client) => _ = self.responders.insert(client, from),
         }
         self.take_events()
     }
 
-    fn server_of(&self, client: ClientId) -> Option<NodeId> {
+    /// Returns the node that acknowledged the write which `client` began at the time `invoked`.
+    fn server_of(&self, client: ClientId, invoked: SimTime) -> Option<NodeId> {
+        if self.topology.is_stack() {
+            return (self.last_responder.filter(|it| it.1 >= invoked)).map(|it| it.0);
+        }
         let recorded = self
             .servers
             .get(&client)

@@ -2,6 +2,7 @@
 
 pub use crate::command_host::evidence::{ExecutionEvidence, Request, TestResult};
 pub use crate::entry_points::{run_with_pauses, run_with_traffic};
+pub use crate::link_survey::Links;
 pub use crate::pauses::{PauseFn, Resumption};
 pub use crate::trial::{
     CLOCK_RESTORED, COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze, Stop, Trial,

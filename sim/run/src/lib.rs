@@ -128,6 +128,7 @@ mod io_tracker;
 mod lasting_faults;
 mod leadership;
 mod lifecycle;
+mod link_survey;
 mod load_factor;
 mod load_meter;
 mod loss;

@@ -28,6 +28,7 @@ mod strategy;
 mod target;
 #[doc(hidden)]
 pub mod testing;
+mod topology;
 pub mod values;
 mod vocabulary;
 pub mod workloads;

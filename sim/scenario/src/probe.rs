@@ -10,7 +10,9 @@ mod draft;
 mod failures;
 mod observed;
 mod sites;
+mod stack;
 mod summary;
+mod temporary;
 mod test_points;
 
 #[doc(hidden)]
@@ -121,13 +123,8 @@ pub(crate) fn measure_with_notes(
             }
         }
         lines.extend(summary::describe(&values));
-        if values.assertions.is_empty()
-            && matches!(&scenario.swarm_shape.chains, Some(Chains::Named(it)) if it.0.contains(&Chain::AtAssertion))
-        {
-            notes.push(
-                "the chain `at-assertion` has no effect, because no probe reached an assertion"
-                    .to_string(),
-            );
+        if let Some(Chains::Named(named)) = &scenario.swarm_shape.chains {
+            notes.extend(named.0.iter().filter_map(|it| note_unfit(*it, &values)));
         }
         scenario.set_calibration(values);
     }
@@ -163,6 +160,21 @@ pub(crate) fn measure_with_notes(
         notes.extend(all.failed_probes().map(|it| it.about.clone()));
     }
     (lines, notes)
+}
+
+/// Returns a note if `chain` needs something that the probes did not find.
+fn note_unfit(chain: Chain, values: &Calibration) -> Option<String> {
+    let reason = match chain {
+        Chain::AtAssertion if values.assertions.is_empty() => "no probe reached an assertion",
+        Chain::Dependency | Chain::BetweenCalls if values.dependencies.is_empty() => {
+            "the probes found no stack of services"
+        }
+        _ => return None,
+    };
+    let name = chain.name();
+    Some(format!(
+        "the chain `{name}` has no effect, because {reason}"
+    ))
 }
 
 fn has_no_effect(scenario: &Scenario, values: &Calibration) -> bool {

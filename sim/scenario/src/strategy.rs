@@ -26,8 +26,9 @@ pub(crate) const REGISTRY: &[&dyn Strategy] = &[
     &test_schedules::TestSchedules,
     &picked::PickedKinds,
     &aimed::AimedSequences,
-    // This takes some seeds from the chains, so it precedes them.
+    // These take some seeds from the chains, so they precede them.
     &unseen::UnseenRestarts,
+    &chains::StackCases,
     &chains::FocusedChains,
     &conditions::Conditions,
 ];

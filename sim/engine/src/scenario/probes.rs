@@ -161,6 +161,8 @@ fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
     let mut observed = Observed::default();
     observed.add(&run.history, &survey.system_calls());
     observed.add_calls(&survey.records());
+    let links = survey.links();
+    observed.add_links(&links.topology, &links.series);
     observed.prints = survey.prints();
     observed.add_reached(&run.history, survey.reached());
     let view = squall_history::View::new(&run.history);

@@ -245,11 +245,8 @@ fn limits(
 ) -> BinarySystem {
     let mut limits = BinarySystem::new(&document.name.0, service);
     let roles = kinds.iter().filter_map(|kind| {
-        Some(NodeRole::new(
-            kind.role.as_ref()?,
-            kind.count,
-            kind.serves_clients,
-        ))
+        let role = NodeRole::new(kind.role.as_ref()?, kind.count, kind.serves_clients);
+        Some(role.with_program(kind.binary.as_ref().map_or("", |it| &it.0)))
     });
     limits.roles = roles.collect();
     limits.allows_no_workload = !document.has_protocol();

@@ -2,6 +2,7 @@
 
 use super::{
     call_filter::{Message, PathPattern},
+    dependency::{Dependency, RoleName},
     limits::DEFAULT_FAILOVER,
 };
 use crate::{
@@ -47,6 +48,10 @@ pub struct Calibration {
     pub sites: Vec<Site>,
     /// The assertions and events that programs reach.
     pub(crate) assertions: Vec<AssertionSite>,
+    /// The calls between the services of a stack. Any other system has none.
+    pub(crate) dependencies: Vec<Dependency>,
+    /// The roles of a stack whose nodes are peers.
+    pub(crate) replicas: Vec<RoleName>,
     /// The probes that broke the service. They are not part of the `calibration` section.
     pub(crate) failed_probes: Vec<FailedProbe>,
 }
@@ -144,6 +149,11 @@ arguments! {
         idle_calls_per_second: Count = Number(0),
         /// the number of system calls for the restart of one node
         calls_per_restart: Count = Number(0),
+        /// in a stack of services, each `caller` and its `callee`, with the number of `requests`
+        /// that it sends in a row
+        dependencies: Option<List<Dependency>>,
+        /// in a stack of services, the roles whose nodes may have a leader among them
+        replicas: Option<List<RoleName>>,
         /// the distinct ways in which nodes change files
         sites: List<SiteSection>,
         /// the assertions and events that programs reach
@@ -212,6 +222,8 @@ impl Default for Calibration {
             calls_per_restart: 0,
             sites: Vec::new(),
             assertions: Vec::new(),
+            dependencies: Vec::new(),
+            replicas: Vec::new(),
             failed_probes: Vec::new(),
         }
     }
@@ -222,6 +234,10 @@ impl Calibration {
     pub fn to_yaml_text(&self) -> String {
         let section = CalibrationSection::from(self).write();
         emit(&single_entry("calibration", section))
+    }
+
+    pub(crate) fn is_stack_without_replicas(&self) -> bool {
+        !self.dependencies.is_empty() && self.replicas.is_empty()
     }
 
     pub(crate) fn longest_outage(&self) -> Duration {
@@ -258,6 +274,8 @@ impl From<CalibrationSection> for Calibration {
             calls_per_restart: section.calls_per_restart.0,
             sites: section.sites.0.into_iter().map(site).collect(),
             assertions: section.assertions.map_or(vec![], |it| it.0),
+            dependencies: section.dependencies.map_or(vec![], |it| it.0),
+            replicas: section.replicas.map_or(vec![], |it| it.0),
             failed_probes: Vec::new(),
         }
     }
@@ -283,6 +301,8 @@ impl From<&Calibration> for CalibrationSection {
             calls_per_operation: Number(values.calls_per_operation),
             idle_calls_per_second: Number(values.idle_calls_per_second),
             calls_per_restart: Number(values.calls_per_restart),
+            dependencies: Some(List(values.dependencies.clone())).filter(|it| !it.0.is_empty()),
+            replicas: Some(List(values.replicas.clone())).filter(|it| !it.0.is_empty()),
             sites: List(values.sites.iter().map(site).collect()),
             assertions: Some(List(values.assertions.clone())).filter(|it| !it.0.is_empty()),
         }

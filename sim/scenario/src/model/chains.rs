@@ -31,6 +31,8 @@ words! {
         Random = "random",
         AtAssertion = "at-assertion",
         Deploy = "deploy",
+        Dependency = "dependency",
+        BetweenCalls = "between-calls",
     }
 }
 
@@ -125,6 +127,11 @@ impl Stated {
                 }
             }
         }
+    }
+
+    /// Makes chains leave a setting as it is.
+    pub(crate) fn keep(&mut self, path: &str) {
+        self.paths.insert(path.to_string());
     }
 
     /// Returns whether chains must leave the setting as it is.

@@ -1,6 +1,11 @@
 //! Fits the size of a scenario's cluster to the roles of its system file.
 
-use super::{clients::Sticky, cluster::Cluster, scenario::Scenario};
+use super::{
+    clients::Sticky,
+    cluster::Cluster,
+    dependency::{Dependency, RoleName},
+    scenario::Scenario,
+};
 use crate::{
     BinarySystem, Decoder, NodeRole,
     vocabulary::assign_roles,
@@ -73,6 +78,23 @@ impl Scenario {
         let binary = self.profile.binary.as_ref();
         let roles = binary.map_or(&[][..], |binary| &binary.roles);
         assign_roles(roles, size)
+    }
+
+    /// Returns the calls between services. There are some only in a calibrated stack.
+    pub(crate) fn dependencies(&self) -> &[Dependency] {
+        self.calibration().map_or(&[], |it| &it.dependencies)
+    }
+
+    /// Returns whether the system is a stack of services, none of which can have a leader.
+    pub(crate) fn is_stack_without_peers(&self) -> bool {
+        !self.profile.capabilities.leaders
+            && (self.calibration()).is_some_and(|it| it.is_stack_without_replicas())
+    }
+
+    /// Returns the nodes of a role in a cluster of `size` nodes.
+    pub(crate) fn nodes_of(&self, name: &RoleName, size: u32) -> Vec<NodeId> {
+        let role = self.roles(size).into_iter().find(|it| it.0.name == name.0);
+        role.map_or(vec![], |(_, nodes)| nodes)
     }
 
     /// Returns the node ids of each role in a cluster of `size` nodes.

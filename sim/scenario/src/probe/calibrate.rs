@@ -15,9 +15,10 @@ use crate::{
         Fault,
         build::{self, CrashState, Direction, INSTANT},
     },
+    model::RoleName,
     workloads::SharedArgument::Think,
 };
-use squall_history::Op;
+use squall_history::{NodeId, Op};
 use std::time::Duration;
 
 /// The number of writes before a probe's first fault.
@@ -56,7 +57,7 @@ pub(super) fn calibrate(scenario: &Scenario, run: &mut Runner<'_>) -> (Calibrati
     };
     if probes.start().is_some() {
         probes.load();
-        if scenario.cluster.smallest() > 1 {
+        if scenario.cluster.smallest() > 1 && !probes.lacks_peers() {
             probes.failover();
             if !probes.values.sites.is_empty() {
                 probes.catch_up();
@@ -97,6 +98,26 @@ impl Probes<'_, '_> {
 
     fn has_commands(&self) -> bool {
         !self.base.0.command_clients().is_empty()
+    }
+
+    fn lacks_peers(&self) -> bool {
+        self.values.is_stack_without_replicas() && !self.scenario.profile.capabilities.leaders
+    }
+
+    fn nodes_of<'n>(&self, roles: impl Iterator<Item = &'n RoleName>) -> Vec<NodeId> {
+        let size = self.scenario.cluster.smallest();
+        roles
+            .flat_map(|it| self.scenario.nodes_of(it, size))
+            .collect()
+    }
+
+    /// Returns the nodes at the bottom of a stack without peers. These are usually databases, whose
+    /// many sites of recovery and shutdown would take the faults away from their callers.
+    fn stores(&self) -> Vec<NodeId> {
+        let all = &self.values.dependencies;
+        let is_store = |role: &&RoleName| all.iter().all(|it| it.caller != **role);
+        let callees = all.iter().map(|it| &it.callee);
+        self.nodes_of(callees.filter(is_store).filter(|_| self.lacks_peers()))
     }
 
     fn first_writes(&self) -> u64 {
@@ -201,8 +222,10 @@ impl Probes<'_, '_> {
         self.values.restart = rounded(outage);
         let nodes = u64::from(self.base.0.cluster.smallest());
         self.values.calls_per_restart = run.calls_between(at, at + outage.max(SECOND / 10)) / nodes;
+        run.stack.store(&mut self.values);
+        let stores = self.stores();
         sites::add(&mut self.values.sites, &run, SiteCause::Recovery, |it| {
-            it.in_recovery
+            it.in_recovery && !stores.contains(&it.node)
         });
         Some(())
     }
@@ -243,6 +266,7 @@ impl Probes<'_, '_> {
     /// Finds the sites of steady load, of a graceful stop, and of the recovery that follows.
     fn load(&mut self) -> Option<()> {
         let (known, grace) = (self.values.sites.clone(), SECOND * 2);
+        let stores = self.stores();
         for factor in [1, 4] {
             let (mut draft, writes) = (self.busy(), self.affordable_writes() * factor);
             draft.idle(
@@ -263,7 +287,8 @@ impl Probes<'_, '_> {
             sites::add_load(found, &run, reached.unwrap_or(run.end), 0);
             let is_complete = found.len() == known.len() || sites::has_compacted(found);
             sites::add(found, &run, SiteCause::Shutdown, |it| {
-                it.in_recovery || (has_fault && (end..end + grace).contains(&it.at))
+                let is_stopping = has_fault && (end..end + grace).contains(&it.at);
+                (it.in_recovery || is_stopping) && !stores.contains(&it.node)
             });
             if reached.is_none() {
                 let done = run.writes.len();
@@ -271,7 +296,7 @@ impl Probes<'_, '_> {
                     "the load probe ended after {done} of {writes} writes"
                 ));
             }
-            if is_complete || self.has_commands() || reached.is_none() {
+            if is_complete || self.has_commands() || self.lacks_peers() || reached.is_none() {
                 break;
             }
         }
@@ -301,7 +326,15 @@ impl Probes<'_, '_> {
         self.run("failover", &draft, &self.stop(AT_ONCE))
     }
 
-    /// Measures the loss of the leader or, if there is none, of each of the first three nodes.
+    /// Returns the replicas of a stack, or else all nodes.
+    fn peers(&self) -> Vec<NodeId> {
+        match self.values.replicas.is_empty() {
+            true => (1..=self.base.0.cluster.smallest()).map(NodeId).collect(),
+            false => self.nodes_of(self.values.replicas.iter()),
+        }
+    }
+
+    /// Measures the loss of the leader or, if there is none, of each of the first three peers.
     fn failover(&mut self) -> Option<()> {
         if self.base.0.can_target_leader() {
             let run = self.lose(&Target::LEADER)?;
@@ -310,8 +343,8 @@ impl Probes<'_, '_> {
                 return self.add_failover(&run);
             }
         }
-        (1..=self.base.0.cluster.smallest().min(3)).try_for_each(|number| {
-            let run = self.lose(&Target::node(number))?;
+        self.peers().into_iter().take(3).try_for_each(|node| {
+            let run = self.lose(&Target::node(node.0))?;
             self.add_failover(&run)
         })
     }
@@ -338,8 +371,10 @@ impl Probes<'_, '_> {
     /// Finds the sites of a follower that returns after the others have rotated their files.
     fn catch_up(&mut self) -> Option<()> {
         let target = match self.values.leader {
-            Some(_) => Target::Chosen(PlannedTarget::Follower(1)),
-            None => Target::node(self.base.0.cluster.smallest()),
+            Some(_) if self.values.replicas.is_empty() => {
+                Target::Chosen(PlannedTarget::Follower(1))
+            }
+            leader => Target::node(self.peers().into_iter().rfind(|it| Some(*it) != leader)?.0),
         };
         let writes =
             self.first_writes() * 2 + sites::cycle(&self.values.sites).unwrap_or(0) * 5 / 4;

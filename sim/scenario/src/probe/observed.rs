@@ -1,12 +1,16 @@
 //! The facts that a probe run yields, and the rule that ends it.
 
-use super::assertions::{Reached, summarize};
-use crate::{Plan, Scenario};
+use super::{
+    assertions::{Reached, summarize},
+    stack::Stack,
+    temporary::{pattern_of, scratch_files},
+};
+use crate::{Plan, Scenario, topology::Topology};
 use serde::{Deserialize, Serialize};
 use squall_history::{
     CommandOp, Effect, EffectChange, Entry, EntryKind, LEADER_INFERRED, NodeId, OpId, Party,
     SimTime,
-    calls::{CallRecord, FileCall, site_pattern},
+    calls::{CallRecord, FileCall},
 };
 use std::{collections::BTreeMap, time::Duration};
 
@@ -87,6 +91,9 @@ pub(super) struct Change {
     pub(super) node: NodeId,
     pub(super) site: (FileCall, String),
     pub(super) in_recovery: bool,
+    /// True if the file was only in use for a moment.
+    #[serde(default)]
+    pub(super) is_scratch: bool,
 }
 
 /// The main violation of a probe run.
@@ -113,6 +120,8 @@ pub struct Observed {
     pub prints: Vec<usize>,
     #[serde(default)]
     pub(super) reached: Vec<Reached>,
+    #[serde(default)]
+    pub(super) stack: Stack,
     pub(super) end: Duration,
     /// The first checker whose verdict is not `valid`, if the run was checked.
     pub failed_checker: Option<String>,
@@ -212,12 +221,20 @@ impl Observed {
 
     /// Adds the calls with which nodes changed files.
     pub fn add_calls(&mut self, records: &[CallRecord]) {
+        let scratch = scratch_files(records);
         self.changes.extend(records.iter().map(|record| Change {
             at: elapsed(record.at),
             node: record.node,
-            site: (record.call, site_pattern(&record.path)),
+            site: (record.call, pattern_of(&record.path)),
             in_recovery: record.in_recovery,
+            is_scratch: scratch.contains(&(record.node, &*record.path)),
         }));
+    }
+
+    /// Adds the traffic between nodes, with the length of each series of requests from one to another.
+    #[doc(hidden)]
+    pub fn add_links(&mut self, topology: &Topology, series: &BTreeMap<[NodeId; 2], Vec<u64>>) {
+        self.stack = Stack::of(topology, series);
     }
 
     /// Adds the times at which hosts reached assertions in the run with this history.

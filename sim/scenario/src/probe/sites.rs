@@ -34,7 +34,7 @@ pub(super) fn add(
     cause: SiteCause,
     select: impl Fn(&Change) -> bool,
 ) {
-    for change in run.changes.iter().filter(|change| select(change)) {
+    for change in run.changes.iter().filter(|it| !it.is_scratch && select(it)) {
         let (call, path) = change.site.clone();
         let cause = if change.in_recovery {
             SiteCause::Recovery
@@ -61,7 +61,7 @@ pub(super) fn add_load(sites: &mut Vec<Site>, run: &Observed, end: Duration, val
     };
     let mut times: BTreeMap<_, BTreeMap<_, Vec<Duration>>> = BTreeMap::new();
     for change in &run.changes {
-        if !change.in_recovery && (start..end).contains(&change.at) {
+        if !change.in_recovery && !change.is_scratch && (start..end).contains(&change.at) {
             let of_site = times.entry(&change.site).or_default();
             of_site.entry(change.node).or_default().push(change.at);
         }

@@ -40,8 +40,12 @@ pub(super) fn describe(values: &Calibration) -> Vec<String> {
             values.assertions.len()
         )
     });
+    let calls = values.dependencies.iter();
+    let calls = Vec::from_iter(calls.map(|it| format!("{} > {}", it.caller.0, it.callee.0)));
+    let stack = (!calls.is_empty()).then(|| format!("calls: {}", calls.join(", ")));
     [times, storage]
         .into_iter()
+        .chain(stack)
         .chain(costs)
         .chain(assertions)
         .collect()

@@ -18,11 +18,14 @@ mod concurrency;
 mod deploy;
 mod messages;
 mod replication;
+mod stack;
 mod steps;
 mod storage;
 #[cfg(test)]
 mod tests;
 mod timeline;
+
+pub(super) use stack::StackCases;
 
 use super::{Strategy, settings};
 use crate::{

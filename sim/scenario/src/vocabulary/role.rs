@@ -12,6 +12,8 @@ pub struct NodeRole {
     pub count: Option<u32>,
     /// Whether clients send requests to these nodes.
     pub serves_clients: bool,
+    /// The path of the program, if it is known.
+    program: Option<String>,
 }
 
 impl NodeRole {
@@ -21,7 +23,19 @@ impl NodeRole {
             name: name.into(),
             count,
             serves_clients,
+            program: None,
         }
+    }
+
+    /// Sets the path of the role's program.
+    #[doc(hidden)]
+    pub fn with_program(mut self, path: &str) -> NodeRole {
+        self.program = Some(path.to_string());
+        self
+    }
+
+    pub(crate) fn shares_program(&self, other: &NodeRole) -> bool {
+        self.program == other.program
     }
 }
 

@@ -1,6 +1,6 @@
 //! The kinds of chain, and the systems that each applies to.
 
-use super::{allowed::allows, assertions, deploy, timeline::Timeline};
+use super::{allowed::allows, assertions, deploy, stack, timeline::Timeline};
 use crate::{
     Decoder,
     faults::build::{Delay, IoError, Jump, Kill, Kind, Partition, ResetConnections, Stop},
@@ -40,6 +40,9 @@ impl Chain {
             Chain::Race => entry(5, None, Timeline::race),
             Chain::AtAssertion => entry(5, None, Timeline::at_assertion),
             Chain::Deploy => entry(3, Some(Stop::NAME), Timeline::deploy),
+            // These also have seeds of their own, in `StackCases`.
+            Chain::Dependency => entry(1, None, |it| it.any_stack_case(Chain::Dependency)),
+            Chain::BetweenCalls => entry(1, None, |it| it.any_stack_case(Chain::BetweenCalls)),
             // The swarm's picked kinds fill this time.
             Chain::Random => entry(1, None, |it| it.wait(it.pace.failover * 8)),
         }
@@ -64,6 +67,9 @@ impl Chain {
         if self == Chain::AtAssertion {
             return assertions::why_unfit(scenario, nodes).map(str::to_string);
         }
+        if matches!(self, Chain::Dependency | Chain::BetweenCalls) {
+            return stack::why_unfit(scenario, self).map(str::to_string);
+        }
         if scenario.workloads.is_empty() && self != Chain::Random {
             return Some("it needs a workload".to_string());
         }
@@ -71,7 +77,9 @@ impl Chain {
             return Some("it needs `guarantees.graceful_restarts` in the system file".to_string());
         }
         let kind = self.entry().needs?;
-        if nodes == 1 && kind == Partition::NAME {
+        let is_named = scenario.swarm_shape.chains != Some(Chains::All);
+        let lacks_peers = nodes == 1 || (scenario.is_stack_without_peers() && !is_named);
+        if lacks_peers && kind == Partition::NAME {
             return Some("it needs several nodes".to_string());
         }
         (!allows(scenario, kind)).then(|| format!("it needs the fault `{kind}`"))
@@ -96,6 +104,11 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, place: SourceLocation)
     for chain in &named.0 {
         if *chain == Chain::AtAssertion
             && assertions::may_fit_later(scenario, scenario.cluster.smallest())
+        {
+            continue;
+        }
+        if matches!(chain, Chain::Dependency | Chain::BetweenCalls)
+            && stack::may_fit_later(scenario)
         {
             continue;
         }

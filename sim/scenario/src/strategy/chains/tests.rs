@@ -79,8 +79,8 @@ fn links_flap_no_faster_than_a_plan_allows() {
 
 #[test]
 fn the_first_seeds_try_every_chain() {
-    // The service has no assertions.
-    let (scenario, count) = (scenario(&[]), Chain::WORDS.len() - 2);
+    // The service has no assertions, no guarantee of graceful restarts, and no dependencies.
+    let (scenario, count) = (scenario(&[]), Chain::WORDS.len() - 4);
     let tried: BTreeSet<_> = (0..count as u64)
         .map(|seed| main_chain(&scenario, 3, seed))
         .collect();

@@ -40,18 +40,9 @@ impl RoleTarget {
             name?,
             share.map_or(Some(Share::All), |it| Share::read(decoder, it)),
         );
-        let text = decoder.text(name, "the name of a role")?;
-        let binary = decoder.scope.profile.binary.as_ref();
-        let roles = binary.map_or(Vec::new(), |binary| binary.roles.clone());
-        let Some(index) = roles.iter().position(|role| role.name == text) else {
-            let names: Vec<&str> = roles.iter().map(|role| role.name.as_str()).collect();
-            let help = match names[..] {
-                [] => "roles are the keys of `nodes` in the system file given by `--system`".into(),
-                _ => suggest(text, &names),
-            };
-            let message = format!("this system has no role `{}`", excerpt(text));
-            return decoder.error(Diagnostic::new(name.place, message).help(help));
-        };
+        let index = RoleTarget::read_index(decoder, name)?;
+        let roles = decoder.scope.profile.binary.as_ref()?.roles.clone();
+        let text = &roles[index].name;
         let (share, needed) = (share?, share?.min_nodes());
         if let Some(count) = roles[index].count.filter(|count| *count < needed) {
             let message =
@@ -64,6 +55,22 @@ impl RoleTarget {
             index,
             share,
         })
+    }
+
+    /// Decodes the name of a role, and returns its position in the system file.
+    pub(crate) fn read_index(decoder: &mut Decoder, name: &Node) -> Option<usize> {
+        let text = decoder.text(name, "the name of a role")?;
+        let roles = decoder.scope.profile.binary.iter().flat_map(|it| &it.roles);
+        let names: Vec<&str> = roles.map(|role| role.name.as_str()).collect();
+        if let Some(index) = names.iter().position(|it| *it == text) {
+            return Some(index);
+        }
+        let help = match names[..] {
+            [] => "roles are the keys of `nodes` in the system file given by `--system`".into(),
+            _ => suggest(text, &names),
+        };
+        let message = format!("this system has no role `{}`", excerpt(text));
+        decoder.error(Diagnostic::new(name.place, message).help(help))
     }
 
     pub(crate) fn write(&self) -> Yaml {

@@ -1,0 +1,395 @@
+//! The chains for a stack of services, which fail the calls between its roles.
+//!
+//! The calibration lists a stack's dependencies, so these chains have a finite number of [`Case`]s.
+//! [`StackCases`] gives most seeds one case each, in a fixed order. Such a run ends without a restart,
+//! which would cure a caller that is stuck.
+
+#[cfg(test)]
+mod tests;
+
+use super::{
+    allowed::allows,
+    timeline::{Start, Timeline},
+};
+use crate::{
+    Party, Span, Target,
+    faults::build::{
+        self, Delay, Direction, Kill, Kind, Links, Partition, Pause, ResetConnections, Stop,
+    },
+    model::{CalibrationSetting, Chain, Chains, Dependency, RoleName, Scenario},
+    plan::Draft,
+    strategy::{Strategy, pace::Pace, settings},
+    workloads::{Commands, SharedArgument},
+};
+use squall_history::{
+    NodeId,
+    calls::{CallFilter, CallPoint, Callers, Period, Side},
+};
+use std::time::Duration;
+
+/// The number of times that one run kills a caller.
+const KILLS: u32 = 3;
+
+/// The number of times that a slow dependency receives requests late.
+const LATE_PERIODS: u32 = 16;
+
+/// The time that a service gets to start and reconnect. Clients cannot see that of a worker, so it is
+/// not measured.
+const RECONNECT: Duration = Duration::from_secs(3);
+
+/// The length of a silence, which exceeds the usual timeouts of a request.
+const SILENCE: Duration = Duration::from_secs(4);
+
+/// The lengths of long outages in consecutive rounds, in seconds. They exhaust a caller's retries.
+const OUTAGES: [u32; 3] = [35, 12, 70];
+
+/// A way in which a dependency fails.
+#[derive(Clone, Copy, PartialEq)]
+enum Failure {
+    Silent,
+    Down,
+    Slow,
+    LostReply,
+    Restarted,
+}
+
+/// Each failure in the order of its turn, with its name and the kinds of fault that can cause it.
+const FAILURES: [(Failure, &str, &[&str]); 5] = [
+    (Failure::Silent, "silent", &[Pause::NAME, Partition::NAME]),
+    (Failure::Down, "down", &[Kill::NAME]),
+    (Failure::Slow, "slow", &[Delay::NAME]),
+    (Failure::LostReply, "lost-reply", &[ResetConnections::NAME]),
+    (Failure::Restarted, "restarted", &[Kill::NAME]),
+];
+
+#[derive(Clone)]
+enum Step {
+    /// A role fails while its callers stay up.
+    Fail(RoleName, Failure),
+    /// A caller is killed after each of these requests in a series.
+    Kill(Dependency, Vec<u32>),
+}
+
+/// One thing that a chain can do in a given stack.
+#[derive(Clone)]
+struct Case {
+    /// A name that does not depend on the seed, such as `db silent`.
+    name: String,
+    step: Step,
+}
+
+/// Returns the cases of `chain`. Every role has a turn before any has its second.
+fn cases(scenario: &Scenario, chain: Chain) -> Vec<Case> {
+    let (dependencies, mut all) = (scenario.dependencies(), Vec::<Case>::new());
+    let mut add = |words: &[&str], step| {
+        let name = words.join(" ");
+        if all.iter().all(|it| it.name != name) {
+            all.push(Case { name, step });
+        }
+    };
+    if chain == Chain::Dependency {
+        for (failure, word, kinds) in FAILURES {
+            let is_allowed = kinds.iter().any(|kind| allows(scenario, kind));
+            for it in dependencies.iter().filter(|_| is_allowed) {
+                add(
+                    &[&it.callee.0, word],
+                    Step::Fail(it.callee.clone(), failure),
+                );
+            }
+        }
+    } else if allows(scenario, Kill::NAME) {
+        let longest = dependencies.iter().map(|it| it.requests.to_u32()).max();
+        for first in (1..=longest.unwrap_or(0)).step_by(KILLS as usize) {
+            for it in dependencies {
+                let requests = Vec::from_iter((first..=it.requests.to_u32()).take(KILLS as usize));
+                if let Some(last) = requests.last() {
+                    let range = format!("{first}-{last}");
+                    let words = [&it.caller.0, "killed at", &it.callee.0, &range];
+                    add(&words, Step::Kill(it.clone(), requests));
+                }
+            }
+        }
+    }
+    all
+}
+
+/// Returns the reason why one of this module's chains does not apply, if any.
+pub(super) fn why_unfit(scenario: &Scenario, chain: Chain) -> Option<&'static str> {
+    if scenario.workloads.is_empty() || scenario.dependencies().is_empty() {
+        Some("it needs a workload, and a `calibration` that has `dependencies`")
+    } else {
+        let reason = "the swarm allows none of its faults, such as `kill`";
+        cases(scenario, chain).is_empty().then_some(reason)
+    }
+}
+
+/// Returns whether the calibration may still find that the system is a stack.
+pub(super) fn may_fit_later(scenario: &Scenario) -> bool {
+    scenario.calibration == Some(CalibrationSetting::Auto)
+        && scenario.roles(scenario.cluster.smallest()).len() > 1
+}
+
+/// The strategy that takes the cases of a stack in turn.
+pub(in crate::strategy) struct StackCases;
+
+impl Strategy for StackCases {
+    fn applies(&self, scenario: &Scenario) -> bool {
+        scenario.swarm.is_some() && !scenario.dependencies().is_empty()
+    }
+
+    fn draw_settings(&self, draft: &mut Draft<'_>) {
+        let (chain, turn) = turn_of(&draft.plan, draft.turn);
+        let Some(chain) = chain else {
+            // The other seeds still take consecutive turns among all chains.
+            draft.turn = turn;
+            return;
+        };
+        let all = cases(&draft.plan, chain);
+        let (round, index) = (turn / all.len() as u64, turn % all.len() as u64);
+        let case = &all[index as usize];
+        let pace = draw_load(draft, chain, case);
+        let (plan, rng) = (&draft.plan, draft.stream("swarm stack"));
+        let mut timeline = Timeline::new(plan, pace, draft.nodes, rng);
+        timeline.chain = chain.name();
+        timeline.work();
+        timeline.stack_case(case, round);
+        let end = match plan.needs_whole_run() || plan.available.is_some() {
+            true => plan.duration,
+            false => timeline.now.min(plan.duration),
+        };
+        (draft.pending, draft.plan.duration) = (timeline.finish(end), end);
+        (draft.plan.swarm_shape.chains, draft.is_focused) = (None, true);
+        draft.plan.about.clone_from(&case.name);
+    }
+
+    fn draw_faults(&self, draft: &mut Draft<'_>) {
+        if draft.is_focused && draft.plan.swarm_shape.chains.is_none() {
+            let faults = std::mem::take(&mut draft.pending);
+            draft.add_sequences(&faults);
+        }
+    }
+}
+
+/// Returns the chain that gets a seed, or `None` for the ordinary rotation, and its earlier turns.
+fn turn_of(scenario: &Scenario, seed: u64) -> (Option<Chain>, u64) {
+    let (fail, kill) = (Some(Chain::Dependency), Some(Chain::BetweenCalls));
+    let mut slots = match scenario.is_stack_without_peers() {
+        true => vec![fail, kill, fail, None],
+        // The chains that test replication need their share.
+        false => vec![fail, None, kill, None, fail, None],
+    };
+    let chosen = (scenario.swarm_shape.chains.as_ref()).map_or(vec![], Chains::list);
+    let fits = |chain| chosen.contains(&chain) && why_unfit(scenario, chain).is_none();
+    slots.retain(|slot| slot.is_none_or(fits));
+    let (round, index) = (
+        seed / slots.len() as u64,
+        (seed % slots.len() as u64) as usize,
+    );
+    let count = |part: &[Option<Chain>]| part.iter().filter(|it| **it == slots[index]).count();
+    let earlier = round * count(&slots) as u64 + count(&slots[..index]) as u64;
+    (slots[index], earlier)
+}
+
+/// Draws the open settings. All workloads run, because each may take another path through the stack.
+fn draw_load(draft: &mut Draft<'_>, chain: Chain, case: &Case) -> Pace {
+    let (mut rng, plan) = (draft.stream("swarm stack settings"), &mut draft.plan);
+    // A request makes many round trips, so the measured latency holds only on the measured hardware.
+    for path in ["workloads", "cluster.network.latency", "cluster.disk.sync"] {
+        plan.stated.keep(path);
+    }
+    let kinds = plan.workloads.len() as u32;
+    // Late requests matter only if others contend for the same key.
+    let is_contended = matches!(case.step, Step::Fail(_, Failure::Slow));
+    let clients = match is_contended {
+        true => (12 / kinds).clamp(2, 4),
+        false => 4_u32.div_ceil(kinds).max(2),
+    };
+    // Between bursts, a request seldom overlaps another, so a trigger can count its calls.
+    let pause = Pace::of(plan, draft.nodes).operation * clients * kinds;
+    let think = Span::millis(0, (pause.as_millis() as u64).max(1) * 2);
+    let mut arguments = vec![
+        SharedArgument::Clients(clients),
+        SharedArgument::Think(think),
+    ];
+    if is_contended {
+        arguments.push(SharedArgument::Keys(1));
+        plan.stated.keep("workloads.*.mix");
+    }
+    if !plan.faults.is_empty() || plan.swarm.iter().any(|it| !it.vary.0.is_empty()) {
+        arguments.clear();
+    }
+    for argument in arguments {
+        let key = argument.entry().0;
+        for workload in &mut plan.workloads {
+            let path = |key| ["workloads", workload.kind(), key].join(".");
+            let (own, rate) = (path(key), path("rate"));
+            if Commands::of(&**workload).is_none()
+                && !plan.stated.has(&own)
+                && !plan.stated.has(&rate)
+                && let Some(changed) = argument.apply(&**workload, &plan.service, &plan.profile)
+            {
+                *workload = changed;
+                plan.stated.keep(&own);
+            }
+        }
+    }
+    settings::draw_open(draft, chain, &mut rng)
+}
+
+fn target_of(nodes: &[NodeId]) -> Target {
+    Target::from_parties(nodes.iter().copied().map(Party::Node).collect())
+}
+
+impl Timeline<'_> {
+    /// Draws any case of the chain, for a run that mixes it with others.
+    pub(super) fn any_stack_case(&mut self, chain: Chain) {
+        let (case, round) = (self.pick(&cases(self.plan, chain)), self.rng.below(6));
+        self.stack_case(&case, round);
+    }
+
+    /// Plans a case that has had `round` earlier turns.
+    fn stack_case(&mut self, case: &Case, round: u64) {
+        match &case.step {
+            Step::Fail(role, Failure::LostReply) => self.lose_replies(role),
+            Step::Fail(role, failure) => {
+                for target in self.parts_of(role) {
+                    self.fail(&target, *failure, round);
+                }
+            }
+            Step::Kill(dependency, requests) => {
+                for request in requests {
+                    self.kill_caller(dependency, *request);
+                }
+            }
+        }
+    }
+
+    /// Returns the targets for the node of a role that matters most, and then for all of its nodes.
+    fn parts_of(&mut self, role: &RoleName) -> Vec<Target> {
+        let nodes = self.plan.nodes_of(role, self.nodes);
+        let one = match nodes.len() {
+            0 => return vec![],
+            1 => None,
+            _ if self.has_leader(role) => Some(Target::LEADER),
+            _ => Some(target_of(&[self.pick(&nodes)])),
+        };
+        one.into_iter().chain([target_of(&nodes)]).collect()
+    }
+
+    fn has_leader(&self, role: &RoleName) -> bool {
+        let leader = self.plan.calibration().and_then(|it| it.leader);
+        leader.is_some_and(|it| self.plan.nodes_of(role, self.nodes).contains(&it))
+    }
+
+    fn fail(&mut self, target: &Target, failure: Failure, round: u64) {
+        self.fill();
+        match failure {
+            Failure::Silent => self.silence(target, round),
+            Failure::Down => {
+                let unit = Duration::from_secs(1).max(self.pace.failover / 4);
+                let length = unit * OUTAGES[round as usize % OUTAGES.len()];
+                let busy = (length / 4).min(self.load_round() * 3);
+                self.add_now(build::kill(target, length));
+                self.wait(busy);
+                self.rest(length - busy * 2);
+                self.wait(busy);
+            }
+            Failure::Slow => {
+                // Only some requests are late, so that whole operations of others overtake them.
+                let (period, way) = (self.pace.operation * 2, (Direction::To, Links::Peers));
+                let length = (period * LATE_PERIODS).min(self.time_for(200));
+                let starts = (0..LATE_PERIODS).map(|index| period * index);
+                for start in starts.filter(|it| *it < length) {
+                    let late = build::delay(target, way, Span::fixed(period), period / 4);
+                    self.add(self.here().after(start), late);
+                }
+                return self.rush(length);
+            }
+            Failure::Restarted => {
+                if self.allows(Stop::NAME) {
+                    self.add_now(build::stop(target, RECONNECT));
+                    self.wait(RECONNECT);
+                    self.reconnect();
+                    self.fill();
+                }
+                let down = self.moment();
+                self.crash(self.here(), target, down);
+                self.wait(down);
+            }
+            Failure::LostReply => unreachable!("a lost reply has no target"),
+        }
+        self.reconnect();
+    }
+
+    /// Makes the targets stop responding, without closing a connection.
+    fn silence(&mut self, target: &Target, round: u64) {
+        let length = SILENCE.max(self.pace.failover * 2);
+        if !self.allows(Pause::NAME) || (round % 3 == 1 && self.allows(Partition::NAME)) {
+            self.isolate(self.here(), target, length);
+        } else {
+            self.add_now(build::pause(target, length));
+            if round % 3 < 2 {
+                // The host has acknowledged the requests, so TCP never learns that it has lost them.
+                let (paused, down) = (self.name_targets(), self.moment());
+                self.cut_power(self.here().after(length * 15 / 16), &paused, down);
+            }
+        }
+        self.wait(length);
+    }
+
+    /// Loses the response to each request of each caller's series in turn.
+    fn lose_replies(&mut self, role: &RoleName) {
+        let all = self.plan.dependencies().iter();
+        for it in all.filter(|it| it.callee == *role) {
+            for request in 1..=it.requests.to_u32() {
+                if let Some(start) = self.await_send(Side::Before, [role, &it.caller], request) {
+                    let (target, links) = (Target::SUBJECT, Links::Peers);
+                    self.add(start, Box::new(ResetConnections { target, links }));
+                }
+            }
+        }
+        self.reconnect();
+    }
+
+    /// Kills a caller after it has sent a request, which therefore is the last one to take effect.
+    fn kill_caller(&mut self, it: &Dependency, request: u32) {
+        if let Some(start) = self.await_send(Side::After, [&it.caller, &it.callee], request) {
+            let down = self.moment();
+            self.add(start, build::kill(&Target::SUBJECT, down));
+            self.cost += self.pace.restart_cost;
+            self.reconnect();
+        }
+    }
+
+    /// Lets a node of one role send to another role, and returns the trigger for its `count`-th send.
+    fn await_send(&mut self, side: Side, roles: [&RoleName; 2], count: u32) -> Option<Start> {
+        let [senders, receivers] = roles.map(|role| self.plan.nodes_of(role, self.nodes));
+        if senders.is_empty() || receivers.is_empty() {
+            return None;
+        }
+        let mut sends = CallFilter::new(CallPoint::Send(side));
+        sends.on = Some(match senders.len() > 1 && self.has_leader(roles[0]) {
+            true => Callers::Leader,
+            false => Callers::Node(self.pick(&senders)),
+        });
+        (sends.to, sends.during) = (receivers, Some(Period::Service));
+        // The count must start between two series.
+        self.rest(self.pace.operation * 4);
+        let length = self.load_round() * 3;
+        let start = self.on(sends.into_event(), length).nth(count);
+        self.wait(length);
+        Some(start)
+    }
+
+    /// Returns the time in which each client makes one request.
+    fn load_round(&self) -> Duration {
+        self.pace.think + self.pace.operation
+    }
+
+    /// Waits until restarted services have started, and their callers have used them again.
+    fn reconnect(&mut self) {
+        self.recover();
+        self.rest(RECONNECT);
+        self.work();
+    }
+}
