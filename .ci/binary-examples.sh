@@ -25,7 +25,7 @@ build_program() {
 # check_service PROGRAM ARGUMENT...: a key-value service on port 8080 must pass the scenario of `squall init` twice with the same digest, and
 # must lose a write when it is given --no-sync.
 check_service() {
-  squall init --binary "$1" --port 8080 -- "${@:2}" >/dev/null
+  squall init --binary "$1" --client python --port 8080 -- "${@:2}" >/dev/null
   expect_exit 0 squall run scenarios/faults.yaml --system system.yaml --recheck
   grep '^VALID' "$work/output"
   sed -i '/^args:/s/]$/, --no-sync]/' system.yaml

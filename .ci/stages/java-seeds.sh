@@ -14,10 +14,9 @@ mkdir "$work/java" && cd "$work/java"
 javac -d . "$root/sim/init/tests/Server.java"
 jar --create --file app.jar --main-class Server Server.class
 squall init --binary java --port 8080 -- -jar app.jar >/dev/null
-# The request templates and a short duration save time. The JVM keeps its default compilers, whose stubs save the flags.
-sed -i '/^protocol: json-lines/,/^  workloads:/d; /^# protocol: http/,$s/^# //' system.yaml
+# A short duration saves time. The JVM keeps its default compilers, whose stubs save the flags.
 sed -i 's/^duration:.*/duration: 2s/' scenarios/swarm.yaml
-echo 'faults: [{ at: 0s, preempt: { target: all, for: 2s } }]' >>scenarios/swarm.yaml
+echo 'faults: [{ at: 0s, preempt: { target: all, at: [calls], for: 2s } }]' >>scenarios/swarm.yaml
 
 for ((core = 0; core < ${SQUALL_LOAD:-$(nproc)}; core++)); do
   # The loop ends with this script.

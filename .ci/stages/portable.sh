@@ -58,6 +58,6 @@ check_export postgresql systems/postgresql/scenarios/lost-write.yaml --system sy
 
 mkdir "$work/python" && cd "$work/python"
 cp "$root/sim/init/tests/server.py" .
-"$squall" init --binary python3 --port 8080 -- server.py --listen 0.0.0.0:8080 >/dev/null
+"$squall" init --binary python3 --client python --port 8080 -- server.py --listen 0.0.0.0:8080 >/dev/null
 restart 1 >restart.yaml
 check_export python restart.yaml --system system.yaml

@@ -1,5 +1,5 @@
-//! Writes the files for testing an unmodified program: a project with a system file, a client and
-//! two scenarios.
+//! Writes the files for testing an unmodified program: a project with a system file and two
+//! scenarios.
 
 mod command;
 mod existing_test;
@@ -51,6 +51,8 @@ pub struct Service {
     pub date: String,
     /// The command line of an existing test, which then replaces the client.
     pub test: Option<String>,
+    /// If true and there is no test, a Python program sends the requests instead of HTTP templates.
+    pub has_python_client: bool,
 }
 
 impl Service {
@@ -64,11 +66,12 @@ impl Service {
             nodes: 1,
             date: date.into(),
             test: None,
+            has_python_client: false,
         }
     }
 }
 
-/// Writes `squall.toml`, a system file, a client and two scenarios for `service` into `dir`, which
+/// Writes `squall.toml`, a system file, two scenarios and any client for `service` into `dir`, which
 /// may have other files. Returns a summary for the user.
 ///
 /// # Errors
@@ -79,7 +82,10 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
     let command = Command::new(&root, &service.working_dir, &service.binary, &service.args)?;
     let clients = match &service.test {
         Some(line) => existing_test::section(&root, &service.working_dir, line)?,
-        None => include_str!("../../template/binary/client.yaml").to_string(),
+        None if service.has_python_client => {
+            include_str!("../../template/binary/client.yaml").to_string()
+        }
+        None => include_str!("../../template/binary/http.yaml").to_string(),
     };
     let files = render(&root, service, &command, &clients);
     reject_existing(&files)?;
@@ -88,6 +94,12 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
         "The test runs on another host than the service. Check that `commands` in system.yaml \
          gives it the service's address"
             .to_string()
+    } else if !service.has_python_client {
+        format!(
+            "Squall sends GET and PUT requests for /kv/KEY to port {}. Edit `http` in system.yaml \
+             to match your service. For another protocol, `--client python` writes client.py instead",
+            service.port
+        )
     } else {
         format!(
             "client.py sends GET and PUT requests for /kv/KEY to port {}. Edit it to match your \
@@ -122,9 +134,10 @@ const UNSEEN_RESTART: &str = "  \
     - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 4 } }\n";
 
 fn templates(service: &Service) -> impl Iterator<Item = &(&str, &str)> {
+    let has_client = service.has_python_client && service.test.is_none();
     FILES
         .iter()
-        .filter(|(name, _)| service.test.is_none() || *name != "client.py")
+        .filter(move |(name, _)| has_client || *name != "client.py")
 }
 
 fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> Vec<File> {

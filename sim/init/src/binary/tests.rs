@@ -43,6 +43,21 @@ mounts: { /mnt/1: "../../app" }
 }
 
 #[test]
+fn a_python_client_replaces_the_templates_only_on_request() {
+    let (dir, mut service) = service();
+    for (has_python_client, protocol) in [(false, "http"), (true, "json-lines")] {
+        service.has_python_client = has_python_client;
+        let project = dir.path().join(protocol);
+        let file = system_file(&project, &service);
+        assert!(
+            file.contains(&format!("\nprotocol: {protocol}\n")),
+            "{file}"
+        );
+        assert_eq!(project.join("client.py").exists(), has_python_client);
+    }
+}
+
+#[test]
 fn arguments_stay_text() {
     let (dir, mut service) = service();
     service.args = vec!["a\"\\\nprotocol: @PORT@".to_string()];
@@ -72,6 +87,7 @@ fn an_interpreter_is_found_in_path_and_its_script_names_the_system() {
 #[test]
 fn nothing_is_written_after_an_error() {
     let (dir, mut service) = service();
+    service.has_python_client = true;
     fs::write(dir.path().join("client.py"), "mine").unwrap();
     let error = |service: &Service| create_for_binary(dir.path(), service).unwrap_err();
     assert!(matches!(error(&service), Error::Exists(_)));

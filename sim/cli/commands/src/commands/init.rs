@@ -10,16 +10,26 @@ use std::{
 const BINARY: &str = "An unmodified program";
 const HARNESS: &str = "A Rust harness";
 
+#[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
+enum Client {
+    Http,
+    Python,
+}
+
 #[derive(clap::Args)]
 pub(crate) struct Args {
     /// The directory to write to. For a Rust harness, it must be new, empty or a Cargo project
     /// [default with --binary: .]
     #[arg(required_unless_present = "binary")]
     dir: Option<PathBuf>,
-    /// Write a system file, a Python client and two scenarios for this executable or script
+    /// Write a system file and two scenarios for this executable or script
     #[arg(long, value_name = "PATH", help_heading = BINARY, conflicts_with_all = ["git", "rev", "path"])]
     binary: Option<PathBuf>,
-    /// Run this existing test as the workload, instead of writing a client
+    /// Send requests from HTTP templates, or from a client.py that can use any library and is
+    /// several times slower [default: http]
+    #[arg(long, value_name = "KIND", help_heading = BINARY, requires = "binary", conflicts_with = "test")]
+    client: Option<Client>,
+    /// Run this existing test as the workload, instead of a client
     #[arg(long, value_name = "COMMAND", help_heading = BINARY, requires = "binary")]
     test: Option<String>,
     /// The port on which the program serves clients [default: 8080]
@@ -70,6 +80,7 @@ fn service(binary: &Path, args: &Args) -> Service {
     let mut service = Service::new(binary, date.to_string());
     service.args.clone_from(&args.args);
     service.test.clone_from(&args.test);
+    service.has_python_client = args.client == Some(Client::Python);
     service.port = args.port.unwrap_or(service.port);
     service.nodes = args.nodes.unwrap_or(service.nodes);
     service

@@ -1,0 +1,7 @@
+# Squall sends these requests. Edit them to match your service (see docs/reference/http-clients.md).
+# For TLS or another protocol, `squall init --client python` writes a program that does.
+protocol: http
+http:
+  register:
+    read: GET /kv/{key}
+    write: PUT /kv/{key}
