@@ -15,6 +15,11 @@ const NATIVE_LIBRARIES: &str = "__gnu_cxx absl alloc antithesis_sdk boost bytes 
 const RUNTIME_FILES: &str = "ld libasan libc libc++ libc++abi libcrypto libdl libgcc_s libjemalloc \
     libm libpthread librt libssl libstdc++ libtcmalloc libtsan libubsan libz";
 
+/// The libraries of the virtual machines of Java and .NET. A stall in their compilers, collectors and
+/// class loaders tests only them, whereas the program's own code is generated.
+const VIRTUAL_MACHINE_FILES: &str = "libclrjit libcoreclr libextnet libhostfxr libhostpolicy libjava \
+    libjimage libjli libjsvml libjvm libmanagement libmanagement_ext libnet libnio libverify libzip";
+
 /// The functions through which a statically linked or inlined runtime reports its caller's error.
 const RUNTIME_FUNCTIONS: &str = "_Exit _exit _int_free _int_malloc _start abort calloc exit free \
     gsignal kill malloc malloc_printerr memcpy memmove memset panic_abort panic_unwind \
@@ -27,7 +32,8 @@ fn lists(list: &str, name: &str, separators: &[char]) -> bool {
 }
 
 pub(crate) fn is_runtime_file(name: &str) -> bool {
-    lists(RUNTIME_FILES, name, &['.', '-'])
+    let all = [RUNTIME_FILES, VIRTUAL_MACHINE_FILES];
+    all.iter().any(|files| lists(files, name, &['.', '-']))
 }
 
 /// The reason why a call of a function is a place for a stall.
