@@ -12,6 +12,8 @@ unset RUSTFLAGS CARGO_ENCODED_RUSTFLAGS RUSTDOCFLAGS CARGO_BUILD_RUSTFLAGS
 # Every workspace shares one target directory and omits debug info, as the root does.
 # Nothing is edited and rebuilt here, so incremental state would be wasted.
 export CARGO_TARGET_DIR=$root/target CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_TERM_COLOR=never
+# No stage may use probe runs that were cached outside it.
+export SQUALL_CACHE=0
 
 fail() {
   echo "error: $*" >&2

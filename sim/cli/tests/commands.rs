@@ -79,4 +79,6 @@ mod traffic;
 mod user_files;
 mod verdicts;
 mod violation_kinds;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod warm_up;
 mod watchdog;

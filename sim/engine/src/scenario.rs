@@ -1,5 +1,6 @@
 //! Finds and loads scenario files, and turns scenarios into plans.
 
+mod cache;
 pub mod probes;
 
 use crate::{Error, Systems, input};

@@ -1,4 +1,4 @@
-//! The setup phase: a period before time 0, in which only the nodes exist.
+//! The setup phase: a period before time 0, in which no fault fires.
 //!
 //! Inside this crate, times count from the machine's creation. Public methods, the `Watcher` and
 //! the `Tap` count from the *epoch*, which is the end of the setup phase if there is one.
@@ -17,7 +17,7 @@ impl Machine {
     /// # Panics
     /// If the machine has client hosts.
     pub fn begin_setup(&self) {
-        assert_eq!(self.config.clients, 0, "clients are added after the setup");
+        assert_eq!(self.config.clients, 0, "clients are added later");
         self.set_epoch(SimTime::MAX);
     }
 
@@ -28,16 +28,28 @@ impl Machine {
             .write_back_before(SimTime::MAX)
     }
 
+    /// Adds client hosts during the setup phase, until there are `count`.
+    #[doc(hidden)]
+    pub fn add_clients(&self, count: u32) {
+        self.add_client_hosts(&self.config, count);
+    }
+
+    /// Adds the missing client hosts, and gives all links the profile of `config`.
+    fn add_client_hosts(&self, config: &MachineConfig, count: u32) {
+        let (_, mut state) = self.lock();
+        let (hosts, nics): (Vec<_>, Vec<_>) = (state.hosts.len()..(config.nodes + count) as usize)
+            .map(|index| new_host(config, HostId(index)))
+            .unzip();
+        state.hosts.extend(hosts);
+        state.net.extend(nics, &config.link);
+    }
+
     /// Starts the time, and adopts the seed, client hosts, links, disks and scheduled reseed of
     /// `config`. [`config`](Self::config) continues to describe the setup phase.
     pub fn end_setup(&self, config: &MachineConfig) {
         self.set_epoch(self.elapsed());
+        self.add_client_hosts(config, config.clients);
         let (now, mut state) = self.lock();
-        let (hosts, nics): (Vec<_>, Vec<_>) = (0..config.clients)
-            .map(|client| new_host(config, HostId((config.nodes + client) as usize)))
-            .unzip();
-        state.hosts.extend(hosts);
-        state.net.extend(nics, &config.link);
         for host in &mut state.hosts {
             host.disk.profile = config.disk.clone();
         }

@@ -1,13 +1,12 @@
 //! The processes of clients, which may be killed and started again.
 
-use crate::{command_clients::CommandClients, context::RunContext, driver::Driver};
+use crate::{
+    command_clients::CommandClients, context::RunContext, driver::Driver, pack::BoxFuture,
+};
 use squall_effect::PowerLoss;
 use squall_history::ClientId;
 use squall_machine::SimEnv;
-use std::{
-    future::Future,
-    sync::{Arc, OnceLock},
-};
+use std::sync::{Arc, OnceLock};
 
 /// The clients of a run. Each has its own host, except for those that run commands.
 pub(crate) struct Clients {
@@ -39,12 +38,9 @@ impl Clients {
             .filter(|_| self.context.plan.command_clients().contains(&client.0))
     }
 
-    fn boot(&self, client: ClientId, task: impl Future<Output = ()> + Send + 'static) {
-        let machine = &self.context.machine;
-        machine.boot(machine.client_host(client.0), |_| async move {
-            task.await;
-            Ok(())
-        });
+    fn boot(&self, client: ClientId, task: BoxFuture<'static, ()>) {
+        let context = &self.context;
+        context.standby.run(&context.machine, client, task);
     }
 
     /// Kills a client. Returns false if it was not running.

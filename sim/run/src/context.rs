@@ -3,6 +3,7 @@
 use crate::{
     history_sink::HistorySink,
     recorder::Recorder,
+    standby::Standby,
     time_limits::is_quick_error,
     trial::{CLOCK_RESTORED, NO_TRIAL, Trial},
 };
@@ -46,6 +47,7 @@ pub(crate) struct RunContext {
     pub(crate) extended_end: Mutex<Option<SimTime>>,
     /// The result of [`changes_members`], which nodes need even in the setup phase.
     pub(crate) may_change_members: bool,
+    pub(crate) standby: Arc<Standby>,
 }
 
 /// Dereferences to the plan. The setup phase sees a reduced plan, so that it cannot depend on what

@@ -10,6 +10,7 @@ use crate::{
     clients::Clients,
     command_clients::CommandClients,
     commands,
+    connect::{connector, initial_contacts},
     context::RunContext,
     damage::Damage,
     disk_error_restarts::try_restart,
@@ -25,7 +26,7 @@ use crate::{
     loss,
     membership::Membership,
     no_workload,
-    pack::{ClientContext, Connect, NewClient, Pack},
+    pack::Pack,
     probe::probe_nodes,
     quorum::QuorumMonitor,
     service_events::FinalReadPlan,
@@ -35,8 +36,8 @@ use crate::{
 };
 use squall_effect::Party;
 use squall_history::{AvailableUntil, ClientId, EntryKind, NodeId, SimTime};
-use squall_machine::{LinkProfile, SimEnv, SimNet};
-use squall_scenario::{ClientOptions, Number, Sticky};
+use squall_machine::{LinkProfile, SimEnv};
+use squall_scenario::ClientOptions;
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
@@ -213,62 +214,21 @@ impl Director {
         [plan.client_options.clone(), timeouts::healed_clients(plan)]
     }
 
-    /// Returns the initial nodes that clients may contact.
-    fn initial_contacts(&self) -> Vec<NodeId> {
-        let membership = &self.interpreter.membership;
-        let (mut nodes, contacts) = (membership.founders(), membership.contacts());
-        nodes.retain(|id| contacts.contains_key(id));
-        nodes
-    }
-
-    /// Returns a function that creates a client. The returned function must be called on that
-    /// client's host.
-    fn connect(&self) -> Connect {
-        let (pack, hosts) = (self.pack.clone(), self.interpreter.membership.contacts());
-        let [options, healed] = self.client_options();
-        let initial = self.initial_contacts();
-        let params = self.context.plan.params().clone();
-        Arc::new(
-            move |NewClient {
-                      ordinal,
-                      sink,
-                      is_healed,
-                  }| {
-                let options = if is_healed { &healed } else { &options };
-                let mut members = hosts.clone();
-                if let Some(sticky) = options.sticky {
-                    let node = match sticky {
-                        Sticky::To(node) => node,
-                        Sticky::Each => initial[(ordinal as usize - 1) % initial.len()],
-                    };
-                    members.retain(|id, _| *id == node);
-                }
-                let retries = options.retries.map(Number::to_u32);
-                let client = ClientContext {
-                    members,
-                    net: SimNet::current(),
-                    op_timeout: options.timeout,
-                    retries,
-                    ordinal,
-                    sink,
-                };
-                pack.client_with_params(client, &params)
-            },
-        )
-    }
-
     /// Starts every client on its own host.
     fn start_clients(&self) -> Driver<SimEnv> {
-        let options = self.client_options();
+        let (options, membership) = (self.client_options(), &self.interpreter.membership);
         let mut final_reads = self.pack.leftovers();
-        final_reads.set_nodes(&self.initial_contacts());
+        final_reads.set_nodes(&initial_contacts(membership));
         let driver = Driver::new(
             self.context.clone(),
             self.interpreter.load_factor.clone(),
-            self.connect(),
+            connector(&self.context, membership, &self.pack, options.clone()),
             options,
             final_reads,
         );
+        if self.context.plan.planned_warm_up().is_some() {
+            (self.context.recorder).inspect(|history| driver.follow_warm_up(history));
+        }
         if self.context.plan.available.is_some() {
             driver.probe_after_waits();
         }
@@ -447,8 +407,6 @@ impl Director {
         if self.context.plan.clients() as usize == self.context.plan.command_clients().len() {
             return;
         }
-        let host = machine.client_host(driver.first_client().0);
-        machine.end_process(host, false);
         let nodes_total = self.interpreter.membership.hosts().len() as u32;
         let poll_timeout = reads_plan.poll_timeout + reads_plan.overtime * 2;
         let count = reads_plan.count();
@@ -457,11 +415,13 @@ impl Director {
             driver.final_reads(reads_plan, deadline, nodes_total),
             finished.clone(),
         );
-        machine.boot(host, |_| async move {
-            reads.await;
+        let standby = self.context.standby.clone();
+        let task = Box::pin(async move {
+            let program = reads.await;
+            standby.leave(program);
             notify.notify_one();
-            Ok(())
         });
+        (self.context.standby).run(machine, driver.first_client(), task);
         // The timeout covers a client that panics. The panic is returned as a harness error.
         let per_read = driver.abandon_timeout() + driver.read_grace();
         let mut late =

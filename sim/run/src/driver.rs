@@ -1,6 +1,7 @@
 //! Runs clients and records their operations, in simulated or real time.
 
 use crate::{
+    client_program::StartedProgram,
     history_sink::HistorySink,
     load_factor::LoadFactor,
     op_queue::{OpQueue, SharedOpQueue},
@@ -12,11 +13,11 @@ use crate::{
     write_recovery::WriteRecovery,
 };
 use squall_env::Env;
-use squall_history::{ClientId, EntryKind, NodeId, Op, OpId, OpResponse, SimTime};
+use squall_history::{ClientId, Entry, EntryKind, NodeId, Op, OpId, OpResponse, SimTime};
 use squall_judge::internal::{DELIVERED_LATE, FINAL_READ_FAILED, RECOVERED_LATE};
 use squall_scenario::{
     ClientOptions,
-    workloads::{COMMANDS, PlannedWorkload},
+    workloads::{COMMANDS, OpSource, PlannedWorkload},
 };
 use std::{
     collections::BTreeMap,
@@ -71,6 +72,7 @@ impl<E: Env> Driver<E> {
             served: BTreeMap::new(),
             writes: WriteRecovery::default(),
             probes_after_waits: false,
+            keeps_programs: false,
             in_flight: BTreeMap::new(),
             first_failures: BTreeMap::new(),
             sources: BTreeMap::new(),
@@ -117,6 +119,60 @@ impl<E: Env> Driver<E> {
                 }
                 let session = Session::<E>::new(&self.shared, ClientId(ordinal));
                 start(ordinal, Box::pin(session.run(source)));
+            }
+        }
+    }
+
+    /// Performs the operations of `source` as c1, without pauses, until `count` writes have succeeded
+    /// or the service seems not to work.
+    pub(crate) fn write(
+        &self,
+        mut source: Box<dyn OpSource>,
+        count: u64,
+    ) -> impl Future<Output = ()> + Send + use<E> {
+        const FAILURES_MAX: u32 = 20;
+        let session = Session::<E>::new(&self.shared, ClientId(1));
+        async move {
+            let (mut client, mut writes, mut failures) = (session.connect(), 0, 0);
+            while writes < count
+                && failures < FAILURES_MAX
+                && let Some((_, op)) = source.next()
+            {
+                if let Some(answer) = session.perform(&mut *client, &op).await {
+                    writes += u64::from(op.may_write());
+                    source.answered(&op, &answer);
+                } else {
+                    failures += 1;
+                    source.unanswered(&op);
+                    E::sleep(Duration::from_millis(100)).await;
+                }
+            }
+            client.close();
+        }
+    }
+
+    /// Continues after a warm-up with this history, so that the final reads cover its writes.
+    pub(crate) fn follow_warm_up(&self, history: &[Entry]) {
+        let progress = &mut *self.shared.lock();
+        let mut last: Option<&Op> = None;
+        progress.keeps_programs = true;
+        for entry in history {
+            match (&entry.what, last) {
+                (EntryKind::Invoke { op, ask, .. }, _) => {
+                    (progress.next_op, last) = (op.0, Some(ask));
+                    progress.final_reads.asked(ask);
+                }
+                (
+                    EntryKind::Ok {
+                        output, position, ..
+                    },
+                    Some(ask),
+                ) => {
+                    let (output, position) = (output.clone(), *position);
+                    (progress.final_reads).answered(ask, &OpResponse { output, position });
+                }
+                (EntryKind::Fail { .. }, Some(ask)) => progress.final_reads.failed(ask),
+                _ => {}
             }
         }
     }
@@ -272,13 +328,13 @@ impl<E: Env> Driver<E> {
     ///
     /// Each read is retried until it succeeds or the deadline passes. The deadline only applies
     /// after `nodes_total` failed attempts, so that every node is tried: removed members may be up
-    /// but unable to serve.
+    /// but unable to serve. Returns the client's program if the run keeps programs.
     pub(crate) fn final_reads(
         &self,
         plan: FinalReadPlan,
         deadline: SimTime,
         nodes_total: u32,
-    ) -> impl Future<Output = ()> + Send + use<E> {
+    ) -> impl Future<Output = Option<StartedProgram>> + Send + use<E> {
         let session = Session::<E>::new(&self.shared, self.first_client());
         let grace = self.read_grace();
         async move {
@@ -354,6 +410,8 @@ impl<E: Env> Driver<E> {
                 }
                 E::sleep(POLL_INTERVAL.max(thinned(polled_at.since(poll_deadline)))).await;
             }
+            let may_keep = session.shared.lock().keeps_programs;
+            client.program().filter(|_| may_keep)?.take()
         }
     }
 
@@ -361,7 +419,8 @@ impl<E: Env> Driver<E> {
     /// for up to `within`.
     pub fn run_final_reads(&self, within: Duration) -> impl Future<Output = ()> + Send + use<E> {
         let deadline = self.shared.history.now() + within;
-        self.final_reads(self.final_read_plan(Duration::ZERO), deadline, 1)
+        let reads = self.final_reads(self.final_read_plan(Duration::ZERO), deadline, 1);
+        async move { drop(reads.await) }
     }
 }
 

@@ -141,12 +141,8 @@ async fn test_requests(
     }
     let start = Start::of(context, driver);
     let (context, pack, driver) = (context.clone(), pack.clone(), driver.clone());
-    let (host, (sender, ended)) = (
-        machine.client_host(driver.first_client().0),
-        oneshot::channel::<()>(),
-    );
-    machine.end_process(host, false);
-    machine.boot(host, move |_| async move {
+    let (first_client, (sender, ended)) = (driver.first_client(), oneshot::channel::<()>());
+    let task = Box::pin(async move {
         let sink = StreamSink::new(drop);
         let client = ClientContext {
             members: nodes.iter().map(|id| (*id, contacts[id])).collect(),
@@ -156,7 +152,8 @@ async fn test_requests(
             ordinal: driver.first_client().0,
             sink: sink.clone(),
         };
-        let client = pack.client_with_params(client, context.plan.params());
+        let mut client = pack.client_with_params(client, context.plan.params());
+        context.standby.equip(client.program());
         let mut test = Test {
             sampler: Sampler::new(client, sink, driver.clone(), nodes, requests),
             operations: driver.invocations(),
@@ -169,8 +166,8 @@ async fn test_requests(
         }
         test.sampler.close();
         drop(sender);
-        Ok(())
     });
+    (interpreter.context.standby).run(machine, first_client, task);
     _ = ended.await;
 }
 

@@ -1,7 +1,9 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
+pub use crate::client_program::{ClientProgram, StartedProgram};
 pub use crate::command_host::evidence::{ExecutionEvidence, Request, TestResult};
 pub use crate::entry_points::{run_with_pauses, run_with_traffic};
+pub use crate::host_inputs::HostInputs;
 pub use crate::link_survey::Links;
 pub use crate::pauses::{PauseFn, Resumption};
 pub use crate::trial::{

@@ -2,10 +2,12 @@
 //! uses.
 
 use crate::{
+    client_program::ClientProgram,
     command_failure::CommandFailure,
     command_host::{CommandHost, CommandHostContext},
     context::RunContext,
     history_sink::HistorySink,
+    host_inputs::HostInputs,
     lifecycle::Lifecycle,
     service_events::{FinalReads, NoOp, ServiceEvents},
 };
@@ -260,6 +262,13 @@ pub trait Pack: Send + Sync {
         vec![]
     }
 
+    /// Returns the tracker of the host's files that runs read, if runs depend on nothing else but
+    /// these, the plan, the [`environment`](Pack::environment) and this build.
+    #[doc(hidden)]
+    fn host_inputs(&self) -> Option<&dyn HostInputs> {
+        None
+    }
+
     /// Returns the main future of a node's process. It is called inside the new process at every
     /// boot.
     ///
@@ -355,6 +364,12 @@ pub trait Client: Send {
     /// Releases the client's resources after its last operation. It is not called if the client is
     /// killed.
     fn close(&mut self) {}
+
+    /// Returns the program that performs the operations, if there is one.
+    #[doc(hidden)]
+    fn program(&mut self) -> Option<&mut dyn ClientProgram> {
+        None
+    }
 }
 
 /// A function that returns a node's final state. It must only read memory.

@@ -33,6 +33,8 @@ pub(crate) struct Progress {
     /// True if a client tests the service with a read whenever a blocking operation, such as a lock
     /// wait, does not succeed.
     pub(crate) probes_after_waits: bool,
+    /// True if a client whose last operation succeeded keeps its program when its options change.
+    pub(crate) keeps_programs: bool,
     /// Each client's operation in flight.
     pub(crate) in_flight: BTreeMap<ClientId, (OpId, Op)>,
     /// The node of each operation's first failed attempt, which the history omits after a retry.

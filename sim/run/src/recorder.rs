@@ -333,7 +333,9 @@ impl Recorder {
     /// Starts to infer the leader.
     pub(crate) fn infer_leader(&self, mut inferred: InferredLeader) {
         let mut state = self.lock();
-        for entry in &state.history {
+        // The operations of a warm-up say nothing without the traffic that they caused.
+        let history = state.history.iter();
+        for entry in history.filter(|it| matches!(it.what, EntryKind::Node { .. })) {
             inferred.observe(entry.t, &entry.what);
         }
         state.inferred = Some(inferred);

@@ -3,6 +3,7 @@
 
 use crate::{
     attribution::{self, Contacts},
+    client_program::ClientProgram,
     pack::{BoxFuture, Client, ClientContext, RealContext},
     retry::{Attempt, AttemptError, RetryError, RetryPolicy, retry},
     target_tracker::TargetTracker,
@@ -59,6 +60,12 @@ pub trait Sender: Send {
 
     /// Releases all resources, after the client's last operation.
     fn close(&mut self) {}
+
+    /// Returns the program that makes the attempts, if there is one.
+    #[doc(hidden)]
+    fn program(&mut self) -> Option<&mut dyn ClientProgram> {
+        None
+    }
 }
 
 /// The destination and the time limit of one attempt.
@@ -188,6 +195,10 @@ impl<E: Env, S: Sender> Router<E, S> {
 }
 
 impl<E: Env, S: Sender> Client for Router<E, S> {
+    fn program(&mut self) -> Option<&mut dyn ClientProgram> {
+        self.sender.program()
+    }
+
     fn call<'a>(&'a mut self, op: &'a Op) -> BoxFuture<'a, Outcome> {
         Box::pin(async move {
             let retries = match self.begin(op) {

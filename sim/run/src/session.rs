@@ -102,8 +102,17 @@ impl<E: Env> Session<E> {
             }
             if must_reconnect && self.is_healed() {
                 must_reconnect = false;
+                // A program that is failing may wait long before it connects again.
+                let may_keep = !last_failed && self.shared.lock().keeps_programs;
+                let kept = client
+                    .program()
+                    .filter(|_| may_keep)
+                    .and_then(|it| it.take());
                 client.close();
                 client = self.connect();
+                if let Some((started, program)) = kept.zip(client.program()) {
+                    program.adopt(started);
+                }
             }
             started = E::now();
             // Probes are extra operations: the workload does not see them, and `op` remains its

@@ -6,6 +6,7 @@ use crate::{
     heal::with_background,
     membership::{Membership, node_hosts},
     pack::Pack,
+    warm_up::warm_up,
 };
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};
@@ -20,19 +21,22 @@ pub fn setup_key(plan: &Plan) -> Option<String> {
     let setup = plan.setup_plan()?;
     let members = (node_hosts(plan), changes_members(plan));
     let settings = (&setup.cluster, setup.cpus(), setup.params(), &setup.bugs);
-    Some(format!(
-        "{:?}",
-        (&setup.system, setup.world_seed(), members, settings)
-    ))
+    let start = (&setup.system, setup.world_seed(), members, settings);
+    Some(format!("{start:?} {}", setup.warm_up_key()))
 }
 
-/// Boots the nodes, runs the setup commands and syncs the disks.
-pub(crate) async fn set_up(context: &Arc<RunContext>, membership: &Membership, pack: &dyn Pack) {
+/// Boots the nodes, runs the setup commands and the warm-up, and syncs the disks.
+pub(crate) async fn set_up(
+    context: &Arc<RunContext>,
+    membership: &Membership,
+    pack: &Arc<dyn Pack>,
+) {
     let (machine, nodes) = (&context.machine, membership.founders());
     machine.begin_setup();
     nodes.iter().for_each(|id| membership.boot(*id));
     let phase = async {
         run_setup(context, membership).await;
+        warm_up(context, membership, pack).await;
         let mut unsynced = nodes.clone();
         for _ in 0..ATTEMPTS_MAX {
             let may_end = pack.flush_setup();

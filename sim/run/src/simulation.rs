@@ -22,6 +22,7 @@ use crate::{
     setup::set_up,
     tee::tee,
     trial::Trial,
+    warm_up::end_unused_clients,
 };
 use squall_history::{ProbedState, SimTime, digest_of, stacks::DumpReason};
 use squall_machine::{
@@ -274,10 +275,11 @@ fn attempt(
             suspended: Default::default(),
             extended_end: Default::default(),
             may_change_members: changes_members(&branch.plan),
+            standby: Arc::default(),
         });
         let membership = Arc::new(Membership::new(context.clone(), pack.clone()));
         if context.plan.setup.is_some() {
-            set_up(&context, &membership, &*pack).await;
+            set_up(&context, &membership, &pack).await;
         }
         let simulation = Simulation {
             context,
@@ -350,6 +352,7 @@ impl Simulation {
         let config = branch_config(&branch, &*self.pack).expect("the plan must fit the pack");
         if plan.whole.set(branch.plan).is_ok() {
             machine.end_setup(&config);
+            end_unused_clients(&self.context);
             configure_streams(machine, plan.profile().framing, &*self.pack);
         }
         let what_if = squall_scenario::internal::what_if(plan);

@@ -18,6 +18,7 @@ pub mod need {
 }
 
 pub use crate::model::{Capacity, FAULTS_EXTENDED, WhatIf};
+pub use crate::model::{PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
 pub use crate::topology::Topology;
 
 /// Returns the changes that an experiment has made to the power losses of `plan`.

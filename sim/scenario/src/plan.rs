@@ -107,7 +107,7 @@ impl Plan {
         self
     }
 
-    /// Returns the plan of the setup phase, if there is one. It has no faults and no clients, and
+    /// Returns the plan of the setup phase, if there is one. It has no faults and no workloads, and
     /// the default network and disks.
     pub fn setup_plan(&self) -> Option<Plan> {
         let seed = self
@@ -118,7 +118,7 @@ impl Plan {
         let written = &mut plan.written;
         (written.faults, written.workloads) = (vec![], vec![]);
         (written.cluster.network, written.cluster.disk) = (default.network, default.disk);
-        written.bandwidth = None;
+        (written.bandwidth, written.quorum_writes) = (None, None);
         written.what_if = Default::default();
         Some(plan)
     }

@@ -16,6 +16,7 @@ mod test_schedules;
 mod tests;
 mod unseen;
 mod vary;
+mod warm_up;
 
 use crate::{Decoder, model::Scenario, plan::Draft, yaml::SourceLocation};
 
@@ -31,6 +32,7 @@ pub(crate) const REGISTRY: &[&dyn Strategy] = &[
     &chains::StackCases,
     &chains::FocusedChains,
     &conditions::Conditions,
+    &warm_up::WarmSetups,
 ];
 
 /// One way to search for bugs. All steps are optional.

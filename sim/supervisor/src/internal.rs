@@ -2,3 +2,9 @@
 
 pub use crate::platform::check_platform;
 pub use crate::traffic::{Exchange, Reply};
+
+/// Returns whether programs would observe all that `image` records again, apart from the contents of
+/// files.
+pub fn is_current(image: &crate::host::Image) -> bool {
+    image.is_current(crate::layout::is_reports)
+}

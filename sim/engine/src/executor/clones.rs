@@ -23,9 +23,9 @@ use template::Template;
 /// The number of idle templates that are kept when another one boots.
 const SPARE_TEMPLATES: usize = 1;
 
-/// The number that are kept for a plan with `cluster.cpus`, so that seeds can alternate among three
-/// values without repeating the setup.
-const SPARE_TEMPLATES_WITH_CPUS: usize = 2;
+/// The number that are kept for a plan with `cluster.cpus` or a warm-up, so that seeds can alternate
+/// among three setups without repeating one.
+const SPARE_VARIED_TEMPLATES: usize = 2;
 
 /// A template serves one run at a time. Parallel runs queue for it until their total cost is this
 /// many times that of all boots, and only then boot another.
@@ -93,9 +93,9 @@ impl Clones {
             self.disable("the clients run inside Squall's process");
             return None;
         }
-        let spare = match branch.plan.cpus() {
-            Some(_) => SPARE_TEMPLATES_WITH_CPUS,
-            None => SPARE_TEMPLATES,
+        let spare = match branch.plan.cpus().is_some() || branch.plan.planned_warm_up().is_some() {
+            true => SPARE_VARIED_TEMPLATES,
+            false => SPARE_TEMPLATES,
         };
         let mut template = match self.acquire(&key, spare) {
             Some(template) => Ok(template),

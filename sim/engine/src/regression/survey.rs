@@ -7,7 +7,7 @@ use squall_history::{
     calls::{FileCall, is_valid_pattern, matches_pattern, site_pattern},
 };
 use squall_run::{CallSurvey, RunOptions};
-use squall_scenario::Plan;
+use squall_scenario::{Plan, internal::after_warm_up};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -118,7 +118,7 @@ impl Job for SurveyJob {
         (options.calls, options.until) = (Some(calls.clone()), Some(SimTime(0) + plan.duration));
         let (run, _) = squall_run::run_with(plan, systems.get(&plan.system)?, options)?;
         let (mut survey, mut writes) = (Survey::default(), BTreeSet::new());
-        for entry in run.history.iter() {
+        for entry in after_warm_up(&run.history) {
             let at = entry.t.since(SimTime(0));
             match &entry.what {
                 EntryKind::Invoke { op, ask, .. } if ask.may_write() => _ = writes.insert(*op),

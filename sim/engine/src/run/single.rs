@@ -236,7 +236,7 @@ fn check(
     }
     // The history records this event only once, however many writes there were.
     if let Some(count) = results.facts.events.get_mut(&Event::WriteAcknowledged) {
-        *count = acknowledged_writes(&run.history);
+        *count = acknowledged_writes(squall_scenario::internal::after_warm_up(&run.history));
     }
     let evaluated = assertions(&run.history).map_or(0, |it| it.count(Facts::EVALUATED));
     if evaluated > 0 {

@@ -3,7 +3,7 @@
 //! Loading a scenario does this by itself. The public functions here are for a caller
 //! that starts its own worker processes, as a test binary must.
 
-use super::LoadedScenario;
+use super::{LoadedScenario, cache::Cache};
 use crate::{
     Error, Systems,
     budget::process_cpu_s,
@@ -41,7 +41,17 @@ pub fn measure_with(
     systems: &Systems,
     run: &mut dyn FnMut(&str) -> Result<Response, Error>,
 ) -> Result<f64, Error> {
-    let (mut error, mut probes, mut cpu_s) = (None, 0, 0.0);
+    measure_from(loaded, systems, &mut |request| Ok((run(request)?, false)))
+}
+
+/// Like [`measure_with`], but `run` also returns whether its response is from the cache. The cost
+/// includes the original cost of those.
+fn measure_from(
+    loaded: &mut LoadedScenario,
+    systems: &Systems,
+    run: &mut dyn FnMut(&str) -> Result<(Response, bool), Error>,
+) -> Result<f64, Error> {
+    let (mut error, mut probes, mut cached, mut cpu_s) = (None, 0, 0, 0.0);
     let was_stated = loaded.scenario.calibration().is_some();
     let name = loaded.scenario.name.clone();
     let (mut lines, notes) =
@@ -51,11 +61,12 @@ pub fn measure_with(
             }
             probes += 1;
             let request = serde_json::json!([plan.to_yaml_text(), stop]).to_string();
-            let response = run(&request).map_err(|it| error.insert(it).to_string())??;
+            let (response, is_cached) = run(&request).map_err(|it| error.insert(it).to_string())?;
+            cached += u32::from(is_cached);
             let (result, cost): (Result<Observed, String>, f64) =
-                serde_json::from_str(&response).map_err(|error| error.to_string())?;
+                serde_json::from_str(&response?).map_err(|error| error.to_string())?;
             cpu_s += cost;
-            if cpu_s > QUIET_CPU_S {
+            if cpu_s > QUIET_CPU_S && !is_cached {
                 systems.report_measured(&format!(
                     "{name}: probe run {probes} is done ({cpu_s:.0} CPU-s so far)"
                 ));
@@ -79,6 +90,10 @@ pub fn measure_with(
             (probes > 0).then(|| format!(" measured in {probes} probe runs ({cpu_s:.1} CPU-s)")),
         );
         text.extend(
+            (cached > 0)
+                .then(|| format!(", {cached} of them cached (SQUALL_CACHE=0 repeats them)")),
+        );
+        text.extend(
             lines
                 .iter()
                 .map(|line| format!("\n  {}", line.replace(char::is_control, " "))),
@@ -88,46 +103,74 @@ pub fn measure_with(
     Ok(cpu_s)
 }
 
-/// Like [`measure_with`], with the engine's own workers.
+/// Like [`measure_with`], with the engine's own workers and the cache.
 pub(crate) fn measure(
     loaded: &mut LoadedScenario,
     systems: &Systems,
     cancel: &AtomicBool,
 ) -> Result<f64, Error> {
-    let may_share = systems.get(&loaded.scenario.system)?.may_share_process();
+    let pack = systems.get(&loaded.scenario.system)?;
+    let (may_share, mut cache) = (pack.may_share_process(), None);
     let executor = Executor::new(systems, 1, cancel).contained(LIMITS);
-    measure_with(loaded, systems, &mut |request| {
+    measure_from(loaded, systems, &mut |request| {
         if may_share && require_workers().is_err() {
-            return Ok(Ok(respond(request, process_cpu_s(), systems)));
+            return Ok((Ok(respond(request, process_cpu_s(), systems).0), false));
         }
-        match executor.call(ProbeTask(request.into()), Isolation::Fresh { may_share }) {
-            Err(Error::Unfinished { reason, .. }) => {
-                Ok(Err(reason.lines().next().unwrap_or_default().into()))
+        // Opening the cache hashes the programs, and most scenarios have no probes.
+        let cache = cache.get_or_insert_with(|| Cache::open(&pack));
+        if let Some(response) = cache.as_mut().and_then(|it| it.get(request)) {
+            return Ok((Ok(response), true));
+        }
+        let task = ProbeTask {
+            request: request.into(),
+            tracked_system: cache.is_some().then(|| pack.name().to_string()),
+        };
+        let response = match executor.call(task, Isolation::Fresh { may_share }) {
+            Ok((response, observations)) => {
+                if let Some((cache, observations)) = cache.as_mut().zip(observations) {
+                    cache.put(request, &response, observations);
+                }
+                Ok(response)
             }
-            response => response.map(Ok),
-        }
+            Err(Error::Unfinished { reason, .. }) => {
+                Err(reason.lines().next().unwrap_or_default().into())
+            }
+            Err(error) => return Err(error),
+        };
+        Ok((response, false))
     })
 }
 
-/// A request of [`measure_with`].
+/// A request of [`measure_with`]. It needs a process of its own.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct ProbeTask(String);
+pub(crate) struct ProbeTask {
+    request: String,
+    /// The system whose observations of the host to record, for the cache.
+    tracked_system: Option<String>,
+}
 
 impl Task for ProbeTask {
     const NAME: &'static str = "probe";
-    type Output = String;
+    /// The response and, if that may be cached, the observations.
+    type Output = (String, Option<String>);
 
-    fn execute(self, systems: &Systems) -> Result<String, Error> {
-        Ok(serve_probe(&self.0, systems))
+    fn execute(self, systems: &Systems) -> Result<Self::Output, Error> {
+        let pack = self.tracked_system.map(|it| systems.get(&it)).transpose()?;
+        let inputs = pack.as_ref().and_then(|it| it.host_inputs());
+        inputs.into_iter().for_each(|it| it.record());
+        let (response, is_complete) = respond(&self.request, 0.0, systems);
+        let observations = inputs.filter(|_| is_complete).and_then(|it| it.recorded());
+        Ok((response, observations))
     }
 }
 
 /// Runs a probe that [`measure_with`] requested in this process, and returns the response.
 pub fn serve_probe(request: &str, systems: &Systems) -> String {
-    respond(request, 0.0, systems)
+    respond(request, 0.0, systems).0
 }
 
-fn respond(request: &str, start_s: f64, systems: &Systems) -> String {
+/// Also returns false if the run was aborted, which may depend on the state of this computer.
+fn respond(request: &str, start_s: f64, systems: &Systems) -> (String, bool) {
     let first_line = |error: Error| {
         error
             .to_string()
@@ -136,11 +179,14 @@ fn respond(request: &str, start_s: f64, systems: &Systems) -> String {
             .unwrap_or_default()
             .to_string()
     };
-    let result = match run_probe(request, systems) {
+    let result = run_probe(request, systems);
+    let is_complete = result.is_ok();
+    let result = match result {
         Err(Error::Aborted(aborted)) if aborted.is_stuck => Ok(Observed::spinning()),
         result => result.map_err(first_line),
     };
-    serde_json::to_string(&(result, process_cpu_s() - start_s)).expect("a probe serializes to JSON")
+    let response = serde_json::to_string(&(result, process_cpu_s() - start_s));
+    (response.expect("a probe serializes to JSON"), is_complete)
 }
 
 fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {

@@ -26,6 +26,7 @@ mod executable;
 mod exit;
 mod file;
 mod incidents;
+mod inputs;
 #[doc(hidden)]
 pub mod internal;
 mod interpreter;

@@ -1,7 +1,7 @@
 //! The pack of a system file.
 
 use crate::{
-    error::Error, file::SystemFile, nodes::BinaryNodes, programs::Overrides,
+    error::Error, file::SystemFile, inputs::Inputs, nodes::BinaryNodes, programs::Overrides,
     protocol::GenericTransport,
 };
 use squall_generic::Generic;
@@ -51,8 +51,9 @@ impl BinaryPack {
             }
         };
         let nodes = Arc::new(nodes);
+        let system = System::new(name, &about, nodes.clone(), suite, transport);
         BinaryPack {
-            system: System::new(name, &about, nodes.clone(), suite, transport),
+            system: system.with_host_inputs(Inputs::new(file, overrides)),
             nodes,
             client_problem,
         }

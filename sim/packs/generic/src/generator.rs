@@ -2,7 +2,10 @@
 
 use crate::{keys::ActiveKeys, request::Request, response::Response, spec::WorkloadSpec};
 use squall_history::{OpResponse, SeededStream, stream};
-use squall_scenario::workloads::{Mix, MixOperations, OpSource, OpTiming, Pacing, Source, source};
+use squall_scenario::{
+    internal::WARM_UP_CLIENT,
+    workloads::{Mix, MixOperations, OpSource, OpTiming, Pacing, Source, source},
+};
 
 /// Implements `Kind` for arguments with `clients`, `keys`, `pace` and `seed`, next to their `SPEC`.
 /// With `mix`, it also defines `Ops` for a `Mix` of these operations.
@@ -153,12 +156,16 @@ impl Load {
     /// Returns the source for client number `index` of the workload. `name` is the client's name in
     /// the run, such as `c7`.
     pub(crate) fn source(
-        self,
+        mut self,
         index: u32,
         name: &str,
         generator: impl Generator,
     ) -> Box<dyn OpSource> {
-        let number = name.trim_start_matches('c').parse();
+        let number = name.trim_start_matches('c').parse::<u64>();
+        // The run must not overwrite the data of a warm-up, whose loss the final reads can show.
+        if number == Ok(WARM_UP_CLIENT) {
+            self.keys.set_apart();
+        }
         source(RandomSource {
             load: self,
             generator,

@@ -23,6 +23,8 @@ pub(crate) fn write_once_key(value: &str) -> String {
 pub(crate) struct ActiveKeys {
     pub(crate) slots: u64,
     rotate_after: RotateAfter,
+    /// The number of keys that each slot skips, if keys rotate.
+    skipped: u64,
     /// The number of successful operations in each slot. It is empty unless keys rotate.
     successes: Arc<Mutex<Vec<u64>>>,
 }
@@ -33,8 +35,14 @@ impl ActiveKeys {
         ActiveKeys {
             slots,
             rotate_after,
+            skipped: 0,
             successes: Arc::new(Mutex::new(successes)),
         }
+    }
+
+    /// If keys rotate, skips those that other workloads start with.
+    pub(crate) fn set_apart(&mut self) {
+        self.skipped = 100;
     }
 
     fn successes(&self) -> MutexGuard<'_, Vec<u64>> {
@@ -43,9 +51,9 @@ impl ActiveKeys {
 
     /// Returns the number of the key in `slot`. Both count from 1.
     pub(crate) fn current(&self, slot: u64) -> u64 {
-        let retired = self
-            .rotate_after
-            .map_or(0, |limit| self.successes()[slot as usize - 1] / limit.0);
+        let retired = self.rotate_after.map_or(0, |limit| {
+            self.skipped + self.successes()[slot as usize - 1] / limit.0
+        });
         slot + retired * self.slots
     }
 

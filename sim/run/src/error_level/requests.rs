@@ -43,7 +43,7 @@ fn repeatable(history: &[Entry], driver: &Driver<SimEnv>) -> Vec<Ranked> {
     let (mut requests, mut pending) = (BTreeMap::new(), BTreeMap::new());
     let (mut ranks, mut working) = (BTreeMap::new(), BTreeSet::new());
     let mut reports_state = false;
-    for entry in history {
+    for entry in squall_scenario::internal::after_warm_up(history) {
         match &entry.what {
             EntryKind::Invoke { op, ask, .. } => {
                 let mut names = Vec::new();

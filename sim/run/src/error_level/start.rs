@@ -6,6 +6,7 @@
 use crate::{context::RunContext, driver::Driver};
 use squall_history::{ClientId, Entry, EntryKind, NodeId, internal::ErrorCount, target_nodes};
 use squall_machine::SimEnv;
+use squall_scenario::internal::after_warm_up;
 use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Default)]
@@ -31,6 +32,7 @@ struct Call {
 impl Start {
     pub(super) fn of(context: &RunContext, driver: &Driver<SimEnv>) -> Start {
         let calls = context.recorder.inspect(|history| {
+            let history = after_warm_up(history);
             let is_calm = |entry: &&Entry| !matches!(entry.what, EntryKind::Effect(_));
             calls(
                 &history[..history.iter().take_while(is_calm).count()],

@@ -6,6 +6,7 @@ pub use parts::{Nodes, Suite, Transport};
 
 use crate::{
     command_host::{CommandHost, CommandHostContext},
+    host_inputs::HostInputs,
     pack::{BoxFuture, Client, ClientContext, CloneFn, NodeContext, Pack, PackModel, RealContext},
     service_events::{FinalReads, ServiceEvents, with_reported_events},
 };
@@ -35,6 +36,7 @@ pub struct System {
     events: &'static [EventInfo],
     /// Hashing programs is slow, so this is computed on first use.
     environment: OnceLock<BTreeMap<String, String>>,
+    host_inputs: Option<Box<dyn HostInputs>>,
 }
 
 impl System {
@@ -67,12 +69,21 @@ impl System {
             suite,
             transport,
             environment: OnceLock::new(),
+            host_inputs: None,
         }
     }
 
     /// Returns the profile, to override what the nodes state.
     pub fn profile_mut(&mut self) -> &mut Profile {
         &mut self.profile
+    }
+
+    /// Sets the result of [`Pack::host_inputs`].
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_host_inputs(mut self, inputs: impl HostInputs + 'static) -> System {
+        self.host_inputs = Some(Box::new(inputs));
+        self
     }
 
     /// Replaces the suite's checkers.
@@ -188,6 +199,10 @@ impl<T: AsSystem> Pack for T {
             all.into_iter().map(Dependency::into_stored).collect()
         };
         system.environment.get_or_init(compute).clone()
+    }
+
+    fn host_inputs(&self) -> Option<&dyn HostInputs> {
+        self.as_system().host_inputs.as_deref()
     }
 
     fn file_hashes(&self, path: &str) -> Vec<String> {

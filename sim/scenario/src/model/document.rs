@@ -20,6 +20,7 @@ use super::{
     setup::{ChosenParams, SetupTime},
     spellings::widen,
     swarm::{Aimed, ShortRuns, SwarmSection},
+    warm_up_section::WarmUp,
     what_if::WhatIfSection,
     workload_list::Workloads,
 };
@@ -91,6 +92,8 @@ arguments! {
         params: ChosenParams,
         /// whether faults and load wait for the system file's `setup`, or start at boot
         setup: SetupTime = SetupTime::BeforeFaults,
+        /// the work that clients do before time 0. A swarm with `chains` draws it, unless it is given
+        warm_up: PlanOnly<WarmUp>,
         /// the planted bugs to enable (see `squall list bugs`)
         bugs: UniqueList<BugName>,
         /// the cluster's size, consensus settings, network and disks
@@ -412,6 +415,7 @@ impl Scenario {
             failover: PlanOnly(self.profile.failover),
             params: ChosenParams(self.params.clone()),
             setup: self.setup_time(),
+            warm_up: PlanOnly(self.warm_up.clone()),
             bugs: UniqueList(self.bugs.iter().cloned().map(BugName).collect()),
             cluster: ClusterSection {
                 settings: Settings {

@@ -34,6 +34,8 @@ mod short_runs;
 mod spellings;
 mod swarm;
 mod timing;
+mod warm_up;
+mod warm_up_section;
 mod what_if;
 mod when;
 mod workload_list;
@@ -62,6 +64,8 @@ pub use scenario::{FAULTS_EXTENDED, Scenario};
 pub use schedule::{PlannedFault, PlannedStart, PlannedTrigger, ScheduledFault};
 pub(crate) use swarm::{Aimed, Condition, ShortRuns, SwarmShape};
 pub use swarm::{KindCount, Swarm, Vary};
+pub use warm_up::{PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
+pub(crate) use warm_up_section::{Load, WarmUp};
 pub use what_if::WhatIf;
 pub use when::{Trigger, When};
 

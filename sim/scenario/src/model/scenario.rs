@@ -119,6 +119,8 @@ pub struct Scenario {
     pub world_seed: Option<u64>,
     /// The timing seed of the setup phase. In a plan, `None` means 0.
     pub(crate) setup_seed: Option<u64>,
+    /// The work that clients do in the setup phase.
+    pub(crate) warm_up: Option<super::warm_up_section::WarmUp>,
     /// The `regression` section of a plan that is run under several timing seeds.
     pub regression: Option<Regression>,
     /// The changes to power losses with which an experiment tests a cause.

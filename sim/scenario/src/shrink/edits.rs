@@ -65,6 +65,7 @@ pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
     prune_zones(&mut candidate);
     let last_ops = candidate.workloads.iter().filter_map(|w| w.last_at());
     let fits = last_ops.max().is_none_or(|at| at < candidate.duration)
+        && (candidate.warm_up.is_none() || !candidate.workloads.is_empty())
         && valid_faults(&candidate).iter().all(|is_valid| *is_valid);
     let is_supported = match &candidate.profile.binary {
         Some(binary) => {

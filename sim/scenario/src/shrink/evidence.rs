@@ -3,7 +3,7 @@
 
 use super::oracle::FailingRun;
 use crate::{
-    model::{Scenario, ScheduledFault, When},
+    model::{Scenario, ScheduledFault, When, after_warm_up},
     plan::Plan,
 };
 use squall_history::{
@@ -84,7 +84,7 @@ impl Evidence {
         let mut workloads = vec![Activity::default(); plan.workloads.len()];
         let (mut ready, mut has_snapshot) = (None, false);
         let loaded_s = violated.min(plan.duration).as_secs_f64().max(0.1);
-        for entry in &run.history {
+        for entry in after_warm_up(&run.history) {
             let at = Duration::from_nanos(entry.t.0);
             match &entry.what {
                 EntryKind::Invoke { client, op, ask } => {

@@ -9,7 +9,7 @@
 //!    reduced by running random smaller versions of it (`sampling`). For expensive runs, the
 //!    removals come before the small plans.
 //! 2. Remove faults, operations, clients and nodes, until a round removes nothing.
-//! 3. Simplify the values: restore defaults, round times and shorten names.
+//! 3. Simplify the values: remove the warm-up, restore defaults, round times and shorten names.
 //!
 //! A plan that fails under only one timing seed is of little use. Between passes, the shrinker
 //! therefore tries variations that may fail more reliably (`reliability`), such as targeting a
@@ -31,10 +31,11 @@ mod scripts;
 mod simplify;
 mod sketch;
 mod times;
+mod warm_up;
 
 pub use crate::compat::shrink::*;
 use crate::{
-    model::{Scenario, When},
+    model::{Scenario, When, after_warm_up},
     plan::Plan,
     reachability::faults_are_reachable,
     workloads::ScriptOp,
@@ -80,6 +81,8 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
         size_at_last_drop: None,
         is_expensive: is_expensive(plan, &run.history),
     };
+    let without_writes = shrinker.drop_warm_up_writes();
+    let run = without_writes.as_ref().unwrap_or(run);
     let cheaper = shrinker
         .is_expensive
         .then(|| shrinker.descend(run))
@@ -137,6 +140,7 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
         }
     }
     shrinker.stabilize();
+    shrinker.drop_warm_up();
     shrinker.simplify();
     shrinker.drop_faults();
     shrinker.drop_ops();
@@ -240,6 +244,7 @@ impl Shrinker<'_> {
         }
         let lines = self.best.service.script_syntax()?;
         self.best.command_clients().is_empty().then_some(())?;
+        let history = after_warm_up(history);
         let requests = || history.iter().filter(squall_history::CommandOp::excluded());
         // A script cannot express operations with values that are specific to this run.
         let is_inexpressible = |entry: &Entry| match &entry.what {

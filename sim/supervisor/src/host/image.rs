@@ -76,7 +76,7 @@ impl From<fs::Metadata> for Metadata {
 }
 
 /// The result of looking up one name in a directory.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Entry {
     Found(Metadata),

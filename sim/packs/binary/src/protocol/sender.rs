@@ -4,6 +4,7 @@ use crate::file::{NodeInfo, Topology};
 use squall_generic::{Request, Response};
 use squall_history::{Failure, NodeId, Op, OpResponse, Outcome, Output};
 use squall_run::{
+    internal::ClientProgram,
     retry::{AttemptError, RetryError},
     router::{self, Route, Sender},
 };
@@ -38,6 +39,11 @@ pub(super) trait RequestClient: Send + 'static {
 
     /// Releases all resources.
     fn close(&mut self);
+
+    /// Returns the simulated program that makes the attempts, if there is one.
+    fn program(&mut self) -> Option<&mut dyn ClientProgram> {
+        None
+    }
 }
 
 /// A function that returns the reason why the client cannot perform a request, if there is one.
@@ -103,5 +109,9 @@ impl<C: RequestClient> Sender for RequestSender<C> {
 
     fn close(&mut self) {
         self.client.close();
+    }
+
+    fn program(&mut self) -> Option<&mut dyn ClientProgram> {
+        self.client.program()
     }
 }

@@ -2,7 +2,7 @@
 //! must not have if it is to survive them.
 
 use crate::{
-    model::{Scenario, When},
+    model::{Scenario, When, after_warm_up},
     plan::Plan,
     shrink::{
         draw::{name_lost_targets, target_roles},
@@ -184,7 +184,7 @@ impl Survey {
         let evidence = Evidence::new(plan, run);
         let end = round_up(evidence.violated + SLACK).min(plan.duration);
         let (mut ops, mut moments) = (Vec::new(), vec![evidence.violated]);
-        for entry in &run.history {
+        for entry in after_warm_up(&run.history) {
             if let EntryKind::Invoke { op, .. } = &entry.what {
                 let at = Duration::from_nanos(entry.t.0);
                 ops.extend((at < end).then_some(at));

@@ -15,7 +15,11 @@ use serde_json::Value as Json;
 use squall_env::{Env, timeout};
 use squall_generic::{ClientEvent, Request};
 use squall_history::{ClientId, NodeId, StreamEvent};
-use squall_run::{ClientContext, SimEnv, StreamSink, retry::AttemptError};
+use squall_run::{
+    ClientContext, SimEnv, StreamSink,
+    internal::{ClientProgram, StartedProgram},
+    retry::AttemptError,
+};
 use squall_supervisor::{Exit, Program};
 use std::{sync::Arc, time::Duration};
 
@@ -46,6 +50,8 @@ pub(super) struct ProgramClient {
     program: Result<Program, String>,
     /// The process, while it waits for an operation.
     idle: Option<ClientProcess>,
+    /// True if that process has had no operation yet.
+    is_new: bool,
     sink: StreamSink,
     monitor: Arc<Monitor>,
     nodes: Vec<NodeInfo>,
@@ -81,6 +87,7 @@ impl ProgramClient {
         ProgramClient {
             program,
             idle: None,
+            is_new: false,
             monitor: Monitor::new(Host::Client, expected),
             sink: context.sink.clone(),
             nodes: topology.nodes.clone(),
@@ -93,7 +100,7 @@ impl ProgramClient {
         }
     }
 
-    async fn start(&mut self) -> ClientProcess {
+    async fn restart(&mut self) -> ClientProcess {
         if std::mem::take(&mut self.must_pause) {
             SimEnv::sleep(RESTART_DELAY).await;
         }
@@ -101,8 +108,7 @@ impl ProgramClient {
             Ok(program) => program,
             Err(reason) => return abort(reason).await,
         };
-        let started = StreamEvent::new(ClientEvent::ProgramStarted);
-        self.sink.record_event(started);
+        self.is_new = true;
         ClientProcess::start(program, self.monitor.observer())
     }
 
@@ -144,10 +150,16 @@ impl ProgramClient {
 impl RequestClient for ProgramClient {
     async fn attempt(&mut self, request: &Request, node: &NodeInfo, limit: Duration) -> Attempted {
         // If this future is dropped, so is the process, and no late outcome can be misattributed.
-        let (mut process, allowed) = match self.idle.take().filter(ClientProcess::is_running) {
-            Some(process) => (process, limit + GRACE),
-            None => (self.start().await, limit + GRACE + STARTUP),
+        let mut process = match self.idle.take().filter(ClientProcess::is_running) {
+            Some(process) => process,
+            None => self.restart().await,
         };
+        let mut allowed = limit + GRACE;
+        if std::mem::take(&mut self.is_new) {
+            let started = StreamEvent::new(ClientEvent::ProgramStarted);
+            self.sink.record_event(started);
+            allowed += STARTUP;
+        }
         self.last_id += 1;
         self.monitor.begin_operation(limit);
         process.send(messages::operation(self.last_id, request, node, limit));
@@ -189,5 +201,42 @@ impl RequestClient for ProgramClient {
 
     fn close(&mut self) {
         self.idle = None;
+    }
+
+    fn program(&mut self) -> Option<&mut dyn ClientProgram> {
+        Some(self)
+    }
+}
+
+/// A process, with the fields of its [`ProgramClient`] that describe it.
+struct Started {
+    process: ClientProcess,
+    monitor: Arc<Monitor>,
+    last_id: u64,
+    is_new: bool,
+}
+
+impl ClientProgram for ProgramClient {
+    fn start(&mut self) {
+        if let Ok(program) = self.program.clone() {
+            let process = ClientProcess::start(program, self.monitor.observer());
+            (self.idle, self.is_new) = (Some(process), true);
+        }
+    }
+
+    fn take(&mut self) -> Option<StartedProgram> {
+        Some(Box::new(Started {
+            process: self.idle.take().filter(ClientProcess::is_running)?,
+            monitor: self.monitor.clone(),
+            last_id: self.last_id,
+            is_new: self.is_new,
+        }))
+    }
+
+    fn adopt(&mut self, program: StartedProgram) {
+        let started: Box<Started> = program.downcast().expect("a run has one kind of client");
+        (self.idle, self.monitor) = (Some(started.process), started.monitor);
+        (self.last_id, self.is_new) = (started.last_id, started.is_new);
+        self.has_responded = !started.is_new;
     }
 }

@@ -1,0 +1,148 @@
+//! Moves work from the runs of a chain swarm into the setup phase that they share.
+//!
+//! Clients start there, and most setups serve enough writes to have snapshots and rotated logs. Each
+//! distinct warm-up needs a template, so it depends on little else than the scenario.
+
+use super::Strategy;
+use crate::{
+    SiteCause,
+    model::{Load, Scenario, WarmUp},
+    plan::Draft,
+    values::Number,
+    workloads::{SharedArgument, Workload, may_write, value_size, weights, with_weights},
+};
+
+/// The clients that start early in the two usual setups. Their programs take most of a small
+/// service's memory, so rarer setups have none.
+const CLIENTS: u64 = 3;
+
+/// The writes for a service without rare file operations. They compile its code, and leave old data.
+const WRITES_MIN: u64 = 32;
+
+/// The limits on the writes and on their bytes, which are part of every run's history.
+const WRITES_MAX: u64 = 1_200;
+const BYTES_MAX: u64 = 1 << 20;
+
+/// The limit on the system calls of the writes, which is the cost of three typical runs.
+const COST_MAX: u64 = 48_000;
+
+/// The most keys that the writes are spread over. Each needs a final read in every run.
+const KEYS_MAX: u64 = 8;
+
+pub(super) struct WarmSetups;
+
+impl Strategy for WarmSetups {
+    fn applies(&self, scenario: &Scenario) -> bool {
+        scenario.swarm.is_some()
+            && scenario.swarm_shape.chains.is_some()
+            && scenario.warm_up.is_none()
+            && scenario.can_warm_up()
+    }
+
+    fn draw_settings(&self, draft: &mut Draft<'_>) {
+        let scenario = draft.scenario;
+        // Other CPUs or nodes need a template of their own, so they get only one kind of setup.
+        let is_usual =
+            draft.plan.cpus == scenario.cpus && draft.nodes == scenario.cluster.smallest();
+        let is_fresh = is_usual && draft.stream("warm-up").ratio(1, 2);
+        // A script or a `never` rule describes the whole history.
+        let has_script = scenario.workloads.iter().any(|it| it.last_at().is_some());
+        let may_write = !is_fresh && !has_script && scenario.never.is_empty();
+        let mut all = scenario.workloads.iter();
+        let load = all.find(|it| scenario.stores_data(&***it));
+        let (workload, writes) = load.map(|it| fit(scenario, &**it)).unzip();
+        draft.plan.warm_up = Some(WarmUp {
+            clients: Number(if is_usual { CLIENTS } else { 0 }),
+            writes: Number(writes.filter(|_| may_write).unwrap_or(0)),
+            workload: workload.map(Load),
+        });
+    }
+}
+
+/// Returns a variant of `workload` that only writes, and the number of its writes.
+fn fit(scenario: &Scenario, workload: &dyn Workload) -> (Box<dyn Workload>, u64) {
+    let is_open = |key: &str| {
+        let is_stated = |kind| scenario.stated.has(&format!("workloads.{kind}.{key}"));
+        !is_stated(workload.kind()) && !is_stated("*")
+    };
+    let with = |workload: &dyn Workload, argument: SharedArgument| {
+        let changed = argument.apply(workload, &scenario.service, &scenario.profile);
+        changed.filter(|_| is_open(argument.entry().0))
+    };
+    let mut load = scenario.alone(only_writes(workload));
+    let may_pad = with(&*load, SharedArgument::ValueSize(1, 1)).is_some();
+    let (mut writes, size) = depth(scenario, value_size(workload), may_pad);
+    if size > value_size(workload) {
+        load = with(&*load, SharedArgument::ValueSize(size, size)).unwrap_or(load);
+    }
+    if let Some(most) = scenario.calibration().and_then(|it| it.max_keys) {
+        load = with(&*load, SharedArgument::Keys(most.min(KEYS_MAX as u32))).unwrap_or(load);
+    } else if is_open("keys") {
+        // A retired key keeps its value, which soon exists only in a snapshot.
+        let rotation = SharedArgument::RotateAfter(writes.div_ceil(KEYS_MAX).max(8) as u32);
+        let rotating = with(&*load, rotation).and_then(|it| with(&*it, SharedArgument::Keys(1)));
+        load = rotating.unwrap_or(load);
+    }
+    if load
+        .to_yaml()
+        .get(SharedArgument::WriteOnce.entry().0)
+        .is_some()
+    {
+        // Each write needs a final read.
+        writes = writes.min(WRITES_MIN);
+    }
+    (load, writes)
+}
+
+/// Keeps only the first kind of write, unless the workload has no reads. A queue must not grow.
+fn only_writes(workload: &dyn Workload) -> Box<dyn Workload> {
+    let old = weights(workload);
+    let used = Vec::from_iter((0..old.len()).filter(|op| old[*op] > 0));
+    let first = used.iter().find(|op| may_write(workload, **op));
+    match used.iter().all(|op| may_write(workload, *op)) {
+        true => workload.boxed(),
+        false => with_weights(workload, |op| u64::from(Some(&op) == first)),
+    }
+}
+
+/// Returns the writes, and the size of their values, that pass the rarest affordable file operation.
+fn depth(scenario: &Scenario, own_size: u64, may_pad: bool) -> (u64, u64) {
+    let measured = scenario.calibration();
+    let cost = measured.map_or(0, |it| it.calls_per_operation).max(1);
+    let limit = |size: u64| WRITES_MAX.min(COST_MAX / cost).min(BYTES_MAX / size.max(1));
+    let sites = measured.iter().flat_map(|it| &it.sites);
+    let reachable = sites
+        .filter(|site| site.cause == SiteCause::Load && (may_pad || site.value_size <= own_size))
+        .filter_map(|site| {
+            let size = site.value_size.max(own_size);
+            Some((writes_for(site.writes, limit(size))?, size, site.writes))
+        });
+    // A site that only large values reach is rarer than one with the same number of small writes.
+    let rarest = reachable.max_by_key(|(_, size, cycle)| cycle * (size + 100));
+    let few = (WRITES_MIN.min(limit(own_size)), own_size);
+    rarest.map_or(few, |(writes, size, _)| (writes, size))
+}
+
+/// Returns at most `limit` writes for a file operation that occurs once in `cycle` writes. If
+/// possible, it has occurred by then and is about to occur again.
+fn writes_for(cycle: u64, limit: u64) -> Option<u64> {
+    let margin = (cycle / 8).max(4);
+    let cycles = (WRITES_MIN / cycle.max(1) + 1).max(2);
+    let choices = (cycle > 10).then(|| [cycles * cycle - margin, cycle + margin, cycle - margin]);
+    choices?.into_iter().find(|writes| *writes <= limit)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::writes_for;
+
+    #[test]
+    fn the_writes_stop_shortly_before_the_second_rotation_if_that_is_affordable() {
+        let within = |limit| writes_for(100, limit);
+        assert_eq!(
+            [1_000, 150, 100, 50].map(within),
+            [Some(188), Some(112), Some(88), None]
+        );
+        assert_eq!(writes_for(1, 1_000), None);
+    }
+}
