@@ -142,3 +142,23 @@ fn lines_of_go_and_rust_leave_out_the_standard_library() {
     let lcov = rust.latest("lcov.info");
     assert!(lcov.contains("/net/tcp.rs\n") && !lcov.contains("server.rs"));
 }
+
+#[test]
+#[ignore = "slow; CI runs it"]
+fn merging_adds_the_lines_of_all_shards() {
+    let server = Server::in_c("-g");
+    for shard in 1..=2 {
+        let args = format!(
+            "sweep a.yaml b.yaml --system system.yaml --count 1 --recheck=0% --lines \
+             --reports parts --shard {shard}/2"
+        );
+        squall(server.dir.path(), &Vec::from_iter(args.split(' ')));
+    }
+    let [_, errors] = server.run("merge parts", 1);
+    assert!(!errors.contains("--lines"), "{errors}");
+    server.check_lines(true);
+
+    fs::remove_dir_all(server.dir.path().join("parts/latest/lines")).unwrap();
+    let [_, errors] = server.run("merge parts", 1);
+    assert!(errors.contains("every shard the same --lines"), "{errors}");
+}

@@ -24,6 +24,7 @@ use crate::{
     known::KnownSources,
     sweep::{
         SweepEvent, SweepOutcome,
+        lines::merge_lines,
         outcome::{load_shrunk_plans, load_summaries},
         schedule::expectations,
     },
@@ -113,6 +114,8 @@ pub fn merge_with_known_failures(
     let mut reasons = Vec::from_iter(sweep.context.incomplete.clone());
     reasons.extend(completeness::describe_early_stops(&manifest));
     sweep.cut_short = (!reasons.is_empty()).then(|| reasons.join("; "));
+    let dirs = Vec::from_iter(inputs.iter().map(|input| input.dir.as_path()));
+    merge_lines(&dirs, &mut sweep, &dir)?;
     load_shrunk_plans(&mut sweep);
     load_summaries(&mut sweep, on_event);
     Ok(SweepOutcome::new(sweep, dir))

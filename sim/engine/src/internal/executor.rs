@@ -4,7 +4,7 @@ pub use crate::{
     executor::limits::{Limits, Watchdog},
     run::seeds::SeedSearch,
     sweep::{
-        lines::{LCOV_FILE, merge_lines},
+        lines::LCOV_FILE,
         report_options::ReportOptions,
         seed::{result_of_run, sweep_of_run},
     },

@@ -109,7 +109,7 @@ fn read_source(path: &Path) -> Option<String> {
 }
 
 /// Combines the lines of the sweeps in `inputs` for the merged `sweep` in `dir`.
-pub fn merge_lines(inputs: &[&Path], sweep: &mut Sweep, dir: &Path) -> Result<(), Error> {
+pub(crate) fn merge_lines(inputs: &[&Path], sweep: &mut Sweep, dir: &Path) -> Result<(), Error> {
     let (mut lines, mut selections) = (Lines::default(), Vec::new());
     for input in inputs.iter().filter(|it| lines_dir(it).is_some()) {
         let path = input.join(SELECTION_FILE);

@@ -7,7 +7,7 @@ use super::{
     code::{Function, Site, SiteTable, is_runtime_file},
     memory::Region,
     process::Tracee,
-    thread::TracedThread,
+    thread::{INT3, TracedThread},
 };
 use crate::linux::{end::End, sys::pages::PAGE};
 use nix::sys::ptrace;
@@ -19,8 +19,6 @@ use std::{
     os::unix::fs::FileExt,
     sync::Arc,
 };
-
-const INT3: u8 = 0xcc;
 
 /// The sites that get breakpoints.
 pub(crate) struct Selection {
@@ -255,7 +253,9 @@ impl Breakpoints {
             .or_else(|_| read(PAGE - stack % PAGE))
             .unwrap_or_default();
         let follows_call = |address: &u64| {
-            let code = tracee.memory.read(address - 6, 6).unwrap_or_default();
+            let mut code = tracee.memory.read(address - 6, 6).unwrap_or_default();
+            let is_site = |at| self.site_at(at).is_some();
+            tracee.line_probes().hide(address - 6, &mut code, &is_site);
             matches!(
                 code[..],
                 [_, 0xe8 | INT3, ..]

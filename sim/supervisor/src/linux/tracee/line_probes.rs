@@ -124,6 +124,19 @@ impl LineProbes {
         Ok(())
     }
 
+    /// Changes `code`, which was read at `start`, to what it would be without probes.
+    pub(super) fn hide(&self, start: u64, code: &mut [u8], is_stall_site: IsStallSite) {
+        for mapping in &self.0 {
+            for probe in mapping.probes_in(start..start + code.len() as u64) {
+                let address = mapping.address_of(probe);
+                let byte = &mut code[(address - start) as usize];
+                if *byte == INT3 && !is_stall_site(address) {
+                    *byte = first_byte_of(probe);
+                }
+            }
+        }
+    }
+
     /// Records that `thread` has hit the breakpoint at `address`. Returns false if no probe is there.
     ///
     /// This also removes the page's breakpoints that other runs have made unnecessary. Otherwise,
