@@ -32,7 +32,7 @@ impl SourceLine {
 }
 
 /// The files from which names and lines are read.
-#[derive(Clone, Copy, PartialEq)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Sources {
     /// Only the module itself, which gives the same result on every computer.
     Embedded,

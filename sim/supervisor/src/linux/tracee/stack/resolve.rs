@@ -3,7 +3,7 @@
 use super::unwind::{Backtrace, Code};
 use crate::linux::tracee::code::{Module, SourceLine, SourceMap, Sources};
 use squall_history::stacks::{Frame, Stack, ThreadState};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{cell::RefCell, collections::BTreeMap, sync::Arc};
 
 /// The most threads that are listed for one stack.
 const THREADS_MAX: usize = 16;
@@ -13,6 +13,15 @@ const FRAMES_MAX: usize = 128;
 
 /// The most bytes of a name or a path.
 const TEXT_MAX: usize = 300;
+
+/// The lines of each address, with the module to which the key points.
+type Resolved = BTreeMap<(*const Module, Sources, u64), (Arc<Module>, Vec<SourceLine>)>;
+
+thread_local! {
+    /// The addresses that this run has resolved. Debug information is slow to read, and a broken
+    /// server may panic at the same place in every request.
+    static RESOLVED: RefCell<Resolved> = const { RefCell::new(BTreeMap::new()) };
+}
 
 /// The stack of one thread or goroutine.
 pub(crate) struct Sample {
@@ -63,10 +72,15 @@ impl<'a> Resolver<'a> {
                 ..SourceLine::default()
             }];
         };
-        let map = self.maps.entry(Arc::as_ptr(&file.module));
-        let mut lines = map
-            .or_insert_with(|| SourceMap::new(&file.module, self.sources))
-            .lines(*address);
+        let key = (Arc::as_ptr(&file.module), self.sources, *address);
+        let mut lines = RESOLVED.with_borrow_mut(|all| {
+            let resolve = || {
+                let open = || SourceMap::new(&file.module, self.sources);
+                let map = self.maps.entry(key.0).or_insert_with(open);
+                (file.module.clone(), map.lines(*address))
+            };
+            all.entry(key).or_insert_with(resolve).1.clone()
+        });
         lines
             .iter_mut()
             .for_each(|it| it.is_runtime |= file.is_runtime);
