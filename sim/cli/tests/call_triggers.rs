@@ -89,6 +89,15 @@ fn every_route_to_a_call_counts_once_on_each_side() {
     assert!(store.saved("nodes/n1.log").contains("length 3"));
 
     let events = [
+        "before-sync, follows: 'truncate t/*'",
+        "after-remove, follows: 'remove **', count: 2",
+        "before-sync, follows: 'create nothing'",
+    ];
+    store.run(system, &events.map(|event| (event, HARMLESS)), 0);
+    let expected = ["before syncing t/b", "after removing t"];
+    assert_eq!(triggers(&store.history()), expected);
+
+    let events = [
         "after-rename, path: '**/b'",
         "after-send, path: t/a",
         "after-unsynced-send",

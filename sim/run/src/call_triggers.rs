@@ -38,6 +38,8 @@ struct Group {
     free_at: SimTime,
     /// The boots that have changed a matching file since their last send.
     changed: BTreeSet<(Party, u32)>,
+    /// The boots that have completed the call which the trigger follows, within its period.
+    prepared: BTreeSet<(Party, u32)>,
 }
 
 impl Group {
@@ -68,22 +70,38 @@ impl Group {
         }
     }
 
+    /// Returns whether the caller has already made the call that the filter follows, if it has one.
+    fn is_prepared(&mut self, it: &Occurrence<'_>) -> bool {
+        let Some((earlier, pattern)) = &self.filter.follows else {
+            return true;
+        };
+        let is_earlier = matches!(it.call, NodeCall::File(call, paths)
+            if call == earlier && paths.iter().any(|path| matches_pattern(pattern, path)));
+        match is_earlier && it.side == Side::After {
+            true => !self.prepared.insert((it.host, it.boot)),
+            false => self.prepared.contains(&(it.host, it.boot)),
+        }
+    }
+
     /// Counts a call, and returns the members that it fires.
     fn count(&mut self, context: &RunContext, it: &Occurrence<'_>) -> Vec<(usize, PlannedTrigger)> {
         let PlannedTrigger { count, within, .. } = self.members[0].1;
+        let time = context.scheduled_time(it.at).since(SimTime(0));
+        let is_active =
+            it.at >= self.free_at && within.is_none_or(|span| (span.min..span.max).contains(&time));
+        let is_prepared = is_active && self.is_prepared(it);
         let counts = self.selects(context, it)
-            && it.at >= self.free_at
-            && within.is_none_or(|span| (span.min..span.max).contains(&context.scheduled_time(it.at).since(SimTime(0))))
+            && is_prepared
             && self.filter.during.is_none_or(|period| period == it.period)
-            && self
-                .filter
-                .on
-                .is_none_or(|on| matches!(it.host, Party::Node(node) if on.includes(node, || context.recorder.leader())));
+            && self.filter.on.is_none_or(|on| {
+                matches!(it.host, Party::Node(node) if on.includes(node, || context.recorder.leader()))
+            });
         self.seen += u32::from(counts);
         if self.seen < count {
             return Vec::new();
         }
         self.seen = 0;
+        self.prepared.clear();
         let fired = self.members.clone();
         self.members.retain_mut(|(index, trigger)| {
             let lasts = context.plan.planned_faults()[*index].fault.max_duration();
@@ -113,6 +131,7 @@ fn groups(faults: &[PlannedFault]) -> Vec<Group> {
                     seen: 0,
                     free_at: SimTime(0),
                     changed: BTreeSet::new(),
+                    prepared: BTreeSet::new(),
                 }),
             }
         }

@@ -133,6 +133,8 @@ pub struct CallFilter {
     pub on: Option<Callers>,
     /// For [`CallPoint::Send`], the receiving nodes. If empty, any node may receive.
     pub to: Vec<NodeId>,
+    /// A kind of call and a pattern for its file. Only a process that has made such a call counts.
+    pub follows: Option<(FileCall, String)>,
 }
 
 /// The filters that have become events, by name. Each is leaked once, because an event is `Copy`.
@@ -153,6 +155,7 @@ impl CallFilter {
             during: None,
             on: None,
             to: Vec::new(),
+            follows: None,
         }
     }
 
@@ -188,6 +191,9 @@ impl fmt::Display for CallFilter {
         }
         if let Some(message) = &self.message {
             write!(f, " {}", quote(message))?;
+        }
+        if let Some((call, path)) = &self.follows {
+            write!(f, " following {} {path:?}", call.name())?;
         }
         if let Some(on) = self.on {
             write!(f, " on {on}")?;

@@ -10,7 +10,7 @@ use serde_yaml::Value as Yaml;
 use squall_history::{
     Event, NodeId,
     assertions::short_message,
-    calls::{CallFilter, CallPoint, Callers, Period, is_valid_pattern},
+    calls::{CallFilter, CallPoint, Callers, FileCall, Period, is_valid_pattern},
 };
 
 /// The value of `event` in `when`, which may also name a call.
@@ -81,6 +81,45 @@ impl Value for PathPattern {
             "write a path relative to the data directory, such as `wal/*.log`; the only wildcards \
              are `*`, `**` and `?`",
         ))
+    }
+}
+
+/// A kind of file call and a pattern, such as `rename snap-*.tmp`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct EarlierCall(pub(super) (FileCall, String));
+
+const EARLIER_CALL: &str = "a file call and a path pattern";
+
+impl Value for EarlierCall {
+    as_written!();
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let parse = |text: &str| {
+            let (name, path) = text.split_once(' ')?;
+            let call = FileCall::ALL.into_iter().find(|it| it.name() == name)?;
+            let is_valid = is_valid_pattern(path) && !path.starts_with(' ');
+            is_valid.then(|| EarlierCall((call, path.to_string())))
+        };
+        parse(decoder.text(node, EARLIER_CALL)?).or_else(|| {
+            decoder.error(invalid(node, EARLIER_CALL).help(
+                "write `write`, `sync`, `rename`, `truncate`, `remove` or `create`, one space and \
+                 a relative pattern, such as `rename snap-*.tmp`",
+            ))
+        })
+    }
+
+    fn write(&self) -> Yaml {
+        let (call, path) = &self.0;
+        format!("{} {path}", call.name()).into()
+    }
+
+    fn form() -> String {
+        EARLIER_CALL.to_string()
+    }
+
+    fn schema(_vocabulary: &Vocabulary) -> Json {
+        let calls = FileCall::ALL.map(FileCall::name).join("|");
+        schema::pattern(&format!("^({calls}) [^/ ]"))
     }
 }
 

@@ -1,6 +1,6 @@
 //! A fault's schedule: the keys `at`, `between`, `every` and `when`.
 
-use super::call_filter::{Message, PathPattern, TriggerEvent, names_call};
+use super::call_filter::{EarlierCall, Message, PathPattern, TriggerEvent, names_call};
 use crate::{
     Decoder, Service, Vocabulary,
     language::{Value, arguments, as_written, schema, syntax_of},
@@ -182,6 +182,8 @@ arguments! {
         on: Option<Callers> = None,
         /// for a send: the nodes that may receive it
         to: Option<Vec<NodeId>> = None,
+        /// for a call: an earlier call of the same process, such as `rename snap-*.tmp`
+        follows: Option<EarlierCall> = None,
         /// the number of occurrences of the event to wait for
         count: Number<1, 1_000_000> = Number(1),
         /// the delay from the `count`-th occurrence of the event until the fault fires
@@ -199,6 +201,7 @@ impl EventTrigger {
             during: filter.and_then(|it| it.during),
             on: filter.and_then(|it| it.on),
             to: filter.map(|it| it.to.clone()).filter(|it| !it.is_empty()),
+            follows: filter.and_then(|it| it.follows.clone()).map(EarlierCall),
             count: Number(count.into()),
             after: TriggerDelay(after),
         }
@@ -228,11 +231,16 @@ impl EventTrigger {
             filter.message = self.message.clone().map(|message| message.0);
             filter.path = self.path.clone().map(|path| path.0);
             (filter.during, filter.on) = (self.during, self.on);
+            filter.follows = self.follows.clone().map(|call| call.0);
             return Some(filter.into_event());
         }
-        if self.path.is_some() || self.during.is_some() || self.on.is_some() {
-            let error =
-                Diagnostic::new(node.place, "`path`, `during` and `on` apply only to calls");
+        if self.path.is_some()
+            || self.during.is_some()
+            || self.on.is_some()
+            || self.follows.is_some()
+        {
+            let text = "`path`, `during`, `on` and `follows` apply only to calls";
+            let error = Diagnostic::new(node.place, text);
             return d.error(error.help("remove the key, or wait for a call such as `after-sync`"));
         }
         Some(self.event.0)
