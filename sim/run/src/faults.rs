@@ -505,6 +505,10 @@ impl<'r> Faults<'r> {
                 self.bound.insert(name.clone(), target_party);
             }
         }
+        if let Some(timeout) = fault.fault.client_timeout() {
+            let end = context.now() + fault.fault.max_duration();
+            self.interpreter.load_factor.limit_timeout(timeout, end);
+        }
         if let Some(name) = fault.fault.action() {
             return self
                 .interpreter

@@ -1,6 +1,10 @@
 //! The factor by which faults scale the clients' request rate.
 
-use std::sync::{Arc, Mutex, MutexGuard};
+use squall_history::SimTime;
+use std::{
+    sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
+};
 use tokio::sync::Notify;
 
 /// The factor of a burst, which also shortens the pauses that are in progress.
@@ -13,6 +17,8 @@ pub struct LoadFactor {
     times: Mutex<Vec<u32>>,
     changes: Arc<Notify>,
     bursts: Notify,
+    /// The timeouts that spikes have set, each with the time at which it ends.
+    timeouts: Mutex<Vec<(Duration, SimTime)>>,
 }
 
 impl LoadFactor {
@@ -27,6 +33,22 @@ impl LoadFactor {
         if times == BURST {
             self.bursts.notify_waiters();
         }
+    }
+
+    fn timeouts(&self) -> MutexGuard<'_, Vec<(Duration, SimTime)>> {
+        self.timeouts.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Gives this timeout to the operations that start before `end`.
+    pub(crate) fn limit_timeout(&self, timeout: Duration, end: SimTime) {
+        self.timeouts().push((timeout, end));
+    }
+
+    /// Returns the shortest timeout that applies at `now`.
+    pub(crate) fn timeout(&self, now: SimTime) -> Option<Duration> {
+        let mut all = self.timeouts();
+        all.retain(|(_, end)| now < *end);
+        all.iter().map(|(timeout, _)| *timeout).min()
     }
 
     /// Waits for the start of the next burst.
@@ -47,6 +69,7 @@ impl LoadFactor {
     /// Restores the normal rate.
     pub(crate) fn reset(&self) {
         self.lock().clear();
+        self.timeouts().clear();
         self.changes.notify_waiters();
     }
 

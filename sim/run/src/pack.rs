@@ -589,6 +589,8 @@ pub struct StreamSink {
 pub(crate) struct Attempts {
     /// The only node to try.
     pub(crate) required: Option<NodeId>,
+    /// The timeout that a load spike has set.
+    pub(crate) timeout: Option<std::time::Duration>,
     /// The node of the first attempt that failed.
     pub(crate) first_failure: Option<NodeId>,
     /// The node that served the operation, if that is known.
@@ -645,6 +647,11 @@ pub(crate) struct CurrentOp(Arc<Mutex<Option<OpId>>>, Arc<Mutex<Attempts>>);
 impl CurrentOp {
     pub(crate) fn set(&self, op: Option<OpId>) {
         *self.0.lock().expect("this mutex is never poisoned") = op;
+    }
+
+    /// Limits the time for the next operation.
+    pub(crate) fn set_timeout(&self, timeout: Option<std::time::Duration>) {
+        self.1.lock().expect("this mutex is never poisoned").timeout = timeout;
     }
 
     /// Returns the attempts since the last call.

@@ -173,13 +173,20 @@ impl<E: Env, S: Sender> Router<E, S> {
         (!self.ignores_routes && attribution::ended_at(&contacts, chosen)).then_some(chosen)
     }
 
+    /// Returns the timeout that a load spike has set, if it is shorter than the usual one.
+    fn short_timeout(&self) -> Option<Duration> {
+        let timeout = self.config.tracker.sink.attempts().timeout;
+        timeout.filter(|it| *it < self.config.op_timeout)
+    }
+
     /// Chooses the first node for `op`, and returns the maximum number of retries.
     fn begin(&mut self, op: &Op) -> Result<Option<u32>, Failure> {
         let required = self.sender.begin(op)?;
         let required = required.or(self.config.tracker.sink.attempts().required);
-        self.operations += 1;
-        if S::OPERATIONS_PER_NODE.is_some_and(|count| self.operations.is_multiple_of(count)) {
-            self.cursor += 1;
+        if self.short_timeout().is_none() {
+            self.operations += 1;
+            let is_due = |count| self.operations.is_multiple_of(count);
+            self.cursor += usize::from(S::OPERATIONS_PER_NODE.is_some_and(is_due));
         }
         let Some(required) = required else {
             return Ok(self.config.retries);
@@ -205,7 +212,8 @@ impl<E: Env, S: Sender> Client for Router<E, S> {
                 Ok(retries) => retries,
                 Err(failure) => return Outcome::Fail(failure),
             };
-            let timeout = self.config.op_timeout + op.max_duration();
+            let timeout =
+                self.short_timeout().unwrap_or(self.config.op_timeout) + op.max_duration();
             let reserve = timeout / 2 * u32::from(S::RESERVES_TIME);
             let policy = RetryPolicy {
                 timeout: timeout - reserve,
@@ -273,6 +281,8 @@ impl<E: Env, S: Sender> Attempt for Call<'_, E, S> {
             Err(_) => _ = attempts.first_failure.get_or_insert(route.node),
         }
         drop(attempts);
+        // Silence for so short a time is no reason to leave a node.
+        route.keep_node |= self.router.short_timeout().is_some() && E::now() >= last_start;
         self.router.cursor += usize::from(result.is_err() && !route.keep_node);
         result
     }

@@ -235,6 +235,8 @@ impl<E: Env> Session<E> {
             ask: op.clone(),
         });
         self.current.set(Some(id));
+        self.current
+            .set_timeout(self.shared.load_factor.timeout(invoked));
         let called = squall_env::timeout::<E, _>(
             self.shared.abandon_timeout() + op.max_duration(),
             client.call(op),

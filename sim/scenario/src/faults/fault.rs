@@ -196,6 +196,12 @@ pub trait PlannedAction: Debug + Send + Sync {
         None
     }
 
+    /// Returns the timeout of the operations that start during the fault, if it sets one.
+    #[doc(hidden)]
+    fn client_timeout(&self) -> Option<Duration> {
+        None
+    }
+
     /// Converts the planned fault back into a scenario fault that has no random choices.
     fn written(&self) -> Box<dyn Fault>;
 

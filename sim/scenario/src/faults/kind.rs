@@ -172,6 +172,11 @@ pub(crate) trait PlannedEffects {
         None
     }
 
+    /// Returns the timeout of the operations that start during the fault, if it sets one.
+    fn client_timeout(&self) -> Option<Duration> {
+        None
+    }
+
     /// Returns the implicit target of a fault that has no target argument.
     fn target(&self) -> Option<PlannedTarget> {
         None
@@ -369,6 +374,10 @@ impl<K: Kind> PlannedAction for Planned<K> {
 
     fn unseen(&self) -> Option<Unseen> {
         self.0.unseen()
+    }
+
+    fn client_timeout(&self) -> Option<Duration> {
+        self.0.client_timeout()
     }
 
     fn destroys(&self) -> bool {

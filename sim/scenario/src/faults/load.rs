@@ -15,8 +15,16 @@ arguments! {
     pub(crate) struct Spike => PlannedSpike, "a load change" {
         /// the factor by which the request rate is multiplied. 100 also cuts short the waits in progress
         times: Number<2, 100>,
+        /// a shorter timeout for the operations that start during the spike. A client then stays
+        /// with a silent node, which collects requests that nobody waits for
+        timeout: Option<Duration>,
         /// the duration of the spike
         duration ["for"]: Span,
+    }
+    check |args, check| {
+        if args.timeout.is_some_and(|it| it.is_zero()) {
+            check.error("timeout", "`timeout` must be greater than 0");
+        }
     }
 }
 
@@ -37,6 +45,7 @@ impl Kind for Spike {
     fn draw(rng: &mut SeededStream, _service: &Service) -> Self {
         Spike {
             times: Number(*rng.pick(&[2, 10, 50])),
+            timeout: None,
             duration: Span::millis(500, 3_000),
         }
     }
@@ -63,6 +72,7 @@ pub(super) fn of_phase(times: u32, duration: Duration) -> Box<dyn Fault> {
         0 => Box::new(Idle { duration }),
         times => Box::new(Spike {
             times: Number(times.into()),
+            timeout: None,
             duration,
         }),
     }
@@ -83,6 +93,10 @@ fn change_effects(times: u32, duration: Duration) -> Vec<(Duration, Effect)> {
 impl PlannedEffects for PlannedSpike {
     fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
         change_effects(self.times.to_u32(), self.duration)
+    }
+
+    fn client_timeout(&self) -> Option<Duration> {
+        self.timeout
     }
 }
 
