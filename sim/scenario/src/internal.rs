@@ -17,8 +17,9 @@ pub mod need {
     pub use crate::faults::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STALL, STOP};
 }
 
-pub use crate::model::{Capacity, FAULTS_EXTENDED, WhatIf};
+pub use crate::model::{Aim, CANDIDATES_PER_RUN, Capacity, FAULTS_EXTENDED, WhatIf};
 pub use crate::model::{PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
+pub use crate::plan::outline::{Outline, Outliner, has_feedback};
 pub use crate::topology::Topology;
 
 /// Returns the changes that an experiment has made to the power losses of `plan`.

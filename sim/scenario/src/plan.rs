@@ -7,6 +7,7 @@
 //! that is already a plan is left unchanged.
 
 mod draft;
+pub(crate) mod outline;
 
 pub(crate) use draft::{Draft, Occurrence};
 

@@ -230,8 +230,11 @@ impl Scenario {
     /// cannot affect this system or cluster. Each comes with the reason.
     pub fn omitted_swarm_kinds(&self) -> Vec<(&'static str, &'static str)> {
         self.swarm_kinds()
-            // Most systems have no actions, which deserves no note.
-            .filter(|kind| !kind.requires(Requirement::Actions) || self.swarm_names(kind))
+            // Most systems have no actions, which deserves no note. Chains list them in any case.
+            .filter(|kind| {
+                !kind.requires(Requirement::Actions)
+                    || (self.swarm_names(kind) && self.swarm_shape.chains.is_none())
+            })
             .filter_map(|kind| Some((kind.name, self.why_not_drawn(kind)?)))
             .collect()
     }
@@ -258,6 +261,18 @@ impl Scenario {
             opt_in.filter(|_| !is_named)
         };
         self.why_no_effect(kind).or(unfit)
+    }
+
+    /// Returns whether a swarm's crashes may be power losses. With chains, removing both kinds that
+    /// lose unsynced data leaves plain kills.
+    pub(crate) fn swarm_cuts_power(&self) -> bool {
+        let loses_data = |kind: &FaultKind| {
+            ["disk-lose-unsynced", "disk-torn-write"].contains(&kind.name)
+                && self.supports(kind.name)
+        };
+        self.swarm_shape.chains.is_none()
+            || !self.profile.capabilities.durable
+            || self.swarm_kinds().any(loses_data)
     }
 
     fn swarm_names(&self, kind: &FaultKind) -> bool {

@@ -10,6 +10,7 @@ mod conditions;
 pub(crate) mod crash_points;
 mod pace;
 mod picked;
+mod rotation;
 mod settings;
 mod test_schedules;
 #[cfg(test)]
@@ -17,6 +18,8 @@ mod tests;
 mod unseen;
 mod vary;
 mod warm_up;
+
+pub(crate) use rotation::Rotation;
 
 use crate::{Decoder, model::Scenario, plan::Draft, yaml::SourceLocation};
 

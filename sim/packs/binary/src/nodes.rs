@@ -278,6 +278,9 @@ fn limits(
             .extend(document.passes(placeholder).then_some(setting));
     }
     limits.has_election_range = document.passes("election_timeout_max_ms");
+    limits.lists_peers = ["peers", "other_peers"]
+        .iter()
+        .any(|it| document.passes(it));
     limits.min_election_heartbeats = document.min_election_heartbeats.to_u32();
     limits.can_upgrade = kinds.iter().any(|kind| kind.upgrade.is_some());
     limits

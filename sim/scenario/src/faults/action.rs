@@ -51,6 +51,14 @@ impl Value for ActionName {
     }
 }
 
+impl Action {
+    /// Returns the fault that runs the action with this name where the system file says.
+    pub(crate) fn declared(name: &str, profile: &Profile) -> Action {
+        let name = ActionName(name.to_string());
+        Action { name, target: None }.completed(profile)
+    }
+}
+
 impl Kind for Action {
     const NAME: &'static str = "action";
     const FAMILY: Family = Family::Admin;
@@ -63,8 +71,7 @@ impl Kind for Action {
     }
 
     fn draw_for(rng: &mut SeededStream, _service: &Service, profile: &Profile) -> Self {
-        let name = ActionName(rng.pick(&actions(profile)).name.clone());
-        Action { name, target: None }.completed(profile)
+        Action::declared(&rng.pick(&actions(profile)).name, profile)
     }
 
     fn aim(rng: &mut SeededStream, context: &AimContext<'_>, _target: &Target) -> Option<Strike> {

@@ -1,10 +1,12 @@
 //! Constructors for the faults that strategies and probes generate.
 
 pub(crate) use super::{
+    action::Action,
     clock::Jump,
     damage::{LoseUnsynced, TornWrite},
-    degrade::Delay,
+    degrade::{Bandwidth, Delay},
     disk::{IoError, Slow},
+    failpoint::FailpointFault,
     flap::Flap,
     kill::Kill,
     kind::Kind,
@@ -12,6 +14,7 @@ pub(crate) use super::{
     load::{Idle, Spike},
     partition::{Partition, Shape, Word},
     pause::Pause,
+    preempt::Preempt,
     reset::ResetConnections,
     restart::{Responses, Restart},
     stop::Stop,
@@ -24,14 +27,15 @@ use super::{
     fault::Fault,
     flap::INTERVAL_MIN,
     links::LinkSelector,
-    preempt::Preempt,
 };
 use crate::{
-    Profile,
+    Failpoint, Profile,
     effect::{DiskAccess, Errno, Signal},
     language::{Part, words},
     target::{NodeTarget, ProcessSignal, Target},
-    values::{Bytes, Probability, Range, RateError, SampledSpan, Set, Shift, Span},
+    values::{
+        ByteRate, Bytes, Number, Probability, Range, RateError, SampledSpan, Set, Shift, Span,
+    },
 };
 use squall_effect::StallPoint;
 use std::time::Duration;
@@ -128,6 +132,19 @@ pub fn with_total_loss(profile: &Profile, fault: &dyn Fault) -> Option<Box<dyn F
     Some(crash(CrashState::Lost, &target, down))
 }
 
+/// Returns `fault` with a kill in place of a power loss that is only one of its arguments.
+pub(crate) fn without_power_loss(mut fault: Built) -> Built {
+    if fault.kind() == FailpointFault::NAME {
+        return fault.weaker().unwrap_or(fault);
+    }
+    (*fault).parts(&mut |key, part| {
+        if let ("power_loss", Part::Flag(flag)) = (key, part) {
+            *flag = false;
+        }
+    });
+    fault
+}
+
 pub(crate) fn kill(target: &Target, down: Duration) -> Built {
     crash(CrashState::Killed, target, Some(down))
 }
@@ -155,10 +172,50 @@ pub(crate) fn pause(target: &Target, length: Duration) -> Built {
     })
 }
 
-/// Stalls the threads of all nodes.
-pub(crate) fn preempt(places: &[StallPoint], stall: Span, length: Duration) -> Built {
+/// Makes the clients send as fast as they can, and wait only for `timeout` for each response.
+pub(crate) fn flood(timeout: Duration, length: Duration) -> Built {
+    Box::new(Spike {
+        times: Number(100),
+        timeout: Some(timeout),
+        duration: Span::fixed(length),
+    })
+}
+
+/// Delays the targets' next step after `point`, if they reach it within `length`.
+pub(crate) fn delay_at(point: Failpoint, target: &Target, by: Duration, length: Duration) -> Built {
+    Box::new(FailpointFault {
+        point: super::Point(point),
+        target: NodeTarget(target.clone()),
+        action: super::failpoint::Action::Delay,
+        by: Some(Span::fixed(by)),
+        errno: None,
+        skip: Number(0),
+        times: Number(1),
+        duration: Span::fixed(length),
+        restart_after: None,
+    })
+}
+
+/// Limits the links from other nodes to the targets to this many bytes per second.
+pub(crate) fn bandwidth(target: &Target, limit: u64, length: Duration) -> Built {
+    let direction = Direction::To;
+    Box::new(Bandwidth {
+        target: target.clone(),
+        limit: ByteRate(limit),
+        reach: LinkSelector { direction, ..PEERS },
+        duration: Span::fixed(length),
+    })
+}
+
+/// Stalls the threads of the targets.
+pub(crate) fn preempt(
+    target: &Target,
+    places: &[StallPoint],
+    stall: Span,
+    length: Duration,
+) -> Built {
     Box::new(Preempt {
-        target: NodeTarget(Target::All),
+        target: NodeTarget(target.clone()),
         at: Set(places.to_vec()),
         stall: SampledSpan(stall),
         functions: None,

@@ -208,6 +208,16 @@ impl Kind for FailpointFault {
         }
     }
 
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        let action = Action::Kill;
+        (self.action == Action::PowerLoss).then(|| {
+            Box::new(FailpointFault {
+                action,
+                ..self.clone()
+            }) as _
+        })
+    }
+
     fn aim(rng: &mut SeededStream, context: &AimContext<'_>, target: &Target) -> Option<Strike> {
         let (min, max) = (context.failover * 2, context.failover * 4);
         draw_armed(rng, context, target, Span { min, max })

@@ -8,6 +8,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_history::calls::CallFilter;
 use std::collections::BTreeSet;
 
 words! {
@@ -33,7 +34,25 @@ words! {
         Deploy = "deploy",
         Dependency = "dependency",
         BetweenCalls = "between-calls",
+        LongTail = "long-tail",
+        Stall = "stall",
+        Action = "action",
+        AbsentClient = "absent-client",
     }
+}
+
+/// The number of consecutive seeds among which a sweep with feedback chooses each run.
+pub const CANDIDATES_PER_RUN: u64 = 1_000;
+
+/// A situation that a chain tries to bring about.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Aim {
+    /// The description, from the general to the particular, such as a site, the moment of a crash
+    /// there, and the state of the disk.
+    pub parts: Vec<String>,
+    /// The calls that the decisive fault waits for, if it waits for any.
+    pub trigger: Option<&'static CallFilter>,
 }
 
 /// The value of `swarm.chains`.

@@ -315,6 +315,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         setup_seed: document.setup_seed.0.map(|seed| seed.0),
         warm_up: document.warm_up.0,
     };
+    scenario.snapshot_often_for_chains();
     binary::fit(d, &mut scenario, tree);
     setup::check(d, &scenario, tree);
     super::warm_up::check(d, &scenario, tree);

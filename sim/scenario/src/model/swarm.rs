@@ -55,6 +55,9 @@ arguments! {
         /// the chains of faults among which seeds take turns. Each seed also draws the load and
         /// the other settings that the scenario omits, and `duration` is only an upper limit
         chains: Option<Chains>,
+        /// with `chains`, whether a sweep chooses its seeds from the results so far, unless it is
+        /// given `--seed` or `--seeds`
+        feedback: bool = false,
         /// sequences of faults that are triggered by events and aimed at their subjects
         aimed: Option<Aimed>,
         /// the share and length of short runs, which use the smallest cluster
@@ -70,7 +73,9 @@ arguments! {
         /// longer than `quorum_writes.within`, or than `liveness.within` if the former is not set.
         /// `slow-disks` (one seed in three) sets sync times of 20ms to 200ms, with longer election
         /// and client timeouts. `slow-links` (one seed in two) sets a `bandwidth` that barely
-        /// carries the workloads' values, so that catching up takes seconds
+        /// carries the workloads' values, so that catching up takes seconds. `more-nodes` (one seed in
+        /// three, and with `chains` only those that test elections) adds two nodes, unless a system file has
+        /// roles or does not use `{peers}` or `{other_peers}`
         conditions: UniqueList<Condition>,
         /// with a system file, patterns for processes that the service replaces by itself. Half of
         /// the `kill`, `stop` and `pause` faults get one of them as their `process`
@@ -89,6 +94,10 @@ arguments! {
         {
             check.error("conditions", "`slow-disks` has no effect: this system uses no disk").help =
                 Some("remove it".to_string());
+        }
+        if args.feedback && args.chains.is_none() {
+            check.error("feedback", "`feedback` needs `chains`").help =
+                Some("add `chains: all`, or remove `feedback`".to_string());
         }
         if args.fault_free.exceeds_90_percent() {
             check.error("fault_free", "`fault_free` must be at most 90%");
@@ -164,6 +173,8 @@ words! {
         SlowDisks = "slow-disks",
         /// A low bandwidth for the whole run.
         SlowLinks = "slow-links",
+        /// Two more nodes, which allow a minority of several.
+        MoreNodes = "more-nodes",
     }
 }
 

@@ -2,10 +2,11 @@
 
 use crate::{
     effect::RunSize,
-    faults::{Fault, PlannedAction},
+    faults::{Fault, PlannedAction, build},
     language::PlanRng,
     model::{
-        FAULTS_MAX, Growth, Nodes, PlannedStart, PlannedTrigger, Scenario, ScheduledFault, When,
+        Aim, CANDIDATES_PER_RUN, FAULTS_MAX, Growth, Nodes, PlannedStart, PlannedTrigger, Scenario,
+        ScheduledFault, When,
     },
     reachability::is_sharded,
     values::{Span, span},
@@ -49,6 +50,10 @@ pub(crate) struct Draft<'s> {
     pub(crate) faults: Vec<Occurrence>,
     /// The faults that were drawn together with settings, until they can be scheduled.
     pub(crate) pending: Vec<ScheduledFault>,
+    /// The situations that the pending faults are meant to bring about.
+    pub(crate) aims: Vec<Aim>,
+    /// The estimated number of system calls of a run with chains.
+    pub(crate) cost: u64,
     /// The picked kinds that a strategy schedules by itself.
     pub(crate) claimed: Vec<&'static str>,
     /// Whether this is one of the `short_runs`.
@@ -66,7 +71,12 @@ impl<'s> Draft<'s> {
         let mut plan = scenario.clone();
         (plan.bites, plan.bitten, plan.seed) = (None, None, Some(turn.to_string()));
         if plan.has_setup_phase() {
-            plan.setup_seed.get_or_insert(turn / SEEDS_PER_SETUP);
+            let spacing = match plan.swarm_shape.feedback {
+                true => CANDIDATES_PER_RUN,
+                false => 1,
+            };
+            plan.setup_seed
+                .get_or_insert(turn / (SEEDS_PER_SETUP * spacing));
         }
         plan.world_seed
             .get_or_insert(stream(seed, "world").bits() >> 1);
@@ -78,6 +88,8 @@ impl<'s> Draft<'s> {
             nodes: *stream(seed, "cluster nodes").pick(&scenario.cluster.nodes.0),
             faults: Vec::new(),
             pending: Vec::new(),
+            aims: Vec::new(),
+            cost: 0,
             claimed: Vec::new(),
             is_short: false,
             is_focused: false,
@@ -210,8 +222,12 @@ impl<'s> Draft<'s> {
     pub(crate) fn add_sequences(&mut self, faults: &[ScheduledFault]) {
         self.may_lack_causes = true;
         let duration = self.plan.duration;
-        for (i, entry) in faults.iter().take(self.room()).enumerate() {
-            self.add(entry, &format!("swarm aimed #{i}"));
+        let cuts_power = self.scenario.swarm_cuts_power();
+        for (i, mut entry) in faults.iter().take(self.room()).cloned().enumerate() {
+            if !cuts_power {
+                entry.fault = build::without_power_loss(entry.fault);
+            }
+            self.add(&entry, &format!("swarm aimed #{i}"));
             let length = self.faults.last().map(|it| it.fault.max_duration());
             let start = entry.when.latest().unwrap_or(duration).min(duration);
             self.sequences_end = self.sequences_end.max(start + length.unwrap_or_default());

@@ -192,10 +192,11 @@ impl Probes<'_, '_> {
             pause + Duration::from_millis(2),
         );
         let schedule = after_writes(LAST, self.first_writes(), pause);
-        let fault = (
-            schedule,
-            build::crash(CrashState::Random, &Target::All, Some(INSTANT)),
-        );
+        let state = match self.scenario.swarm_cuts_power() {
+            true => CrashState::Random,
+            false => CrashState::Killed,
+        };
+        let fault = (schedule, build::crash(state, &Target::All, Some(INSTANT)));
         let stop = Stop {
             silence: Some(self.wait * 2),
             ..Stop::default()

@@ -11,30 +11,35 @@
 //! Consecutive seeds take turns among the chains. All times derive from the calibration, and the
 //! result consists of ordinary faults.
 
+mod actions;
 mod allowed;
 mod assertions;
 mod catalog;
 mod concurrency;
+mod crashes;
 mod deploy;
+mod disk_errors;
+mod lagging;
 mod messages;
 mod replication;
+mod sites;
 mod stack;
 mod steps;
-mod storage;
 #[cfg(test)]
 mod tests;
 mod timeline;
 
-pub(super) use stack::StackCases;
+pub(super) use catalog::turns;
+pub(super) use stack::{StackCases, stack_slots, stack_turn};
 
 use super::{Strategy, settings};
 use crate::{
     Decoder,
-    model::{Chain, Scenario, ScheduledFault},
+    model::{Chain, Scenario},
     plan::Draft,
     yaml::SourceLocation,
 };
-use squall_history::stream;
+use squall_history::{SeededStream, stream};
 use timeline::Timeline;
 
 /// The largest number of chains in a run.
@@ -55,7 +60,7 @@ impl Strategy for FocusedChains {
     fn draw_settings(&self, draft: &mut Draft<'_>) {
         if let Some(main) = main_chain(&draft.plan, draft.nodes, draft.turn) {
             draft.is_focused = main != Chain::Random;
-            draft.pending = draw(draft, main);
+            draw(draft, main);
         }
     }
 
@@ -67,77 +72,86 @@ impl Strategy for FocusedChains {
 
 /// Returns the chain that `seed` concentrates on, or `None` if the scenario has no chains.
 fn main_chain(scenario: &Scenario, nodes: u32, seed: u64) -> Option<Chain> {
-    let mut turns = catalog::turns(scenario, nodes);
-    let round = seed.checked_div(turns.len() as u64)?;
+    let turns = turns(scenario, nodes);
+    let (round, count) = (seed.checked_div(turns.len() as u64)?, turns.len() as u64);
+    Some(order(turns, round)[(seed % count) as usize])
+}
+
+/// Returns the chains of one round of seeds.
+pub(super) fn order(mut turns: Vec<(Chain, u32)>, round: u64) -> Vec<Chain> {
     stream(round, "swarm order of chains").shuffle(&mut turns);
     // Each chain has a turn before any has its second.
     turns.sort_by_key(|(_, turn)| *turn);
-    Some(turns[(seed % turns.len() as u64) as usize].0)
+    turns.into_iter().map(|(chain, _)| chain).collect()
 }
 
 /// Draws the settings, the duration and the faults of a run that concentrates on `main`.
-fn draw(draft: &mut Draft<'_>, main: Chain) -> Vec<ScheduledFault> {
+fn draw(draft: &mut Draft<'_>, main: Chain) {
     let mut rng = draft.stream("swarm chain settings");
+    settings::draw_size(draft, Some(main));
     let pace = settings::draw_open(draft, main, &mut rng);
-    let (plan, nodes, seed) = (&mut draft.plan, draft.nodes, draft.seed);
-    let mut others = catalog::turns(plan, nodes);
-    others.retain(|(chain, _)| {
-        !matches!(
-            chain,
-            Chain::Random | Chain::Soak | Chain::StaleLeader | Chain::Deploy
-        )
-    });
-    if plan.client_options.sticky.is_some() {
-        // Most pinned clients may be rejected, which would waste long bursts.
-        others.retain(|(chain, _)| !chain.tests_storage() && *chain != Chain::Race);
-    }
-    let budget = pace.budget(nodes) * *rng.pick(&[1, 1, 2, 2]) / 2;
+    let (plan, nodes) = (&draft.plan, draft.nodes);
     let is_full = plan.needs_whole_run() || plan.available.is_some();
-    let mut timeline = Timeline::new(plan, pace, nodes, stream(seed, "swarm chains"));
+    let mut timeline = Timeline::new(plan, pace, nodes, draft.stream("swarm chains"));
+    // A bug that every power loss exposes would otherwise hide all others.
+    if main != Chain::TornWrite && rng.ratio(1, 6) {
+        timeline.keep_power();
+    }
     timeline.work();
-    if main == Chain::Deploy {
+    match main {
         // Any other fault would excuse a dropped request.
-        main.draw(&mut timeline);
-        let end = if is_full {
-            plan.duration
-        } else {
-            timeline.now.min(plan.duration)
-        };
-        let faults = timeline.finish(end);
-        plan.duration = end;
-        return faults;
-    }
-    let start = timeline.now;
-    let mut chain = main;
-    for _ in 0..CHAINS_MAX {
-        chain.draw(&mut timeline);
-        timeline.work();
-        if timeline.now >= plan.duration || (timeline.cost > budget && !is_full) {
-            break;
-        }
-        if nodes > 1 && main != Chain::Random && rng.ratio(1, 2) {
-            // A cluster can serve clients long before all its nodes have rejoined.
-            timeline.rest(timeline.pace.failover * 2);
-            timeline.work();
-        }
-        let is_other = main != Chain::Random && !others.is_empty() && rng.ratio(1, 4);
-        chain = if is_other { rng.pick(&others).0 } else { main };
-    }
-    if main != Chain::Random {
-        timeline.add_background(start);
-        // A restart would cure a node that is stuck.
-        let may_be_stuck = matches!(chain, Chain::Clock | Chain::StaleLeader);
-        if rng.ratio(if may_be_stuck { 1 } else { 3 }, 4) || chain.tests_storage() {
-            timeline.expose_storage();
-        } else if chain == Chain::Clock {
-            timeline.step_back_after_restart();
-        }
+        Chain::Deploy => main.draw(&mut timeline),
+        _ => draw_several(&mut timeline, main, is_full, &mut rng),
     }
     let end = match is_full {
         true => plan.duration,
         false => timeline.now.min(plan.duration),
     };
-    let faults = timeline.finish(end);
-    plan.duration = end;
-    faults
+    let cost = timeline.cost;
+    (draft.pending, draft.aims) = timeline.finish(end);
+    (draft.plan.duration, draft.cost) = (end, cost);
+}
+
+/// Repeats `main`, mixed with other chains, until the run has cost enough or `is_full` fills its time.
+fn draw_several(timeline: &mut Timeline<'_>, main: Chain, is_full: bool, rng: &mut SeededStream) {
+    use Chain::*;
+    let (plan, nodes) = (timeline.plan, timeline.nodes);
+    let mut others = turns(plan, nodes);
+    let has_actions = others.iter().any(|(chain, _)| *chain == Action);
+    others.retain(|(chain, _)| !matches!(chain, Random | Soak | StaleLeader | Deploy | LongTail));
+    others.retain(|(chain, _)| *chain != TornWrite || timeline.cuts_power());
+    if plan.client_options.sticky.is_some() {
+        // Most pinned clients may be rejected, which would waste long bursts.
+        others.retain(|(chain, _)| !chain.tests_storage() && *chain != Race);
+    }
+    let budget = timeline.pace.budget(nodes) * *rng.pick(&[1, 1, 2, 2]) / 2;
+    let (start, mut chain) = (timeline.now, main);
+    for _ in 0..CHAINS_MAX {
+        let begun = timeline.now;
+        chain.draw(timeline);
+        if has_actions && chain != Random && rng.ratio(1, 5) {
+            timeline.add_action_since(begun);
+        }
+        timeline.work();
+        if timeline.now >= plan.duration || (timeline.cost > budget && !is_full) {
+            break;
+        }
+        if nodes > 1 && main != Random && rng.ratio(1, 2) {
+            // A cluster can serve clients long before all its nodes have rejoined.
+            timeline.rest(timeline.pace.failover * 2);
+            timeline.work();
+        }
+        let is_other = main != Random && !others.is_empty() && rng.ratio(1, 4);
+        chain = if is_other { rng.pick(&others).0 } else { main };
+    }
+    if main != Random {
+        timeline.add_background(start);
+        // A restart would cure a node that is stuck.
+        let may_be_stuck = matches!(chain, Clock | StaleLeader);
+        if rng.ratio(if may_be_stuck { 1 } else { 3 }, 4) || chain.tests_storage() {
+            timeline.expose_storage();
+        } else if chain == Clock {
+            timeline.step_back_after_restart();
+        }
+    }
 }

@@ -23,6 +23,21 @@ pub(super) struct Site {
 }
 
 impl Site {
+    /// Returns the pattern for the file's path.
+    pub(super) fn pattern(&self) -> &str {
+        self.path.as_deref().unwrap_or("**")
+    }
+
+    /// Returns a name that tells it from the other sites.
+    pub(super) fn name(&self) -> String {
+        let period = if self.cause == SiteCause::Recovery {
+            " in recovery"
+        } else {
+            ""
+        };
+        format!("{} {}{period}", self.call.name(), self.pattern())
+    }
+
     /// Returns the filter that selects this side of the call.
     pub(super) fn calls(&self, side: Side) -> CallFilter {
         let mut filter = CallFilter::new(CallPoint::File(side, self.call));
@@ -48,7 +63,11 @@ pub(super) struct Pace {
     pub(super) think: Duration,
     /// The number of clients that write at any time.
     pub(super) writers: f64,
+    /// The size of the largest values, or 0 if they are not padded.
+    pub(super) value_size: u64,
     pub(super) sites: Vec<Site>,
+    /// The number of writes between snapshots, if the scenario sets it.
+    snapshot_every: Option<u64>,
     pub(super) operation_cost: u64,
     pub(super) second_cost: u64,
     pub(super) restart_cost: u64,
@@ -64,7 +83,11 @@ impl Pace {
             failover: plan.failover(),
             think: Duration::ZERO,
             writers: 1.0,
+            value_size: 0,
             sites: unknown_sites(plan),
+            snapshot_every: plan
+                .sets_snapshots()
+                .then_some(plan.cluster.snapshot_every.0),
             operation_cost: 15 * u64::from(nodes),
             second_cost: 200 * u64::from(nodes),
             restart_cost: 200,
@@ -119,8 +142,8 @@ impl Pace {
     /// Returns the number of writes after which a node has rotated or compacted its files.
     pub(super) fn cycle(&self) -> u64 {
         let longest = self.sites.iter().map(|site| site.writes).max();
-        longest
-            .filter(|writes| *writes > 10)
+        (self.snapshot_every.filter(|it| *it <= DEFAULT_CYCLE))
+            .or(longest.filter(|writes| *writes > 10))
             .unwrap_or(DEFAULT_CYCLE)
     }
 }

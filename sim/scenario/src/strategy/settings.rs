@@ -116,6 +116,21 @@ pub(super) fn draw_condition(draft: &mut Draft<'_>, condition: Condition) {
     }
 }
 
+/// Draws the condition `more-nodes`, unless the run has a `chain` that has no use for them.
+pub(super) fn draw_size(draft: &mut Draft<'_>, chain: Option<Chain>) {
+    use Chain::*;
+    let mut binary = draft.plan.profile.binary.iter();
+    let may_grow =
+        binary.all(|it| it.lists_peers && it.roles.is_empty()) && (2..=5).contains(&draft.nodes);
+    let is_useful = matches!(
+        chain,
+        None | Some(Failover | StaleLeader | NextLeader | Election | LongTail | Action | Random)
+    );
+    if may_grow && is_useful && select(draft, Condition::MoreNodes, 3).is_some() {
+        draft.nodes += 2;
+    }
+}
+
 /// Draws the open settings for a run that concentrates on `chain`, and returns the run's pace.
 pub(super) fn draw_open(draft: &mut Draft<'_>, chain: Chain, rng: &mut SeededStream) -> Pace {
     let mut focus = Focus {

@@ -46,7 +46,12 @@ impl Strategy for TestSchedules {
         };
         let mut rng = draft.stream("test stalls");
         let (places, max) = (*rng.pick(&PLACES), limit / *rng.pick(&DIVISORS));
-        let fault = build::preempt(places, Span { min: max / 8, max }, draft.plan.duration);
+        let fault = build::preempt(
+            &crate::Target::All,
+            places,
+            Span { min: max / 8, max },
+            draft.plan.duration,
+        );
         let round = |time| build::whole_micros(time).max(Duration::from_micros(1));
         let fault = build::with_times(fault, round);
         draft.add_at(Duration::ZERO, &*fault, "test preempt");

@@ -20,7 +20,7 @@ use squall_history::{
 use std::time::Duration;
 
 /// The number of consecutive seeds of which one has unseen restarts.
-const PERIOD: u64 = 3;
+pub(super) const PERIOD: u64 = 3;
 
 /// The numbers of responses that a restart may wait for. A test's first write often follows a few
 /// requests that only set up its connection.
@@ -35,6 +35,11 @@ fn allows(scenario: &Scenario, name: &str) -> bool {
         && faults::find(name).is_some_and(|kind| scenario.why_not_drawn(kind).is_none())
 }
 
+/// Returns the position of `seed` among those that remain for the chains, if it is one of them.
+pub(super) fn chain_turn(seed: u64) -> Option<u64> {
+    (seed % PERIOD != PERIOD - 1).then_some(seed - seed / PERIOD)
+}
+
 impl Strategy for UnseenRestarts {
     fn applies(&self, scenario: &Scenario) -> bool {
         scenario.swarm.is_some()
@@ -47,10 +52,8 @@ impl Strategy for UnseenRestarts {
     }
 
     fn draw_settings(&self, draft: &mut Draft<'_>) {
-        let (round, position) = (draft.turn / PERIOD, draft.turn % PERIOD);
-        if position != PERIOD - 1 {
-            // The other seeds still take consecutive turns among the chains.
-            draft.turn -= round;
+        if let Some(turn) = chain_turn(draft.turn) {
+            draft.turn = turn;
             return;
         }
         let mut rng = draft.stream("swarm unseen restarts");

@@ -32,6 +32,9 @@ impl Strategy for VariedSettings {
             }
             draft.may_lack_causes |= matches!(word, Vary::Workloads | Vary::Mix);
         }
+        if draft.plan.swarm_shape.chains.is_none() {
+            settings::draw_size(draft, None);
+        }
         settings::draw_condition(draft, Condition::Wan);
         settings::draw_condition(draft, Condition::SlowDisks);
         draft.plan.adapt_deadline(&draft.scenario.cluster);

@@ -43,6 +43,8 @@ pub struct BinarySystem {
     pub min_election_heartbeats: u32,
     /// Whether the system file names a second binary to upgrade to.
     pub can_upgrade: bool,
+    /// Whether the nodes get a list of their peers, and so work in a cluster of any size.
+    pub lists_peers: bool,
     /// The kinds of node. If empty, all nodes are alike.
     pub roles: Vec<NodeRole>,
     /// The time for which the setup waits for nodes, or `None` if the system file has no `setup`.
@@ -84,6 +86,7 @@ impl BinarySystem {
             has_election_range: false,
             min_election_heartbeats: 1,
             can_upgrade: false,
+            lists_peers: false,
             roles: Vec::new(),
             setup_wait: None,
             expects_setup_message: false,

@@ -102,6 +102,13 @@ pub(crate) fn with_weights(
     changed
 }
 
+/// Returns whether the workload's clients can hold an exclusive resource, such as a lock.
+pub(crate) fn may_hold(workload: &dyn Workload, service: &Service) -> bool {
+    let acquires = |event| service.holder.is_some_and(|it| it.comes == event);
+    let mut events = service.events.iter().filter(|it| acquires(it.event));
+    events.any(|it| (it.never)(&workload.asks()).is_none())
+}
+
 /// Returns whether the operation at this index of the workload's `mix` may write.
 pub(crate) fn may_write(workload: &dyn Workload, op: usize) -> bool {
     let alone = with_weights(workload, |i| u64::from(i == op));

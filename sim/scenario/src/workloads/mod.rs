@@ -12,7 +12,7 @@ mod workload;
 
 pub use crate::compat::workloads::*;
 pub use crate::vocabulary::{Probe, Rename, ScriptSyntax, WorkloadKind};
-pub(crate) use adjust::{SharedArgument, may_write, value_size, weights, with_weights};
+pub(crate) use adjust::{SharedArgument, may_hold, may_write, value_size, weights, with_weights};
 pub use commands::COMMANDS;
 pub(crate) use commands::Commands;
 pub use common::{Clients, DEFAULT_PACING, Keys, Mix, MixOperations, Pacing};

@@ -73,6 +73,7 @@ fn vocabulary() -> Vocabulary {
 const CASES: &[(&str, &str)] = &[
     // Chains.
     ("swarm: { pick", "swarm: { chains: [clock], pick"),
+    ("swarm: { pick", "swarm: { feedback: true, pick"),
     ("swarm: { pick", "swarm: { chains: [deploy, random], pick"),
     // Clients.
     ("duration: 10s", "clients: { timeout: 0s }\nduration: 10s"),
@@ -633,6 +634,10 @@ const CASES: &[(&str, &str)] = &[
     ("event: leader-changed, count: 2", "event: after-rename"),
     (
         "event: leader-changed, count: 2",
+        "event: after-sync, follows: wal",
+    ),
+    (
+        "event: leader-changed, count: 2",
         "event: after-sync, on: n7",
     ),
     ("sometimes: [leader-changed]", "sometimes: [after-sync]"),
@@ -876,6 +881,10 @@ const CASES: &[(&str, &str)] = &[
     (
         "partition: { isolate: leader, for: 1s }",
         "load: { spike: 3 }",
+    ),
+    (
+        "partition: { isolate: leader, for: 1s }",
+        "load: { spike: { times: 2, timeout: 0s, for: 1s } }",
     ),
     (
         "partition: { isolate: leader, for: 1s }",
@@ -1181,6 +1190,7 @@ fn own_test_corpus() -> String {
     };
     [
         "calibration: auto",
+        "workloads: []\nwarm_up: { writes: 1 }",
         "workloads: [commands: { template: absent }]",
         "faults: [{ when: { event: reached, message: [] }, kill: { target: n1 } }]",
     ]
@@ -1413,7 +1423,10 @@ fn corpus_covers_every_diagnostic_message() {
                 "picked.rs",
                 "settings.rs",
                 "internal.rs",
-                "storage.rs",
+                "crashes.rs",
+                "disk_errors.rs",
+                "lagging.rs",
+                "timeline.rs",
                 "assertions.rs",
             ]
             .contains(&name.as_str())

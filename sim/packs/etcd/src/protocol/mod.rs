@@ -60,7 +60,7 @@ impl Protocol for EtcdProtocol {
             "etcd's API has no request that makes a node write a Raft snapshot; lower \
              `cluster.snapshot_every` instead",
         ));
-        let all = ["kv", "watch", "lease"].map(|name| format!("{name}: {{}}"));
+        let all = ["kv", "watch", "lease", "lock"].map(|name| format!("{name}: {{}}"));
         limits.all_workloads = all.into();
         let workloads = &mut limits.unsupported_workloads;
         workloads.push(("shard", "etcd's API has no shards"));

@@ -1,21 +1,40 @@
 //! The faults that a scenario leaves to its chains.
 
 use crate::{
-    faults,
+    faults::{self, FaultKind},
     model::{Scenario, Swarm},
 };
 
-/// Returns whether chains may use faults of this kind.
-pub(super) fn allows(scenario: &Scenario, name: &str) -> bool {
-    let kind = faults::find(name).expect("chains use only registered kinds");
-    let has_templates = scenario
-        .profile
-        .binary
-        .iter()
-        .any(|it| !it.templates().is_empty());
-    let is_unlimited = |swarm: &Swarm| swarm.kinds.0.is_empty() && swarm.families.0.is_empty();
-    (scenario.swarm.iter().any(is_unlimited) || scenario.swarm_kinds().any(|it| it.name == name))
-        && scenario.why_no_effect(kind).is_none()
+/// Returns whether the system lets chains use a kind that the swarm selects.
+fn is_usable(scenario: &Scenario, kind: &FaultKind) -> bool {
+    let mut binary = scenario.profile.binary.iter();
+    let has_templates = binary.any(|it| !it.templates().is_empty());
+    scenario.why_no_effect(kind).is_none()
         && (!has_templates || scenario.why_not_drawn(kind).is_none())
         && kind.includes.iter().all(|other| scenario.supports(other))
+}
+
+fn selected_kinds(scenario: &Scenario) -> Vec<&'static FaultKind> {
+    let is_unlimited = |swarm: &Swarm| swarm.kinds.0.is_empty() && swarm.families.0.is_empty();
+    match scenario.swarm.iter().any(is_unlimited) {
+        true => faults::REGISTRY.iter().collect(),
+        false => scenario.swarm_kinds().collect(),
+    }
+}
+
+/// Returns the kinds of fault that chains may use.
+pub(super) fn allowed_kinds(scenario: &Scenario) -> Vec<&'static str> {
+    let kinds = selected_kinds(scenario).into_iter();
+    kinds
+        .filter(|it| is_usable(scenario, it))
+        .map(|it| it.name)
+        .collect()
+}
+
+/// Returns whether chains may use faults of this kind.
+pub(super) fn allows(scenario: &Scenario, name: &str) -> bool {
+    let kinds = selected_kinds(scenario);
+    kinds
+        .iter()
+        .any(|it| it.name == name && is_usable(scenario, it))
 }

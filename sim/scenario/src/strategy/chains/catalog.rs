@@ -1,11 +1,14 @@
 //! The kinds of chain, and the systems that each applies to.
 
-use super::{allowed::allows, assertions, deploy, stack, timeline::Timeline};
+use super::{actions, allowed::allows, assertions, concurrency, deploy, stack, timeline::Timeline};
 use crate::{
     Decoder,
-    faults::build::{Delay, IoError, Jump, Kill, Kind, Partition, ResetConnections, Stop},
+    faults::build::{
+        Delay, IoError, Jump, Kill, Kind, Partition, Pause, ResetConnections, Stop, TornWrite,
+    },
     language::default_arguments,
     model::{Chain, Chains, Scenario, Swarm, SwarmShape},
+    workloads::may_hold,
     yaml::{Diagnostic, SourceLocation},
 };
 
@@ -24,9 +27,9 @@ impl Chain {
         let entry = |turns, needs, draw: fn(&mut Timeline<'p>)| Entry { turns, needs, draw };
         match self {
             Chain::CrashAtCall => entry(5, kill, Timeline::crash_at_call),
-            Chain::CrashInRecovery => entry(1, kill, Timeline::crash_in_recovery),
+            Chain::CrashInRecovery => entry(3, kill, Timeline::crash_in_recovery),
             Chain::CrashAfterReply => entry(2, kill, Timeline::crash_after_reply),
-            Chain::TornWrite => entry(2, kill, Timeline::torn_write),
+            Chain::TornWrite => entry(2, Some(TornWrite::NAME), Timeline::torn_write),
             Chain::DiskError => entry(3, Some(IoError::NAME), Timeline::disk_error),
             Chain::Soak => entry(1, kill, Timeline::soak),
             Chain::Failover => entry(3, partition, Timeline::failover),
@@ -43,6 +46,10 @@ impl Chain {
             // These also have seeds of their own, in `StackCases`.
             Chain::Dependency => entry(1, None, |it| it.any_stack_case(Chain::Dependency)),
             Chain::BetweenCalls => entry(1, None, |it| it.any_stack_case(Chain::BetweenCalls)),
+            Chain::LongTail => entry(3, partition, Timeline::long_tail),
+            Chain::Stall => entry(3, None, Timeline::stall),
+            Chain::AbsentClient => entry(3, Some(Pause::NAME), Timeline::absent_client),
+            Chain::Action => entry(5, None, Timeline::action),
             // The swarm's picked kinds fill this time.
             Chain::Random => entry(1, None, |it| it.wait(it.pace.failover * 8)),
         }
@@ -58,7 +65,7 @@ impl Chain {
         use Chain::*;
         matches!(
             self,
-            CrashAtCall | CrashInRecovery | TornWrite | DiskError | Soak | LaggingNode
+            CrashAtCall | CrashInRecovery | TornWrite | DiskError | Soak | LaggingNode | LongTail
         )
     }
 
@@ -76,18 +83,39 @@ impl Chain {
         if self == Chain::Deploy && deploy::guaranteed_nodes(scenario, nodes).is_empty() {
             return Some("it needs `guarantees.graceful_restarts` in the system file".to_string());
         }
-        let kind = self.entry().needs?;
+        if self == Chain::Action && actions::requests(scenario).is_empty() {
+            let reason = "it needs the fault `action` and `actions` in the system file, or a \
+                fault of the family `admin` or `membership`";
+            return Some(reason.to_string());
+        }
+        if self == Chain::AbsentClient
+            && !scenario
+                .workloads
+                .iter()
+                .any(|it| may_hold(&**it, &scenario.service))
+        {
+            return Some("it needs a workload whose clients hold locks".to_string());
+        }
+        if self == Chain::Stall && concurrency::ways_to_stall(scenario).is_empty() {
+            return Some("it needs the fault `preempt`, `failpoint` or `disk-slow`".to_string());
+        }
+        if self == Chain::TornWrite && allows(scenario, Kill::NAME) && scenario.swarm_cuts_power() {
+            // Any power loss can tear a write.
+            return None;
+        }
         let is_named = scenario.swarm_shape.chains != Some(Chains::All);
         let lacks_peers = nodes == 1 || (scenario.is_stack_without_peers() && !is_named);
-        if lacks_peers && kind == Partition::NAME {
+        let needs = self.entry().needs;
+        if lacks_peers && (needs == Some(Partition::NAME) || self == Chain::Stall) {
             return Some("it needs several nodes".to_string());
         }
+        let kind = needs?;
         (!allows(scenario, kind)).then(|| format!("it needs the fault `{kind}`"))
     }
 }
 
 /// Returns each applicable chain once for each of its turns, with the turn's number.
-pub(super) fn turns(scenario: &Scenario, nodes: u32) -> Vec<(Chain, u32)> {
+pub(in crate::strategy) fn turns(scenario: &Scenario, nodes: u32) -> Vec<(Chain, u32)> {
     let chains = scenario.swarm_shape.chains.iter().flat_map(Chains::list);
     chains
         .filter(|chain| chain.why_unfit(scenario, nodes).is_none())

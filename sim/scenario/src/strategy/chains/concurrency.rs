@@ -1,11 +1,14 @@
 //! The chains that test a node's assumptions about threads and clocks.
 
-use super::timeline::{Start, Timeline, readable};
+use super::{
+    allowed::allows,
+    timeline::{Start, Timeline, readable},
+};
 use crate::{
-    Span, Target,
+    Scenario, Span, Target,
     faults::{
         Fault,
-        build::{self, Links},
+        build::{self, FailpointFault, Kind, Links, Preempt, Slow},
     },
 };
 use squall_effect::StallPoint::{self, Atomics, Calls, Coverage, Locks, Stores};
@@ -22,11 +25,89 @@ const PLACES: [&[StallPoint]; 6] = [
     &[Calls],
 ];
 
+/// Returns the allowed kinds of fault that hold up one step of a node, each as often as it is drawn.
+pub(super) fn ways_to_stall(scenario: &Scenario) -> Vec<&'static str> {
+    let all = [
+        (Preempt::NAME, 2),
+        (FailpointFault::NAME, 7),
+        (Slow::NAME, 1),
+    ];
+    let has_points = scenario.service.failpoints.iter().any(|it| !it.only_moves);
+    let is_usable = |kind| allows(scenario, kind) && (has_points || kind != FailpointFault::NAME);
+    let allowed = all.into_iter().filter(|(kind, _)| is_usable(*kind));
+    allowed
+        .flat_map(|(kind, weight)| vec![kind; weight])
+        .collect()
+}
+
 impl Timeline<'_> {
+    /// Holds up one step of a node while its other threads continue: several in turn for a moment,
+    /// or one until the node has lost its leadership or its leader.
+    pub(super) fn stall(&mut self) {
+        if self.one_in(2) {
+            for _ in 0..4 {
+                let hold = self.failovers(15, 30);
+                self.hold_step(hold, "briefly");
+                self.burst(self.here().after(hold * 2 / 3), self.pace.operation * 3);
+                self.wait(hold);
+            }
+            return;
+        }
+        let hold = self.failovers(150, 350);
+        self.hold_step(hold, "across a failover");
+        if !self.one_in(4) {
+            // The node may hear of the new leader before the step continues, or after.
+            let length = self.failovers(110, 250);
+            self.isolate(self.here(), &self.leader(), length);
+            self.wait(length.saturating_sub(hold) + self.pace.failover / 2);
+        }
+        self.wait(hold);
+    }
+
+    /// Stalls a step, usually of the leader, with requests in flight.
+    fn hold_step(&mut self, hold: Duration, variant: &str) {
+        let node = if self.one_in(4) {
+            self.any_node()
+        } else {
+            self.leader()
+        };
+        let (kind, caught) = (self.pick(&ways_to_stall(self.plan)), self.operations(2, 4));
+        self.fill();
+        let (place, fault) = match kind {
+            Preempt::NAME => {
+                let (places, stall) = (self.pick(&PLACES), Span::fixed(hold));
+                (
+                    format!("{places:?}"),
+                    build::preempt(&node, places, stall, hold + caught),
+                )
+            }
+            Slow::NAME => (
+                "sync".to_string(),
+                build::slow_disk(&node, Span::fixed(hold), caught),
+            ),
+            _ => {
+                let points = self
+                    .plan
+                    .service
+                    .failpoints
+                    .iter()
+                    .filter(|it| !it.only_moves);
+                let point = *self.pick(&Vec::from_iter(points));
+                (
+                    point.name.to_string(),
+                    build::delay_at(point, &node, hold, hold),
+                )
+            }
+        };
+        self.aim(&[&format!("stall at {place}"), variant]);
+        self.add_now(fault);
+        self.wait(caught);
+    }
+
     pub(super) fn preemption(&mut self, length: Duration) -> Box<dyn Fault> {
         let places = self.pick(&PLACES);
         let max = (self.pace.operation * self.pick(&[1, 2, 4]) / 2).min(self.pace.failover / 8);
-        build::preempt(places, Span { min: max / 8, max }, length)
+        build::preempt(&Target::All, places, Span { min: max / 8, max }, length)
     }
 
     /// Steps the targets' wall clocks forwards if `sign` is 1, and backwards if it is -1.

@@ -3,7 +3,7 @@
 use super::timeline::{Timeline, call};
 use crate::{
     SiteCause, Span, Target,
-    faults::build::{self, Direction, Kind, Links, Pause, Slow},
+    faults::build::{self, Direction, Kill, Kind, Links, Pause, Slow},
 };
 use squall_history::calls::{CallPoint, Side};
 use std::time::Duration;
@@ -45,6 +45,22 @@ impl Timeline<'_> {
             self.outage(self.here().after(caught), &self.leader(), hold * 3 / 4);
         }
         self.wait(hold + self.pace.failover / 2);
+    }
+
+    /// Pauses or kills clients until their claims expire, while they hold a lock or wait for one.
+    pub(super) fn absent_client(&mut self) {
+        for _ in 0..3 {
+            // The time after which a claim expires is unknown.
+            let seconds = self.pick(&[2, 4, 8]);
+            let (client, length) = (Target::SomeClients(1), Duration::from_secs(seconds));
+            self.aim_at_variant(&seconds.to_string());
+            match self.one_in(4) && self.allows(Kill::NAME) {
+                true => self.add_now(build::kill(&client, length)),
+                false => self.add_now(build::pause(&client, length)),
+            }
+            self.wait(length / 2);
+        }
+        self.wait(Duration::from_secs(4));
     }
 
     /// Lets requests take effect, but loses their responses. The retries may meet a node that has

@@ -1,15 +1,15 @@
 //! The chains that test elections and replication.
 
-use super::timeline::{Timeline, call, call_of};
+use super::timeline::{Start, Timeline, call, call_of};
 use crate::{
-    Party, SiteCause, Span, Target,
+    Party, SiteCause, Span, Target, faults,
     faults::build::{
         self, CrashState, Delay, Direction::*, Flap, Kill, Kind, Links, Restart, Shape, Word,
     },
     values::span,
 };
 use squall_history::{
-    ClientId, Event, NodeId,
+    ClientId, Event, NodeId, Op,
     calls::{CallFilter, CallPoint, Side},
 };
 use std::time::Duration;
@@ -50,6 +50,7 @@ impl Timeline<'_> {
             }
             // The leader is back before anyone has noticed.
             1 => self.crash(start, &leader, operation),
+            3 if self.nodes >= 5 => self.isolate_leader(length),
             _ => self.outage(start, &leader, length),
         }
         if self.plan.can_target_leader() && self.one_in(2) {
@@ -77,6 +78,9 @@ impl Timeline<'_> {
     /// Cuts the leader off at a quiet moment, together with a client that only reads. No failed
     /// write then reveals to it that it has been replaced, so it depends on its sense of time.
     pub(super) fn stale_leader(&mut self) {
+        if self.allows(Delay::NAME) && self.one_in(3) {
+            return self.late_confirmations();
+        }
         let (leader, failover, twist) = (self.leader(), self.pace.failover, self.rng.below(4));
         let others = self.if_leader_known(Target::FOLLOWERS, Target::node(2));
         let quiet = (self.pace.operation * 4).max(failover / 4);
@@ -86,15 +90,15 @@ impl Timeline<'_> {
             let by = Span::fixed(self.failovers(40, 90));
             self.add_now(build::delay(&leader, (To, Links::Peers), by, quiet));
         }
-        if self.plan.workloads.len() > 1 {
-            let writers = (1..=self.plan.workloads[0].clients()).map(ClientId);
-            let writers = Target::from_parties(writers.map(Party::Client).collect());
-            self.add_now(build::cut(&leader, &writers, quiet + length));
-        }
+        self.keep_writers_from_leader(self.here(), quiet + length);
         self.rest(quiet);
+        self.aim_at_variant(&twist.to_string());
         let (start, step) = (self.here(), self.failovers(300, 6000));
         let direction = if twist == 0 { From } else { Both };
-        self.add(start, build::isolate(&leader, direction, length));
+        match direction {
+            Both => self.isolate_leader(length),
+            _ => self.add(start, build::isolate(&leader, direction, length)),
+        }
         // Less time seems to pass for the leader than for the others.
         for (target, sign) in [(&leader, -1), (&others, 1)] {
             self.add(start, build::clock_drift(target, sign * 100_000, length));
@@ -117,11 +121,58 @@ impl Timeline<'_> {
         self.rest(failover);
     }
 
+    /// Leaves the leader only the clients that read, if there are such.
+    fn keep_writers_from_leader(&mut self, start: Start, length: Duration) {
+        let workloads = &self.plan.workloads;
+        let writes = workloads
+            .iter()
+            .take_while(|it| it.asks().iter().any(Op::may_write));
+        let count: u32 = writes.map(|it| it.clients()).sum();
+        if count > 0 && count < self.plan.clients() {
+            let writers = (1..=count).map(|id| Party::Client(ClientId(id)));
+            let writers = Target::from_parties(writers.collect());
+            self.add(start, build::cut(&self.leader(), &writers, length));
+        }
+    }
+
+    /// Delivers the responses to the leader's last write only after it has been replaced. The
+    /// leader may time them out soon after that, so the delay is close to the time of a failover.
+    fn late_confirmations(&mut self) {
+        let (leader, operation) = (self.leader(), self.pace.operation);
+        let percent = self.pick(&[70, 90, 100, 110, 110, 120, 130, 160]);
+        let hold = self.failovers(percent, percent + 10);
+        let (length, window) = (
+            hold + self.pace.failover / 4,
+            self.pace.think * 2 + operation,
+        );
+        let written = match self.pace.sites.is_empty() {
+            true => self.on(call(CallPoint::Reply(Side::After)), window),
+            false => self.on(call(self.any_change(Side::Before)), window),
+        };
+        self.aim(&[self.chain, "late confirmations", &percent.to_string()]);
+        self.add(
+            written,
+            build::delay(&leader, (To, Links::Peers), Span::fixed(hold), length),
+        );
+        self.add(written, faults::idle(operation * 3));
+        self.keep_writers_from_leader(written, length);
+        self.add(
+            written.after(operation * 3 / 2),
+            build::isolate(&leader, From, length),
+        );
+        self.burst(
+            self.on(Event::LeaderChanged, window + length),
+            operation * 2,
+        );
+        self.wait(window + length);
+    }
+
     /// Lets a leader collect writes that it cannot commit, and return just as its successor, which
     /// has committed fewer, disappears.
     fn longer_stale_log(&mut self) {
         let (failover, direction) = (self.pace.failover, self.pick(&[Both, From, From]));
         let [idle, length] = [failover * 2, failover * 7 / 2];
+        self.aim_at_variant("longer stale log");
         self.add_now(build::isolate(&self.leader(), direction, failover / 3));
         self.rush(failover / 3);
         self.isolate(self.here(), &self.leader(), length);
@@ -148,7 +199,8 @@ impl Timeline<'_> {
             let (delay, down) = (self.failovers(20, 60), self.failovers(100, 400));
             self.crash(self.here().after(delay), &first, down);
         }
-        let rounds = self.pick(&[1, 1, 2, 3]);
+        let rounds = self.pick(&[1, 1, 2, 3, 5]);
+        self.aim_at_variant(&format!("{rounds} successors"));
         let (failover, window) = (self.pace.failover, length + self.pace.failover * 2 * rounds);
         let elected = self.on(Event::LeaderChanged, window);
         for round in 1..=rounds {
@@ -165,6 +217,10 @@ impl Timeline<'_> {
                 false => (self.here().after(failover * round), Target::One),
             };
             self.outage(start.after(tenure), &target, outage);
+            if round > 1 || self.one_in(2) {
+                // Each leader leaves entries of its own term.
+                self.burst(start, tenure.min(failover / 8) + self.pace.operation * 2);
+            }
         }
         self.wait(window);
     }
@@ -220,48 +276,5 @@ impl Timeline<'_> {
             self.outage(self.here().after(length * part / 3), &self.leader(), outage);
         }
         self.wait(length + self.pace.failover);
-    }
-
-    /// Removes a node until the others have done this many writes, and returns its target.
-    pub(super) fn fall_behind(&mut self, writes: u64) -> Target {
-        let (node, busy) = (self.any_node(), self.time_for(writes));
-        // Even the loss of a follower can stop the service until the cluster notices it.
-        let pause = self.pace.failover * 3 / 2;
-        self.fill();
-        if self.allows(Kill::NAME) && !self.one_in(3) {
-            // Unlike after a power loss, clients are refused at once and move on.
-            self.add_now(build::kill(&node, pause + busy));
-        } else {
-            self.isolate(self.here(), &node, pause + busy);
-        }
-        let target = self.name_targets();
-        self.wait(pause);
-        self.rush(busy);
-        target
-    }
-
-    /// Lets a node catch up under load, and then depends on its copy.
-    pub(super) fn lagging_node(&mut self) {
-        let cycle = self.pace.cycle();
-        let writes = self.pick(&[20, cycle / 3, cycle * 3 / 2, cycle * 3 / 2]);
-        let node = self.fall_behind(writes);
-        let window = self.pace.restart + self.pace.failover;
-        let site = self.site(|site| site.cause == SiteCause::CatchUp);
-        let transfer = site.map(|site| self.on(site.calls(Side::Before).into_event(), window));
-        let returned = self.here();
-        self.burst(transfer.unwrap_or(returned), self.time_for(40));
-        let delays = [self.operations(0, 4), self.failovers(5, 60), window];
-        let start = transfer.filter(|_| self.one_in(2)).unwrap_or(returned);
-        let start = start.after(self.pick(&delays));
-        let (down, length) = (self.moment(), self.failovers(150, 250));
-        match self.rng.below(3) {
-            0 => self.crash(start, &node, down),
-            1 => self.outage(start, &self.leader(), length),
-            _ => {
-                self.outage(start, &self.leader(), length + self.pace.restart);
-                self.crash(start, &node, down);
-            }
-        }
-        self.wait(window + length);
     }
 }

@@ -138,7 +138,7 @@ impl Strategy for StackCases {
     }
 
     fn draw_settings(&self, draft: &mut Draft<'_>) {
-        let (chain, turn) = turn_of(&draft.plan, draft.turn);
+        let (chain, turn) = stack_turn(&stack_slots(&draft.plan), draft.turn);
         let Some(chain) = chain else {
             // The other seeds still take consecutive turns among all chains.
             draft.turn = turn;
@@ -157,7 +157,9 @@ impl Strategy for StackCases {
             true => plan.duration,
             false => timeline.now.min(plan.duration),
         };
-        (draft.pending, draft.plan.duration) = (timeline.finish(end), end);
+        let cost = timeline.cost;
+        (draft.pending, draft.aims) = timeline.finish(end);
+        (draft.plan.duration, draft.cost) = (end, cost);
         (draft.plan.swarm_shape.chains, draft.is_focused) = (None, true);
         draft.plan.about.clone_from(&case.name);
     }
@@ -170,8 +172,8 @@ impl Strategy for StackCases {
     }
 }
 
-/// Returns the chain that gets a seed, or `None` for the ordinary rotation, and its earlier turns.
-fn turn_of(scenario: &Scenario, seed: u64) -> (Option<Chain>, u64) {
+/// Returns the chains that get consecutive seeds. `None` stands for the ordinary rotation.
+pub(in crate::strategy) fn stack_slots(scenario: &Scenario) -> Vec<Option<Chain>> {
     let (fail, kill) = (Some(Chain::Dependency), Some(Chain::BetweenCalls));
     let mut slots = match scenario.is_stack_without_peers() {
         true => vec![fail, kill, fail, None],
@@ -181,12 +183,17 @@ fn turn_of(scenario: &Scenario, seed: u64) -> (Option<Chain>, u64) {
     let chosen = (scenario.swarm_shape.chains.as_ref()).map_or(vec![], Chains::list);
     let fits = |chain| chosen.contains(&chain) && why_unfit(scenario, chain).is_none();
     slots.retain(|slot| slot.is_none_or(fits));
+    slots
+}
+
+/// Returns the slot of a seed, and the number of that slot's earlier turns.
+pub(in crate::strategy) fn stack_turn(slots: &[Option<Chain>], seed: u64) -> (Option<Chain>, u64) {
     let (round, index) = (
         seed / slots.len() as u64,
         (seed % slots.len() as u64) as usize,
     );
     let count = |part: &[Option<Chain>]| part.iter().filter(|it| **it == slots[index]).count();
-    let earlier = round * count(&slots) as u64 + count(&slots[..index]) as u64;
+    let earlier = round * count(slots) as u64 + count(&slots[..index]) as u64;
     (slots[index], earlier)
 }
 
@@ -249,6 +256,7 @@ impl Timeline<'_> {
 
     /// Plans a case that has had `round` earlier turns.
     fn stack_case(&mut self, case: &Case, round: u64) {
+        self.aim(&[&case.name]);
         match &case.step {
             Step::Fail(role, Failure::LostReply) => self.lose_replies(role),
             Step::Fail(role, failure) => {

@@ -2,7 +2,9 @@
 
 use super::timeline::{Start, Timeline};
 use crate::{
-    faults::build::{self, CrashState, Direction, Kill, Kind, LoseUnsynced, Partition, Pause},
+    faults::build::{
+        self, CrashState, Direction, Kill, Kind, LoseUnsynced, Partition, Pause, Shape,
+    },
     target::{PlannedTarget, RoleTarget, Target},
     values::{Probability, Span},
 };
@@ -96,6 +98,32 @@ impl Timeline<'_> {
         self.crash(self.here(), target, down);
         self.wait(down);
         self.recover();
+    }
+
+    /// Stops the targets gracefully now, and waits until the service is back.
+    pub(super) fn stop(&mut self, target: &Target) {
+        let grace = self.pace.failover.max(self.pace.restart);
+        self.add_now(build::stop(target, grace));
+        self.cost += self.pace.restart_cost * u64::from(self.nodes);
+        self.wait(grace);
+        self.recover();
+    }
+
+    /// Cuts the leader off now. In a cluster of five or more, a follower may stay with it.
+    pub(super) fn isolate_leader(&mut self, length: Duration) {
+        let (leader, mut others) = (self.leader(), self.followers());
+        if self.nodes < 5 || self.one_in(2) {
+            return self.isolate(self.here(), &leader, length);
+        }
+        let minority = [leader, others.remove(0)];
+        let pairs = minority
+            .iter()
+            .flat_map(|it| others.iter().map(|other| [it.clone(), other.clone()]));
+        self.add_now(build::partition(
+            Shape::Cut(pairs.collect()),
+            Direction::Both,
+            length,
+        ));
     }
 
     pub(super) fn isolate(&mut self, start: Start, target: &Target, length: Duration) {

@@ -110,6 +110,87 @@ fn chains_use_only_the_swarms_kinds() {
 }
 
 #[test]
+fn without_the_kinds_that_lose_data_crashes_are_plain_kills() {
+    let cuts_power = |kinds: &str| {
+        let kinds =
+            format!("kill, restart, pause, crash-loop, failpoint, partition, disk-io-error{kinds}");
+        let swarm = format!("swarm: {{ chains: all, aimed: {{}}, kinds: [{kinds}] }}");
+        let text: String = plans(&[&swarm, CALIBRATION], 60)
+            .iter()
+            .map(|it| it.to_yaml_text())
+            .collect();
+        assert!(text.contains("kill:"));
+        [
+            "power_loss: true",
+            "power-loss",
+            "lose-unsynced",
+            "torn-write",
+        ]
+        .map(|it| text.contains(it))
+    };
+    assert_eq!(cuts_power(""), [false; 4]);
+    assert!(cuts_power(", disk-torn-write")[0]);
+}
+
+#[test]
+fn an_error_can_hit_a_read_and_precede_a_graceful_stop() {
+    let swarm = "swarm: { chains: [disk-error], kinds: [kill, stop, disk-io-error] }";
+    let texts = Vec::from_iter(
+        plans(&[swarm, CALIBRATION], 20)
+            .iter()
+            .map(|it| it.to_yaml_text()),
+    );
+    assert!(texts.iter().any(|it| it.contains("operations: [read]")));
+    assert!(
+        texts
+            .iter()
+            .any(|it| it.contains("io-error:") && it.contains("stop:"))
+    );
+}
+
+#[test]
+fn administrative_requests_are_common_and_meet_faults() {
+    let swarm = "swarm: { chains: all, kinds: [kill, partition, transfer-leader] }";
+    let has = |plan: &Plan, kind| plan.faults.iter().any(|it| it.fault.kind() == kind);
+    let plans = plans(&[swarm], 40);
+    let both = plans
+        .iter()
+        .filter(|it| has(it, "transfer-leader") && has(it, "partition"));
+    assert!(both.count() >= 10);
+}
+
+#[test]
+fn only_runs_that_can_use_them_get_more_nodes() {
+    let sizes = |chains| {
+        let swarm = format!("swarm: {{ {chains}conditions: [more-nodes] }}");
+        let plans = plans(&["cluster: { nodes: 3 }", "duration: 5s", &swarm], 20);
+        Vec::from_iter(BTreeSet::from_iter(plans.iter().map(Plan::nodes)))
+    };
+    assert_eq!(sizes(""), [3, 5]);
+    assert_eq!(sizes("chains: [failover], "), [3, 5]);
+    assert_eq!(sizes("chains: [soak], "), [3]);
+}
+
+#[test]
+fn an_outline_agrees_with_its_plan() {
+    let scenario = scenario(&[CALIBRATION]);
+    let outliner = crate::internal::Outliner::new(scenario.clone());
+    for seed in 0..40 {
+        let (outline, plan) = (outliner.outline(seed), plan(&scenario, seed));
+        assert_eq!(
+            Some(outline.chain),
+            main_chain(&scenario, 3, seed).map(Chain::name)
+        );
+        assert!(outliner.seeds_of(outline.chain, 0..40).any(|it| it == seed));
+        let features = outline
+            .features
+            .unwrap_or_else(|| ["power-loss".into()].into());
+        let mut needs = plan.faults.iter().map(|it| it.fault.need());
+        assert!(features.contains("power-loss") || needs.all(|it| it != "power-loss"));
+    }
+}
+
+#[test]
 fn stated_settings_stay_and_the_others_vary() {
     let settings = |keys| {
         let plans = plans(keys, 20);

@@ -1,12 +1,12 @@
 //! Collects the faults of a run, and keeps track of its time and its estimated cost.
 
-use super::allowed::allows;
+use super::allowed::allowed_kinds;
 use crate::{
     faults::{
         self, Fault,
-        build::{self, Idle, Kind, Spike},
+        build::{self, Idle, Kind, LoseUnsynced, Spike, TornWrite},
     },
-    model::{DURATION_MAX, RunBounds, Scenario, ScheduledFault, When},
+    model::{Aim, DURATION_MAX, RunBounds, Scenario, ScheduledFault, When},
     strategy::pace::Pace,
     target::Target,
     values::Span,
@@ -38,6 +38,11 @@ impl Start {
     /// Waits for the `count`-th occurrence of the event.
     pub(super) fn nth(self, count: u32) -> Start {
         Start { count, ..self }
+    }
+
+    /// Returns the number of occurrences that the trigger waits for.
+    pub(super) fn count(self) -> u32 {
+        self.count
     }
 
     /// Returns a trigger for the first `event`, in a period that is `longer` than this one's.
@@ -98,6 +103,12 @@ pub(super) struct Timeline<'p> {
     /// The name of the current chain, which becomes part of the names of its targets.
     pub(super) chain: &'static str,
     faults: Vec<ScheduledFault>,
+    /// The kinds of fault that the run may have.
+    allowed: Vec<&'static str>,
+    cuts_power: bool,
+    aims: Vec<Aim>,
+    /// True until the latest aim has its decisive fault.
+    is_aiming: bool,
 }
 
 impl<'p> Timeline<'p> {
@@ -112,19 +123,70 @@ impl<'p> Timeline<'p> {
             cost: 0,
             chain: "start",
             faults: Vec::new(),
+            allowed: allowed_kinds(plan),
+            cuts_power: plan.swarm_cuts_power(),
+            aims: Vec::new(),
+            is_aiming: false,
         }
     }
 
+    /// Turns all further power losses into kills.
+    pub(super) fn keep_power(&mut self) {
+        self.cuts_power = false;
+        self.allowed
+            .retain(|it| ![LoseUnsynced::NAME, TornWrite::NAME].contains(it));
+    }
+
+    pub(super) fn cuts_power(&self) -> bool {
+        self.cuts_power
+    }
+
+    /// States the purpose of the next fault, apart from changes of load. See [`Aim::parts`].
+    pub(super) fn aim(&mut self, parts: &[&str]) {
+        let mut parts = Vec::from_iter(parts.iter().map(|it| it.to_string()));
+        let (is_large, is_pinned) = (
+            self.pace.value_size > 0,
+            self.plan.client_options.sticky.is_some(),
+        );
+        // A place that was tried under one load is worth trying under another.
+        parts.insert(
+            1,
+            format!("{} nodes, large {is_large}, pinned {is_pinned}", self.nodes),
+        );
+        self.aims.push(Aim {
+            parts,
+            trigger: None,
+        });
+        self.is_aiming = true;
+    }
+
+    /// Like [`aim`](Self::aim), for a variant of the current chain.
+    pub(super) fn aim_at_variant(&mut self, variant: &str) {
+        self.aim(&[self.chain, variant]);
+    }
+
+    /// Returns whether an aim of this run starts with `place`.
+    pub(super) fn has_aimed_at(&self, place: &str) -> bool {
+        self.aims.iter().any(|it| it.parts[0] == place)
+    }
+
     pub(super) fn allows(&self, kind: &str) -> bool {
-        allows(self.plan, kind)
+        self.allowed.contains(&kind)
     }
 
     /// Adds a fault, unless the swarm or the system excludes its kind.
     pub(super) fn add(&mut self, start: Start, fault: Box<dyn Fault>) {
         if self.allows(fault.kind()) {
-            let fault = build::with_times(fault, readable);
-            self.faults
-                .push(ScheduledFault::new(None, start.when(), fault));
+            let (mut fault, when) = (build::with_times(fault, readable), start.when());
+            if !self.cuts_power {
+                fault = build::without_power_loss(fault);
+            }
+            let is_load = [Spike::NAME, Idle::NAME].contains(&fault.kind());
+            if let Some(aim) = self.aims.last_mut().filter(|_| self.is_aiming && !is_load) {
+                aim.parts.push(format!("{} {}", fault.kind(), fault.need()));
+                (aim.trigger, self.is_aiming) = (when.call_filter(), false);
+            }
+            self.faults.push(ScheduledFault::new(None, when, fault));
         }
     }
 
@@ -151,9 +213,13 @@ impl<'p> Timeline<'p> {
 
     /// Returns a trigger for the first `event` in the period of this `length` from now on.
     pub(super) fn on(&self, event: Event, length: Duration) -> Start {
-        let end = self.now + length.max(Duration::from_millis(1));
+        self.between(event, self.now, self.now + length)
+    }
+
+    /// Returns a trigger for the first `event` between two times.
+    pub(super) fn between(&self, event: Event, from: Duration, to: Duration) -> Start {
         Start {
-            event: Some((event, self.now, end)),
+            event: Some((event, from, to.max(from + Duration::from_millis(1)))),
             ..Start::at(Duration::ZERO)
         }
     }
@@ -228,8 +294,26 @@ impl<'p> Timeline<'p> {
         self.wait(length);
     }
 
-    /// Returns the faults that fit into a run that ends at `end`.
-    pub(super) fn finish(mut self, end: Duration) -> Vec<ScheduledFault> {
+    /// Lets time pass in a burst whose clients do not wait for responses, until one node has
+    /// received about this many writes or `limit` has passed.
+    pub(super) fn flood(&mut self, writes: u64, limit: Duration) {
+        if !self.plan.command_clients().is_empty() {
+            return self.rush(limit);
+        }
+        // The time must suffice to connect and to send.
+        let timeout = (self.plan.cluster.network.latency.0.max * 5).max(Duration::from_millis(1));
+        let round = timeout + self.burst_think();
+        // If the other nodes forward requests, few clients are at this one.
+        let rounds = writes as f64 / self.pace.writers * f64::from(self.nodes);
+        let length = round.mul_f64(rounds).min(limit);
+        self.add_now(build::flood(timeout, length));
+        let requests = length.div_duration_f64(round) * f64::from(self.plan.clients());
+        self.cost += requests as u64 * self.pace.operation_cost / u64::from(self.nodes);
+        self.wait(length);
+    }
+
+    /// Returns the faults that fit into a run that ends at `end`, and their aims.
+    pub(super) fn finish(mut self, end: Duration) -> (Vec<ScheduledFault>, Vec<Aim>) {
         let bounds = RunBounds {
             clients: Some(self.plan.clients()),
             end: Some(end),
@@ -242,6 +326,6 @@ impl<'p> Timeline<'p> {
             }
             entry.bounds_error(bounds).is_none() && entry.fault.least_nodes() <= self.nodes
         });
-        self.faults
+        (self.faults, self.aims)
     }
 }

@@ -15,6 +15,9 @@ pub(crate) const ATTEMPTS: u32 = 100;
 /// Draws a fault of this kind. Returns `None` if the cluster is too small for all of them.
 pub(super) fn draw(kind: &FaultKind, scenario: &Scenario, rng: &PlanRng) -> Option<Box<dyn Fault>> {
     let mut fault = draw_for_nodes(kind, scenario, rng)?;
+    if !scenario.swarm_cuts_power() {
+        fault = faults::build::without_power_loss(fault);
+    }
     let processes = &scenario.swarm_shape.processes.0;
     if !processes.is_empty() {
         draw_process(&mut *fault, processes, &mut rng.at("processes").stream());

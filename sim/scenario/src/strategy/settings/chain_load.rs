@@ -7,12 +7,14 @@ use crate::{
     model::{Chain, Scenario},
     strategy::pace::mean,
     values::Span,
-    workloads::{Commands, SharedArgument, Workload, may_write, value_size, weights, with_weights},
+    workloads::{
+        Commands, SharedArgument, Workload, may_hold, may_write, value_size, weights, with_weights,
+    },
 };
 use squall_history::Op;
 
 /// The number of bytes whose storage and checking cost about as much as one system call.
-const BYTES_PER_CALL: u64 = 150;
+const BYTES_PER_CALL: u64 = 400;
 
 /// The load of one run.
 struct Load {
@@ -21,6 +23,8 @@ struct Load {
     has_readers: bool,
     keys: u32,
     is_write_once: bool,
+    /// Whether only the first kind of write is used, whose values are unique.
+    has_plain_writes: bool,
     /// The number of operations after which a key is retired, or 0 for no limit.
     rotate_after: u32,
     /// The weights of writes and of reads.
@@ -40,6 +44,9 @@ pub(super) fn subset(focus: &mut Focus<'_>) {
     if focus.chain == Chain::TornWrite {
         let padding = SharedArgument::ValueSize(700, 700);
         all.sort_by_key(|it| padding.apply(&**it, &plan.service, &plan.profile).is_none());
+    }
+    if focus.chain == Chain::AbsentClient {
+        all.sort_by_key(|it| !may_hold(&**it, &plan.service));
     }
     let mut asks = all.iter().map(|it| it.asks());
     let first = asks.position(|ops| ops.iter().any(Op::may_write));
@@ -75,6 +82,7 @@ pub(super) fn arguments(focus: &mut Focus<'_>) {
     }
     let largest = all.iter().map(|it| value_size(&**it)).max().unwrap_or(0);
     pace.operation_cost += largest * u64::from(nodes) / BYTES_PER_CALL;
+    pace.value_size = largest;
     pace.sites.retain(|site| site.value_size <= largest);
     pace.writers = all.iter().map(|it| writers(&**it)).sum::<f64>().max(0.5);
     plan.workloads = all;
@@ -108,10 +116,12 @@ impl Load {
         let (plan, pace, rng) = (&*focus.plan, &focus.pace, &mut *focus.rng);
         let (chain, nodes) = (focus.chain, focus.nodes);
         let tests_storage = chain.tests_storage();
-        let has_readers = matches!(chain, Failover | StaleLeader | LateMessages)
+        let has_readers = matches!(chain, Failover | StaleLeader | LateMessages | Stall)
             && plan.client_options.sticky.is_some();
         let clients = match chain {
             Race => *rng.pick(&[3, 4, 6, 8]),
+            AbsentClient => 4,
+            LongTail => nodes * 2,
             _ if has_readers => nodes,
             _ if plan.client_options.sticky.is_some() => nodes * *rng.pick(&[1, 2, 2, 3]),
             _ => *rng.pick(&[2, 3, 4, 6]),
@@ -122,6 +132,9 @@ impl Load {
             TornWrite => *rng.pick(&[700, 1500, 6000, largest]),
             CrashInRecovery | CrashAfterReply => *rng.pick(&[0, 0, 1500, largest]),
             DiskError => *rng.pick(&[0, 0, 700, 1500]),
+            LaggingNode => *rng.pick(&[0, needed.unwrap_or(0), largest]),
+            CrashAtCall => *rng.pick(&[0, 0, needed.unwrap_or(0), largest]),
+            LongTail => 0,
             _ if tests_storage => *rng.pick(&[0, needed.unwrap_or(0)]),
             Random => *rng.pick(&[0, 0, largest]),
             _ if has_readers || !rng.ratio(1, 10) => 0,
@@ -144,17 +157,25 @@ impl Load {
         Load {
             clients: clients.div_ceil(plan.workloads.len().max(1) as u32),
             has_readers,
+            // Deletions would keep the store from growing.
+            has_plain_writes: chain == LongTail || (chain == CrashAtCall && value_size > 0),
             keys: match chain {
                 _ if has_readers => 1,
                 Race => *rng.pick(&[1, 1, 2, 4]),
+                LongTail => 40,
+                AbsentClient => 1,
+                LaggingNode if value_size > 0 => 16,
                 _ if tests_storage => *rng.pick(&[1, 3, 8, 16]),
                 _ => *rng.pick(&[1, 1, 2, 5]),
             },
             is_write_once: !has_readers
-                && value_size < 2000
+                // The store must grow with large values, too.
+                && (value_size < 2000 || matches!(chain, CrashAtCall | LaggingNode))
                 && match chain {
                     // These look for an operation that is repeated, or gets another's result.
                     Race | LostReply | LateMessages => rng.ratio(1, 5),
+                    // Many writes with unknown outcomes on one key are costly to check.
+                    LongTail => true,
                     _ => rng.ratio(2, 3),
                 },
             mix: match chain {
@@ -206,8 +227,12 @@ impl Load {
         // An operation that is rare by default, such as a compaction, stays rare.
         let is_rare = |op: usize| old[op] > 0 && old.iter().any(|other| *other > old[op] * 10);
         let scale = if (0..old.len()).any(is_rare) { 5 } else { 1 };
+        let writes_of = |op: &usize| old[*op] > 0 && may_write(workload, *op);
+        let first_write = (0..old.len()).find(writes_of);
+        let is_omitted =
+            |op| self.has_plain_writes && has_reads && writes_of(&op) && Some(op) != first_write;
         let weight = |op: usize| match has_reads {
-            _ if old[op] == 0 => 0,
+            _ if old[op] == 0 || is_omitted(op) => 0,
             // A third operation, such as `cas`, has a result that reveals more than a plain write's.
             true if may_write(workload, op) && self.keys <= 2 && op == 2 => writes * (1 + reads),
             true if may_write(workload, op) => writes,

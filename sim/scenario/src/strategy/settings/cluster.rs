@@ -89,7 +89,11 @@ pub(super) fn wide_area(plan: &mut Scenario, rng: &mut SeededStream) {
 
 pub(super) fn chain_latency(focus: &mut Focus<'_>) {
     let latency = &mut focus.plan.cluster.network.latency;
-    *latency = *focus.rng.pick(&[up_to(FAST), up_to(FAST * 5), *latency]);
+    *latency = match focus.chain {
+        // Many requests must arrive before the leader gives up.
+        Chain::LongTail => up_to(FAST),
+        _ => *focus.rng.pick(&[up_to(FAST), up_to(FAST * 5), *latency]),
+    };
 }
 
 /// Draws a bandwidth at which one request from every client delays a heartbeat by most of the time
@@ -138,14 +142,19 @@ pub(super) fn chain_sync(focus: &mut Focus<'_>) {
     let sync = &mut focus.plan.cluster.disk.sync;
     *sync = match focus.chain {
         _ if !focus.plan.profile.capabilities.durable => *sync,
-        Chain::Race | Chain::Soak | Chain::LaggingNode => *focus.rng.pick(&[fast, *sync]),
+        Chain::Race | Chain::Soak | Chain::LaggingNode | Chain::LongTail => {
+            *focus.rng.pick(&[fast, *sync])
+        }
         _ => *focus.rng.pick(&[fast, *sync, slow, slow]),
     };
 }
 
 pub(super) fn chain_cpus(focus: &mut Focus<'_>) {
     if focus.plan.cpus.is_none() && focus.plan.profile.binary.is_some() {
-        focus.plan.cpus = (focus.chain == Chain::Race || focus.rng.ratio(1, 6)).then_some(4);
+        let stalls_threads = matches!(focus.chain, Chain::Race | Chain::Stall);
+        // Each combination of size and CPUs needs a setup of its own.
+        let is_drawn = focus.rng.ratio(1, 6) && focus.nodes == focus.plan.cluster.smallest();
+        focus.plan.cpus = (stalls_threads || is_drawn).then_some(4);
     }
 }
 
@@ -179,8 +188,9 @@ pub(super) fn chain_client_timeout(focus: &mut Focus<'_>) {
     let (medium, long) = (short.max(failover), short.max(failover * 5));
     let timeout = match focus.chain {
         Chain::Race | Chain::LateMessages | Chain::LostReply | Chain::Deploy => long,
-        Chain::StaleLeader => short,
+        Chain::StaleLeader | Chain::LongTail => short,
         Chain::Failover | Chain::NextLeader => *focus.rng.pick(&[short, short, long]),
+        Chain::Stall => *focus.rng.pick(&[short, long]),
         _ => *focus.rng.pick(&[short, short, medium]),
     };
     let millis = timeout.min(longest_timeout(focus.plan, 3)).as_millis() as u64;
@@ -198,6 +208,7 @@ pub(super) fn chain_sticky(focus: &mut Focus<'_>) {
     }
     let is_sticky = match focus.chain {
         Chain::StaleLeader => true,
+        Chain::Stall => focus.rng.ratio(3, 4),
         Chain::Failover | Chain::NextLeader => focus.rng.ratio(1, 2),
         Chain::Election | Chain::LateMessages | Chain::Random => focus.rng.ratio(1, 4),
         _ => false,

@@ -1,0 +1,100 @@
+//! Describes what the run of a seed will attempt, at a fraction of the cost of planning it.
+
+use super::Draft;
+use crate::{
+    faults::need::{KILL, LOAD, POWER_LOSS},
+    model::{Aim, Chain, Scenario},
+    strategy::{REGISTRY, Rotation},
+    workloads::value_size,
+};
+use std::{collections::BTreeSet, ops::Range};
+
+/// The name under which the seeds that have only unseen restarts take their turn.
+const UNSEEN: &str = "unseen-restarts";
+
+/// The intentions of one seed.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Outline {
+    /// The chain that the run concentrates on.
+    pub chain: &'static str,
+    /// The situations that it tries to bring about.
+    pub aims: Vec<Aim>,
+    /// The features that a failure may need, such as `power-loss` or `large values`. They are not
+    /// known for a run with random faults.
+    pub features: Option<BTreeSet<String>>,
+    /// The estimated number of system calls.
+    pub cost: u64,
+}
+
+/// Returns whether the scenario lets a sweep choose its seeds.
+pub fn has_feedback(scenario: &Scenario) -> bool {
+    scenario.swarm_shape.feedback
+}
+
+/// Outlines the seeds of a scenario with chains.
+pub struct Outliner {
+    scenario: Scenario,
+    rotation: Rotation,
+}
+
+impl Outliner {
+    /// Takes a scenario that already has its calibration.
+    pub fn new(scenario: Scenario) -> Outliner {
+        let rotation = Rotation::of(&scenario);
+        Outliner { scenario, rotation }
+    }
+
+    /// Returns each chain with its share of the seeds, in arbitrary units.
+    pub fn chains(&self) -> Vec<(&'static str, u32)> {
+        let named = |(chain, share): (Option<Chain>, u32)| (name(chain), share);
+        self.rotation.shares().into_iter().map(named).collect()
+    }
+
+    /// Returns those of `seeds` that concentrate on `chain`, in the scenario's smallest cluster.
+    pub fn seeds_of(&self, chain: &str, seeds: Range<u64>) -> impl Iterator<Item = u64> {
+        let all = self.rotation.chains_of(seeds);
+        all.filter_map(move |(seed, it)| (name(it) == chain).then_some(seed))
+    }
+
+    /// Returns the outline of the plan for `seed`.
+    pub fn outline(&self, seed: u64) -> Outline {
+        let strategies = || REGISTRY.iter().filter(|it| it.applies(&self.scenario));
+        let mixed = strategies().fold(seed, |seed, it| it.mix_seed(&self.scenario, seed));
+        let mut draft = Draft::new(&self.scenario, seed, mixed);
+        strategies().for_each(|it| it.draw_settings(&mut draft));
+        let chain = self.rotation.chains_of(seed..seed + 1).next();
+        // A kind of fault that chains rarely draw is worth a run by itself.
+        let kinds = BTreeSet::from_iter(draft.pending.iter().map(|it| it.fault.kind()));
+        let aim = |kind| Aim {
+            parts: vec![format!("fault {kind}")],
+            trigger: None,
+        };
+        draft.aims.extend(kinds.into_iter().map(aim));
+        Outline {
+            chain: name(chain.and_then(|it| it.1)),
+            features: draft.is_focused.then(|| features(&draft)),
+            aims: draft.aims,
+            cost: draft.cost,
+        }
+    }
+}
+
+fn name(chain: Option<Chain>) -> &'static str {
+    chain.map_or(UNSEEN, Chain::name)
+}
+
+fn features(draft: &Draft<'_>) -> BTreeSet<String> {
+    let needs = draft.pending.iter().map(|it| it.fault.need());
+    let mut names = BTreeSet::from_iter(needs.filter(|it| *it != LOAD));
+    if names.contains(POWER_LOSS) {
+        names.insert(KILL);
+    }
+    for workload in &draft.plan.workloads {
+        names.insert(workload.kind());
+        names.extend((value_size(&**workload) > 0).then_some("large values"));
+    }
+    let places = draft.aims.iter().map(|it| it.parts[0].clone());
+    let all = names.into_iter().map(String::from).chain(places);
+    all.chain([format!("{} nodes", draft.nodes)]).collect()
+}

@@ -1,0 +1,132 @@
+//! The chain that overlaps administrative requests, such as a system file's actions, with faults.
+
+use super::{
+    allowed::allowed_kinds,
+    timeline::{Start, Timeline, call},
+};
+use crate::{
+    Scenario, Target,
+    faults::{
+        self, Family, Fault, FaultKind,
+        build::{Action, Kind},
+    },
+};
+use squall_history::calls::Side;
+use std::time::Duration;
+
+/// Something that an operator asks of the service.
+#[derive(Clone, Copy)]
+pub(super) enum Request<'s> {
+    /// The action of the system file with this name.
+    Declared(&'s str),
+    /// A request that the system's protocol knows.
+    BuiltIn(&'static FaultKind),
+}
+
+/// What happens around a request.
+#[derive(Clone, Copy, Debug)]
+enum Disturbance {
+    OnlyLoad,
+    SecondRequest,
+    Crash,
+    Restart,
+    NodeAway,
+    NodeBehind,
+    Failover,
+}
+
+/// Returns the requests that the scenario's chains may make.
+pub(super) fn requests(scenario: &Scenario) -> Vec<Request<'_>> {
+    let kinds = allowed_kinds(scenario).into_iter().filter_map(faults::find);
+    let kinds = kinds.filter(|it| matches!(it.family, Family::Admin | Family::Membership));
+    let mut all = Vec::new();
+    for kind in kinds.filter(|it| scenario.why_not_drawn(it).is_none()) {
+        let declared = scenario.profile.binary.iter().flat_map(|it| it.actions());
+        match kind.name == Action::NAME {
+            true => all.extend(declared.map(|it| Request::Declared(&it.name))),
+            false => all.push(Request::BuiltIn(kind)),
+        }
+    }
+    all
+}
+
+impl Timeline<'_> {
+    /// Draws a request, and returns it with its name.
+    pub(super) fn request(&mut self) -> (String, Box<dyn Fault>) {
+        let plan = self.plan;
+        match self.pick(&requests(plan)) {
+            Request::Declared(name) => (
+                format!("action {name}"),
+                Box::new(Action::declared(name, &plan.profile)),
+            ),
+            Request::BuiltIn(kind) => (
+                kind.name.to_string(),
+                (kind.draw)(&mut self.rng, &plan.service, &plan.profile),
+            ),
+        }
+    }
+
+    /// Adds a request at a random time between `start` and now.
+    pub(super) fn add_action_since(&mut self, start: Duration) {
+        let (at, (name, request)) = (self.rng.duration(start, self.now), self.request());
+        self.aim(&[&name, "during another chain", self.chain]);
+        self.add(Start::at(at), request);
+    }
+
+    /// Makes a request under load, and disturbs the cluster before, during or after it.
+    pub(super) fn action(&mut self) {
+        use Disturbance::*;
+        let mut variants = vec![OnlyLoad, SecondRequest, Crash, Crash, Restart];
+        if self.nodes > 1 {
+            variants.extend([NodeAway, NodeBehind, Failover, Failover]);
+        }
+        let (variant, (name, request)) = (self.pick(&variants), self.request());
+        let failover = self.pace.failover;
+        match variant {
+            NodeAway => {
+                let (node, length) = (self.any_node(), self.failovers(150, 300));
+                self.outage(self.here(), &node, length);
+                let leads = [self.operations(0, 4), length - failover / 4];
+                let lead = self.pick(&leads);
+                self.wait(lead);
+            }
+            NodeBehind => {
+                let writes = self.pick(&[20, self.pace.cycle() * 3 / 2]);
+                self.fall_behind(writes);
+            }
+            OnlyLoad | SecondRequest | Crash | Restart | Failover => {}
+        }
+        self.fill();
+        self.aim(&[&name, &format!("{variant:?}")]);
+        self.add_now(request);
+        self.burst(self.here(), self.time_for(20));
+        let (soon, down) = (self.here().after(self.operations(0, 4)), self.moment());
+        match variant {
+            SecondRequest => {
+                let (_, second) = self.request();
+                self.add(soon, second);
+            }
+            Crash => {
+                let point = self.any_change(Side::After);
+                let count = self.rng.in_range(1..=u64::from(self.nodes) * 6) as u32;
+                let (start, target) = (
+                    self.on(call(point), failover).nth(count),
+                    self.subject_or_all(),
+                );
+                self.crash(start, &target, down);
+                self.recover();
+            }
+            Failover => {
+                let length = self.failovers(130, 250);
+                self.outage(soon, &self.leader(), length);
+                self.wait(length);
+            }
+            Restart => {
+                self.wait(failover / 2);
+                self.restart(&Target::All);
+            }
+            OnlyLoad | NodeAway | NodeBehind => {}
+        }
+        self.wait(failover);
+    }
+}

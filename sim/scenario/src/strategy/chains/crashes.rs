@@ -1,0 +1,250 @@
+//! The chains that test how a node stores and recovers its data.
+
+use super::timeline::{Start, Timeline, call, call_of};
+use crate::{
+    SiteCause, Span, Target,
+    faults::build::{self, CrashState, Kind, Slow, TornWrite},
+    strategy::pace::{Site, reports},
+};
+use squall_history::calls::{
+    CallFilter, CallPoint, FileCall, Period,
+    Side::{self, After, Before},
+};
+use std::time::Duration;
+
+/// A time that exceeds the interval at which ext4 commits its journal.
+const LONG_SYNC: Duration = Duration::from_secs(7);
+
+/// A moment for a crash, relative to a call at a site.
+#[derive(Clone, Copy, Debug)]
+enum Point {
+    At(Side),
+    /// Before the node's later call of this kind with this number. A step of several calls has its
+    /// most unsynced data before a sync.
+    Following(CallPoint, u32),
+    /// A few operations later, when the call's result is relied on.
+    Later,
+}
+
+impl Timeline<'_> {
+    fn crash_point(&mut self, site: &Site) -> Point {
+        let is_frequent = site.cause == SiteCause::Load && site.writes <= 4;
+        let sees_steps = !is_frequent && reports(self.plan, FileCall::Write);
+        match self.rng.below(if sees_steps { 8 } else { 4 }) {
+            0 => Point::At(Before),
+            1 | 2 => Point::At(After),
+            3 => Point::Later,
+            4..=6 => Point::Following(
+                CallPoint::File(Before, FileCall::Sync),
+                self.pick(&[1, 1, 2, 3]),
+            ),
+            _ => Point::Following(CallPoint::Change(Before), self.pick(&[2, 3, 4, 6])),
+        }
+    }
+
+    /// Crashes the targets at `point`, in the period of the trigger `reached`.
+    fn crash_at(
+        &mut self,
+        (site, point): (&Site, Point),
+        reached: Start,
+        node: Option<u32>,
+        target: &Target,
+    ) {
+        let (mut calls, mut longer) = (site.calls(After), Duration::ZERO);
+        match point {
+            Point::At(side) => calls = site.calls(side),
+            Point::Following(later, _) => {
+                calls.follows = Some((site.call, site.pattern().to_string()));
+                (calls.point, calls.path, longer) = (later, None, self.pace.operation * 4);
+            }
+            Point::Later => {}
+        }
+        let event = match node {
+            Some(node) => call_of(node, calls),
+            None => calls.into_event(),
+        };
+        let start = match point {
+            Point::Following(_, count) => reached.with_event(event, longer).nth(count),
+            _ if node.is_some() => reached.with_event(event, longer),
+            _ => reached.with_event(event, longer).nth(reached.count()),
+        };
+        let down = self.moment();
+        self.aim_at_site(site, &format!("{point:?}"));
+        match point {
+            Point::Later => {
+                let delay = self.operations(1, 8);
+                self.cut_power(start.after(delay), target, down);
+            }
+            // A step may rely on the order in which its unsynced changes reach the disk.
+            Point::Following(CallPoint::File(..), _) if !self.one_in(4) => {
+                self.crash_in(CrashState::Random, start, target, down)
+            }
+            // The files then stay exactly as the program left them.
+            _ if self.one_in(4) => self.crash_in(CrashState::Killed, start, target, down),
+            _ => self.crash(start, target, down),
+        }
+    }
+
+    /// Crashes a node at a file operation, within the step that it belongs to, or soon after it.
+    pub(super) fn crash_at_call(&mut self) {
+        let site = self.any_site(|site| site.cause != SiteCause::Recovery);
+        let (point, reached) = (self.crash_point(&site), self.provoke(&site, After));
+        let is_shared =
+            self.nodes > 1 && matches!(site.cause, SiteCause::Load | SiteCause::Failover);
+        if is_shared && self.one_in(3) {
+            // If every node crashes at the same point, none can repair the others.
+            let (longer, down) = (self.pace.failover * 2, self.moment());
+            let side = self.pick(&[Before, After, After]);
+            self.aim_at_site(&site, &format!("{side:?} on every node"));
+            for node in 1..=self.nodes {
+                let call = reached.with_event(call_of(node, site.calls(side)), longer);
+                self.add(call, build::kill(&Target::SUBJECT, down));
+            }
+            self.wait(longer);
+        } else if is_shared && self.one_in(2) {
+            // The same work takes each node past other sites.
+            let is_near = |other: &Site| {
+                other.cause == site.cause
+                    && (other.writes..=other.writes * 4).contains(&site.writes)
+            };
+            for node in 1..=self.nodes {
+                let other = self.site(is_near).unwrap_or(site.clone());
+                let point = self.crash_point(&other);
+                self.crash_at((&other, point), reached, Some(node), &Target::SUBJECT);
+            }
+        } else {
+            let target = self.subject_or_all();
+            self.crash_at((&site, point), reached, None, &target);
+        }
+        self.recover();
+        // What the interrupted step left behind can break its next execution.
+        if site.writes > 4 && self.pace.value_size <= site.value_size && self.one_in(3) {
+            self.rush(self.time_for(site.writes));
+        }
+    }
+
+    /// Cuts the power while writes are on their way to the disks.
+    pub(super) fn torn_write(&mut self) {
+        if self.allows(Slow::NAME) && self.one_in(8) {
+            return self.crash_in_long_sync();
+        }
+        let site = self.common_site(FileCall::Sync);
+        let (start, down) = (self.provoke(&site, Before), self.moment());
+        if self.knows_leader() && self.one_in(2) {
+            // A change of leader could rewrite the damaged files.
+            let (followers, delay) = (Target::FOLLOWERS, self.pace.operation * 2);
+            let slow = build::slow_disk(&followers, Span::fixed(delay * 2), delay);
+            self.add(start, slow);
+            let torn = build::crash(CrashState::Torn, &followers, Some(down));
+            self.add(start.after(delay), torn);
+            self.recover();
+            self.work();
+            return self.restart_without_leader();
+        }
+        if self.allows(TornWrite::NAME) && self.one_in(2) {
+            self.crash_in(CrashState::Torn, start, &Target::All, down);
+        } else {
+            self.crash_in(CrashState::Random, start, &Target::All, down);
+        }
+        self.recover();
+    }
+
+    /// Cuts the power during syncs that take so long that the file system has stored the new lengths
+    /// of files, but not yet their contents.
+    fn crash_in_long_sync(&mut self) {
+        let (latency, down) = (Span::fixed(LONG_SYNC * 2), self.moment());
+        self.aim_at_variant("long sync");
+        self.add_now(build::slow_disk(&Target::All, latency, LONG_SYNC));
+        self.rush(self.time_for(40));
+        self.rest(LONG_SYNC);
+        self.crash_in(CrashState::Random, self.here(), &Target::All, down);
+        self.wait(down);
+        self.recover();
+    }
+
+    /// Crashes a node under load, and again while it recovers.
+    pub(super) fn crash_in_recovery(&mut self) {
+        let (call, when) = match reports(self.plan, FileCall::Write) {
+            true => self.pick(&[(FileCall::Write, After), (FileCall::Sync, Before)]),
+            false => (FileCall::Sync, Before),
+        };
+        let site = self.common_site(call);
+        let (side, down) = (self.pick(&[Before, After]), self.moment());
+        let known = self.site(|site| site.cause == SiteCause::Recovery);
+        let known = known.filter(|_| !self.one_in(3));
+        // Repairs after a torn write may not have occurred in the probes.
+        let calls = known.as_ref().map_or_else(
+            || {
+                let mut calls = CallFilter::new(self.any_change(side));
+                calls.during = Some(Period::Recovery);
+                calls
+            },
+            |known| known.calls(side),
+        );
+        let crashes = self.pick(&[1, 1, 1, 2, 3]);
+        let window = self.time_for(site.writes * 2 + 12) + (down + self.pace.restart * 2) * crashes;
+        let again = self.on(calls.into_event(), window);
+        let first = self.provoke(&site, when);
+        let (target, mut total) = (self.pick(&[Target::SUBJECT, Target::All]), 0);
+        self.crash(first, &target, down);
+        for _ in 0..crashes {
+            let count = self.pick(&[1, 1, 1, 2, 2, 3, 4, 5, 6, 8]);
+            let place = known.as_ref().map_or("recovery".to_string(), Site::name);
+            self.aim(&[&place, &format!("{side:?} call {count}")]);
+            total += count;
+            self.crash(again.nth(total), &target, down);
+            self.wait(down + self.pace.restart / 2);
+        }
+        self.wait(down);
+        self.recover();
+    }
+
+    /// Cuts the power just after a node has responded. Some nodes return only after the others have
+    /// resumed service without them.
+    pub(super) fn crash_after_reply(&mut self) {
+        let mut order = self.followers();
+        let window = self.time_for(16).max(self.pace.operation * 8);
+        let forgets = self.pick(&[0, order.len()]);
+        if self.nodes > 2 && !self.one_in(4) {
+            // The acknowledged writes then reach as few nodes as possible.
+            self.isolate(self.here(), &order[order.len() - 1], window);
+        }
+        // The leader comes last, since the other targets are relative to it.
+        order.push(self.leader());
+        if !self.one_in(3) {
+            let latency = Span::fixed(self.operations(2, 5));
+            self.add_now(build::slow_disk(&order[forgets], latency, window));
+        }
+        let reply = CallPoint::Reply(After);
+        let event = call(self.pick(&[reply, reply, CallPoint::UnsyncedSend]));
+        let count = self.rng.in_range(2..=8);
+        let start = self.on(event, window).nth(count as u32);
+        let late = order.len() - 1 - forgets;
+        let (down, long) = (self.moment(), self.pace.restart + self.pace.failover);
+        for (index, node) in order.iter().enumerate() {
+            let is_late = index == late && self.nodes > 1;
+            self.cut_power(start, node, if is_late { long } else { down });
+        }
+        self.rush(window);
+        let failover = self.pace.failover;
+        self.wait(if self.nodes > 1 { failover } else { down });
+        self.recover();
+    }
+
+    /// Writes enough for several rotations and snapshots, with restarts in between.
+    pub(super) fn soak(&mut self) {
+        let limit = self.cost + self.pace.budget(self.nodes) * 3;
+        for _ in 0..24 {
+            let writes = self.pace.cycle() * self.pick(&[1, 1, 2, 5]) / 4;
+            self.rush(self.time_for(writes));
+            if self.one_in(3) {
+                self.stop(&Target::All);
+            } else {
+                self.restart(&Target::All);
+            }
+            if self.cost > limit {
+                break;
+            }
+        }
+    }
+}
