@@ -28,6 +28,7 @@ mod docs;
 mod empty_runs;
 mod fail_fast;
 mod faults;
+mod feedback;
 mod formats;
 mod harness_failures;
 mod history_input;

@@ -58,6 +58,7 @@ mod executor;
 mod exit_code;
 mod experiment;
 pub mod explain;
+mod feedback;
 mod further_runs;
 pub mod history;
 mod input;

@@ -46,6 +46,7 @@ use crate::{
         settings::Settings,
     },
 };
+use cpu_time::ThreadTime;
 use selection::ScenarioSet;
 use squall_scenario::Plan;
 use std::{
@@ -340,13 +341,23 @@ impl Queue<'_> {
                 Err(Error::Interrupted) => break,
                 result => result?,
             };
+            let mut feedback = trial.feedback(&scenarios, systems)?;
             while !is_finished && !is_stopped() {
-                trial.advance(&scenarios, |step, bugs| {
+                let (mut step, started) = (trial.next_step(&scenarios), ThreadTime::now());
+                step.choose_seed(&mut feedback);
+                trial.cpu_s += started.elapsed().as_secs_f64();
+                trial.advance(step, |step, bugs| {
+                    let search = feedback.get_mut(&step.entry.expected.scenario);
+                    let search = search.filter(|_| !bugs.is_empty());
                     let param = set.param.as_ref().map(|it| it.choice(&bug, bugs.first()));
                     let bugs = if param.is_some() { &[] } else { bugs };
                     match launcher.run(&request(step, bugs, param, systems)?, false) {
                         Err(Error::Interrupted) => Ok(None),
-                        run => Ok(Some(run?.record)),
+                        run => {
+                            let record = run?.record;
+                            search.into_iter().for_each(|it| it.learn(&record));
+                            Ok(Some(record))
+                        }
                     }
                 })?;
                 is_finished = trial.is_finished(set, self.options.budget);

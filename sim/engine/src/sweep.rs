@@ -29,7 +29,7 @@
 
 mod error;
 mod event;
-mod goals;
+pub(crate) mod goals;
 pub(crate) mod launcher;
 pub(crate) mod legacy;
 pub(crate) mod lines;

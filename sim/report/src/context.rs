@@ -22,6 +22,8 @@ pub struct SweepContext {
     pub plan_files: BTreeMap<(String, String), String>,
     /// The scenarios that have a swarm, each with the fault kinds that only the swarm injects.
     pub swarms: BTreeMap<String, Vec<String>>,
+    /// The scenarios that allow feedback, but whose seeds were given.
+    pub without_feedback: Vec<String>,
     /// The crash points of each scenario that has them: a description, and the id of the fault for
     /// each disk state.
     pub crash_points: BTreeMap<String, Vec<(String, Vec<String>)>>,

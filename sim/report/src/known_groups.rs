@@ -58,6 +58,10 @@ fn name_of(entry: &KnownFailure, fingerprints: &str) -> String {
     format!("{fingerprints}{}", id.unwrap_or_default())
 }
 
+/// A sweep with feedback chooses one seed in this many without it. So feedback cannot starve a kind
+/// of run, or lower the rate of a failure by a larger factor.
+pub const UNGUIDED_EVERY: u64 = 5;
+
 /// A known failure that is much more frequent in one scenario than it used to be.
 pub(crate) struct RateJump<'s> {
     /// The index of the entry.
@@ -82,7 +86,15 @@ impl Sweep {
                     failed: group.iter().map(|(_, it)| it.filed.len() as u64).sum(),
                     runs: tally.len() as u64,
                 };
-                let usual = self.known.exceeded_rate(*index, &example.scenario, seen);
+                // The usual rate may come from sweeps that steered away from the failure.
+                let failed = match self.context.without_feedback.contains(&example.scenario) {
+                    true => seen.failed / UNGUIDED_EVERY,
+                    false => seen.failed,
+                };
+                let compared = FailureRate { failed, ..seen };
+                let usual = self
+                    .known
+                    .exceeded_rate(*index, &example.scenario, compared);
                 jumps.extend(usual.map(|(usual, source)| RateJump {
                     entry: *index,
                     scenario: &example.scenario,

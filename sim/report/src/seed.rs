@@ -5,9 +5,13 @@
 pub(crate) struct Seed(Option<u64>, Box<str>);
 
 impl Seed {
+    pub(crate) fn number(number: u64) -> Seed {
+        Seed(Some(number), "".into())
+    }
+
     pub(crate) fn of(text: &str) -> Seed {
         match text.parse::<u64>() {
-            Ok(number) if number.to_string() == text => Seed(Some(number), "".into()),
+            Ok(number) if number.to_string() == text => Seed::number(number),
             _ => Seed(None, text.into()),
         }
     }

@@ -124,6 +124,9 @@ pub trait SweepResults {
     /// Names the system of a scenario, even if it has no runs. See [`RunResult::set_system`].
     fn set_system(&mut self, scenario: &str, system: &str, system_file: Option<&str>);
 
+    /// Returns whether the sweep has a run of this scenario with any of these seeds.
+    fn has_any(&self, scenario: &str, seeds: std::ops::Range<u64>) -> bool;
+
     /// Returns a run that fails the sweep, filed under its first new finding.
     fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult>;
 
@@ -169,6 +172,10 @@ impl SweepResults for Sweep {
         let name = system_file.unwrap_or(system).to_string();
         let systems = &mut slot(&mut self.tallies, scenario).systems;
         systems.insert((name, system_label(system, system_file)));
+    }
+
+    fn has_any(&self, scenario: &str, seeds: std::ops::Range<u64>) -> bool {
+        self.tally(scenario).has_any(seeds)
     }
 
     fn failed_result(&self, scenario: &str, seed: &str) -> Option<&RunResult> {

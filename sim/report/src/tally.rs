@@ -374,6 +374,12 @@ impl Tally {
         }
     }
 
+    /// Returns whether there is a run of any of these seeds.
+    pub(crate) fn has_any(&self, seeds: std::ops::Range<u64>) -> bool {
+        let (start, end) = (Seed::number(seeds.start), Seed::number(seeds.end));
+        self.runs.range(start..end).next().is_some()
+    }
+
     /// Returns whether there is a run of this seed.
     pub(crate) fn has(&self, seed: &str) -> bool {
         self.runs.contains_key(&Seed::of(seed))

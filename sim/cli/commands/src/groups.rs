@@ -59,6 +59,11 @@ impl Seeds {
         (!is_range).then(|| self.seed.unwrap_or(0))
     }
 
+    /// Returns true if the user named the first seed.
+    pub(crate) fn is_explicit(&self) -> bool {
+        self.seed.is_some() || self.seeds.is_some()
+    }
+
     /// Returns true if the user chose the number of seeds.
     pub(crate) fn has_count(&self) -> bool {
         self.seed.is_some() || self.seeds.is_some() || self.count.is_some()

@@ -1,13 +1,18 @@
 //! The search for one bug from one seed base.
 
 use super::selection::ScenarioSet;
-use crate::{Error, sweep::schedule::ScenarioEntry};
+use crate::{
+    Error, Systems,
+    feedback::{self, Feedback},
+    sweep::schedule::ScenarioEntry,
+};
 use serde::{Deserialize, Serialize};
 use squall_report::{CommandLine, RunStatus, internal::RunResult};
 use squall_scenario::probe::FailedProbe;
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
-/// The distance between the first seeds of two bases. A trial uses at most this many seeds.
+/// The distance between the first seeds of two bases. A trial uses at most this many seeds of
+/// each scenario. With `swarm.feedback`, these numbers count runs, whose seeds are larger.
 pub const SEEDS_PER_BASE: u64 = 1_000_000;
 
 /// The number of errors and failed control runs after which a trial gives up. Such runs can use
@@ -65,6 +70,15 @@ pub(super) struct Step<'a> {
     pub(super) seed: u64,
     /// The probe to repeat, in place of the seed.
     pub(super) probe: Option<&'a FailedProbe>,
+}
+
+impl Step<'_> {
+    /// Replaces the run's number by a seed, if its scenario has feedback.
+    pub(super) fn choose_seed(&mut self, all: &mut BTreeMap<String, Feedback>) {
+        if let (Some(feedback), None) = (all.get_mut(&self.entry.expected.scenario), self.probe) {
+            self.seed = feedback.choose(self.seed);
+        }
+    }
 }
 
 impl FailedRun {
@@ -151,7 +165,7 @@ impl Trial {
     }
 
     /// Returns the next run. As in a sweep, the probes that broke the service come first.
-    fn next_step<'a>(&self, scenarios: &'a [ScenarioEntry]) -> Step<'a> {
+    pub(super) fn next_step<'a>(&self, scenarios: &'a [ScenarioEntry]) -> Step<'a> {
         let seed = self.first_seed;
         let probes = Vec::from_iter(scenarios.iter().flat_map(|entry| {
             (entry.failed_probes()).map(move |it| Step {
@@ -171,14 +185,35 @@ impl Trial {
         }
     }
 
-    /// Executes the trial's next run with `run`, and its control run if it has a violation. If
+    /// Returns the search of each scenario with feedback, as far as the trial has got.
+    pub(super) fn feedback(
+        &self,
+        scenarios: &[ScenarioEntry],
+        systems: &Systems,
+    ) -> Result<BTreeMap<String, Feedback>, Error> {
+        let mut scenarios = scenarios.to_vec();
+        let has_seeds = feedback::has_candidates(self.first_seed + SEEDS_PER_BASE);
+        scenarios
+            .iter_mut()
+            .flat_map(|it| &mut it.feedback)
+            .for_each(|it| *it = has_seeds);
+        let mut all = feedback::of_all(&scenarios, systems)?;
+        // Only the number of the earlier runs is stored, and not what they reached.
+        let mut earlier = Trial::new(&self.bug, self.first_seed);
+        while earlier.runs < self.runs && !all.is_empty() {
+            earlier.next_step(&scenarios).choose_seed(&mut all);
+            earlier.runs += 1;
+        }
+        Ok(all)
+    }
+
+    /// Executes `step` with `run`, and its control run if it has a violation. If
     /// either is cancelled, the trial does not change.
     pub(super) fn advance(
         &mut self,
-        scenarios: &[ScenarioEntry],
+        step: Step<'_>,
         mut run: impl FnMut(Step<'_>, &[String]) -> Result<Option<RunResult>, Error>,
     ) -> Result<(), Error> {
-        let step = self.next_step(scenarios);
         let Some(record) = run(step, std::slice::from_ref(&self.bug))? else {
             return Ok(());
         };
@@ -232,6 +267,7 @@ mod tests {
         let entry = |name: &str| ScenarioEntry {
             measurements: None,
             seed_count: None,
+            feedback: None,
             swarm: None,
             path: format!("{name}.yaml").into(),
             plan: None,
@@ -271,7 +307,8 @@ mod tests {
                     result
                 }))
             };
-            trial.advance(&set().entries, run).unwrap();
+            let entries = set().entries;
+            trial.advance(trial.next_step(&entries), run).unwrap();
         }
         (trial, requested)
     }

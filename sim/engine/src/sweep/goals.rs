@@ -33,9 +33,11 @@ pub(crate) fn note_coverage(
         return;
     }
     for (filter, has_fired) in &triggers {
-        let subject = filter.message.as_deref().map(quote).or(filter.path.clone());
-        let name = format!("{} {}", filter.point, subject.unwrap_or_default());
-        result.note_goal(GoalKind::Trigger, name.trim_end(), (*has_fired).into());
+        result.note_goal(
+            GoalKind::Trigger,
+            &trigger_name(filter),
+            (*has_fired).into(),
+        );
     }
     let count = |event: Event| result.events.get(event.name()).copied().unwrap_or(0);
     if plan.nodes() > 1 && (plan.profile().capabilities.leaders || count(LEADER_INFERRED) > 0) {
@@ -44,6 +46,18 @@ pub(crate) fn note_coverage(
     }
     let overlap = clients_overlap(history).into();
     result.note_goal(GoalKind::Situation, "overlapping clients", overlap);
+}
+
+/// Returns the name of the goal that a trigger with this filter fires.
+pub(crate) fn trigger_name(filter: &CallFilter) -> String {
+    let subject = filter.message.as_deref().map(quote).or(filter.path.clone());
+    let earlier = filter.follows.iter();
+    let earlier = earlier.map(|(call, path)| format!("following {} {path}", call.name()));
+    let words = [filter.point.to_string()]
+        .into_iter()
+        .chain(subject)
+        .chain(earlier);
+    Vec::from_iter(words).join(" ")
 }
 
 fn note_sites(result: &mut RunResult, sites: &[Site], history: &[Entry]) {

@@ -197,6 +197,11 @@ impl Manifest {
         context.plan_files = self.scenarios.iter().filter_map(plan_file).collect();
         let swarm =
             |entry: &ScenarioEntry| Some((entry.expected.scenario.clone(), entry.swarm.clone()?));
+        let fixed = self
+            .scenarios
+            .iter()
+            .filter(|it| it.feedback == Some(false));
+        context.without_feedback = fixed.map(|it| it.expected.scenario.clone()).collect();
         context.swarms = self.scenarios.iter().filter_map(swarm).collect();
         let points = |entry: &ScenarioEntry| {
             Some((

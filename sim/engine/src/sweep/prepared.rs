@@ -23,6 +23,7 @@ use crate::{
     clock::unix_ms,
     environment::software_differences,
     executor::{Executor, spawn},
+    feedback,
     known::KnownSources,
     scenario,
 };
@@ -111,6 +112,7 @@ impl PreparedSweep {
             if let Some(stored) = manifest.scenarios.get_mut(index) {
                 (entry.measurements, entry.seed_count) =
                     (stored.measurements.take(), stored.seed_count);
+                entry.feedback = stored.feedback;
             } else if entry.plan.is_none() {
                 entry.measurements = scenario::load(&entry.path, &[], systems)?
                     .scenario
@@ -149,6 +151,18 @@ impl PreparedSweep {
     pub fn with_all_crash_points(mut self) -> PreparedSweep {
         for entry in &mut self.manifest.scenarios {
             entry.seed_count = entry.measurements.as_ref().and_then(|it| it.seeds_needed());
+        }
+        self
+    }
+
+    /// Lets the scenarios that have `swarm.feedback` choose their seeds. The selection's range then
+    /// numbers their runs. A resumed sweep keeps its way of choosing.
+    #[doc(hidden)]
+    pub fn with_feedback(mut self) -> PreparedSweep {
+        if self.resumed_dir.is_none() && feedback::has_candidates(self.manifest.seeds.1) {
+            let all = self.manifest.scenarios.iter_mut();
+            all.flat_map(|it| &mut it.feedback)
+                .for_each(|it| *it = true);
         }
         self
     }
@@ -233,7 +247,8 @@ impl PreparedSweep {
         if let (Some(selection), None) = (&self.lines, &self.resumed_dir) {
             lines::start(&dir, selection)?;
         }
-        let mut log = RecordLog::open(&dir, known, on_event)?;
+        let feedback = feedback::of_all(&self.manifest.scenarios, systems)?;
+        let mut log = RecordLog::open(&dir, known, feedback, on_event)?;
         let selected = self.scenarios();
         if selected.is_empty() && self.manifest.shard.is_some() {
             let mut outcome = SweepOutcome::new(Sweep::default(), dir);

@@ -11,7 +11,9 @@ use super::{
     schedule::{ScheduledRun, expectations},
     usage::Usage,
 };
-use crate::{Error, known::KnownSources, project::relocate, violation::save_target};
+use crate::{
+    Error, feedback::Feedback, known::KnownSources, project::relocate, violation::save_target,
+};
 use squall_report::{
     AddResult, KnownFailures, RECORD_FORMAT, Sweep,
     internal::{RunResult, SweepResults},
@@ -90,6 +92,8 @@ pub(super) struct RecordLog {
     read_offsets: BTreeMap<PathBuf, u64>,
     pub(super) sweep: Sweep,
     pub(super) usage: Usage,
+    /// The state of each scenario's search, if feedback chooses its seeds.
+    pub(super) feedback: BTreeMap<String, Feedback>,
     /// The sequence number of this process's record file, counted from 1.
     pub(super) file_number: u32,
 }
@@ -99,6 +103,7 @@ impl RecordLog {
     pub(super) fn open(
         dir: &Path,
         known: KnownFailures,
+        feedback: BTreeMap<String, Feedback>,
         on_event: OnEvent<'_>,
     ) -> Result<RecordLog, Error> {
         let mut file_number = 1;
@@ -118,6 +123,7 @@ impl RecordLog {
             read_offsets: BTreeMap::new(),
             sweep: Sweep::with_known_failures(known),
             usage: Usage::default(),
+            feedback,
             file_number,
         };
         log.refresh(on_event)?;
@@ -172,9 +178,20 @@ impl RecordLog {
         add_new_result(&mut self.sweep, record)
     }
 
+    /// Returns the seed with which to start `run`, or 0 if it needs none.
+    pub(super) fn seed_for(&mut self, run: &ScheduledRun<'_>) -> u64 {
+        match (run.seed, self.feedback.get_mut(run.scenario())) {
+            (Some(number), Some(feedback)) => feedback.choose(number),
+            (seed, _) => seed.unwrap_or(0),
+        }
+    }
+
     fn note_usage(&mut self, record: &RunResult) {
         if !self.sweep.has(&record.scenario, &record.seed) {
             self.usage.add(record);
+            if let Some(feedback) = self.feedback.get_mut(&record.scenario) {
+                feedback.learn(record);
+            }
         }
     }
 }
@@ -208,6 +225,9 @@ pub(crate) fn add_new_result(
 /// Returns true if the run can be skipped: either `sweep` already has its record, or its scenario
 /// is expected to fail and has already done so.
 pub(crate) fn is_done(sweep: &Sweep, run: &ScheduledRun<'_>) -> bool {
+    if let Some(seeds) = run.candidates() {
+        return sweep.has_any(run.scenario(), seeds);
+    }
     sweep.has(run.scenario(), &run.seed_text())
         || (run.entry.expected.canary.is_some() && sweep.is_caught(run.scenario()))
 }

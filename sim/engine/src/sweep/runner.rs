@@ -101,7 +101,8 @@ impl Runner<'_> {
                 Ok(false) => {}
                 Ok(true) => {
                     state.stop = self.limit_reached(&state.log, &self.runs[index], index);
-                    return state.stop.is_none().then_some(index);
+                    let may_start = state.stop.is_none();
+                    return may_start.then(|| (index, state.log.seed_for(&self.runs[index])));
                 }
                 Err(error) => state.fail(error),
             }
@@ -119,20 +120,23 @@ impl Runner<'_> {
             stop: None,
             error: None,
         };
-        executor
-            .pool()
-            .drive(&mut state, next, |index| self.run(index), done);
+        executor.pool().drive(
+            &mut state,
+            next,
+            |(index, seed)| self.run(index, seed),
+            done,
+        );
         (self.on_event)(SweepEvent::RunsEnded);
         state
     }
 
     /// Executes the run at `index`, twice if it is chosen for a determinism check. Returns `None` if
     /// the time budget ended between the attempts of a regression.
-    fn run(&self, index: usize) -> Result<Option<RunResult>, Error> {
+    fn run(&self, index: usize, seed: u64) -> Result<Option<RunResult>, Error> {
         let run = &self.runs[index];
         let mut request = match run.probe {
             Some(probe) => Request::of_probe(run.entry, probe),
-            None => Request::of(run.entry, run.seed.unwrap_or(0), self.bugs, None),
+            None => Request::of(run.entry, seed, self.bugs, None),
         };
         request.task.save = Save::In(without_leading_dash(self.dir).into());
         let recheck = request.is_rechecked(index == 0, self.settings.recheck_percent);

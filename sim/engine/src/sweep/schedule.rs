@@ -5,7 +5,10 @@
 use super::shard::Shard;
 use serde::{Deserialize, Serialize};
 use squall_report::SelectedScenario;
-use squall_scenario::probe::{FailedProbe, Measurements};
+use squall_scenario::{
+    internal::CANDIDATES_PER_RUN,
+    probe::{FailedProbe, Measurements},
+};
 use std::{collections::BTreeMap, ops::Range, path::PathBuf};
 
 /// The manifest's entry for one scenario or plan.
@@ -39,6 +42,10 @@ pub(crate) struct ScenarioEntry {
     /// The number of seeds to run, if it differs from the sweep's.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) seed_count: Option<u64>,
+    /// If the scenario allows feedback, whether that chooses its seeds. The sweep's range then
+    /// numbers its runs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) feedback: Option<bool>,
 }
 
 impl ScenarioEntry {
@@ -51,7 +58,7 @@ impl ScenarioEntry {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ScheduledRun<'a> {
     pub(crate) entry: &'a ScenarioEntry,
-    /// The seed to run, or `None` for a plan or a probe, which need no seed.
+    /// The seed to run or, with feedback, the run's number. It is `None` for a plan or a probe.
     pub(super) seed: Option<u64>,
     /// The probe that this run repeats, in place of a seed.
     pub(super) probe: Option<&'a FailedProbe>,
@@ -71,8 +78,17 @@ impl<'a> ScheduledRun<'a> {
         &self.entry.expected.scenario
     }
 
-    /// Returns the seed as it appears in the run's record.
+    /// Returns the seeds among which feedback chooses this run, if it does.
+    pub(crate) fn candidates(&self) -> Option<Range<u64>> {
+        let number = self.seed.filter(|_| self.entry.feedback == Some(true))?;
+        Some(number * CANDIDATES_PER_RUN..(number + 1) * CANDIDATES_PER_RUN)
+    }
+
+    /// Returns the seed as it appears in the run's record, or the range of its candidates.
     pub(crate) fn seed_text(&self) -> String {
+        if let Some(seeds) = self.candidates() {
+            return format!("{seeds:?}");
+        }
         match (self.seed, self.probe) {
             (Some(seed), _) => seed.to_string(),
             (None, Some(probe)) => probe.seed.clone(),

@@ -15,7 +15,7 @@ use crate::{
 use sha2::{Digest, Sha256};
 use squall_init::internal::PROJECT_FILE;
 use squall_input::internal::atomic;
-use squall_scenario::{Expect, Scenario};
+use squall_scenario::{Expect, Scenario, internal::has_feedback};
 use std::{
     fs,
     ops::Range,
@@ -245,6 +245,7 @@ pub(crate) fn load_entries<'a>(
     let entry = |(path, scenario): &(&Path, Scenario)| ScenarioEntry {
         measurements: None,
         seed_count: None,
+        feedback: (has_feedback(scenario) && scenario.expect == Expect::Valid).then_some(false),
         path: path.to_path_buf(),
         plan: is_plan(scenario).then(|| scenario.seed.clone().unwrap_or_default()),
         within_seeds: match scenario.expect {

@@ -143,6 +143,10 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             None => {
                 let sweep =
                     PreparedSweep::new(&args.selection()?, &args.options(), systems, &on_event)?;
+                let sweep = match args.seeds.is_explicit() {
+                    true => sweep,
+                    false => sweep.with_feedback(),
+                };
                 match args.seeds.has_count() {
                     true => sweep,
                     false => sweep.with_all_crash_points(),

@@ -1,0 +1,214 @@
+//! Chooses the seeds of a search from the results of its earlier runs.
+//!
+//! Planning stays a pure function of the seed. The search's run number `n` gets one of the seeds
+//! from `n * 1000` to `n * 1000 + 999`, so shards, merges and resumed sweeps need to know only which
+//! numbers are done. The choice has two steps: the chain that is furthest behind its share, and then
+//! the seed of that chain whose aims have been tried least.
+
+mod repeats;
+#[cfg(test)]
+mod tests;
+
+use crate::{
+    Error, Systems, scenario,
+    sweep::{goals::trigger_name, schedule::ScenarioEntry},
+};
+use repeats::Repeats;
+use squall_history::stream;
+use squall_report::{
+    TestResult,
+    internal::{GoalKind, RunResult, UNGUIDED_EVERY},
+};
+use squall_scenario::internal::{CANDIDATES_PER_RUN, Outline, Outliner};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
+
+/// The number of seeds that are outlined for each run.
+const COMPARED: usize = 10;
+
+/// The cost of starting and checking a run, in system calls.
+const FIXED_COST: u64 = 8_000;
+
+/// The turns that a run uses up if it aims at a new place, and in addition if it only repeats a failure.
+const TURNS_IF_NEW: f64 = 0.34;
+const TURNS_IF_REPEATED: f64 = 2.0;
+
+/// The number of attempts after which an aim that was never reached is no longer preferred.
+const ATTEMPTS_MAX: u32 = 3;
+
+/// Returns whether the runs numbered below `end` have seeds to choose from.
+pub(crate) fn has_candidates(end: u64) -> bool {
+    end.checked_mul(CANDIDATES_PER_RUN).is_some()
+}
+
+/// Starts the search of each scenario whose seeds are to be chosen, and returns them by name.
+pub(crate) fn of_all(
+    entries: &[ScenarioEntry],
+    systems: &Systems,
+) -> Result<BTreeMap<String, Feedback>, Error> {
+    let start = |entry: &ScenarioEntry| {
+        let mut loaded = scenario::load_unmeasured(&entry.path, &[], systems)?;
+        loaded.adopt(entry.measurements.as_ref())?;
+        let feedback = Feedback::new(Outliner::new(loaded.scenario));
+        Ok((entry.expected.scenario.clone(), feedback))
+    };
+    entries
+        .iter()
+        .filter(|it| it.feedback == Some(true))
+        .map(start)
+        .collect()
+}
+
+/// The number of runs that had an aim, and of those that missed it.
+#[derive(Clone, Copy, Default)]
+struct Attempts {
+    made: u32,
+    missed: u32,
+}
+
+impl Attempts {
+    /// Returns the worth of another attempt, from 0 to 1.
+    fn worth(self) -> f64 {
+        let count = match self.missed == self.made {
+            true if self.made < ATTEMPTS_MAX => f64::from(self.made) / 4.0,
+            true => f64::from(self.made).powi(2),
+            false => f64::from(self.made),
+        };
+        (1.0 + count).powi(-2)
+    }
+}
+
+/// The state of the search in one scenario.
+pub(crate) struct Feedback {
+    outliner: Outliner,
+    /// The turns that each chain has used.
+    turns: BTreeMap<&'static str, f64>,
+    /// The attempts at each aim, and at each of its more general forms.
+    aims: BTreeMap<Vec<String>, Attempts>,
+    /// The runs that were chosen, and have no result yet.
+    started: BTreeMap<u64, Outline>,
+    repeats: Repeats,
+}
+
+/// Returns each aim of `outline` and its more general forms, with whether `is_reached` holds for it.
+fn forms(outline: &Outline, is_reached: impl Fn(&str) -> bool) -> BTreeMap<&[String], bool> {
+    let mut all = BTreeMap::new();
+    for aim in &outline.aims {
+        let is_reached = aim.trigger.is_none_or(|it| is_reached(&trigger_name(it)));
+        for length in 1..=aim.parts.len() {
+            *all.entry(&aim.parts[..length]).or_default() |= is_reached;
+        }
+    }
+    all
+}
+
+impl Feedback {
+    fn new(outliner: Outliner) -> Feedback {
+        Feedback {
+            outliner,
+            turns: BTreeMap::new(),
+            aims: BTreeMap::new(),
+            started: BTreeMap::new(),
+            repeats: Repeats::default(),
+        }
+    }
+
+    /// Returns the seed for the run with this number, and counts it as started.
+    pub(crate) fn choose(&mut self, number: u64) -> u64 {
+        let seeds = number * CANDIDATES_PER_RUN..(number + 1) * CANDIDATES_PER_RUN;
+        let mut rng = stream(number, "feedback");
+        let plain = seeds.start + rng.below(CANDIDATES_PER_RUN);
+        // Shards take every N-th number, so a draw decides this. Every chain first has a turn.
+        let is_plain =
+            rng.ratio(1, UNGUIDED_EVERY) && self.turns.len() >= self.outliner.chains().len();
+        let best = (!is_plain).then(|| self.best(seeds, &mut rng)).flatten();
+        let (seed, outline) = best.unwrap_or_else(|| (plain, self.outliner.outline(plain)));
+        self.count(&outline);
+        self.started.insert(seed, outline);
+        seed
+    }
+
+    fn best(
+        &self,
+        seeds: Range<u64>,
+        rng: &mut squall_history::SeededStream,
+    ) -> Option<(u64, Outline)> {
+        let mut chains = self.outliner.chains();
+        rng.shuffle(&mut chains);
+        let progress = |(chain, share): &(&str, u32)| {
+            self.turns
+                .get(chain)
+                .map_or(0.0, |turns| turns / f64::from(*share))
+        };
+        let (chain, _) = chains
+            .into_iter()
+            .min_by(|a, b| progress(a).total_cmp(&progress(b)))?;
+        let outlined = self
+            .outliner
+            .seeds_of(chain, seeds)
+            .take(COMPARED)
+            .map(|seed| {
+                let outline = self.outliner.outline(seed);
+                (self.worth(&outline), seed, outline)
+            });
+        let (_, seed, outline) = outlined.max_by(|a, b| a.0.total_cmp(&b.0))?;
+        Some((seed, outline))
+    }
+
+    /// Estimates how much a run can show for its cost.
+    fn worth(&self, outline: &Outline) -> f64 {
+        let of_form = |form: &[String]| {
+            let attempts = self.aims.get(form).copied().unwrap_or_default();
+            // A new place is worth more than a new detail.
+            attempts.worth() * if form.len() == 1 { 4.0 } else { 1.0 }
+        };
+        let novelty = match outline.aims.is_empty() {
+            true => 1.0,
+            false => {
+                let sum: f64 = forms(outline, |_| true).into_keys().map(of_form).sum();
+                // Dividing by the whole cost would starve the loads that are expensive.
+                sum / (((FIXED_COST + outline.cost) * outline.aims.len() as u64) as f64).sqrt()
+            }
+        };
+        novelty
+            * self
+                .repeats
+                .chance_to_avoid(outline.features.as_ref())
+                .powi(3)
+    }
+
+    fn count(&mut self, outline: &Outline) {
+        let is_new = (outline.aims.iter()).any(|it| !self.aims.contains_key(&it.parts[..1]));
+        *self.turns.entry(outline.chain).or_default() += if is_new { TURNS_IF_NEW } else { 1.0 };
+        for form in forms(outline, |_| true).into_keys() {
+            self.aims.entry(form.to_vec()).or_default().made += 1;
+        }
+    }
+
+    /// Learns from a run, which an earlier or another process may have chosen.
+    pub(crate) fn learn(&mut self, result: &RunResult) {
+        let Ok(seed) = result.seed.parse() else {
+            return;
+        };
+        let outline = self.started.remove(&seed).unwrap_or_else(|| {
+            let outline = self.outliner.outline(seed);
+            self.count(&outline);
+            outline
+        });
+        let goals = result.coverage.iter();
+        let fired = goals.filter(|it| it.goal == GoalKind::Trigger && it.count > 0);
+        let fired = BTreeSet::from_iter(fired.map(|it| it.name.as_str()));
+        for (form, is_reached) in forms(&outline, |name| fired.contains(name)) {
+            self.aims.entry(form.to_vec()).or_default().missed += u32::from(!is_reached);
+        }
+        let is_wasted = result.test_result() == TestResult::Failed || result.is_empty_run();
+        if self
+            .repeats
+            .add(outline.features, is_wasted.then(|| result.bug()))
+        {
+            *self.turns.entry(outline.chain).or_default() += TURNS_IF_REPEATED;
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! Tests of the choice of seeds, with made-up results.
+
+use super::*;
+use squall_report::RunStatus;
+use squall_scenario::{internal::need::POWER_LOSS, testing::parse};
+
+const SITES: usize = 20;
+
+fn outliner(chains: &str) -> Outliner {
+    let site = |i| format!("{{ call: sync, path: file-{i}, writes: 150 }}");
+    let sites = Vec::from_iter((0..SITES).map(site)).join(", ");
+    let text = format!(
+        "format: 1\nname: x\nduration: 30m\ncluster: {{ nodes: 2 }}\nworkloads: [notes: {{}}]\n\
+         swarm: {{ chains: {chains}, feedback: true }}\n\
+         calibration: {{ startup: 1s, latency: 20ms, restart: 1s, calls_per_operation: 30, sites: [{sites}] }}"
+    );
+    Outliner::new(parse("x", &text).unwrap_or_else(|it| panic!("{it}")))
+}
+
+/// Returns the result of a run in which every trigger fired.
+fn result(seed: u64, outline: &Outline, fails: bool) -> RunResult {
+    let mut result =
+        RunResult::without_verdict("x", &seed.to_string(), RunStatus::Crashed, String::new());
+    if !fails {
+        (result.verdict, result.findings) = (RunStatus::Valid, vec![]);
+    }
+    for trigger in outline.aims.iter().filter_map(|it| it.trigger) {
+        result.note_goal(GoalKind::Trigger, &trigger_name(trigger), 1);
+    }
+    result
+}
+
+/// Returns the outlines of the runs that feedback chooses, if those that `fails` selects fail.
+fn search(chains: &str, runs: u64, fails: fn(&Outline) -> bool) -> Vec<Outline> {
+    let mut feedback = Feedback::new(outliner(chains));
+    let run = |number| {
+        let seed = feedback.choose(number);
+        assert_eq!(seed / CANDIDATES_PER_RUN, number);
+        let outline = feedback.outliner.outline(seed);
+        feedback.learn(&result(seed, &outline, fails(&outline)));
+        outline
+    };
+    (0..runs).map(run).collect()
+}
+
+fn consecutive(chains: &str, runs: u64) -> Vec<Outline> {
+    let outliner = outliner(chains);
+    (0..runs).map(|seed| outliner.outline(seed)).collect()
+}
+
+fn loses_power(outline: &Outline) -> bool {
+    outline.features.iter().any(|it| it.contains(POWER_LOSS))
+}
+
+#[test]
+fn every_chain_and_every_site_has_an_early_turn() {
+    let sites = |runs: &[Outline]| {
+        let places = runs.iter().flat_map(|it| &it.aims).map(|it| &it.parts[0]);
+        BTreeSet::from_iter(places.filter(|it| it.contains("file-"))).len()
+    };
+    let (runs, chains) = (search("all", 24, |_| false), outliner("all").chains().len());
+    assert_eq!(
+        BTreeSet::from_iter(runs[..chains].iter().map(|it| it.chain)).len(),
+        chains
+    );
+    let some = "[crash-at-call, disk-error, race, clock]";
+    assert_eq!(sites(&search(some, 30, |_| false)), SITES);
+    assert!(sites(&consecutive(some, 30)) < SITES);
+}
+
+#[test]
+fn a_failure_that_needs_a_power_loss_is_repeated_less_but_not_never() {
+    let chains = "[crash-at-call, disk-error]";
+    let count = |runs: Vec<Outline>| runs[10..].iter().filter(|it| loses_power(it)).count();
+    let (guided, plain) = (
+        count(search(chains, 50, loses_power)),
+        count(consecutive(chains, 50)),
+    );
+    assert!(guided > 0 && guided * 2 < plain, "{guided} and {plain}");
+}
+
+#[test]
+fn a_missed_aim_is_preferred_until_it_seems_unreachable() {
+    let worth = |made, missed| Attempts { made, missed }.worth();
+    assert!(worth(0, 0) > worth(1, 1) && worth(2, 2) > worth(1, 0));
+    assert!(worth(ATTEMPTS_MAX, ATTEMPTS_MAX) < worth(ATTEMPTS_MAX, 0));
+}
+
+#[test]
+fn a_resumed_search_continues_as_the_original_would() {
+    let start = || Feedback::new(outliner("all"));
+    let (mut original, mut resumed) = (start(), start());
+    for number in 0..12 {
+        let seed = original.choose(number);
+        let outline = original.outliner.outline(seed);
+        for search in [&mut original, &mut resumed] {
+            search.learn(&result(seed, &outline, loses_power(&outline)));
+        }
+    }
+    for number in 12..16 {
+        assert_eq!(original.choose(number), resumed.choose(number));
+    }
+}
