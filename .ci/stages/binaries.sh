@@ -80,9 +80,11 @@ expect_output 'the same as the saved run'
 squall export reports/latest/faults/0 --portable --out failure.zip
 squall replay --run-programs failure.zip
 
-echo "The commented request templates work too, and the scenarios detect a missing sync"
-sed -i -e '/^protocol:/,/workloads:/d' -e '/^# protocol: http/,$s/^# //' system.yaml
-expect_exit 0 squall run --recheck
+echo "The Python client works too, also if it starts before the snapshot"
+squall init --binary ./my-server --client python python -- --listen 0.0.0.0:8080
+expect_exit 0 squall sweep python/scenarios --system python/system.yaml --count 3 --recheck 100%
+
+echo "The scenarios detect a missing sync"
 sed -i 's/^args: \[/&--no-sync, /' system.yaml
 expect_exit 1 squall sweep scenarios/faults.yaml --count 5
 expect_output 'FAIL  '
@@ -95,7 +97,7 @@ echo "TLS works while the certificate is valid on the simulated date"
 mkdir tls && cd tls
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -days 5 -subj /CN=n1 -addext subjectAltName=IP:10.0.0.1 \
   -keyout cert.pem -out cert.pem 2>/dev/null
-squall init --binary ../my-server -- --listen 0.0.0.0:8080 --tls cert.pem
+squall init --binary ../my-server --client python -- --listen 0.0.0.0:8080 --tls cert.pem
 sed -i 's/HTTPConnection/HTTPSConnection/g' client.py
 sed -i 's|^client:|&\n  env: { SSL_CERT_FILE: "{system_dir}/cert.pem" }|' system.yaml
 expect_exit 0 squall run scenarios/faults.yaml --system system.yaml --recheck

@@ -10,6 +10,7 @@ workloads:
 duration: 30s
 swarm:
   chains: all
+  feedback: true
   kinds: [kill, restart, stop, pause, load-spike, load-idle, partition, delay, loss, reset-connections,
           clock-jump, clock-drift, disk-slow, disk-io-error, disk-lose-unsynced, disk-torn-write]
   vary: [workloads, elections]

@@ -52,6 +52,7 @@ pub struct Service {
     /// The command line of an existing test, which then replaces the client.
     pub test: Option<String>,
     /// If true and there is no test, a Python program sends the requests instead of HTTP templates.
+    /// That is the default of the library, but not of `squall init`.
     pub has_python_client: bool,
 }
 
@@ -66,7 +67,7 @@ impl Service {
             nodes: 1,
             date: date.into(),
             test: None,
-            has_python_client: false,
+            has_python_client: true,
         }
     }
 }
@@ -133,6 +134,11 @@ const UNSEEN_RESTART: &str = "  \
     - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 3 } }\n  \
     - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 4 } }\n";
 
+/// The condition that a swarm for three nodes gets.
+const MORE_NODES: &str = "  \
+    # Some runs have five nodes, if the system file uses {peers} or {other_peers}.\n  \
+    conditions: [more-nodes]\n";
+
 fn templates(service: &Service) -> impl Iterator<Item = &(&str, &str)> {
     let has_client = service.has_python_client && service.test.is_none();
     FILES
@@ -168,13 +174,14 @@ fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> V
             "PORT" => service.port.to_string(),
             "DATE" => quote(&service.date),
             "NODES" => service.nodes.to_string(),
+            "SIZES" if service.nodes == 3 => MORE_NODES.to_string(),
             "PARTITION" if is_cluster => {
                 "  - { at: 10500ms, partition: { isolate: one, for: 2s } }\n".to_string()
             }
-            "KINDS" if is_cluster => "partition, flap, reorder, ".to_string(),
+            "KINDS" if is_cluster => "partition, flap, reorder, bandwidth, ".to_string(),
             "UNSEEN" if service.test.is_some() => UNSEEN_RESTART.to_string(),
             "NETWORK" if service.test.is_some() => FAST_NETWORK.to_string(),
-            "PARTITION" | "KINDS" | "UNSEEN" | "NETWORK" => String::new(),
+            "PARTITION" | "SIZES" | "KINDS" | "UNSEEN" | "NETWORK" => String::new(),
             _ => return None,
         })
     };

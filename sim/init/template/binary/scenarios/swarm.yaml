@@ -10,8 +10,11 @@ calibration: auto
 duration: 10m
 swarm:
   chains: all
+  # A sweep chooses its seeds from the results so far.
+  feedback: true
   # Remove the faults that your service need not survive. None of these damages synced data.
-  kinds: [kill, restart, stop, pause, preempt, load-spike, load-idle,
+  # Without the last two, crashes are plain kills and never power losses.
+  kinds: [kill, restart, stop, pause, preempt, action, load-spike, load-idle,
           @KINDS@delay, loss, reset-connections, clock-jump, clock-skew,
           disk-slow, disk-full, disk-io-error, disk-lose-unsynced, disk-torn-write]
-  fault_free: 30%
+@SIZES@  fault_free: 30%
