@@ -1,7 +1,7 @@
 # The generated search, limited to the chains that replace a leader which still has work in flight.
 format: 1
 name: swarm-leaders
-about: Leaders that are stalled, hear late responses or collect long uncommitted logs.
+about: Leaders that are stalled, receive late responses or collect long uncommitted logs.
 cluster: { nodes: 3, snapshot_every: 20, heartbeat: 200ms, election_timeout: 1s..2s, eager_elections: true }
 workloads:
   - register: {}

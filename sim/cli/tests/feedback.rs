@@ -82,6 +82,6 @@ fn a_spike_with_a_timeout_keeps_sending_to_a_silent_node() {
         let record: Value = serde_json::from_str(&record.unwrap()).unwrap();
         record["ops"]["info"].as_u64().unwrap()
     };
-    let (patient, hasty) = (unknown(""), unknown("timeout: 5ms, "));
-    assert!(patient <= 6 && hasty >= 25, "{patient} and {hasty}");
+    let (usual, short) = (unknown(""), unknown("timeout: 5ms, "));
+    assert!(usual <= 6 && short >= 25, "{usual} and {short}");
 }

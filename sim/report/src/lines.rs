@@ -57,7 +57,7 @@ pub(crate) fn percent(part: usize, total: usize) -> String {
 }
 
 impl Lines {
-    /// Adds the contents of an LCOV file. A line is reached if any file says so.
+    /// Adds the contents of an LCOV file. A line is reached if any file marks it as reached.
     pub fn add_lcov(&mut self, text: &str) {
         let mut file = None;
         for line in text.lines() {

@@ -281,7 +281,7 @@ impl<E: Env, S: Sender> Attempt for Call<'_, E, S> {
             Err(_) => _ = attempts.first_failure.get_or_insert(route.node),
         }
         drop(attempts);
-        // Silence for so short a time is no reason to leave a node.
+        // Such a short timeout does not show that the node has failed.
         route.keep_node |= self.router.short_timeout().is_some() && E::now() >= last_start;
         self.router.cursor += usize::from(result.is_err() && !route.keep_node);
         result

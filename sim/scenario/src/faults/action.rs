@@ -52,7 +52,7 @@ impl Value for ActionName {
 }
 
 impl Action {
-    /// Returns the fault that runs the action with this name where the system file says.
+    /// Returns the fault that runs the action with this name on its declared nodes.
     pub(crate) fn declared(name: &str, profile: &Profile) -> Action {
         let name = ActionName(name.to_string());
         Action { name, target: None }.completed(profile)

@@ -28,7 +28,7 @@ impl Site {
         self.path.as_deref().unwrap_or("**")
     }
 
-    /// Returns a name that tells it from the other sites.
+    /// Returns a name that distinguishes it from the other sites.
     pub(super) fn name(&self) -> String {
         let period = if self.cause == SiteCause::Recovery {
             " in recovery"

@@ -1,11 +1,11 @@
-//! Tells which chain has its turn at a seed, without planning the seed.
+//! Computes which chain has its turn at a seed, without planning the seed.
 
 use super::{Strategy, chains, unseen};
 use crate::model::{Chain, Scenario};
 use std::{collections::BTreeMap, ops::Range};
 
 /// The order in which a scenario's seeds take turns. Unseen restarts take their seeds first, then the
-/// cases of a stack, and then all chains. A chain of `None` stands for unseen restarts.
+/// cases of a stack, and then all chains. A chain of `None` means unseen restarts.
 pub(crate) struct Rotation {
     has_unseen: bool,
     stack_slots: Vec<Option<Chain>>,

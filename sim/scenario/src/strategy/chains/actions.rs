@@ -14,7 +14,7 @@ use crate::{
 use squall_history::calls::Side;
 use std::time::Duration;
 
-/// Something that an operator asks of the service.
+/// An operator's request to the service.
 #[derive(Clone, Copy)]
 pub(super) enum Request<'s> {
     /// The action of the system file with this name.
@@ -23,7 +23,7 @@ pub(super) enum Request<'s> {
     BuiltIn(&'static FaultKind),
 }
 
-/// What happens around a request.
+/// The faults that accompany a request.
 #[derive(Clone, Copy, Debug)]
 enum Disturbance {
     OnlyLoad,

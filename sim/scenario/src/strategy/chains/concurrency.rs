@@ -56,7 +56,7 @@ impl Timeline<'_> {
         let hold = self.failovers(150, 350);
         self.hold_step(hold, "across a failover");
         if !self.one_in(4) {
-            // The node may hear of the new leader before the step continues, or after.
+            // The node may learn of the new leader before the step continues, or after.
             let length = self.failovers(110, 250);
             self.isolate(self.here(), &self.leader(), length);
             self.wait(length.saturating_sub(hold) + self.pace.failover / 2);

@@ -5,7 +5,7 @@ use crate::{DiskAccess, Errno, SiteCause, Target, faults::build, values::Probabi
 use squall_history::calls::{FileCall, Side::Before};
 use std::time::Duration;
 
-/// What happens to the nodes' processes after an error.
+/// The way in which the nodes' processes end after an error, if they do.
 #[derive(Clone, Copy, Debug)]
 enum Ending {
     KeepRunning,

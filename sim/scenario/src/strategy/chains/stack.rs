@@ -172,7 +172,7 @@ impl Strategy for StackCases {
     }
 }
 
-/// Returns the chains that get consecutive seeds. `None` stands for the ordinary rotation.
+/// Returns the chains that get consecutive seeds. `None` means the ordinary rotation.
 pub(in crate::strategy) fn stack_slots(scenario: &Scenario) -> Vec<Option<Chain>> {
     let (fail, kill) = (Some(Chain::Dependency), Some(Chain::BetweenCalls));
     let mut slots = match scenario.is_stack_without_peers() {

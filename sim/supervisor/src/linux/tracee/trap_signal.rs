@@ -16,7 +16,7 @@ const TRAP: u64 = bit(libc::SIGTRAP);
 /// The kernel's `sigaction`: the handler, the flags, the restorer and the mask.
 type Action = [u64; 4];
 
-/// What a process has requested for `SIGTRAP`.
+/// The handling of `SIGTRAP` that a process has requested.
 #[derive(Clone, Copy, Default)]
 pub(crate) struct TrapSignal {
     action: Action,
