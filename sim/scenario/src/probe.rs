@@ -90,7 +90,7 @@ impl Scenario {
             && let CalibrationSetting::Known(mut values) = parse_value("stored calibration", text)?
         {
             values.failed_probes.clone_from(&measurements.failed_probes);
-            self.set_calibration(values);
+            self.set_calibration(*values);
         }
         self.crash_list = measurements.crash_points.clone().map(Into::into);
         Ok(())

@@ -44,12 +44,14 @@ pub fn measure_with(
     measure_from(loaded, systems, &mut |request| Ok((run(request)?, false)))
 }
 
-/// Like [`measure_with`], but `run` also returns whether its response is from the cache. The cost
-/// includes the original cost of those.
+/// A function that runs a probe, and also returns whether the response is from the cache.
+type CachedRunner<'r> = dyn FnMut(&str) -> Result<(Response, bool), Error> + 'r;
+
+/// Like [`measure_with`]. The cost includes the original cost of the cached responses.
 fn measure_from(
     loaded: &mut LoadedScenario,
     systems: &Systems,
-    run: &mut dyn FnMut(&str) -> Result<(Response, bool), Error>,
+    run: &mut CachedRunner<'_>,
 ) -> Result<f64, Error> {
     let (mut error, mut probes, mut cached, mut cpu_s) = (None, 0, 0, 0.0);
     let was_stated = loaded.scenario.calibration().is_some();

@@ -314,7 +314,7 @@ impl From<&Calibration> for CalibrationSection {
 pub(crate) enum CalibrationSetting {
     /// The values are still to be measured.
     Auto,
-    Known(Calibration),
+    Known(Box<Calibration>),
 }
 
 impl CalibrationSetting {
@@ -331,7 +331,8 @@ impl Value for CalibrationSetting {
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
         if let Kind::Map(_) = node.kind {
-            return CalibrationSection::read(decoder, node).map(|it| Self::Known(it.into()));
+            return CalibrationSection::read(decoder, node)
+                .map(|it| Self::Known(Box::new(it.into())));
         }
         decoder.word(node, "`auto` or a mapping of measurements", &[("auto", ())])?;
         Some(Self::Auto)

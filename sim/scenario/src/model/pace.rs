@@ -101,7 +101,7 @@ impl Scenario {
             let needed = self.cluster.recovery_time_with(failover);
             self.liveness.within = self.liveness.within.max(needed);
         }
-        self.calibration = Some(CalibrationSetting::Known(values));
+        self.calibration = Some(CalibrationSetting::Known(Box::new(values)));
     }
 
     /// Adapts a default `liveness.within` to the cluster's settings, which were `before`.
