@@ -31,8 +31,9 @@ done < <(git ls-files --cached --others --exclude-standard | grep -vxFf .ci/unli
 "$linters/bin/shellcheck" --external-sources "${shell[@]}"
 [ ${#python[@]} = 0 ] || "$linters/bin/ruff" check --no-cache "${python[@]}"
 for file in "${python_source[@]}"; do
-  # The commands of the benchmark have no extension, so mypy would not find the modules beside them.
-  MYPYPATH=systems/real-bugs "$linters/bin/mypy" --strict --config-file .ci/mypy.ini --cache-dir "$work/mypy" "$file"
+  # For a script without an extension, mypy does not look for the modules beside it.
+  if [[ $file == *.py ]]; then modules=; else modules=$(dirname "$file"); fi
+  MYPYPATH=$modules "$linters/bin/mypy" --strict --config-file .ci/mypy.ini --cache-dir "$work/mypy" "$file"
 done
 # The files are copied, so that their imports resolve to the installed packages.
 cp --parents "${javascript[@]}" "$work/js"
