@@ -188,11 +188,19 @@ impl Timeline<'_> {
         let (target, mut total) = (self.pick(&[Target::SUBJECT, Target::All]), 0);
         self.crash(first, &target, down);
         for _ in 0..crashes {
-            let count = self.pick(&[1, 1, 1, 2, 2, 3, 4, 5, 6, 8]);
+            let count = match known.as_ref().map(|site| site.call) {
+                None => self.pick(&[1, 1, 2, 2, 3, 4, 5, 6, 8]),
+                Some(FileCall::Write | FileCall::Sync) => self.pick(&[1, 1, 1, 2, 3, 4]),
+                // A recovery rarely repeats such a call.
+                Some(_) => 1,
+            };
             let place = known.as_ref().map_or("recovery".to_string(), Site::name);
             self.aim(&[&place, &format!("{side:?} call {count}")]);
             total += count;
-            self.crash(again.nth(total), &target, down);
+            match self.one_in(3) {
+                true => self.crash_in(CrashState::Killed, again.nth(total), &target, down),
+                false => self.crash(again.nth(total), &target, down),
+            }
             self.wait(down + self.pace.restart / 2);
         }
         self.wait(down);
