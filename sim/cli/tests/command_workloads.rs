@@ -448,6 +448,16 @@ fn mistakes_in_commands_and_templates_are_reported() {
 }
 
 #[test]
+fn a_timeout_that_commands_would_ignore_is_refused() {
+    let spike = |keys| format!("faults: [{{ at: 1s, load: {{ spike: {{ times: 2, {keys} }} }} }}]");
+    let project = Project::new(&spike("timeout: 1ms, for: 1s"));
+    project.commands(&[("", "true")]);
+    project.expect("lint s.yaml", MALFORMED, &["does not apply to commands"]);
+    project.scenario(&spike("for: 1s"));
+    project.expect("lint s.yaml", 0, &[]);
+}
+
+#[test]
 #[ignore = "exhaustive; CI runs it"]
 fn init_writes_a_project_for_an_existing_test() {
     let project = Project::new("");

@@ -181,6 +181,17 @@ pub(crate) fn flood(timeout: Duration, length: Duration) -> Built {
     })
 }
 
+/// Returns whether the fault is a spike with a `timeout`.
+pub(crate) fn shortens_timeouts(fault: &dyn Fault) -> bool {
+    let size = crate::RunSize {
+        nodes: 1,
+        clients: 1,
+        sharded: false,
+    };
+    let rng = crate::language::PlanRng::new(0, String::new(), size);
+    fault.kind() == Spike::NAME && fault.plan(&rng).client_timeout().is_some()
+}
+
 /// Delays the targets' next step after `point`, if they reach it within `length`.
 pub(crate) fn delay_at(point: Failpoint, target: &Target, by: Duration, length: Duration) -> Built {
     Box::new(FailpointFault {

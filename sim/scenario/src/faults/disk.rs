@@ -23,7 +23,7 @@ arguments! {
     pub(crate) struct Slow => PlannedSlow, "a disk fault" {
         /// the nodes whose disks are affected
         target: NodeTarget,
-        /// the extra latency, drawn for each sync
+        /// the extra latency, drawn for each sync. It ends early if the fault does
         latency: SampledSpan,
         /// the duration of the fault
         duration ["for"]: Span,

@@ -15,8 +15,8 @@ arguments! {
     pub(crate) struct Spike => PlannedSpike, "a load change" {
         /// the factor by which the request rate is multiplied. 100 also cuts short the waits in progress
         times: Number<2, 100>,
-        /// a shorter timeout for the operations that start during the spike. A client then stays
-        /// with a silent node, which collects abandoned requests
+        /// a shorter timeout for the operations that start during the spike, except commands. A
+        /// client then stays with a silent node, which collects abandoned requests
         timeout: Option<Duration>,
         /// the duration of the spike
         duration ["for"]: Span,

@@ -3,6 +3,7 @@
 use super::scenario::Scenario;
 use crate::{
     Decoder,
+    faults::build::shortens_timeouts,
     language::Arguments,
     workloads::Commands,
     yaml::{Diagnostic, Node},
@@ -132,6 +133,16 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
             "setup",
             "the system file's commands start after a setup without faults",
             "remove `setup: during-faults`",
+        )
+    } else if count == 1
+        && scenario.workloads.len() == 1
+        && !d.is_plan()
+        && (scenario.faults.iter()).any(|it| shortens_timeouts(&*it.fault))
+    {
+        (
+            "faults",
+            "the `timeout` of a load spike does not apply to commands",
+            "remove it, or shorten the command's own `timeout` in the system file",
         )
     } else {
         return;
