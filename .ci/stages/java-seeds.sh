@@ -16,7 +16,7 @@ jar --create --file app.jar --main-class Server Server.class
 squall init --binary java --port 8080 -- -jar app.jar >/dev/null
 # A short duration saves time. The JVM keeps its default compilers, whose stubs save the flags.
 sed -i 's/^duration:.*/duration: 2s/' scenarios/swarm.yaml
-echo 'faults: [{ at: 0s, preempt: { target: all, at: [calls], for: 2s } }]' >>scenarios/swarm.yaml
+echo 'faults: [{ at: 0s, preempt: { target: all, for: 2s } }]' >>scenarios/swarm.yaml
 
 for ((core = 0; core < ${SQUALL_LOAD:-$(nproc)}; core++)); do
   # The loop ends with this script.

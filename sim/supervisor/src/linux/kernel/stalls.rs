@@ -118,12 +118,7 @@ impl Kernel {
         number: u64,
         name: impl FnOnce() -> String,
     ) -> Result<(), End> {
-        let Some((_, selection)) = self
-            .preemption
-            .fault
-            .as_ref()
-            .filter(|it| it.1.kinds.contains(&StallPoint::Calls))
-        else {
+        let Some((_, selection)) = &self.preemption.fault else {
             return Ok(());
         };
         let process = self.processes.get_mut(&self.pid).expect(ALIVE);
@@ -134,6 +129,12 @@ impl Kernel {
         else {
             return Ok(());
         };
+        // In generated code, calls stand in for the places that need breakpoints.
+        let stands_in =
+            sites.breakpoints.has_generated_code && selection.kinds != [StallPoint::Coverage];
+        if !stands_in && !selection.kinds.contains(&StallPoint::Calls) {
+            return Ok(());
+        }
         let thread = &self.threads[self.current];
         let (address, stack) = (
             thread.traced.instruction_pointer(),

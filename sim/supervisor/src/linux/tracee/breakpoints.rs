@@ -4,7 +4,7 @@
 //! [`Breakpoints`] is therefore valid for a fork.
 
 use super::{
-    code::{Function, Site, SiteTable, is_runtime_file},
+    code::{Function, Site, SiteTable, is_runtime_file, is_virtual_machine_file},
     memory::Region,
     process::Tracee,
     thread::{INT3, TracedThread},
@@ -171,7 +171,11 @@ impl Image {
 
 /// The sites of one process that may have a breakpoint.
 #[derive(Clone, Default)]
-pub(crate) struct Breakpoints(Vec<Arc<Image>>);
+pub(crate) struct Breakpoints {
+    images: Vec<Arc<Image>>,
+    /// True if the process has loaded a virtual machine, whose generated code has no such sites.
+    pub(crate) has_generated_code: bool,
+}
 
 impl Breakpoints {
     /// Sets all breakpoints in the files that have been mapped since the last call.
@@ -185,13 +189,16 @@ impl Breakpoints {
             .memory
             .regions()
             .map_err(End::failed("list mappings"))?;
-        self.0
+        self.images
             .retain(|image| image.is_executable || regions.iter().any(|it| image.is_in(it)));
         for region in regions
             .into_iter()
             .filter(|it| it.inode != 0 && it.permissions == "r-xp")
         {
-            if !self.0.iter().any(|image| image.is_in(&region))
+            let path = tracee.memory.path_of(&region);
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            self.has_generated_code |= is_virtual_machine_file(&name);
+            if !self.images.iter().any(|image| image.is_in(&region))
                 && let Some(mut image) = Image::open(tracee, region, executable)
                     .map_err(End::failed("read a program's code"))?
             {
@@ -199,7 +206,7 @@ impl Breakpoints {
                 image
                     .patch(tracee, &image.sites, true)
                     .map_err(End::failed("set breakpoints"))?;
-                self.0.push(Arc::new(image));
+                self.images.push(Arc::new(image));
             }
         }
         Ok(())
@@ -207,7 +214,7 @@ impl Breakpoints {
 
     pub(crate) fn remove_all(&self, tracee: &Tracee) -> Result<(), End> {
         let removed = self
-            .0
+            .images
             .iter()
             .try_for_each(|it| it.patch(tracee, &it.sites, false));
         removed.map_err(End::failed("remove breakpoints"))
@@ -221,7 +228,7 @@ impl Breakpoints {
     }
 
     fn image_at(&self, address: u64) -> Option<&Arc<Image>> {
-        self.0.iter().find(|image| image.contains(address))
+        self.images.iter().find(|image| image.contains(address))
     }
 
     pub(crate) fn site_at(&self, address: u64) -> Option<Site> {

@@ -23,7 +23,7 @@ pub(super) use frame_rules::{Callee, Registers};
 pub(super) use instructions::prepare_decoder;
 pub(super) use line_sites::LineSites;
 pub(super) use module::Module;
-pub(super) use names::is_runtime_file;
+pub(super) use names::{is_runtime_file, is_virtual_machine_file};
 pub(crate) use random::RandomInstruction;
 pub(super) use source::{SourceLine, SourceMap, Sources};
 pub(super) use stall_sites::{Site, SiteTable};

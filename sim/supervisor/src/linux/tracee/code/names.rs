@@ -32,8 +32,11 @@ fn lists(list: &str, name: &str, separators: &[char]) -> bool {
 }
 
 pub(crate) fn is_runtime_file(name: &str) -> bool {
-    let all = [RUNTIME_FILES, VIRTUAL_MACHINE_FILES];
-    all.iter().any(|files| lists(files, name, &['.', '-']))
+    lists(RUNTIME_FILES, name, &['.', '-']) || is_virtual_machine_file(name)
+}
+
+pub(crate) fn is_virtual_machine_file(name: &str) -> bool {
+    lists(VIRTUAL_MACHINE_FILES, name, &['.', '-'])
 }
 
 /// The reason why a call of a function is a place for a stall.
