@@ -30,6 +30,9 @@ const FLOORS_MAX: usize = 5;
 /// The number of runs with one manifestation that are saved even if repeats are cheap.
 const SAVED_MIN: usize = 3;
 
+/// The CPU-seconds of such runs after which no more of them are saved. Each starts from scratch.
+const SAVED_MAX_S: f64 = 5.0;
+
 /// The options for the experiments on a sweep's failures.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -60,8 +63,8 @@ struct State {
     /// The part of those that went into possible repeats.
     repeats_s: f64,
     bugs: BTreeSet<BugKey>,
-    /// The number of saved runs with each manifestation.
-    saved: BTreeMap<String, usize>,
+    /// The number of saved runs with each manifestation, and their CPU-seconds.
+    saved: BTreeMap<String, (usize, f64)>,
 }
 
 /// The bugs that a sweep has found, and the cost of its experiments. The default one only tests for
@@ -158,15 +161,18 @@ impl Ledger {
             .bugs
             .extend(tested.filter(|it| it.signature.is_some()));
         if result.kept.is_some() {
-            *state.saved.entry(result.bug().manifestation).or_default() += 1;
+            let saved = state.saved.entry(result.bug().manifestation).or_default();
+            *saved = (saved.0 + 1, saved.1 + result.cpu_s);
         }
     }
 
     /// Returns the manifestations whose runs need saving only if they have a new bug.
     pub(crate) fn saved_enough(&self) -> Vec<String> {
-        let is_enough = |count: &usize| self.options.cheap_repeats && *count >= SAVED_MIN;
+        let is_enough = |(count, cpu_s): (usize, f64)| {
+            self.options.cheap_repeats && (count >= SAVED_MIN || cpu_s >= SAVED_MAX_S)
+        };
         let state = self.state();
-        let all = state.saved.iter().filter(|(_, count)| is_enough(count));
+        let all = state.saved.iter().filter(|(_, saved)| is_enough(**saved));
         all.map(|(name, _)| name.clone()).collect()
     }
 
