@@ -112,6 +112,10 @@ fn chains_alternate_between_a_fresh_setup_and_one_before_its_second_rotation() {
         sites: [{ call: rename, path: snapshot, writes: 100 }] }";
     let project = Project::new(HTTP, scenario);
     let plan = |seed| project.run(&format!("plan s.yaml --seed {seed}"), "1", 0).1;
+    let single = Vec::from_iter((0..8).map(plan));
+    assert!(single.iter().any(|plan| plan.contains("writes: 32")));
+    let text = fs::read_to_string(project.at("s.yaml")).unwrap();
+    project.write("s.yaml", &text.replace("nodes: 1", "nodes: 3"));
     let plans = Vec::from_iter((0..8).map(plan));
     assert!(plans.iter().all(|plan| plan.contains("warm_up:")));
     let warm = plans.iter().filter(|plan| plan.contains("writes: 188"));

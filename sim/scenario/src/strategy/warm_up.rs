@@ -1,7 +1,7 @@
 //! Moves work from the runs of a chain swarm into the setup phase that they share.
 //!
-//! Clients start there, and most setups serve enough writes to have snapshots and rotated logs. Each
-//! distinct warm-up needs a template, so it depends on little else than the scenario.
+//! Clients start there, and most setups of a cluster serve enough writes to have snapshots and rotated
+//! logs. Each distinct warm-up needs a template, so it depends on little else than the scenario.
 
 use super::Strategy;
 use crate::{
@@ -110,7 +110,9 @@ fn depth(scenario: &Scenario, own_size: u64, may_pad: bool) -> (u64, u64) {
     let measured = scenario.calibration();
     let cost = measured.map_or(0, |it| it.calls_per_operation).max(1);
     let limit = |size: u64| WRITES_MAX.min(COST_MAX / cost).min(BYTES_MAX / size.max(1));
-    let sites = measured.iter().flat_map(|it| &it.sites);
+    // The runs of a single node are cheap enough to reach its rotations by themselves.
+    let of_cluster = measured.filter(|_| scenario.cluster.smallest() > 1);
+    let sites = of_cluster.iter().flat_map(|it| &it.sites);
     let reachable = sites
         .filter(|site| site.cause == SiteCause::Load && (may_pad || site.value_size <= own_size))
         .filter_map(|site| {
