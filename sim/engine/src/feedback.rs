@@ -3,7 +3,8 @@
 //! Planning stays a pure function of the seed. The search's run number `n` gets one of the seeds
 //! from `n * 1000` to `n * 1000 + 999`, so shards, merges and resumed sweeps need to know only which
 //! numbers are done. The choice has two steps: the chain that is furthest behind its share, and then
-//! the seed of that chain whose aims have been tried least.
+//! a draw among its seeds that favours untried aims. Always taking the least tried would override
+//! the chains' own odds, in favour of the variants with the most details.
 
 mod repeats;
 #[cfg(test)]
@@ -28,11 +29,11 @@ use std::{
 /// The number of seeds that are outlined for each run.
 const COMPARED: usize = 10;
 
-/// The cost of starting and checking a run, in system calls.
-const FIXED_COST: u64 = 8_000;
+/// The weight that a seed gains for each untried place, load at a place, and detail. It starts with 1.
+const GAINS: [f64; 3] = [30.0, 2.0, 0.5];
 
 /// The turns that a run uses up if it aims at a new place, and in addition if it only repeats a failure.
-const TURNS_IF_NEW: f64 = 0.34;
+const TURNS_IF_NEW: f64 = 0.5;
 const TURNS_IF_REPEATED: f64 = 2.0;
 
 /// The number of attempts after which an aim that was never reached is no longer preferred.
@@ -69,14 +70,9 @@ struct Attempts {
 }
 
 impl Attempts {
-    /// Returns the worth of another attempt, from 0 to 1.
-    fn worth(self) -> f64 {
-        let count = match self.missed == self.made {
-            true if self.made < ATTEMPTS_MAX => f64::from(self.made) / 4.0,
-            true => f64::from(self.made).powi(2),
-            false => f64::from(self.made),
-        };
-        (1.0 + count).powi(-2)
+    /// Returns whether no run has reached the aim, although one still might.
+    fn is_open(self) -> bool {
+        self.missed == self.made && self.made < ATTEMPTS_MAX
     }
 }
 
@@ -123,14 +119,14 @@ impl Feedback {
         // Shards take every N-th number, so a draw decides this. Every chain first has a turn.
         let is_plain =
             rng.ratio(1, UNGUIDED_EVERY) && self.turns.len() >= self.outliner.chains().len();
-        let best = (!is_plain).then(|| self.best(seeds, &mut rng)).flatten();
-        let (seed, outline) = best.unwrap_or_else(|| (plain, self.outliner.outline(plain)));
+        let guided = (!is_plain).then(|| self.draw(seeds, &mut rng)).flatten();
+        let (seed, outline) = guided.unwrap_or_else(|| (plain, self.outliner.outline(plain)));
         self.count(&outline);
         self.started.insert(seed, outline);
         seed
     }
 
-    fn best(
+    fn draw(
         &self,
         seeds: Range<u64>,
         rng: &mut squall_history::SeededStream,
@@ -145,38 +141,24 @@ impl Feedback {
         let (chain, _) = chains
             .into_iter()
             .min_by(|a, b| progress(a).total_cmp(&progress(b)))?;
-        let outlined = self
-            .outliner
-            .seeds_of(chain, seeds)
-            .take(COMPARED)
-            .map(|seed| {
-                let outline = self.outliner.outline(seed);
-                (self.worth(&outline), seed, outline)
-            });
-        let (_, seed, outline) = outlined.max_by(|a, b| a.0.total_cmp(&b.0))?;
-        Some((seed, outline))
+        let outlined = self.outliner.seeds_of(chain, seeds).take(COMPARED);
+        let mut all = Vec::from_iter(outlined.map(|seed| (seed, self.outliner.outline(seed))));
+        let weights = Vec::from_iter(all.iter().map(|(_, outline)| self.weight(outline)));
+        let mut rest = weights.iter().sum::<f64>() * rng.below(1 << 20) as f64 / f64::from(1 << 20);
+        let drawn = weights.iter().position(|weight| {
+            rest -= weight;
+            rest < 0.0
+        });
+        drawn.map(|index| all.swap_remove(index))
     }
 
-    /// Estimates how much a run can show for its cost.
-    fn worth(&self, outline: &Outline) -> f64 {
-        let of_form = |form: &[String]| {
-            let attempts = self.aims.get(form).copied().unwrap_or_default();
-            // A new place is worth more than a new detail.
-            attempts.worth() * if form.len() == 1 { 4.0 } else { 1.0 }
-        };
-        let novelty = match outline.aims.is_empty() {
-            true => 1.0,
-            false => {
-                let sum: f64 = forms(outline, |_| true).into_keys().map(of_form).sum();
-                // Dividing by the whole cost would starve the loads that are expensive.
-                sum / (((FIXED_COST + outline.cost) * outline.aims.len() as u64) as f64).sqrt()
-            }
-        };
-        novelty
-            * self
-                .repeats
-                .chance_to_avoid(outline.features.as_ref())
-                .powi(3)
+    /// Estimates how much more a run can show than one whose aims have all been reached.
+    fn weight(&self, outline: &Outline) -> f64 {
+        let is_open = |form: &&[String]| self.aims.get(*form).is_none_or(|it| it.is_open());
+        let open = forms(outline, |_| true).into_keys().filter(is_open);
+        let gain: f64 = open.filter_map(|form| GAINS.get(form.len() - 1)).sum();
+        let avoids = self.repeats.chance_to_avoid(outline.features.as_ref());
+        (1.0 + gain) * avoids.powi(3)
     }
 
     fn count(&mut self, outline: &Outline) {

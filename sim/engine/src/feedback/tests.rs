@@ -58,14 +58,13 @@ fn every_chain_and_every_site_has_an_early_turn() {
         let places = runs.iter().flat_map(|it| &it.aims).map(|it| &it.parts[0]);
         BTreeSet::from_iter(places.filter(|it| it.contains("file-"))).len()
     };
-    let (runs, chains) = (search("all", 24, |_| false), outliner("all").chains().len());
+    let (guided, chains) = (search("all", 80, |_| false), outliner("all").chains().len());
     assert_eq!(
-        BTreeSet::from_iter(runs[..chains].iter().map(|it| it.chain)).len(),
+        BTreeSet::from_iter(guided[..chains].iter().map(|it| it.chain)).len(),
         chains
     );
-    let some = "[crash-at-call, disk-error, race, clock]";
-    assert_eq!(sites(&search(some, 30, |_| false)), SITES);
-    assert!(sites(&consecutive(some, 30)) < SITES);
+    assert!(sites(&guided[..40]) * 2 > sites(&consecutive("all", 40)) * 3);
+    assert_eq!(sites(&guided), SITES);
 }
 
 #[test]
@@ -81,9 +80,9 @@ fn a_failure_that_needs_a_power_loss_is_repeated_less_but_not_never() {
 
 #[test]
 fn a_missed_aim_is_preferred_until_it_seems_unreachable() {
-    let worth = |made, missed| Attempts { made, missed }.worth();
-    assert!(worth(0, 0) > worth(1, 1) && worth(2, 2) > worth(1, 0));
-    assert!(worth(ATTEMPTS_MAX, ATTEMPTS_MAX) < worth(ATTEMPTS_MAX, 0));
+    let is_open = |made, missed| Attempts { made, missed }.is_open();
+    assert!(is_open(0, 0) && is_open(2, 2));
+    assert!(!is_open(2, 1) && !is_open(ATTEMPTS_MAX, ATTEMPTS_MAX));
 }
 
 #[test]

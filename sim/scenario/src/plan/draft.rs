@@ -52,8 +52,6 @@ pub(crate) struct Draft<'s> {
     pub(crate) pending: Vec<ScheduledFault>,
     /// The situations that the pending faults are meant to bring about.
     pub(crate) aims: Vec<Aim>,
-    /// The estimated number of system calls of a run with chains.
-    pub(crate) cost: u64,
     /// The picked kinds that a strategy schedules by itself.
     pub(crate) claimed: Vec<&'static str>,
     /// Whether this is one of the `short_runs`.
@@ -89,7 +87,6 @@ impl<'s> Draft<'s> {
             faults: Vec::new(),
             pending: Vec::new(),
             aims: Vec::new(),
-            cost: 0,
             claimed: Vec::new(),
             is_short: false,
             is_focused: false,

@@ -5,7 +5,7 @@ use crate::{
     faults::need::{KILL, LOAD, POWER_LOSS},
     model::{Aim, Chain, Scenario},
     strategy::{REGISTRY, Rotation},
-    workloads::value_size,
+    workloads::{value_size, weights},
 };
 use std::{collections::BTreeSet, ops::Range};
 
@@ -23,8 +23,6 @@ pub struct Outline {
     /// The features that a failure may need, such as `power-loss` or `large values`. They are not
     /// known for a run with random faults.
     pub features: Option<BTreeSet<String>>,
-    /// The estimated number of system calls.
-    pub cost: u64,
 }
 
 /// Returns whether the scenario lets a sweep choose its seeds.
@@ -75,7 +73,6 @@ impl Outliner {
             chain: name(chain.and_then(|it| it.1)),
             features: draft.is_focused.then(|| features(&draft)),
             aims: draft.aims,
-            cost: draft.cost,
         }
     }
 }
@@ -90,11 +87,18 @@ fn features(draft: &Draft<'_>) -> BTreeSet<String> {
     if names.contains(POWER_LOSS) {
         names.insert(KILL);
     }
+    let mut operations = Vec::new();
     for workload in &draft.plan.workloads {
+        let used = (0..).zip(weights(&**workload)).filter(|it| it.1 > 0);
+        operations.extend(used.map(|(op, _)| format!("{} operation {op}", workload.kind())));
         names.insert(workload.kind());
         names.extend((value_size(&**workload) > 0).then_some("large values"));
     }
     let places = draft.aims.iter().map(|it| it.parts[0].clone());
-    let all = names.into_iter().map(String::from).chain(places);
+    let all = names
+        .into_iter()
+        .map(String::from)
+        .chain(places)
+        .chain(operations);
     all.chain([format!("{} nodes", draft.nodes)]).collect()
 }

@@ -107,9 +107,8 @@ fn draw(draft: &mut Draft<'_>, main: Chain) {
         true => plan.duration,
         false => timeline.now.min(plan.duration),
     };
-    let cost = timeline.cost;
     (draft.pending, draft.aims) = timeline.finish(end);
-    (draft.plan.duration, draft.cost) = (end, cost);
+    draft.plan.duration = end;
 }
 
 /// Repeats `main`, mixed with other chains, until the run has cost enough or `is_full` fills its time.

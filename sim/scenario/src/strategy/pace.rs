@@ -78,7 +78,7 @@ impl Pace {
     pub(super) fn of(plan: &Scenario, nodes: u32) -> Pace {
         let assumed = Pace {
             startup: plan.failover(),
-            operation: io_time(&plan.cluster, nodes),
+            operation: io_time(&plan.cluster, nodes, true),
             restart: plan.failover(),
             failover: plan.failover(),
             think: Duration::ZERO,
@@ -128,7 +128,11 @@ impl Pace {
 
     /// Adjusts the times for a network and disks other than the measured ones.
     pub(super) fn adapt(&mut self, measured: &Cluster, drawn: &Cluster, nodes: u32) {
-        let (old, new) = (io_time(measured, nodes), io_time(drawn, nodes));
+        // Bursts would be far too long for a service that does not wait for its disk.
+        let is_write_path = |site: &Site| site.call == FileCall::Sync && site.writes <= 4;
+        let mut load = self.sites.iter().filter(|it| it.cause == SiteCause::Load);
+        let syncs = load.any(is_write_path) || self.sites.is_empty();
+        let [old, new] = [measured, drawn].map(|cluster| io_time(cluster, nodes, syncs));
         self.operation = self.operation.saturating_sub(old) + new;
         self.startup += new.saturating_sub(old) * 3;
         self.restart += new.saturating_sub(old) * 3;
@@ -152,9 +156,10 @@ pub(super) fn mean(span: Span) -> Duration {
     (span.min + span.max) / 2
 }
 
-/// Returns the time that a typical write spends on the network and on disks.
-fn io_time(cluster: &Cluster, nodes: u32) -> Duration {
+/// Returns the time that a typical write spends on the network and, if it `waits`, on disks.
+fn io_time(cluster: &Cluster, nodes: u32, waits: bool) -> Duration {
     let (trips, syncs) = if nodes == 1 { (2, 2) } else { (6, 3) };
+    let syncs = if waits { syncs } else { 0 };
     let time = mean(cluster.network.latency.0) * trips + mean(cluster.disk.sync.0) * syncs;
     time.max(Duration::from_micros(100))
 }

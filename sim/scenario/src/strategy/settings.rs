@@ -124,7 +124,7 @@ pub(super) fn draw_size(draft: &mut Draft<'_>, chain: Option<Chain>) {
         binary.all(|it| it.lists_peers && it.roles.is_empty()) && (2..=5).contains(&draft.nodes);
     let is_useful = matches!(
         chain,
-        None | Some(Failover | StaleLeader | NextLeader | Election | LongTail | Action | Random)
+        None | Some(Failover | StaleLeader | NextLeader | Election | Action | Random)
     );
     if may_grow && is_useful && select(draft, Condition::MoreNodes, 3).is_some() {
         draft.nodes += 2;

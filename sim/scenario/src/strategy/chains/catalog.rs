@@ -4,7 +4,8 @@ use super::{actions, allowed::allows, assertions, concurrency, deploy, stack, ti
 use crate::{
     Decoder,
     faults::build::{
-        Delay, IoError, Jump, Kill, Kind, Partition, Pause, ResetConnections, Stop, TornWrite,
+        Delay, IoError, Jump, Kill, Kind, Partition, Pause, Preempt, ResetConnections, Stop,
+        TornWrite,
     },
     language::default_arguments,
     model::{Chain, Chains, Scenario, Swarm, SwarmShape},
@@ -28,14 +29,14 @@ impl Chain {
         match self {
             Chain::CrashAtCall => entry(5, kill, Timeline::crash_at_call),
             Chain::CrashInRecovery => entry(3, kill, Timeline::crash_in_recovery),
-            Chain::CrashAfterReply => entry(2, kill, Timeline::crash_after_reply),
+            Chain::CrashAfterReply => entry(3, kill, Timeline::crash_after_reply),
             Chain::TornWrite => entry(2, Some(TornWrite::NAME), Timeline::torn_write),
             Chain::DiskError => entry(3, Some(IoError::NAME), Timeline::disk_error),
             Chain::Soak => entry(1, kill, Timeline::soak),
             Chain::Failover => entry(3, partition, Timeline::failover),
             Chain::StaleLeader => entry(4, partition, Timeline::stale_leader),
             Chain::NextLeader => entry(3, partition, Timeline::next_leader),
-            Chain::Election => entry(2, partition, Timeline::election),
+            Chain::Election => entry(4, partition, Timeline::election),
             Chain::LaggingNode => entry(2, partition, Timeline::lagging_node),
             Chain::LateMessages => entry(2, Some(Delay::NAME), Timeline::late_messages),
             Chain::LostReply => entry(3, Some(ResetConnections::NAME), Timeline::lost_reply),
@@ -46,8 +47,8 @@ impl Chain {
             // These also have seeds of their own, in `StackCases`.
             Chain::Dependency => entry(1, None, |it| it.any_stack_case(Chain::Dependency)),
             Chain::BetweenCalls => entry(1, None, |it| it.any_stack_case(Chain::BetweenCalls)),
-            Chain::LongTail => entry(3, partition, Timeline::long_tail),
-            Chain::Stall => entry(3, None, Timeline::stall),
+            Chain::LongTail => entry(2, partition, Timeline::long_tail),
+            Chain::Stall => entry(2, None, Timeline::stall),
             Chain::AbsentClient => entry(3, Some(Pause::NAME), Timeline::absent_client),
             Chain::Action => entry(5, None, Timeline::action),
             // The swarm's picked kinds fill this time.
@@ -106,7 +107,8 @@ impl Chain {
         let is_named = scenario.swarm_shape.chains != Some(Chains::All);
         let lacks_peers = nodes == 1 || (scenario.is_stack_without_peers() && !is_named);
         let needs = self.entry().needs;
-        if lacks_peers && (needs == Some(Partition::NAME) || self == Chain::Stall) {
+        let stalls_peers = self == Chain::Stall && (nodes > 1 || !allows(scenario, Preempt::NAME));
+        if lacks_peers && (needs == Some(Partition::NAME) || stalls_peers) {
             return Some("it needs several nodes".to_string());
         }
         let kind = needs?;

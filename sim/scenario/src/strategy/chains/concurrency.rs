@@ -30,7 +30,7 @@ pub(super) fn ways_to_stall(scenario: &Scenario) -> Vec<&'static str> {
     let all = [
         (Preempt::NAME, 2),
         (FailpointFault::NAME, 7),
-        (Slow::NAME, 1),
+        (Slow::NAME, 2),
     ];
     let has_points = scenario.service.failpoints.iter().any(|it| !it.only_moves);
     let is_usable = |kind| allows(scenario, kind) && (has_points || kind != FailpointFault::NAME);
@@ -42,9 +42,13 @@ pub(super) fn ways_to_stall(scenario: &Scenario) -> Vec<&'static str> {
 
 impl Timeline<'_> {
     /// Holds up one step of a node while its other threads continue: several in turn for a moment,
-    /// or one until the node has lost its leadership or its leader.
+    /// one until the node has lost its leadership or its leader, or each until files have rotated.
     pub(super) fn stall(&mut self) {
-        if self.one_in(2) {
+        let stalls_threads = self.allows(Preempt::NAME);
+        if stalls_threads && (self.nodes == 1 || self.one_in(6)) {
+            return self.stall_across_rotations();
+        }
+        if self.one_in(3) {
             for _ in 0..4 {
                 let hold = self.failovers(15, 30);
                 self.hold_step(hold, "briefly");
@@ -53,9 +57,10 @@ impl Timeline<'_> {
             }
             return;
         }
-        let hold = self.failovers(150, 350);
-        self.hold_step(hold, "across a failover");
-        if !self.one_in(4) {
+        let hold = self.failovers(150, 450);
+        let kind = self.hold_step(hold, "across a failover");
+        // A leader whose disk hangs may lose its followers without any help.
+        if !self.one_in(if kind == Slow::NAME { 2 } else { 4 }) {
             // The node may learn of the new leader before the step continues, or after.
             let length = self.failovers(110, 250);
             self.isolate(self.here(), &self.leader(), length);
@@ -64,8 +69,25 @@ impl Timeline<'_> {
         self.wait(hold);
     }
 
-    /// Stalls a step, usually of the leader, with requests in flight.
-    fn hold_step(&mut self, hold: Duration, variant: &str) {
+    /// Stalls one thread after another for so long that the data which it has looked up can move.
+    fn stall_across_rotations(&mut self) {
+        let affordable = self.pace.budget(self.nodes) / self.pace.operation_cost;
+        let writes = match self.pace.value_size {
+            0 => self.pace.cycle() * 2,
+            _ => self.pick(&[30, 60, 120]),
+        };
+        let max = self.time_for(writes.min(affordable / 2));
+        // Such data is usually looked up under a lock.
+        let (places, length) = (self.pick(&PLACES[..3]), self.time_for(affordable));
+        let length = length.min(max * 20);
+        self.aim_at_variant("across rotations", format!("{places:?}"));
+        let stall = Span { min: max / 2, max };
+        self.add_now(build::preempt(&Target::All, places, stall, length));
+        self.rush(length);
+    }
+
+    /// Stalls a step, usually of the leader, with requests in flight. Returns the kind of fault.
+    fn hold_step(&mut self, hold: Duration, variant: &str) -> &'static str {
         let node = if self.one_in(4) {
             self.any_node()
         } else {
@@ -83,7 +105,7 @@ impl Timeline<'_> {
             }
             Slow::NAME => (
                 "sync".to_string(),
-                build::slow_disk(&node, Span::fixed(hold), caught),
+                build::slow_disk(&node, Span::fixed(hold), hold),
             ),
             _ => {
                 let points = self
@@ -102,6 +124,7 @@ impl Timeline<'_> {
         self.aim(&[&format!("stall at {place}"), variant]);
         self.add_now(fault);
         self.wait(caught);
+        kind
     }
 
     pub(super) fn preemption(&mut self, length: Duration) -> Box<dyn Fault> {
@@ -148,8 +171,11 @@ impl Timeline<'_> {
             (others, 1),
         ];
         let (target, sign) = self.pick(&choices);
+        let has_outage = self.nodes > 1 && self.one_in(2);
         self.fill();
-        if self.nodes > 1 && self.one_in(2) {
+        let variant = format!("step {sign}, outage {has_outage}");
+        self.aim_at_variant(&variant, format!("{target:?}"));
+        if has_outage {
             let length = self.failovers(150, 300);
             let delay = self.operations(0, 3);
             self.outage(self.here(), leader, length);
@@ -172,6 +198,7 @@ impl Timeline<'_> {
 
     /// Steps all clocks back while the cluster depends on a timer to resume service.
     pub(super) fn step_back_after_restart(&mut self) {
+        self.aim_at_variant("step back after a restart", "");
         self.add_now(build::restart(&self.leader()));
         let delay = self.failovers(5, 30);
         self.wait(delay);
@@ -182,6 +209,7 @@ impl Timeline<'_> {
     /// Starts the nodes twice at the same wall time, as on hosts without a battery-backed clock.
     fn repeat_start_time(&mut self) {
         let first = self.now;
+        self.aim_at_variant("same start time", "");
         self.add_now(build::restart(&Target::All));
         self.recover();
         self.work();

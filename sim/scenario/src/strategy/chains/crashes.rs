@@ -30,6 +30,10 @@ impl Timeline<'_> {
     fn crash_point(&mut self, site: &Site) -> Point {
         let is_frequent = site.cause == SiteCause::Load && site.writes <= 4;
         let sees_steps = !is_frequent && reports(self.plan, FileCall::Write);
+        if site.call == FileCall::Create && self.one_in(3) {
+            // Few programs expect to find an empty file.
+            return Point::At(After);
+        }
         match self.rng.below(if sees_steps { 8 } else { 4 }) {
             0 => Point::At(Before),
             1 | 2 => Point::At(After),
@@ -69,7 +73,13 @@ impl Timeline<'_> {
             _ => reached.with_event(event, longer).nth(reached.count()),
         };
         let down = self.moment();
-        self.aim_at_site(site, &format!("{point:?}"));
+        // A sweep tries each kind of point equally often.
+        let kind = match point {
+            Point::Following(CallPoint::File(..), 2..) => "a later sync".to_string(),
+            Point::Following(CallPoint::Change(_), _) => "a later change".to_string(),
+            _ => format!("{point:?}"),
+        };
+        self.aim_at_site(site, &kind);
         match point {
             Point::Later => {
                 let delay = self.operations(1, 8);
@@ -91,7 +101,7 @@ impl Timeline<'_> {
         let (point, reached) = (self.crash_point(&site), self.provoke(&site, After));
         let is_shared =
             self.nodes > 1 && matches!(site.cause, SiteCause::Load | SiteCause::Failover);
-        if is_shared && self.one_in(3) {
+        if is_shared && self.one_in(4) {
             // If every node crashes at the same point, none can repair the others.
             let (longer, down) = (self.pace.failover * 2, self.moment());
             let side = self.pick(&[Before, After, After]);
@@ -101,25 +111,50 @@ impl Timeline<'_> {
                 self.add(call, build::kill(&Target::SUBJECT, down));
             }
             self.wait(longer);
-        } else if is_shared && self.one_in(2) {
-            // The same work takes each node past other sites.
-            let is_near = |other: &Site| {
-                other.cause == site.cause
-                    && (other.writes..=other.writes * 4).contains(&site.writes)
-            };
-            for node in 1..=self.nodes {
-                let other = self.site(is_near).unwrap_or(site.clone());
-                let point = self.crash_point(&other);
-                self.crash_at((&other, point), reached, Some(node), &Target::SUBJECT);
-            }
+        } else if is_shared && !self.one_in(3) {
+            self.crash_at_several(&site, reached);
         } else {
             let target = self.subject_or_all();
             self.crash_at((&site, point), reached, None, &target);
+            if matches!(point, Point::Following(CallPoint::File(..), _)) && self.cuts_power() {
+                self.repeat_crash((&site, point), &target);
+            }
         }
         self.recover();
         // What the interrupted step left behind can break its next execution.
         if site.writes > 4 && self.pace.value_size <= site.value_size && self.one_in(3) {
             self.rush(self.time_for(site.writes));
+        }
+    }
+
+    /// Crashes each node at other sites that the work for `site` reaches too. If there are many, each
+    /// node gets up to three, since it usually resumes the interrupted step after its restart.
+    fn crash_at_several(&mut self, site: &Site, reached: Start) {
+        let is_near = |other: &Site| {
+            other.cause == site.cause && (other.writes..=other.writes * 4).contains(&site.writes)
+        };
+        let near = self.pace.sites.iter().filter(|it| is_near(it)).count() as u32;
+        let rounds = (near / self.nodes).clamp(1, self.pick(&[1, 2, 3]));
+        let more = (self.pace.restart + self.pace.failover / 2) * (rounds - 1);
+        for index in 0..rounds * self.nodes {
+            let node = index % self.nodes + 1;
+            let other = self.site(is_near).unwrap_or(site.clone());
+            let (point, reached) = (self.crash_point(&other), reached.longer(more));
+            self.crash_at((&other, point), reached, Some(node), &Target::SUBJECT);
+        }
+        self.wait(more);
+    }
+
+    /// Repeats a crash while that is cheap, because a different part of the data survives each time.
+    fn repeat_crash(&mut self, (site, point): (&Site, Point), target: &Target) {
+        let limit = self.cost + self.pace.budget(self.nodes) / 2;
+        for _ in 0..4 {
+            if self.cost + self.pace.restart_cost * u64::from(self.nodes) * 4 > limit {
+                break;
+            }
+            self.recover();
+            let reached = self.provoke(site, After);
+            self.crash_at((site, point), reached, None, target);
         }
     }
 
@@ -153,13 +188,23 @@ impl Timeline<'_> {
     /// of files, but not yet their contents.
     fn crash_in_long_sync(&mut self) {
         let (latency, down) = (Span::fixed(LONG_SYNC * 2), self.moment());
-        self.aim_at_variant("long sync");
-        self.add_now(build::slow_disk(&Target::All, latency, LONG_SYNC));
-        self.rush(self.time_for(40));
-        self.rest(LONG_SYNC);
-        self.crash_in(CrashState::Random, self.here(), &Target::All, down);
-        self.wait(down);
-        self.recover();
+        let limit = self.cost + self.pace.budget(self.nodes);
+        self.aim_at_variant("long sync", "");
+        // Most of these crashes leave ordinary files.
+        for _ in 0..6 {
+            // A sync ends with the fault that delays it.
+            let busy = self.time_for(10);
+            let length = busy + LONG_SYNC + down;
+            self.add_now(build::slow_disk(&Target::All, latency, length));
+            self.rush(busy);
+            self.rest(LONG_SYNC);
+            self.crash_in(CrashState::Random, self.here(), &Target::All, down);
+            self.wait(down);
+            self.recover();
+            if self.cost > limit {
+                break;
+            }
+        }
     }
 
     /// Crashes a node under load, and again while it recovers.
@@ -213,6 +258,7 @@ impl Timeline<'_> {
         let mut order = self.followers();
         let window = self.time_for(16).max(self.pace.operation * 8);
         let forgets = self.pick(&[0, order.len()]);
+        self.aim_at_variant(["follower", "leader"][usize::from(forgets > 0)], "");
         if self.nodes > 2 && !self.one_in(4) {
             // The acknowledged writes then reach as few nodes as possible.
             self.isolate(self.here(), &order[order.len() - 1], window);

@@ -74,6 +74,16 @@ impl Timeline<'_> {
             self.fail_until_power_loss(start, access, length);
             return false;
         }
+        if is_frequent && site.call == FileCall::Sync && self.one_in(3) {
+            // A later write to the same page repairs most single failures.
+            let length = self.time_for(60);
+            let mut failure = build::io_error(&Target::All, access, length);
+            failure.rate = Probability::percent(25);
+            self.aim_at_site(&site, &format!("several errors, then {ending:?}"));
+            self.add_now(Box::new(failure));
+            self.rush(length);
+            return true;
+        }
         let mut failure = build::io_error(&target, access, length);
         failure.once = true;
         if site.call == FileCall::Write && self.plan.profile.binary.is_some() {

@@ -63,7 +63,7 @@ impl Timeline<'_> {
         let start = transfer.filter(|_| self.one_in(2)).unwrap_or(returned);
         let start = start.after(self.pick(&delays));
         let (down, length) = (self.moment(), self.failovers(150, 250));
-        self.aim_at_variant(&format!("{writes} writes behind"));
+        self.aim_at_variant("behind", writes);
         match self.rng.below(3) {
             0 => self.crash(start, &node, down),
             1 => self.outage(start, &self.leader(), length),
@@ -79,7 +79,7 @@ impl Timeline<'_> {
     fn return_to_restarted(&mut self, writes: u64) {
         let (followers, busy) = (self.followers(), self.time_for(writes));
         let length = busy + self.pace.restart + self.pace.failover;
-        self.aim_at_variant("restarted peers");
+        self.aim_at_variant("restarted peers", writes);
         self.isolate(self.here(), &followers[0], length);
         self.rush(busy);
         for node in followers[1..].iter().chain([&self.leader()]) {
@@ -118,7 +118,7 @@ impl Timeline<'_> {
             ),
         };
         calls.during = None;
-        self.aim(&[self.chain, "half synced", &format!("{calls} {count}")]);
+        self.aim_at_variant("half synced", format!("{calls} {count}"));
         let start = self.on(calls.into_event(), window).nth(count);
         // All nodes but the lagging one stay down until the other has returned.
         self.crash(start, &Target::All, window * 2 + failover);
@@ -141,7 +141,7 @@ impl Timeline<'_> {
             total += self.failovers(60, 150);
             let (start, length) = (begun.after(total), self.failovers(100, 450));
             let way = self.rng.below(if has_requests { 8 } else { 4 });
-            self.aim(&[self.chain, "slow transfer", &way.min(4).to_string()]);
+            self.aim_at_variant("slow transfer", way.min(4));
             match way {
                 0 => self.add(start, build::reset_connections(Links::Peers)),
                 1 => self.outage(start, &self.leader(), length),
@@ -188,7 +188,7 @@ impl Timeline<'_> {
             // The node with the longer log may win the next election.
             let delays = [self.operations(0, 1), self.failovers(10, 100)];
             let start = self.here().after(self.pick(&delays));
-            self.aim_at_variant(&variant);
+            self.aim_at_variant("election", &variant);
             self.outage(start, &self.leader(), failover * 2);
             self.burst(
                 self.on(Event::LeaderChanged, failover * 3),
@@ -200,8 +200,8 @@ impl Timeline<'_> {
         let (begun, window) = (self.now, end.saturating_sub(self.now) + failover * 2);
         self.rest(window);
         let point = self.any_change(Side::After);
-        let count = self.pick(&[1, 2, 2, 3, 3, 4, 5, 6, 8]);
-        self.aim(&[self.chain, &variant, &format!("change {count}")]);
+        let count = self.rng.in_range(1..=7) as u32;
+        self.aim_at_variant(&variant, count);
         let start = self
             .between(call(point), end.max(begun), self.now)
             .nth(count);

@@ -35,7 +35,7 @@ impl Timeline<'_> {
         match self.rng.below(6) {
             0 if self.allows(Slow::NAME) => {
                 let target = self.pick(&[node, Target::All]);
-                self.add_now(build::slow_disk(&target, late, caught));
+                self.add_now(build::slow_disk(&target, late, hold));
             }
             1 if self.allows(Pause::NAME) => self.add_now(build::pause(&node, hold)),
             // Only the bytes in flight are late. New connections overtake them.
@@ -53,7 +53,7 @@ impl Timeline<'_> {
             // The time after which a claim expires is unknown.
             let seconds = self.pick(&[2, 4, 8]);
             let (client, length) = (Target::SomeClients(1), Duration::from_secs(seconds));
-            self.aim_at_variant(&seconds.to_string());
+            self.aim_at_variant("absent", seconds);
             match self.one_in(4) && self.allows(Kill::NAME) {
                 true => self.add_now(build::kill(&client, length)),
                 false => self.add_now(build::pause(&client, length)),
@@ -68,8 +68,9 @@ impl Timeline<'_> {
     pub(super) fn lost_reply(&mut self) {
         let rare = self.site(|site| site.cause == SiteCause::Load && site.writes > 10);
         let links = self.links();
-        let start = match rare.filter(|_| self.one_in(3)) {
-            Some(site) => self.provoke(&site, Side::Before),
+        let rare = rare.filter(|_| self.one_in(3));
+        let start = match &rare {
+            Some(site) => self.provoke(site, Side::Before),
             None => {
                 self.fill();
                 let point = match links {
@@ -85,9 +86,15 @@ impl Timeline<'_> {
             let follower = self.followers().remove(0);
             self.add(start, build::isolate(&follower, Direction::To, silence));
         }
+        // The record of a request must survive in a snapshot, too.
+        let (variant, ending) = match rare {
+            Some(_) => ("at a rotation", self.pick(&[0, 1, 2, 2, 2, 3])),
+            None => ("under load", self.pick(&[0, 1, 2, 3, 3])),
+        };
+        self.aim(&[&format!("lost reply {variant}, ending {ending}")]);
         self.add(start.after(silence), build::reset_connections(links));
         let (down, later) = (self.moment(), silence + self.failovers(30, 80));
-        match self.rng.below(5) {
+        match ending {
             0 => self.crash(start, &self.leader(), down),
             1 => self.crash(start, &self.leader(), self.pace.failover * 2),
             2 => self.crash(start.after(later), &Target::All, down),

@@ -4,7 +4,7 @@ use super::timeline::{Start, Timeline, call, call_of};
 use crate::{
     Party, SiteCause, Span, Target, faults,
     faults::build::{
-        self, CrashState, Delay, Direction::*, Flap, Kill, Kind, Links, Restart, Shape, Word,
+        self, CrashState, Delay, Direction::*, Flap, Kill, Kind, Links, Restart, Shape, Slow, Word,
     },
     values::span,
 };
@@ -20,12 +20,17 @@ impl Timeline<'_> {
         if self.one_in(4) {
             self.restart_behind_followers();
         }
+        if self.allows(Slow::NAME) && self.one_in(6) {
+            return self.leave_slow_follower();
+        }
         let (leader, follower) = (self.leader(), self.followers().remove(0));
         let (operation, failover) = (self.pace.operation, self.pace.failover);
         // First make the nodes disagree on what has been replicated, or on when they last spoke.
         let lead = self.pick(&[operation * 4, failover / 3, failover * 3 / 2]);
         let until = lead + operation * 3;
-        match self.rng.below(8) {
+        let (prelude, way) = (self.rng.below(8), self.rng.below(8));
+        self.aim_at_variant("in flight", format!("{} {}", prelude.min(4), way.min(4)));
+        match prelude {
             0 => self.isolate(self.here(), &follower, until),
             1 | 2 => self.add_now(build::cut(&leader, &follower, until)),
             3 => {
@@ -41,7 +46,7 @@ impl Timeline<'_> {
             true => self.on(call(CallPoint::Reply(Side::After)), operation * 3),
             false => self.here(),
         };
-        match self.rng.below(8) {
+        match way {
             // Only one other node, which may be a coordinator, loses contact.
             0 => self.add(start, build::cut(&leader, &follower, length)),
             2 if self.allows(Flap::NAME) && self.one_in(2) => {
@@ -66,10 +71,27 @@ impl Timeline<'_> {
         }
     }
 
+    /// Removes the leader while a follower still has writes to store. That follower then restarts,
+    /// and the next quorum may depend on what it has kept.
+    fn leave_slow_follower(&mut self) {
+        let (follower, hold) = (self.followers().remove(0), self.failovers(20, 60));
+        self.add_now(build::slow_disk(&follower, Span::fixed(hold), hold));
+        let slow = self.name_targets();
+        self.burst(self.here(), self.time_for(12).min(hold));
+        self.wait(hold * 3 / 4);
+        let length = self.failovers(80, 200);
+        self.aim_at_variant("slow follower", "");
+        self.crash(self.here(), &self.leader(), length);
+        self.wait(length.max(self.pace.failover * 3 / 2));
+        self.work();
+        self.restart(&slow);
+    }
+
     /// Restarts the leader quickly, while the others have writes that it has not completed.
     fn restart_behind_followers(&mut self) {
         let (leader, deaf) = (self.leader(), self.operations(2, 4));
         self.fill();
+        self.aim_at_variant("behind its followers", "");
         self.add_now(build::isolate(&leader, To, deaf));
         self.wait(deaf);
         self.restart(&leader);
@@ -92,7 +114,7 @@ impl Timeline<'_> {
         }
         self.keep_writers_from_leader(self.here(), quiet + length);
         self.rest(quiet);
-        self.aim_at_variant(&twist.to_string());
+        self.aim_at_variant("quiet", twist);
         let (start, step) = (self.here(), self.failovers(300, 6000));
         let direction = if twist == 0 { From } else { Both };
         match direction {
@@ -149,7 +171,7 @@ impl Timeline<'_> {
             true => self.on(call(CallPoint::Reply(Side::After)), window),
             false => self.on(call(self.any_change(Side::Before)), window),
         };
-        self.aim(&[self.chain, "late confirmations", &percent.to_string()]);
+        self.aim_at_variant("late confirmations", percent);
         self.add(
             written,
             build::delay(&leader, (To, Links::Peers), Span::fixed(hold), length),
@@ -172,7 +194,7 @@ impl Timeline<'_> {
     fn longer_stale_log(&mut self) {
         let (failover, direction) = (self.pace.failover, self.pick(&[Both, From, From]));
         let [idle, length] = [failover * 2, failover * 7 / 2];
-        self.aim_at_variant("longer stale log");
+        self.aim_at_variant("longer stale log", "");
         self.add_now(build::isolate(&self.leader(), direction, failover / 3));
         self.rush(failover / 3);
         self.isolate(self.here(), &self.leader(), length);
@@ -182,11 +204,32 @@ impl Timeline<'_> {
         self.wait(failover * 5);
     }
 
+    /// Like [`longer_stale_log`](Self::longer_stale_log), but all nodes restart in between. If they
+    /// forget their terms, the stale log seems to be the newer one.
+    fn stale_log_after_restart(&mut self) {
+        let (leader, failover, down) = (self.leader(), self.pace.failover, self.moment());
+        let (others, back) = (self.followers(), self.pace.restart + failover * 2);
+        self.aim_at_variant("stale log after a restart", "");
+        self.add_now(build::isolate(&leader, From, failover / 2));
+        self.flood(20, failover / 3);
+        for node in &others {
+            self.crash(self.here(), node, down);
+        }
+        self.crash(self.here(), &leader, back);
+        self.rest(back - failover);
+        let written = self.on(Event::WriteAcknowledged, failover * 2);
+        let (count, away) = (self.pick(&[1, 3]), self.pace.restart + failover * 4);
+        self.outage(written.nth(count), &leader, away);
+        self.wait(away + failover);
+    }
+
     /// Removes several leaders in a row, each soon after it takes over. Earlier leaders return with
     /// writes that no other node has.
     pub(super) fn next_leader(&mut self) {
-        if self.one_in(3) {
-            return self.longer_stale_log();
+        match self.rng.below(4) {
+            0 if self.allows(Kill::NAME) => return self.stale_log_after_restart(),
+            0 | 1 => return self.longer_stale_log(),
+            _ => {}
         }
         self.fill();
         let length = self.failovers(120, 300);
@@ -200,7 +243,7 @@ impl Timeline<'_> {
             self.crash(self.here().after(delay), &first, down);
         }
         let rounds = self.pick(&[1, 1, 2, 3, 5]);
-        self.aim_at_variant(&format!("{rounds} successors"));
+        self.aim_at_variant("successors", rounds);
         let (failover, window) = (self.pace.failover, length + self.pace.failover * 2 * rounds);
         let elected = self.on(Event::LeaderChanged, window);
         for round in 1..=rounds {
@@ -235,6 +278,7 @@ impl Timeline<'_> {
             _ => {
                 let shape = self.pick(&[Word::Bridge, Word::MajoritiesRing, Word::RandomHalves]);
                 let length = self.failovers(200, 400);
+                self.aim_at_variant("partial partition", format!("{shape:?}"));
                 self.add_now(build::partition(Shape::Predefined(shape), Both, length));
                 self.restart(&self.leader());
                 self.wait(length);
@@ -250,6 +294,7 @@ impl Timeline<'_> {
         let (failover, quiet) = (self.pace.failover, self.pace.operation * 4);
         // Equal logs make every node eligible.
         self.rest(quiet);
+        self.aim_at_variant("forgetful voter", voter);
         let pair = [voter, first].map(|node| Party::Node(NodeId(node)));
         self.add_now(build::restart(&Target::from_parties(pair.to_vec())));
         self.add_now(build::crash(CrashState::Killed, &second, None));
@@ -271,6 +316,7 @@ impl Timeline<'_> {
     fn slow_votes(&mut self) {
         let (slowest, length) = (self.failovers(40, 90), self.failovers(800, 1600));
         let (by, outage) = (span(slowest / 3, slowest), self.pace.failover * 3 / 2);
+        self.aim_at_variant("slow votes", "");
         self.add_now(build::delay(&Target::All, (From, Links::Peers), by, length));
         for part in 0..3 {
             self.outage(self.here().after(length * part / 3), &self.leader(), outage);

@@ -157,9 +157,8 @@ impl Strategy for StackCases {
             true => plan.duration,
             false => timeline.now.min(plan.duration),
         };
-        let cost = timeline.cost;
         (draft.pending, draft.aims) = timeline.finish(end);
-        (draft.plan.duration, draft.cost) = (end, cost);
+        draft.plan.duration = end;
         (draft.plan.swarm_shape.chains, draft.is_focused) = (None, true);
         draft.plan.about.clone_from(&case.name);
     }

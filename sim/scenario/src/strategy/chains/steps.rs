@@ -112,9 +112,10 @@ impl Timeline<'_> {
     /// Cuts the leader off now. In a cluster of five or more, a follower may stay with it.
     pub(super) fn isolate_leader(&mut self, length: Duration) {
         let (leader, mut others) = (self.leader(), self.followers());
-        if self.nodes < 5 || self.one_in(2) {
+        if self.nodes < 5 || self.one_in(4) {
             return self.isolate(self.here(), &leader, length);
         }
+        self.aim_at_variant("with a follower", "");
         let minority = [leader, others.remove(0)];
         let pairs = minority
             .iter()

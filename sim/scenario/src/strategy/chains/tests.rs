@@ -1,7 +1,7 @@
 //! Tests of the plans that chains produce.
 
 use super::{Chain, main_chain};
-use crate::{Plan, Scenario, plan, testing::parse};
+use crate::{Plan, Scenario, language::Part, plan, testing::parse};
 use std::{collections::BTreeSet, time::Duration};
 
 const CALIBRATION: &str = "calibration: { startup: 1s, latency: 20ms, restart: 1s, failover: 1s, sites: [\
@@ -148,15 +148,60 @@ fn an_error_can_hit_a_read_and_precede_a_graceful_stop() {
     );
 }
 
+/// Returns the start, the shortest latency and the length of each slow disk.
+fn slow_disks(plan: &Plan) -> Vec<[Duration; 3]> {
+    let slow = plan
+        .faults
+        .iter()
+        .filter(|it| it.fault.kind() == "disk-slow");
+    let times = |it: &crate::ScheduledFault| {
+        let mut all = [it.when.earliest(); 3];
+        (*it.fault.boxed()).parts(&mut |key, part| match (key, part) {
+            ("latency", Part::Span(span)) => all[1] = span.min,
+            ("for", Part::Span(span)) => all[2] = span.min,
+            _ => {}
+        });
+        all
+    };
+    slow.map(times).collect()
+}
+
+#[test]
+fn a_slow_disk_lasts_as_long_as_the_sync_that_it_stalls() {
+    let swarm = "swarm: { chains: [stall, late-messages], kinds: [disk-slow, delay] }";
+    let all = Vec::from_iter(plans(&[swarm, CALIBRATION], 20).iter().flat_map(slow_disks));
+    assert!(all.iter().any(|[_, latency, _]| latency.as_secs() > 1));
+    assert!(all.iter().all(|[_, latency, length]| latency <= length));
+}
+
+#[test]
+fn the_power_fails_before_a_long_sync_ends() {
+    let swarm = "swarm: { chains: [torn-write], kinds: [kill, disk-slow, disk-torn-write] }";
+    let mut count = 0;
+    for plan in plans(&[swarm, CALIBRATION], 20) {
+        let long = slow_disks(&plan)
+            .into_iter()
+            .filter(|it| it[1].as_secs() > 10);
+        for [start, _, length] in long {
+            let period = start + Duration::from_secs(5)..start + length;
+            let mut kills = plan.faults.iter().filter(|it| it.fault.kind() == "kill");
+            assert!(kills.any(|it| period.contains(&it.when.earliest())));
+            count += 1;
+        }
+    }
+    assert!(count > 0);
+}
+
 #[test]
 fn administrative_requests_are_common_and_meet_faults() {
     let swarm = "swarm: { chains: all, kinds: [kill, partition, transfer-leader] }";
     let has = |plan: &Plan, kind| plan.faults.iter().any(|it| it.fault.kind() == kind);
-    let plans = plans(&[swarm], 40);
+    let plans = plans(&[swarm], 80);
     let both = plans
         .iter()
         .filter(|it| has(it, "transfer-leader") && has(it, "partition"));
-    assert!(both.count() >= 10);
+    let count = both.count();
+    assert!(count * 5 >= plans.len(), "{count}");
 }
 
 #[test]

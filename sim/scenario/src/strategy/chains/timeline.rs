@@ -15,7 +15,7 @@ use squall_history::{
     Event, NodeId, SeededStream,
     calls::{CallFilter, CallPoint, Callers},
 };
-use std::time::Duration;
+use std::{fmt::Display, time::Duration};
 
 /// The factor by which a burst shortens the clients' pauses.
 const BURST: u32 = 100;
@@ -49,6 +49,12 @@ impl Start {
     pub(super) fn with_event(self, event: Event, longer: Duration) -> Start {
         let event = self.event.map(|(_, from, to)| (event, from, to + longer));
         Start { event, ..self }.nth(1)
+    }
+
+    /// Extends the trigger's period by this time.
+    pub(super) fn longer(self, time: Duration) -> Start {
+        let event = self.event.map(|(event, from, to)| (event, from, to + time));
+        Start { event, ..self }
     }
 
     /// Extends the trigger's period back to the start of the run.
@@ -160,9 +166,9 @@ impl<'p> Timeline<'p> {
         self.is_aiming = true;
     }
 
-    /// Like [`aim`](Self::aim), for a variant of the current chain.
-    pub(super) fn aim_at_variant(&mut self, variant: &str) {
-        self.aim(&[self.chain, variant]);
+    /// Like [`aim`](Self::aim), for a variant of the current chain. Each counts as a place.
+    pub(super) fn aim_at_variant(&mut self, variant: &str, detail: impl Display) {
+        self.aim(&[&format!("{}: {variant}", self.chain), &detail.to_string()]);
     }
 
     /// Returns whether an aim of this run starts with `place`.
@@ -308,7 +314,8 @@ impl<'p> Timeline<'p> {
         let length = round.mul_f64(rounds).min(limit);
         self.add_now(build::flood(timeout, length));
         let requests = length.div_duration_f64(round) * f64::from(self.plan.clients());
-        self.cost += requests as u64 * self.pace.operation_cost / u64::from(self.nodes);
+        // Each abandoned request also costs a connection.
+        self.cost += requests as u64 * self.pace.operation_cost;
         self.wait(length);
     }
 

@@ -16,6 +16,9 @@ use squall_history::Op;
 /// The number of bytes whose storage and checking cost about as much as one system call.
 const BYTES_PER_CALL: u64 = 400;
 
+/// The number of operations from which a mix often omits some, which could hide the others' bugs.
+const RICH_MIX: usize = 6;
+
 /// The load of one run.
 struct Load {
     clients: u32,
@@ -29,11 +32,15 @@ struct Load {
     rotate_after: u32,
     /// The weights of writes and of reads.
     mix: (u64, u64),
+    /// A bit for each operation of a [rich](RICH_MIX) mix that is omitted.
+    omitted: u64,
+    /// Whether operations that are rare by default, such as a compaction, stay rare.
+    keeps_rare: bool,
     value_size: u64,
     think: Span,
 }
 
-/// With `workloads: all`, gives one workload all operations, so that they meet on the same keys.
+/// With `workloads: all`, usually gives one workload all operations, so that they meet on the same keys.
 pub(super) fn subset(focus: &mut Focus<'_>) {
     let plan = &mut *focus.plan;
     if !plan.faults.is_empty() {
@@ -48,11 +55,24 @@ pub(super) fn subset(focus: &mut Focus<'_>) {
     if focus.chain == Chain::AbsentClient {
         all.sort_by_key(|it| !may_hold(&**it, &plan.service));
     }
+    // Each of many workloads would otherwise meet few chains.
+    if all.len() > 2 && focus.nodes > 1 && shares_run(focus.chain) && focus.rng.ratio(1, 2) {
+        return;
+    }
     let mut asks = all.iter().map(|it| it.asks());
     let first = asks.position(|ops| ops.iter().any(Op::may_write));
     let rest = all.split_off(all.len().min(first.unwrap_or(0) + 1));
     // A final command may need the files of the others.
     all.extend(rest.into_iter().filter(|it| Commands::of(&**it).is_some()));
+}
+
+/// Returns whether the chain's faults are as effective with several workloads as with one.
+fn shares_run(chain: Chain) -> bool {
+    use Chain::*;
+    matches!(
+        chain,
+        Failover | NextLeader | Election | LaggingNode | Stall | Action | Clock | Soak
+    )
 }
 
 /// Draws the workloads' open arguments, and adapts the pace to them.
@@ -120,6 +140,7 @@ impl Load {
             && plan.client_options.sticky.is_some();
         let clients = match chain {
             Race => *rng.pick(&[3, 4, 6, 8]),
+            Stall if nodes == 1 => 6,
             AbsentClient => 4,
             LongTail => nodes * 2,
             _ if has_readers => nodes,
@@ -131,10 +152,11 @@ impl Load {
         let value_size = match chain {
             TornWrite => *rng.pick(&[700, 1500, 6000, largest]),
             CrashInRecovery | CrashAfterReply => *rng.pick(&[0, 0, 1500, largest]),
-            DiskError => *rng.pick(&[0, 0, 700, 1500]),
+            DiskError => *rng.pick(&[0, 700, 1500]),
             LaggingNode => *rng.pick(&[0, needed.unwrap_or(0), largest]),
             CrashAtCall => *rng.pick(&[0, 0, needed.unwrap_or(0), largest]),
             LongTail => 0,
+            Stall if nodes == 1 => *rng.pick(&[0, 1500, 1500]),
             _ if tests_storage => *rng.pick(&[0, needed.unwrap_or(0)]),
             Random => *rng.pick(&[0, 0, largest]),
             _ if has_readers || !rng.ratio(1, 10) => 0,
@@ -155,7 +177,15 @@ impl Load {
         let think = pace.failover * clients / operations;
         let millis = (think.as_millis() as u64).max(1);
         Load {
-            clients: clients.div_ceil(plan.workloads.len().max(1) as u32),
+            clients: match plan.workloads.len() as u32 {
+                count @ 3.. => clients.div_ceil(count).max(2),
+                count => clients.div_ceil(count.max(1)),
+            },
+            omitted: match rng.ratio(1, 2) {
+                true => rng.below(u64::MAX),
+                false => 0,
+            },
+            keeps_rare: rng.ratio(2, 3),
             has_readers,
             // Deletions would keep the store from growing.
             has_plain_writes: chain == LongTail || (chain == CrashAtCall && value_size > 0),
@@ -163,6 +193,7 @@ impl Load {
                 _ if has_readers => 1,
                 Race => *rng.pick(&[1, 1, 2, 4]),
                 LongTail => 40,
+                Stall if nodes == 1 => 16,
                 AbsentClient => 1,
                 LaggingNode if value_size > 0 => 16,
                 _ if tests_storage => *rng.pick(&[1, 3, 8, 16]),
@@ -176,10 +207,12 @@ impl Load {
                     Race | LostReply | LateMessages => rng.ratio(1, 5),
                     // Many writes with unknown outcomes on one key are costly to check.
                     LongTail => true,
+                    Stall if nodes == 1 => false,
                     _ => rng.ratio(2, 3),
                 },
             mix: match chain {
                 Race => *rng.pick(&[(2, 1), (1, 2), (1, 3)]),
+                Stall if nodes == 1 => (1, 1),
                 _ if tests_storage => *rng.pick(&[(8, 1), (8, 1), (3, 1)]),
                 Failover | CrashAfterReply if !has_readers => *rng.pick(&[(3, 1), (1, 1), (1, 3)]),
                 _ => *rng.pick(&[(3, 1), (3, 1), (1, 1)]),
@@ -187,6 +220,7 @@ impl Load {
             // A read returns a whole set, and a dequeue with an unknown outcome can hide a later loss.
             rotate_after: match value_size {
                 _ if has_readers => 0,
+                0 if matches!(chain, Race | Stall) => *rng.pick(&[30, 100]),
                 0 => *rng.pick(&[0, 0, 30, 200]),
                 _ => *rng.pick(&[10, 30]),
             },
@@ -224,13 +258,18 @@ impl Load {
     fn reweighted(&self, workload: &dyn Workload) -> Box<dyn Workload> {
         let (old, (writes, reads)) = (weights(workload), self.mix);
         let has_reads = (0..old.len()).any(|op| old[op] > 0 && !may_write(workload, op));
-        // An operation that is rare by default, such as a compaction, stays rare.
         let is_rare = |op: usize| old[op] > 0 && old.iter().any(|other| *other > old[op] * 10);
-        let scale = if (0..old.len()).any(is_rare) { 5 } else { 1 };
+        let scale = match self.keeps_rare && (0..old.len()).any(is_rare) {
+            true => 5,
+            false => 1,
+        };
         let writes_of = |op: &usize| old[*op] > 0 && may_write(workload, *op);
         let first_write = (0..old.len()).find(writes_of);
-        let is_omitted =
-            |op| self.has_plain_writes && has_reads && writes_of(&op) && Some(op) != first_write;
+        let is_omitted = |op: usize| {
+            let is_drawn = old.len() >= RICH_MIX && op > 0 && self.omitted >> (op % 64) & 1 == 1;
+            let is_special = self.has_plain_writes && has_reads && writes_of(&op);
+            (is_drawn || is_special) && Some(op) != first_write
+        };
         let weight = |op: usize| match has_reads {
             _ if old[op] == 0 || is_omitted(op) => 0,
             // A third operation, such as `cas`, has a result that reveals more than a plain write's.
@@ -241,7 +280,10 @@ impl Load {
             false if op == 0 => writes.min(2) + 1,
             false => reads + 1 + reads / 3 * 2,
         };
-        let scaled = |op| if is_rare(op) { 1 } else { weight(op) * scale };
+        let scaled = |op| match is_rare(op) {
+            true => weight(op).min(1),
+            false => weight(op) * scale,
+        };
         with_weights(workload, scaled)
     }
 }
