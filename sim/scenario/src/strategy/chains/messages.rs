@@ -91,7 +91,7 @@ impl Timeline<'_> {
             Some(_) => ("at a rotation", self.pick(&[0, 1, 2, 2, 2, 3])),
             None => ("under load", self.pick(&[0, 1, 2, 3, 3])),
         };
-        self.aim(&[&format!("lost reply {variant}, ending {ending}")]);
+        self.aim_at_variant(&format!("{variant} {ending}"), "");
         self.add(start.after(silence), build::reset_connections(links));
         let (down, later) = (self.moment(), silence + self.failovers(30, 80));
         match ending {

@@ -129,10 +129,10 @@ impl Kernel {
         else {
             return Ok(());
         };
-        // In generated code, calls stand in for the places that need breakpoints.
-        let stands_in =
+        // In generated code, calls replace the places that need breakpoints.
+        let is_replacement =
             sites.breakpoints.has_generated_code && selection.kinds != [StallPoint::Coverage];
-        if !stands_in && !selection.kinds.contains(&StallPoint::Calls) {
+        if !is_replacement && !selection.kinds.contains(&StallPoint::Calls) {
             return Ok(());
         }
         let thread = &self.threads[self.current];
