@@ -73,7 +73,7 @@ impl Timeline<'_> {
             _ => reached.with_event(event, longer).nth(reached.count()),
         };
         let down = self.moment();
-        // A sweep tries each kind of point equally often.
+        // Feedback treats similar points as one.
         let kind = match point {
             Point::Following(CallPoint::File(..), 2..) => "a later sync".to_string(),
             Point::Following(CallPoint::Change(_), _) => "a later change".to_string(),
