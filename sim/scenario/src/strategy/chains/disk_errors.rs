@@ -18,6 +18,9 @@ impl Timeline<'_> {
     /// Fails a call, lets the service continue, and then usually ends its process in some way.
     pub(super) fn disk_error(&mut self) {
         use Ending::*;
+        if self.cuts_power() && self.one_in(6) {
+            return self.fail_sync_before_power_loss();
+        }
         let ending = self.pick(&[
             KeepRunning,
             KeepRunning,
@@ -101,6 +104,23 @@ impl Timeline<'_> {
         self.add(start, Box::new(failure));
         self.wait(length);
         true
+    }
+
+    /// Fails one sync on each node, and cuts the power before a later sync can store the same page.
+    /// A service that ignores the error is exposed at its next sync, and one that retries after that.
+    fn fail_sync_before_power_loss(&mut self) {
+        let site = self.common_site(FileCall::Sync);
+        let start = self.provoke(&site, Before);
+        let (later, down) = (self.pick(&[1, 2, 2]), self.moment());
+        let length = self.pace.operation * 6;
+        let mut failure = build::io_error(&Target::All, DiskAccess::Sync, length);
+        failure.once = true;
+        self.aim_at_site(&site, &format!("error, then a crash {later} syncs later"));
+        self.add(start, Box::new(failure));
+        let crash = start.longer(length).nth(start.count() + later * self.nodes);
+        self.cut_power(crash, &Target::All, down);
+        self.wait(length + down);
+        self.recover();
     }
 
     /// Leaves no successful call that could repair the damage of an ignored error.
