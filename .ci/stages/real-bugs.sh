@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# Each bug in systems/real-bugs, outside sealed/, causes a violation in its affected release and not in the fixed one.
-# shellcheck source=.ci/lib.sh
-source "$(dirname "$0")/../lib.sh"
+# Each bug in systems/real-bugs, outside sealed/, causes a violation in its affected release and not in the fixed one. The findings in the newest releases reproduce.
+# shellcheck source=.ci/binary-examples.sh
+source "$(dirname "$0")/../binary-examples.sh"
 
 command -v micromamba >/dev/null || skip "micromamba is not installed"
 # The install scripts look up the Debian mirror in apt's lists.
@@ -17,3 +17,13 @@ export PYTHONDONTWRITEBYTECODE=1
 
 "$work/venv/bin/python" systems/real-bugs/install "$work/installed"
 "$work/venv/bin/python" systems/real-bugs/prove "$work/installed" --squall "$squall"
+
+PATH=$(dirname "$squall"):$PATH
+systems/real-bugs/redis-aof/install 8.8.0 "$work/installed/redis-aof-8.8.0"
+cd "$work/installed"
+reproduce linearizable/ raft-engine-recovery/read-error.yaml --system raft-engine-0.4.2/system.yaml
+reproduce no-panic/refusal failed-syncs/raft-engine.yaml --system raft-engine-0.4.2/system.yaml
+reproduce linearizable/ failed-syncs/goleveldb.yaml --system goleveldb-20200815/system.yaml
+reproduce no-panic/refusal failed-syncs/buntdb.yaml --system buntdb-1.1.7/system.yaml
+reproduce liveness/not-served redis-config-read/plan.yaml --system redis-aof-8.8.0/system.yaml
+reproduce liveness/not-rejoined pysyncobj-stuck-follower/plan.yaml --system pysyncobj-0.3.17/system.yaml
