@@ -107,7 +107,7 @@ impl Timeline<'_> {
     }
 
     /// Fails one sync on each node, and cuts the power before a later sync can store the same page.
-    /// A service that ignores the error is exposed at its next sync, and one that retries after that.
+    /// The crash precedes the next sync, or the one after it, since the next may be a retry.
     fn fail_sync_before_power_loss(&mut self) {
         let site = self.common_site(FileCall::Sync);
         let start = self.provoke(&site, Before);
