@@ -455,6 +455,7 @@ impl Scheduler {
             output,
             ..
         } = &mut self.kernel;
+        let has_other_threads = threads.len() > 1;
         let thread = &mut threads[*current];
         let (tracee, start) = (&processes[&thread.pid].tracee, clock.now());
         thread.blocked_by_handlers = 0;
@@ -487,16 +488,19 @@ impl Scheduler {
                 End::Stuck(reason) => End::Stuck(format!("thread {} {reason}", thread.id)),
                 other => other,
             })?;
-        if clock.collect(&tracee.pages, readings) {
+        let has_polled = clock.collect(&tracee.pages, readings);
+        if has_polled {
             clock.spend(timing.reading_batch_cost());
         }
         match trap {
             Trap::Call => {
                 clock.spend(timing.call_cost());
                 thread.call = Some(Call::default());
-                thread.wait = timing
-                    .stall(clock.now())
-                    .map(|nanos| Wait::delay(clock.after(nanos)));
+                let pause = match has_polled && has_other_threads {
+                    true => Some(timing.polling_pause(clock.now())),
+                    false => timing.stall(clock.now()),
+                };
+                thread.wait = pause.map(|nanos| Wait::delay(clock.after(nanos)));
                 let (number, _) = thread.traced.call();
                 self.kernel
                     .pass_call(number, || calls::name(number).to_string())?;

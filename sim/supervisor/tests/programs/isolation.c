@@ -153,6 +153,20 @@ CASE(poll_clock) {
     printf("%ld\n", count);
 }
 
+static void *yield_and_release(void *unused) {
+    for (int i = 0; i < 100; i++) sched_yield();
+    flag = 1;
+    return unused;
+}
+
+// Prints the number of readings of the clock during about 70 ms in which another thread is delayed.
+CASE(poll_clock_for_thread) {
+    long count = 0;
+    spawn(yield_and_release, 0);
+    while (!flag) count += nanos(CLOCK_MONOTONIC) > 0;
+    printf("%ld\n", count);
+}
+
 // Doubles a loop until it takes a microsecond, as .NET does when it starts.
 CASE(calibrate) {
     long rounds = 8, start;

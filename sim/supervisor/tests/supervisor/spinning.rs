@@ -87,6 +87,14 @@ fn busy_polling_uses_up_virtual_time_quickly() {
 }
 
 #[test]
+fn polling_thread_waits_out_the_delays_of_another() {
+    // The readings alone would fill that time after more than a million.
+    let output = run_twice(1, &program("isolation", "poll_clock_for_thread"));
+    let readings: u64 = output.lines[0].parse().unwrap();
+    assert!((1_000..200_000).contains(&readings), "{readings}");
+}
+
+#[test]
 fn busy_polling_during_a_stop_ends_after_few_iterations() {
     let program = program("isolation", "poll_clock_while_stopping");
     let output = simulate(1, async |node| {

@@ -179,6 +179,15 @@ impl Timing {
         Some(nanos)
     }
 
+    /// Returns how long a thread loses its CPU once it has used up its clock readings. It may be
+    /// waiting for another thread, and would otherwise spin through all of that one's delays.
+    pub(crate) fn polling_pause(&mut self, now: u64) -> u64 {
+        // The pauses double from 0.1 to 2 ms.
+        let nanos = self.backoff(4 + self.reading_batches_since_idle.min(5) as u32);
+        self.stalled_until = self.stalled_until.max(now + nanos);
+        nanos
+    }
+
     /// Returns how long a sleep of `requested` really takes. Very short sleeps are polling loops,
     /// such as Go's monitor thread, which would otherwise make half of all system calls.
     pub(crate) fn sleep(&mut self, requested: u64) -> u64 {
