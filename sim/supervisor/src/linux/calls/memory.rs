@@ -117,9 +117,17 @@ pub(super) fn mmap(
 }
 
 /// Makes memory writable, which may be a shared mapping of a file.
-pub(super) fn mprotect(k: &mut Kernel, _start: Ptr, _len: u64, _access: Protection) -> Reply {
-    let result = k.forward()?;
-    update_mappings(k)?;
+pub(super) fn mprotect(k: &mut Kernel, start: Ptr, len: u64, access: Protection) -> Reply {
+    let (result, range) = (k.forward()?, start.0..start.0.saturating_add(len));
+    if range.is_empty() || !access.has(libc::PROT_WRITE) || k.mappings().is_empty() {
+        return Ok(result);
+    }
+    // Listing all mappings is slow, and a JVM makes this call whenever one of its heaps grows.
+    let regions = k.memory().regions_in(range);
+    let regions = regions.map_err(End::failed("list mappings"))?;
+    if regions.iter().any(|it| it.permissions.ends_with('s')) {
+        update_mappings(k)?;
+    }
     Ok(result)
 }
 
