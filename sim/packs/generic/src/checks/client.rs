@@ -186,7 +186,26 @@ fn misreads(view: &View<'_>, objects: &[Object<'_>]) -> Option<String> {
     ))
 }
 
-/// Returns each acknowledged write with the next read of its key, if no node stopped between them.
+/// Returns a function that tells whether a deletion of `object` overlaps two indexes of the history.
+/// One with an unknown outcome counts only at its start, or it would excuse all later reads.
+fn deletions_of(object: &Object<'_>) -> impl Fn(usize, usize) -> bool {
+    let all = object.writes().map(|it| (it.op.returns, it.call));
+    let (mut spans, mut latest) = (Vec::new(), 0);
+    for (_, call) in all.filter(|it| it.0 == Returns::Removal && it.1.may_have_applied()) {
+        latest = latest.max(match call.is_unknown() {
+            true => call.op.invoked_at,
+            false => call.op.ended_at,
+        });
+        spans.push((call.op.invoked_at, latest));
+    }
+    move |from, to| {
+        let begun = &spans[..spans.partition_point(|(start, _)| *start < to)];
+        begun.last().is_some_and(|(_, end)| *end > from)
+    }
+}
+
+/// Returns each acknowledged write with the next read of its key, if no node stopped and nothing
+/// was deleted between them.
 fn unseen_writes<'v>(view: &View<'_>, objects: &[Object<'v>]) -> Vec<(Call<'v>, Call<'v>)> {
     let stops = view.entries().filter(|(_, entry)| {
         matches!(
@@ -202,6 +221,7 @@ fn unseen_writes<'v>(view: &View<'_>, objects: &[Object<'v>]) -> Vec<(Call<'v>, 
     let mut pairs = Vec::new();
     for object in objects {
         let reads: Vec<Call<'v>> = object.reads().map(|read| read.call).collect();
+        let has_deletion = deletions_of(object);
         let stores = object
             .writes()
             .filter(|write| write.op.returns != Returns::Removal);
@@ -213,6 +233,7 @@ fn unseen_writes<'v>(view: &View<'_>, objects: &[Object<'v>]) -> Vec<(Call<'v>, 
                     .map(|read| (write, *read))
                     .filter(|(_, read)| {
                         stops_before(write.op.invoked_at) == stops_before(read.op.ended_at)
+                            && !has_deletion(write.op.invoked_at, read.op.ended_at)
                     }),
             );
         }

@@ -659,6 +659,20 @@ fn a_misconfigured_client_gets_an_explanation_instead_of_a_verdict() {
 }
 
 #[test]
+fn deletions_explain_reads_that_find_nothing() {
+    let steps = ["write, value: 1", "delete", "read"].iter().cycle();
+    let op = |(i, op)| {
+        format!(
+            "{{ at: {}ms, op: {{ workload: register, key: k, op: {op} }} }}",
+            i * 50
+        )
+    };
+    let ops = Vec::from_iter((1..=18).zip(steps).map(op)).join(", ");
+    assert_valid(&format!("script: {{ ops: [{ops}] }}"), Fault::None);
+    assert_misconfigured(ALL_REGISTER_OPS, Fault::BlindReads, "no read ever returned");
+}
+
+#[test]
 fn scripts_run_and_are_validated() {
     let script = |op: &str| format!("script: {{ ops: [{{ at: 0s, op: {{ {op} }} }}] }}");
     let add = script("workload: set, op: add, key: s, value: 7");
