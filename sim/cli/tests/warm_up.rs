@@ -106,6 +106,20 @@ fn the_final_reads_find_the_loss_of_a_warm_up_and_shrinking_keeps_only_a_needed_
 }
 
 #[test]
+fn a_power_loss_undoes_the_unsynced_files_of_the_warm_up_but_not_of_the_boot() {
+    let scenario = "workloads: [register: { clients: 1, keys: 1, mix: { read: 1 } }]\n\
+        faults: [{ at: 50ms, disk: { lose-unsynced: { target: n1, restart_after: 10ms } } }]\n\
+        checkers: [no-panic]\nwarm_up: { clients: 1, workload: { register: {} } }";
+    let project = Project::new(PROGRAM, scenario);
+    // The client programs take a second to start, so the second file belongs to the warm-up.
+    let start =
+        "#!/bin/sh\necho found: *\n: >boot\n(sleep 0.5; : >later) &\nexec server plain n1\n";
+    project.write("start", start);
+    let log = project.run("run s.yaml --format nodes", "0", 0).1;
+    assert!(log.contains("found: boot\n"), "{log}");
+}
+
+#[test]
 fn chains_alternate_between_a_fresh_setup_and_one_before_its_second_rotation() {
     let scenario = "workloads: [register: {}]\nswarm: { chains: [crash-at-call] }\n\
         calibration: { startup: 10ms, latency: 5ms, restart: 10ms, \
@@ -119,7 +133,12 @@ fn chains_alternate_between_a_fresh_setup_and_one_before_its_second_rotation() {
     let plans = Vec::from_iter((0..8).map(plan));
     assert!(plans.iter().all(|plan| plan.contains("warm_up:")));
     let warm = plans.iter().filter(|plan| plan.contains("writes: 188"));
-    assert!((1..8).contains(&warm.count()), "{plans:#?}");
+    let fresh = plans.iter().filter(|plan| plan.contains("writes: 1\n"));
+    let counts = [warm.count(), fresh.count()];
+    assert!(
+        !counts.contains(&0) && counts[0] + counts[1] == 8,
+        "{plans:#?}"
+    );
 }
 
 #[test]

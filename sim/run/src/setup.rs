@@ -8,6 +8,7 @@ use crate::{
     pack::Pack,
     warm_up::warm_up,
 };
+use squall_history::NodeId;
 use squall_scenario::Plan;
 use std::{sync::Arc, time::Duration};
 
@@ -25,7 +26,8 @@ pub fn setup_key(plan: &Plan) -> Option<String> {
     Some(format!("{start:?} {}", setup.warm_up_key()))
 }
 
-/// Boots the nodes, runs the setup commands and the warm-up, and syncs the disks.
+/// Boots the nodes, runs the setup commands, syncs the disks and runs the warm-up. The data of the
+/// warm-up is only as durable as the service has made it.
 pub(crate) async fn set_up(
     context: &Arc<RunContext>,
     membership: &Membership,
@@ -36,16 +38,24 @@ pub(crate) async fn set_up(
     nodes.iter().for_each(|id| membership.boot(*id));
     let phase = async {
         run_setup(context, membership).await;
-        warm_up(context, membership, pack).await;
-        let mut unsynced = nodes.clone();
-        for _ in 0..ATTEMPTS_MAX {
-            let may_end = pack.flush_setup();
-            unsynced.retain(|id| !machine.sync_disk(machine.node(*id)));
-            if may_end && unsynced.is_empty() {
-                break;
-            }
-            context.sleep(RETRY_INTERVAL).await;
+        settle(context, &**pack, nodes.to_vec()).await;
+        if context.plan.planned_warm_up().is_some() {
+            warm_up(context, membership, pack).await;
+            settle(context, &**pack, Vec::new()).await;
         }
     };
     with_background(phase, membership.restart_on_request()).await;
+}
+
+/// Syncs the disks of the `unsynced` nodes, and waits until the nodes can be cloned.
+async fn settle(context: &RunContext, pack: &dyn Pack, mut unsynced: Vec<NodeId>) {
+    let machine = &context.machine;
+    for _ in 0..ATTEMPTS_MAX {
+        let may_end = pack.flush_setup();
+        unsynced.retain(|id| !machine.sync_disk(machine.node(*id)));
+        if may_end && unsynced.is_empty() {
+            break;
+        }
+        context.sleep(RETRY_INTERVAL).await;
+    }
 }

@@ -47,10 +47,12 @@ impl Strategy for WarmSetups {
         let is_fresh = is_usual && draft.stream("warm-up").ratio(1, 2);
         // A script or a `never` rule describes the whole history.
         let has_script = scenario.workloads.iter().any(|it| it.last_at().is_some());
-        let may_write = !is_fresh && !has_script && scenario.never.is_empty();
+        let may_write = !has_script && scenario.never.is_empty();
         let mut all = scenario.workloads.iter();
         let load = all.find(|it| scenario.stores_data(&***it));
         let (workload, writes) = load.map(|it| fit(scenario, &**it)).unzip();
+        // Even a fresh setup waits for its first write, which may take much longer than a start.
+        let writes = writes.map(|all| if is_fresh { all.min(1) } else { all });
         draft.plan.warm_up = Some(WarmUp {
             clients: Number(if is_usual { CLIENTS } else { 0 }),
             writes: Number(writes.filter(|_| may_write).unwrap_or(0)),
