@@ -27,7 +27,7 @@ const FLOOR_S: f64 = 60.0;
 /// The most manifestations that get this minimum.
 const FLOORS_MAX: usize = 5;
 
-/// The number of runs with one manifestation that are saved even if repeats are cheap.
+/// The number of runs with one appearance that are saved even if repeats are cheap.
 const SAVED_MIN: usize = 3;
 
 /// The CPU-seconds of such runs after which no more of them are saved. Each starts from scratch.
@@ -63,7 +63,7 @@ struct State {
     /// The part of those that went into possible repeats.
     repeats_s: f64,
     bugs: BTreeSet<BugKey>,
-    /// The number of saved runs with each manifestation, and their CPU-seconds.
+    /// The number of saved runs with each appearance, and their CPU-seconds.
     saved: BTreeMap<String, (usize, f64)>,
 }
 
@@ -161,12 +161,19 @@ impl Ledger {
             .bugs
             .extend(tested.filter(|it| it.signature.is_some()));
         if result.kept.is_some() {
-            let saved = state.saved.entry(result.bug().manifestation).or_default();
+            let saved = state.saved.entry(Ledger::appearance(result)).or_default();
             *saved = (saved.0 + 1, saved.1 + result.cpu_s);
         }
     }
 
-    /// Returns the manifestations whose runs need saving only if they have a new bug.
+    /// Returns the manifestation of a failure, and all checkers that report it. A further checker is
+    /// a sign of another bug, whose run should be saved even if no experiment tests it.
+    pub(crate) fn appearance(result: &RunResult) -> String {
+        let checkers = BTreeSet::from_iter(result.findings.iter().map(|it| &it.checker));
+        format!("{} {checkers:?}", result.bug().manifestation)
+    }
+
+    /// Returns the appearances whose runs need saving only if they have a new bug.
     pub(crate) fn saved_enough(&self) -> Vec<String> {
         let is_enough = |(count, cpu_s): (usize, f64)| {
             self.options.cheap_repeats && (count >= SAVED_MIN || cpu_s >= SAVED_MAX_S)
@@ -272,5 +279,21 @@ impl Ledger {
         if ledger.may_test(result, context.1) && ledger.match_repeats(context, plan, result) {
             ledger.investigate(context, plan, result);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_report::RunStatus;
+
+    #[test]
+    fn a_further_checker_changes_the_appearance_but_a_further_finding_does_not() {
+        let mut result = RunResult::without_verdict("x", "0", RunStatus::Crashed, String::new());
+        let alone = Ledger::appearance(&result);
+        result.findings.push(result.findings[0].clone());
+        assert_eq!(Ledger::appearance(&result), alone);
+        result.findings[1].checker = "durable".to_string();
+        assert_ne!(Ledger::appearance(&result), alone);
     }
 }

@@ -76,7 +76,7 @@ pub(crate) struct SeedTask {
     pub(super) has_known_failures: bool,
     /// The file to write the history to, for comparison with a second run.
     pub(super) history: Option<OsString>,
-    /// The manifestations with which a failed run is probably a repeat, and is not saved.
+    /// The [appearances](Ledger::appearance) with which a failed run is probably a repeat, and is not saved.
     pub(super) saved_enough: Vec<String>,
     /// If false, the run starts from scratch.
     pub(super) may_clone: bool,
@@ -173,7 +173,7 @@ impl SeedTask {
     pub(super) fn is_probable_repeat(&self, record: &RunResult) -> bool {
         record.test_result() == TestResult::Failed
             && record.filed_violation().is_some()
-            && self.saved_enough.contains(&record.bug().manifestation)
+            && self.saved_enough.contains(&Ledger::appearance(record))
     }
 
     /// Returns the directory in which to save a run of `plan`, or `None` if runs are not saved.
