@@ -298,7 +298,7 @@ fn describe_timing(threshold: Threshold) -> String {
              timing is re-randomized after that point."
         ),
         Threshold::Unfinished(from, to) => {
-            format!("Timing stops mattering between {from} and {to}.")
+            format!("Timing stops mattering between {from} and {to}; {BUDGET_RAN_OUT}.")
         }
     }
 }
