@@ -5,7 +5,7 @@ use super::{
     module::{Module, guarded},
     sites::checks_itself,
     source::{SourceMap, Sources},
-    source_filter::{SourceFilter, normalize},
+    source_filter::{SourceFilter, go_project, normalize},
 };
 use iced_x86::{Instruction, Mnemonic, OpKind};
 use std::collections::BTreeMap;
@@ -80,16 +80,19 @@ fn scan(module: &Module, selection: &str) -> Option<LineSites> {
     let source = SourceMap::new(module, Sources::Installed);
     let file = module.file.code();
     let file = file.filter(|it| source.has_lines() && !checks_itself(it))?;
-    let go_root = module.go_code("runtime.main").and_then(|(address, _)| {
-        let (path, _) = source.places(address).pop()?;
-        Some(
-            normalize(&path)
-                .strip_suffix("runtime/proc.go")?
-                .to_string(),
-        )
-    });
+    let file_of = |function| {
+        let (path, _) = source.places(module.go_code(function)?.0).pop()?;
+        Some(normalize(&path))
+    };
+    let go_root = file_of("runtime.main")
+        .and_then(|path| Some(path.strip_suffix("runtime/proc.go")?.to_string()));
+    let go_project = file_of("main.main").and_then(|path| go_project(&path));
     let mut files = Files {
-        filter: SourceFilter { selection, go_root },
+        filter: SourceFilter {
+            selection,
+            go_root,
+            go_project,
+        },
         accepted: Vec::new(),
         indexes: BTreeMap::new(),
     };

@@ -12,12 +12,28 @@ const GO_STANDARD: &str = "archive bufio bytes cmp compress container context cr
     mime net os path plugin reflect regexp runtime slices sort strconv strings structs sync syscall \
     testing text time unicode unique unsafe uuid vendor weak";
 
+/// The hosts whose import paths name an owner before the project.
+const GO_FORGES: &str = "bitbucket.org codeberg.org github.com gitlab.com golang.org";
+
+/// Returns the start of an import path that names its project, such as `github.com/owner/name/`.
+/// Returns `None` for any other kind of path.
+pub(super) fn go_project(path: &str) -> Option<String> {
+    let mut dirs = path.rsplit_once('/')?.0.split('/');
+    let host = dirs.next().filter(|it| it.contains('.') && *it != "..")?;
+    let count = 1 + usize::from(GO_FORGES.split(' ').any(|it| it == host));
+    let names = dirs.take(count).take_while(|it| *it != "cmd");
+    Some(names.fold(format!("{host}/"), |start, name| start + name + "/"))
+}
+
 pub(super) struct SourceFilter<'a> {
     /// The user's choice: parts of paths, separated by commas. If empty, the program's own files
     /// are chosen.
     pub(super) selection: &'a str,
     /// The prefix of the paths in Go's standard library. It is empty after `go build -trimpath`.
     pub(super) go_root: Option<String>,
+    /// The [project](go_project) of a Go program. Distributions build with dependencies that only
+    /// their import paths distinguish from it.
+    pub(super) go_project: Option<String>,
 }
 
 impl SourceFilter<'_> {
@@ -33,7 +49,9 @@ impl SourceFilter<'_> {
         let in_root = self.go_root.as_ref().and_then(|it| path.strip_prefix(it));
         let top = in_root.and_then(|it| Some(it.split_once('/')?.0));
         let rooted = format!("/{path}");
+        let is_other = |own: &String| !path.starts_with(own) && go_project(path).is_some();
         !GO_STANDARD.split(' ').any(|it| Some(it) == top)
+            && !self.go_project.as_ref().is_some_and(is_other)
             && !FOREIGN_PARTS.split(' ').any(|it| rooted.contains(it))
     }
 }
@@ -56,10 +74,50 @@ mod tests {
     use super::*;
 
     #[test]
+    fn import_paths_distinguish_a_go_program_from_its_dependencies() {
+        for (main, path, is_own) in [
+            (
+                "github.com/a/db/cmd/dbd/main.go",
+                "github.com/a/db/wal/wal.go",
+                true,
+            ),
+            (
+                "github.com/a/db/cmd/dbd/main.go",
+                "github.com/a/db2/rpc.go",
+                false,
+            ),
+            (
+                "github.com/a/db/main.go",
+                "golang.org/x/sys/unix/dev.go",
+                false,
+            ),
+            ("example.com/db/main.go", "example.com/tree/tree.go", false),
+            (
+                "example.com/cmd/dbd/main.go",
+                "example.com/wal/wal.go",
+                true,
+            ),
+            ("/home/a.b/db/main.go", "example.com/tree/tree.go", true),
+        ] {
+            let filter = SourceFilter {
+                selection: "",
+                go_root: Some(String::new()),
+                go_project: go_project(main),
+            };
+            assert_eq!(filter.accepts(path), is_own, "{main} {path}");
+        }
+    }
+
+    #[test]
     fn only_own_files_are_measured_unless_others_are_selected() {
         let accepts = |selection, go_root: Option<&str>, path| {
             let go_root = go_root.map(String::from);
-            SourceFilter { selection, go_root }.accepts(&normalize(path))
+            SourceFilter {
+                selection,
+                go_root,
+                go_project: None,
+            }
+            .accepts(&normalize(path))
         };
         for (go_root, path, is_own) in [
             (None, "/usr/src/app/net/conn.c", true),
