@@ -4,7 +4,8 @@
 //! from `n * 1000` to `n * 1000 + 999`, so shards, merges and resumed sweeps need to know only which
 //! numbers are done. The choice has two steps: the chain that is furthest behind its share, and then
 //! a draw among its seeds that favours untried aims. Always taking the least tried would override
-//! the chains' own odds, in favour of the variants with the most details.
+//! the chains' own odds, in favour of the variants with the most details. Shares and weights count
+//! the estimated cost of a run, so that a few long runs cannot use up a sweep's time.
 
 mod repeats;
 #[cfg(test)]
@@ -22,6 +23,7 @@ use squall_report::{
 };
 use squall_scenario::internal::{CANDIDATES_PER_RUN, Outline, Outliner};
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     ops::Range,
 };
@@ -31,6 +33,9 @@ const COMPARED: usize = 10;
 
 /// The weight that a seed gains for each untried place, load at a place, and detail. It starts with 1.
 const GAINS: [f64; 3] = [30.0, 2.0, 0.5];
+
+/// The most turns that a run without a new place uses up by its cost, so that every chain keeps recurring.
+const TURNS_MAX: f64 = 4.0;
 
 /// The turns that a run uses up if it aims at a new place, and in addition if it only repeats a failure.
 const TURNS_IF_NEW: f64 = 0.5;
@@ -133,6 +138,8 @@ impl Feedback {
     ) -> Option<(u64, Outline)> {
         let mut chains = self.outliner.chains();
         rng.shuffle(&mut chains);
+        // Among equals, as in the first round, the larger shares come first.
+        chains.sort_by_key(|(_, share)| Reverse(*share));
         let progress = |(chain, share): &(&str, u32)| {
             self.turns
                 .get(chain)
@@ -152,18 +159,24 @@ impl Feedback {
         drawn.map(|index| all.swap_remove(index))
     }
 
-    /// Estimates how much more a run can show than one whose aims have all been reached.
+    /// Estimates how much more a run can show for its cost than a typical one without new aims.
     fn weight(&self, outline: &Outline) -> f64 {
         let is_open = |form: &&[String]| self.aims.get(*form).is_none_or(|it| it.is_open());
         let open = forms(outline, |_| true).into_keys().filter(is_open);
         let gain: f64 = open.filter_map(|form| GAINS.get(form.len() - 1)).sum();
         let avoids = self.repeats.chance_to_avoid(outline.features.as_ref());
-        (1.0 + gain) * avoids.powi(3)
+        (1.0 + gain) * avoids.powi(3) / outline.cost
     }
 
     fn count(&mut self, outline: &Outline) {
-        let is_new = (outline.aims.iter()).any(|it| !self.aims.contains_key(&it.parts[..1]));
-        *self.turns.entry(outline.chain).or_default() += if is_new { TURNS_IF_NEW } else { 1.0 };
+        let new = (outline.aims.iter()).filter(|it| !self.aims.contains_key(&it.parts[..1]));
+        let is_call = new.map(|it| it.trigger.is_some()).max();
+        *self.turns.entry(outline.chain).or_default() += match is_call {
+            // A service has many more sites than a chain has variants.
+            Some(true) => TURNS_IF_NEW / 2.0,
+            Some(false) => TURNS_IF_NEW,
+            None => outline.cost.min(TURNS_MAX),
+        };
         for form in forms(outline, |_| true).into_keys() {
             self.aims.entry(form.to_vec()).or_default().made += 1;
         }

@@ -63,7 +63,8 @@ fn every_chain_and_every_site_has_an_early_turn() {
         BTreeSet::from_iter(guided[..chains].iter().map(|it| it.chain)).len(),
         chains
     );
-    assert!(sites(&guided[..40]) * 2 > sites(&consecutive("all", 40)) * 3);
+    let early = (sites(&guided[..40]), sites(&consecutive("all", 40)));
+    assert!(early.0 * 2 >= early.1 * 3, "{early:?}");
     assert_eq!(sites(&guided), SITES);
 }
 
@@ -76,6 +77,17 @@ fn a_failure_that_needs_a_power_loss_is_repeated_less_but_not_never() {
         count(consecutive(chains, 50)),
     );
     assert!(guided > 0 && guided * 2 < plain, "{guided} and {plain}");
+}
+
+#[test]
+fn a_chain_of_long_runs_gets_fewer_of_them() {
+    let chains = "[soak, late-messages]";
+    let soaks = |runs: Vec<Outline>| runs.iter().filter(|it| it.chain == "soak").count();
+    let (guided, plain) = (
+        soaks(search(chains, 60, |_| false)),
+        soaks(consecutive(chains, 60)),
+    );
+    assert!(guided > 2 && guided * 4 < plain * 3, "{guided} and {plain}");
 }
 
 #[test]

@@ -52,6 +52,8 @@ pub(crate) struct Draft<'s> {
     pub(crate) pending: Vec<ScheduledFault>,
     /// The situations that the pending faults are meant to bring about.
     pub(crate) aims: Vec<Aim>,
+    /// The estimated cost of the run, relative to a typical one.
+    pub(crate) cost: f64,
     /// The picked kinds that a strategy schedules by itself.
     pub(crate) claimed: Vec<&'static str>,
     /// Whether this is one of the `short_runs`.
@@ -87,6 +89,7 @@ impl<'s> Draft<'s> {
             faults: Vec::new(),
             pending: Vec::new(),
             aims: Vec::new(),
+            cost: 1.0,
             claimed: Vec::new(),
             is_short: false,
             is_focused: false,

@@ -20,6 +20,8 @@ pub struct Outline {
     pub chain: &'static str,
     /// The situations that it tries to bring about.
     pub aims: Vec<Aim>,
+    /// Its estimated cost, relative to a typical run.
+    pub cost: f64,
     /// The features that a failure may need, such as `power-loss` or `large values`. They are not
     /// known for a run with random faults.
     pub features: Option<BTreeSet<String>>,
@@ -73,6 +75,7 @@ impl Outliner {
             chain: name(chain.and_then(|it| it.1)),
             features: draft.is_focused.then(|| features(&draft)),
             aims: draft.aims,
+            cost: draft.cost,
         }
     }
 }

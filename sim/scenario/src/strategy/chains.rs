@@ -107,6 +107,8 @@ fn draw(draft: &mut Draft<'_>, main: Chain) {
         true => plan.duration,
         false => timeline.now.min(plan.duration),
     };
+    let size = f64::from(nodes) / f64::from(plan.cluster.smallest());
+    draft.cost = timeline.relative_cost() * size;
     (draft.pending, draft.aims) = timeline.finish(end);
     draft.plan.duration = end;
 }

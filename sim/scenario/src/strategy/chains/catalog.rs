@@ -37,7 +37,7 @@ impl Chain {
             Chain::StaleLeader => entry(4, partition, Timeline::stale_leader),
             Chain::NextLeader => entry(3, partition, Timeline::next_leader),
             Chain::Election => entry(4, partition, Timeline::election),
-            Chain::LaggingNode => entry(2, partition, Timeline::lagging_node),
+            Chain::LaggingNode => entry(3, partition, Timeline::lagging_node),
             Chain::LateMessages => entry(2, Some(Delay::NAME), Timeline::late_messages),
             Chain::LostReply => entry(3, Some(ResetConnections::NAME), Timeline::lost_reply),
             Chain::Clock => entry(2, Some(Jump::NAME), Timeline::clock),
@@ -47,7 +47,7 @@ impl Chain {
             // These also have seeds of their own, in `StackCases`.
             Chain::Dependency => entry(1, None, |it| it.any_stack_case(Chain::Dependency)),
             Chain::BetweenCalls => entry(1, None, |it| it.any_stack_case(Chain::BetweenCalls)),
-            Chain::LongTail => entry(2, partition, Timeline::long_tail),
+            Chain::LongTail => entry(3, partition, Timeline::long_tail),
             Chain::Stall => entry(2, None, Timeline::stall),
             Chain::AbsentClient => entry(3, Some(Pause::NAME), Timeline::absent_client),
             Chain::Action => entry(5, None, Timeline::action),

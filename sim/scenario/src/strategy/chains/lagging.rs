@@ -10,7 +10,7 @@ use crate::{
 };
 use squall_history::{
     Event,
-    calls::{CallFilter, Side},
+    calls::{CallFilter, CallPoint, FileCall, Period, Side},
 };
 use std::time::Duration;
 
@@ -19,6 +19,9 @@ const ENTRY_BYTES: u64 = 64;
 
 /// The lowest bandwidth of a slow transfer, in bytes per second.
 const BANDWIDTH_MIN: u64 = 8 << 10;
+
+/// The number of consecutive syncs after which a returning node loses power.
+const STEPS: u32 = 5;
 
 impl Timeline<'_> {
     /// Removes a node until the others have done this many writes, and returns its target.
@@ -63,8 +66,9 @@ impl Timeline<'_> {
         let start = transfer.filter(|_| self.one_in(2)).unwrap_or(returned);
         let start = start.after(self.pick(&delays));
         let (down, length) = (self.moment(), self.failovers(150, 250));
-        self.aim_at_variant("behind", writes);
-        match self.rng.below(3) {
+        let way = self.rng.below(3);
+        self.aim_at_variant(&format!("behind {way}"), writes);
+        match way {
             0 => self.crash(start, &node, down),
             1 => self.outage(start, &self.leader(), length),
             _ => {
@@ -198,6 +202,11 @@ impl Timeline<'_> {
         }
         // Without load, only the node that returns changes its files.
         let (begun, window) = (self.now, end.saturating_sub(self.now) + failover * 2);
+        if !self.one_in(4) {
+            self.rest(window + self.pace.restart * STEPS);
+            self.aim_at_variant("every step", &variant);
+            return self.crash_after_every_sync(end.max(begun), down);
+        }
         self.rest(window);
         let point = self.any_change(Side::After);
         let count = self.rng.in_range(1..=7) as u32;
@@ -206,6 +215,18 @@ impl Timeline<'_> {
             .between(call(point), end.max(begun), self.now)
             .nth(count);
         self.cut_power(start, &Target::SUBJECT, down);
+        self.recover();
+    }
+
+    /// Cuts the power after each of the first syncs between `from` and now. A node that resumes its
+    /// work after every restart thereby meets all the crash points of that work in one run.
+    fn crash_after_every_sync(&mut self, from: Duration, down: Duration) {
+        let mut syncs = CallFilter::new(CallPoint::File(Side::After, FileCall::Sync));
+        syncs.during = Some(Period::Service);
+        let synced = self.between(syncs.into_event(), from, self.now);
+        for count in 1..=STEPS {
+            self.cut_power(synced.nth(count), &Target::SUBJECT, down);
+        }
         self.recover();
     }
 }

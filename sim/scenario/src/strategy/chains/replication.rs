@@ -100,23 +100,25 @@ impl Timeline<'_> {
     /// Cuts the leader off at a quiet moment, together with a client that only reads. No failed
     /// write then reveals to it that it has been replaced, so it depends on its sense of time.
     pub(super) fn stale_leader(&mut self) {
-        if self.allows(Delay::NAME) && self.one_in(3) {
+        if self.allows(Delay::NAME) && self.one_in(4) {
             return self.late_confirmations();
         }
-        let (leader, failover, twist) = (self.leader(), self.pace.failover, self.rng.below(4));
+        let twist = self.new_variant(&["old confirmations", "paused", "forgotten", "quiet"]);
+        let (leader, failover) = (self.leader(), self.pace.failover);
         let others = self.if_leader_known(Target::FOLLOWERS, Target::node(2));
         let quiet = (self.pace.operation * 4).max(failover / 4);
         let length = self.failovers(170, 240);
-        if twist == 0 {
+        let has_old_confirmations = twist == "old confirmations";
+        if has_old_confirmations {
             // Its last confirmations are older than they seem.
             let by = Span::fixed(self.failovers(40, 90));
             self.add_now(build::delay(&leader, (To, Links::Peers), by, quiet));
         }
         self.keep_writers_from_leader(self.here(), quiet + length);
         self.rest(quiet);
-        self.aim_at_variant("quiet", twist);
+        self.aim_at_variant(twist, "");
         let (start, step) = (self.here(), self.failovers(300, 6000));
-        let direction = if twist == 0 { From } else { Both };
+        let direction = if has_old_confirmations { From } else { Both };
         match direction {
             Both => self.isolate_leader(length),
             _ => self.add(start, build::isolate(&leader, direction, length)),
@@ -129,9 +131,9 @@ impl Timeline<'_> {
             }
         }
         match twist {
-            1 => self.add(start, build::pause(&leader, length * 7 / 8)),
+            "paused" => self.add(start, build::pause(&leader, length * 7 / 8)),
             // It may forget what it has promised the leader.
-            2 => {
+            "forgotten" => {
                 let node = self.coordinator();
                 self.add(start, build::restart(&node));
             }

@@ -15,7 +15,7 @@ use squall_history::{
     Event, NodeId, SeededStream,
     calls::{CallFilter, CallPoint, Callers},
 };
-use std::{fmt::Display, time::Duration};
+use std::{collections::BTreeSet, fmt::Display, time::Duration};
 
 /// The factor by which a burst shortens the clients' pauses.
 const BURST: u32 = 100;
@@ -155,10 +155,9 @@ impl<'p> Timeline<'p> {
             self.plan.client_options.sticky.is_some(),
         );
         // A place that was tried under one load is worth trying under another.
-        parts.insert(
-            1,
-            format!("{} nodes, large {is_large}, pinned {is_pinned}", self.nodes),
-        );
+        let kinds = BTreeSet::from_iter(self.plan.workloads.iter().map(|it| it.kind()));
+        let load = format!("{kinds:?}, large {is_large}, pinned {is_pinned}");
+        parts.insert(1, format!("{} nodes, {load}", self.nodes));
         self.aims.push(Aim {
             parts,
             trigger: None,
@@ -169,6 +168,13 @@ impl<'p> Timeline<'p> {
     /// Like [`aim`](Self::aim), for a variant of the current chain. Each counts as a place.
     pub(super) fn aim_at_variant(&mut self, variant: &str, detail: impl Display) {
         self.aim(&[&format!("{}: {variant}", self.chain), &detail.to_string()]);
+    }
+
+    /// Draws a variant of the current chain, if possible one that the run does not have yet.
+    pub(super) fn new_variant(&mut self, all: &[&'static str]) -> &'static str {
+        let is_new = |it: &&str| !self.has_aimed_at(&format!("{}: {it}", self.chain));
+        let new = Vec::from_iter(all.iter().copied().filter(is_new));
+        self.pick(if new.is_empty() { all } else { &new })
     }
 
     /// Returns whether an aim of this run starts with `place`.
@@ -317,6 +323,11 @@ impl<'p> Timeline<'p> {
         // Each abandoned request also costs a connection.
         self.cost += requests as u64 * self.pace.operation_cost;
         self.wait(length);
+    }
+
+    /// Returns the cost so far, relative to a typical run. Its start and its end take a third of that.
+    pub(super) fn relative_cost(&self) -> f64 {
+        (1.0 + 2.0 * self.cost as f64 / self.pace.budget(self.nodes) as f64) / 3.0
     }
 
     /// Returns the faults that fit into a run that ends at `end`, and their aims.

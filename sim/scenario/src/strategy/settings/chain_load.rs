@@ -71,7 +71,15 @@ fn shares_run(chain: Chain) -> bool {
     use Chain::*;
     matches!(
         chain,
-        Failover | NextLeader | Election | LaggingNode | Stall | Action | Clock | Soak
+        Failover
+            | NextLeader
+            | Election
+            | LaggingNode
+            | Stall
+            | Action
+            | Clock
+            | Soak
+            | CrashAtCall
     )
 }
 
