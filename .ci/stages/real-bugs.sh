@@ -27,6 +27,8 @@ reproduce linearizable/ failed-syncs/goleveldb.yaml --system goleveldb-20200815/
 reproduce no-panic/refusal failed-syncs/buntdb.yaml --system buntdb-1.1.7/system.yaml
 reproduce liveness/not-served redis-config-read/plan.yaml --system redis-aof-8.8.0/system.yaml
 reproduce liveness/not-rejoined pysyncobj-stuck-follower/plan.yaml --system pysyncobj-0.3.17/system.yaml
+reproduce linearizable/ d-engine-unwritten-entries/plan.yaml --system d-engine-0.2.4/system.yaml
+reproduce linearizable/ d-engine-stale-read/late-response.yaml --system d-engine-0.2.4/system.yaml
 install_conda seaweedfs 4.18
 install_debian curl
 PATH=$PATH:$tools/seaweedfs-4.18/bin
