@@ -14,6 +14,19 @@ use squall_history::{
 };
 use std::time::Duration;
 
+/// What misleads a stale leader, besides its clock.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Twist {
+    /// Its last confirmations are older than they seem.
+    OldConfirmations,
+    /// It is paused for most of its isolation.
+    Paused,
+    /// Another node restarts, and may forget the leader's lease.
+    Forgotten,
+    /// Nothing else happens.
+    Quiet,
+}
+
 impl Timeline<'_> {
     /// Removes the leader while requests are in flight, and lets it return.
     pub(super) fn failover(&mut self) {
@@ -100,25 +113,27 @@ impl Timeline<'_> {
     /// Cuts the leader off at a quiet moment, together with a client that only reads. No failed
     /// write then reveals to it that it has been replaced, so it depends on its sense of time.
     pub(super) fn stale_leader(&mut self) {
+        use Twist::*;
         if self.allows(Delay::NAME) && self.one_in(4) {
             return self.late_confirmations();
         }
-        let twist = self.new_variant(&["old confirmations", "paused", "forgotten", "quiet"]);
+        let twist = self.aim_at_new_variant(&[OldConfirmations, Paused, Forgotten, Quiet]);
         let (leader, failover) = (self.leader(), self.pace.failover);
         let others = self.if_leader_known(Target::FOLLOWERS, Target::node(2));
         let quiet = (self.pace.operation * 4).max(failover / 4);
         let length = self.failovers(170, 240);
-        let has_old_confirmations = twist == "old confirmations";
-        if has_old_confirmations {
-            // Its last confirmations are older than they seem.
+        if twist == OldConfirmations {
             let by = Span::fixed(self.failovers(40, 90));
             self.add_now(build::delay(&leader, (To, Links::Peers), by, quiet));
         }
         self.keep_writers_from_leader(self.here(), quiet + length);
         self.rest(quiet);
-        self.aim_at_variant(twist, "");
         let (start, step) = (self.here(), self.failovers(300, 6000));
-        let direction = if has_old_confirmations { From } else { Both };
+        let direction = if twist == OldConfirmations {
+            From
+        } else {
+            Both
+        };
         match direction {
             Both => self.isolate_leader(length),
             _ => self.add(start, build::isolate(&leader, direction, length)),
@@ -131,13 +146,12 @@ impl Timeline<'_> {
             }
         }
         match twist {
-            "paused" => self.add(start, build::pause(&leader, length * 7 / 8)),
-            // It may forget what it has promised the leader.
-            "forgotten" => {
+            Paused => self.add(start, build::pause(&leader, length * 7 / 8)),
+            Forgotten => {
                 let node = self.coordinator();
                 self.add(start, build::restart(&node));
             }
-            _ => {}
+            OldConfirmations | Quiet => {}
         }
         let written = self.on(Event::WriteAcknowledged, length);
         self.burst(written, self.pace.operation * 2);

@@ -15,7 +15,11 @@ use squall_history::{
     Event, NodeId, SeededStream,
     calls::{CallFilter, CallPoint, Callers},
 };
-use std::{collections::BTreeSet, fmt::Display, time::Duration};
+use std::{
+    collections::BTreeSet,
+    fmt::{Debug, Display},
+    time::Duration,
+};
 
 /// The factor by which a burst shortens the clients' pauses.
 const BURST: u32 = 100;
@@ -171,10 +175,12 @@ impl<'p> Timeline<'p> {
     }
 
     /// Draws a variant of the current chain, if possible one that the run does not have yet.
-    pub(super) fn new_variant(&mut self, all: &[&'static str]) -> &'static str {
-        let is_new = |it: &&str| !self.has_aimed_at(&format!("{}: {it}", self.chain));
+    pub(super) fn aim_at_new_variant<T: Copy + Debug>(&mut self, all: &[T]) -> T {
+        let is_new = |it: &T| !self.has_aimed_at(&format!("{}: {it:?}", self.chain));
         let new = Vec::from_iter(all.iter().copied().filter(is_new));
-        self.pick(if new.is_empty() { all } else { &new })
+        let variant = self.pick(if new.is_empty() { all } else { &new });
+        self.aim_at_variant(&format!("{variant:?}"), "");
+        variant
     }
 
     /// Returns whether an aim of this run starts with `place`.
