@@ -108,6 +108,8 @@ fn only_a_loss_that_a_healthy_cluster_survives_counts() {
         ("correct", 5, "", "", 0, Some("survived")),
         ("slow", 3, "", "", 0, Some("late")),
         ("slow", 3, "", stated, 1, Some("stuck")),
+        ("readmits", 3, "", "", 0, Some("late")),
+        ("readmits", 3, "", stated, 1, Some("stuck")),
         ("needs-all", 3, "", "", 0, Some("stalled")),
         ("needs-all", 3, "tolerates: 0", "", 0, None),
     ] {

@@ -1,7 +1,8 @@
 //! Concludes the trials in which no write succeeded after the loss of some nodes.
 //!
 //! A short control run without faults shows whether the cluster ever survives that loss. Only if it
-//! does, the plan runs again with a long wait, which distinguishes a slow node from a stuck one.
+//! does, the plan runs again with a long wait after the loss, and then with one before it. Those
+//! distinguish a slow node from a stuck one.
 
 use crate::{Error, Systems, executor::Job, further_runs, overrides_def::OverridesDef};
 use serde::{Deserialize, Serialize};
@@ -36,7 +37,7 @@ impl Job for LossJob {
             .last()
             .filter(|(loss, _)| match &self.run {
                 LossRun::Control(_) => true,
-                LossRun::Extended(stalled) => loss == stalled,
+                LossRun::Extended(stalled) | LossRun::Postponed(stalled) => loss == stalled,
             });
         Ok((last.map(|(_, step)| step), run.cpu))
     }
@@ -74,7 +75,7 @@ pub(crate) fn decide(
         let further = |run, duration| -> Result<Option<LossStep>, Error> {
             let overrides = match run {
                 LossRun::Control(_) => Overrides::default(),
-                LossRun::Extended(_) => overrides,
+                LossRun::Extended(_) | LossRun::Postponed(_) => overrides,
             };
             let job = LossJob {
                 run,
@@ -142,7 +143,11 @@ fn conclude(
     }
     Ok(match further(LossRun::Extended(loss.clone()), duration)? {
         Some(LossStep::Survived(after)) => LossStep::Late(after),
-        Some(LossStep::Stalled(wait)) => LossStep::Stuck(wait),
+        Some(LossStep::Stalled(wait)) => match further(LossRun::Postponed(loss.clone()), duration)?
+        {
+            Some(LossStep::Survived(after)) => LossStep::Late(after),
+            _ => LossStep::Stuck(wait),
+        },
         _ => LossStep::NotCaused,
     })
 }

@@ -15,7 +15,8 @@ pub struct Loss {
     pub leader: Option<NodeId>,
 }
 
-/// The progress of a trial. Times are in nanoseconds since the nodes were cut off.
+/// The progress of a trial. Times are in nanoseconds since the nodes were cut off, or would have
+/// been if the loss were not postponed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum LossStep {
@@ -54,6 +55,8 @@ pub enum LossRun {
     Control(Loss),
     /// The plan is unchanged, but this trial waits as long as any recovery may take.
     Extended(Loss),
+    /// Like `Extended`, but the wait precedes the loss, because a node may need a quorum to rejoin.
+    Postponed(Loss),
 }
 
 /// Lists nodes as in "n1, n2 and n3".

@@ -45,7 +45,7 @@ fn summary(loss: &Loss, wait: Duration) -> String {
     };
     format!(
         "{cause} seems not to have rejoined, since the cluster no longer survives the loss of {}: no \
-         write succeeded in {}, although one does in a run without faults",
+         write succeeded in a rerun that waited {}, although one does in a run without faults",
         list_nodes(&loss.lost),
         format_duration(wait)
     )

@@ -44,10 +44,7 @@ impl Late {
         let (what, since) = match self {
             Late::Recovery => ("the service recovered", "the faults ended"),
             Late::Delivery => ("the last data arrived", "the faults ended"),
-            Late::Loss => (
-                "writes resumed",
-                "a node was cut off from the healed cluster",
-            ),
+            Late::Loss => ("writes resumed", "the test of a lost node began"),
         };
         format!("{what} {seconds:.1} s after {since}")
     }

@@ -102,11 +102,13 @@ pub(crate) async fn try_losses(
     context.recorder.set_muted(true);
     let mut lacks_writes = false;
     for loss in choice.losses {
-        let is_extended = matches!(plan.loss_run(), Some(LossRun::Extended(it)) if *it == loss);
+        let rerun = plan.loss_run().filter(
+            |run| matches!(run, LossRun::Extended(it) | LossRun::Postponed(it) if *it == loss),
+        );
         let writer = Writer::new(interpreter, pack, driver, &loss, writes.clone());
-        let has_survived = trial(interpreter, &loss, writer, is_extended).await;
+        let has_survived = trial(interpreter, &loss, writer, rerun).await;
         lacks_writes |= has_survived.is_none();
-        if is_extended || (is_control && has_survived != Some(true)) {
+        if rerun.is_some() || (is_control && has_survived != Some(true)) {
             break;
         }
     }
@@ -123,9 +125,10 @@ async fn trial(
     interpreter: &Interpreter,
     loss: &Loss,
     mut writer: Writer<'_>,
-    is_extended: bool,
+    rerun: Option<&LossRun>,
 ) -> Option<bool> {
     let (context, plan) = (&*interpreter.context, &interpreter.context.plan);
+    let is_extended = rerun.is_some();
     if !writer.prepare(is_extended).await {
         return None;
     }
@@ -139,10 +142,20 @@ async fn trial(
     if is_extended {
         wait += plan.overtime();
     }
-    record(LossStep::Began);
-    loss.lost.iter().for_each(|it| cut_off(interpreter, *it));
     let start = context.now();
     let elapsed = || context.now().since(start);
+    if let Some(LossRun::Postponed(_)) = rerun {
+        while elapsed() < wait {
+            writer.attempt().await;
+            let pause = PAUSE.max(elapsed());
+            context
+                .sleep(pause.min(wait.saturating_sub(elapsed())))
+                .await;
+        }
+        wait += timeouts::settling(plan);
+    }
+    record(LossStep::Began);
+    loss.lost.iter().for_each(|it| cut_off(interpreter, *it));
     // Commands are expensive, and only an extended trial reports the time of its success.
     let (shortest, share) = match writer.runs_commands() && !is_extended {
         true => (PAUSE * 10, 1),

@@ -23,7 +23,7 @@ int main(int argc, char **argv) {
     if (bind(listener, (void *)&address, size) || listen(listener, 16) || bind(peers, (void *)&address, size)) return 1;
     signal(SIGPIPE, SIG_IGN);
     if (IS("drains")) signal(SIGTERM, stop);
-    time_t skipped_until[10] = {0};
+    time_t skipped_until[10] = {0}, committed_at = 0;
     for (char value[32] = ""; !is_stopping;) {
         struct pollfd ready[] = {{peers, POLLIN}, {listener, POLLIN}};
         if (poll(ready, 2, -1) < 0) continue;
@@ -36,14 +36,16 @@ int main(int argc, char **argv) {
             while (fgets(line, sizeof line, in) && line[0] != '\r') {}
         int votes = 1, status = 421;
         for (int peer = 2; is_first && peer <= nodes; peer++) {
-            if (time(NULL) < skipped_until[peer]) continue;
+            // As with a change of members, only a quorum can admit a node again.
+            if (IS("readmits") ? committed_at < skipped_until[peer] : time(NULL) < skipped_until[peer]) continue;
             address.sin_addr.s_addr = htonl(0x0a000000 + peer);
             sendto(peers, "", 1, 0, (void *)&address, size);
             if (poll(ready, 1, 100) > 0) votes += read(peers, &on, 1);
-            else skipped_until[peer] = time(NULL) + (IS("left-out") ? 99999 : IS("slow") ? 40 : 0);
+            else skipped_until[peer] = time(NULL) + (IS("left-out") ? 99999 : IS("slow") || IS("readmits") ? 40 : 0);
         }
         if (nodes == 1) usleep(200000);
         if (is_first) status = (IS("needs-all") ? votes == nodes : votes * 2 > nodes) ? 200 : 503;
+        if (status == 200) committed_at = time(NULL);
         if (status == 200) sscanf(request, "PUT /%*[^=]=%31s", value);
         dprintf(fileno(in), "HTTP/1.0 %d X\r\nContent-Length: %zu\r\n\r\n%s", status == 200 && !*value ? 404 : status, strlen(value), value);
         fclose(in);
