@@ -67,6 +67,19 @@ fn chosen_seeds_reproduce_and_survive_shards_and_resuming() {
 }
 
 #[test]
+fn resuming_does_not_change_the_chosen_seeds() {
+    let temporary = tempfile::tempdir().unwrap();
+    let dir = temporary.path();
+    fs::write(dir.join("s.yaml"), SEARCH).unwrap();
+    let sweep = "sweep s.yaml --count 5 --jobs 1 --recheck 0% --reports";
+    command(dir, &format!("{sweep} whole"), 0);
+    command(dir, &format!("{sweep} parts --budget 1ms"), 0);
+    assert!(digests(dir, "parts").len() < 3);
+    command(dir, "sweep --resume --reports parts --budget 1h", 0);
+    assert_eq!(digests(dir, "parts"), digests(dir, "whole"));
+}
+
+#[test]
 fn a_spike_with_a_timeout_keeps_sending_to_a_silent_node() {
     let temporary = tempfile::tempdir().unwrap();
     let unknown = |timeout: &str| {

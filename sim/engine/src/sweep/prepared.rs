@@ -32,7 +32,7 @@ use squall_report::{
     internal::{Lines, SweepResults},
 };
 use std::{
-    fs,
+    fs::{self, File, TryLockError},
     path::{Path, PathBuf},
     sync::atomic::AtomicBool,
 };
@@ -351,8 +351,15 @@ impl PreparedSweep {
     ) -> Execution {
         let mut runs: Vec<ScheduledRun<'_>> = self.manifest.runs(self.manifest.shard).collect();
         // Another process may still be running this sweep, so successive processes start at
-        // opposite ends of the ordinary runs.
-        if log.file_number.is_multiple_of(2) {
+        // opposite ends of the ordinary runs. Feedback depends on the order, so it keeps that if a
+        // lock on the directory shows that this process is alone.
+        let lock = File::open(dir).ok().filter(|_| !log.feedback.is_empty());
+        let starts_at_end = match lock.as_ref().map(File::try_lock) {
+            Some(Ok(())) => false,
+            Some(Err(TryLockError::WouldBlock)) => true,
+            Some(Err(TryLockError::Error(_))) | None => log.file_number.is_multiple_of(2),
+        };
+        if starts_at_end {
             let first_ordinary = runs.iter().take_while(|run| !run.is_ordinary()).count();
             runs[first_ordinary..].reverse();
         }
