@@ -6,7 +6,10 @@ use super::{
     module::{Module, guarded},
     symbols::Function,
 };
-use addr2line::{Context, gimli::SectionId};
+use addr2line::{
+    Context,
+    gimli::{DW_LANG_Go, SectionId},
+};
 use std::{borrow::Cow, cell::OnceCell, ops::Range};
 
 /// A position in the source code, as far as it is known.
@@ -169,10 +172,14 @@ impl<'a> SourceMap<'a> {
             if let Some(location) = frame.location {
                 (source.file, source.line) = (location.file.map(str::to_string), location.line);
             }
+            // The table of functions is not read for Go 1.15 and older.
+            let language = frame.function.as_ref().and_then(|it| it.language);
+            let is_go =
+                language == Some(DW_LANG_Go) || self.module.go_function_at(address).is_some();
             let symbol = frame
                 .function
                 .map(|it| it.name.to_string_lossy().into_owned());
-            source.set_symbol(symbol, self.module.go_function_at(address).is_some());
+            source.set_symbol(symbol, is_go);
             lines.push(source);
         }
         Some(lines).filter(|it| !it.is_empty())
