@@ -8,6 +8,7 @@ use crate::{
     response::show,
     spec::{Action, Guarantee},
 };
+use squall_history::abbreviate;
 use squall_judge::{Checker, Verdict, internal::Sink};
 use std::collections::BTreeMap;
 
@@ -52,6 +53,19 @@ pub(crate) fn check_values(object: &Object<'_>, sink: &Sink) -> Verdict {
     Verdict::Valid
 }
 
+/// Describes where `value` departs from a written value that is abbreviated in the same way.
+fn hidden_difference(object: &Object<'_>, value: &str) -> Option<String> {
+    let shown = abbreviate(value);
+    let write = object.writes().find(|it| abbreviate(it.value) == shown)?;
+    let mut pairs = value.char_indices().zip(write.value.chars());
+    let ((offset, _), _) = pairs.find(|((_, found), written)| found != written)?;
+    let found = String::from_iter(value[offset..].chars().take(8));
+    Some(format!(
+        "; it differs from {} at byte {offset}, where it has {found:?}",
+        write.call
+    ))
+}
+
 /// Checks one `value` that a read returned, and adds the read to `readers`.
 fn check_value<'v>(
     object: &Object<'_>,
@@ -68,7 +82,8 @@ fn check_value<'v>(
     };
     let returned = || format!("{read} returned {}", show(value));
     let Some(write) = earlier().next() else {
-        let summary = format!("{}, which no operation had written there", returned());
+        let mut summary = format!("{}, which no operation had written there", returned());
+        summary.extend(hidden_difference(object, value));
         return Some(violation("unknown-value", summary, &[read]));
     };
     if !earlier().any(|write| write.may_have_applied()) {

@@ -34,6 +34,8 @@ enum Fault {
     EarlyDataLoss,
     /// Later values lose their last byte.
     Truncation,
+    /// Later values end with a zero byte.
+    ZeroedEnd,
     /// Each dequeue takes half a second.
     SlowDequeues,
     /// Dequeues return the newest value.
@@ -211,6 +213,10 @@ impl Store {
             }
             Verb::Dequeue if self.fault == Fault::Lifo => Response::Value(values.pop()),
             Verb::Dequeue => Response::Value((!values.is_empty()).then(|| values.remove(0))),
+            _ if self.fault == Fault::ZeroedEnd && self.past.len() > 50 => {
+                values.push(format!("{}\0", &request.value[..request.value.len() - 1]));
+                Response::Done
+            }
             _ if self.fault == Fault::Truncation && self.past.len() > 50 => {
                 values.push(request.value[..request.value.len() - 1].to_string());
                 Response::Done
@@ -744,6 +750,15 @@ fn padding_is_verified() {
             "unknown-value",
         );
     }
+}
+
+#[test]
+fn damage_within_a_long_value_is_located() {
+    let verdicts = run("queue: { think: 30ms, value_size: 100B }", Fault::ZeroedEnd).verdicts;
+    let is_located = verdicts.iter().any(|(_, verdict)| {
+        matches!(verdict, Verdict::Invalid(it) if it.summary.ends_with(r#"at byte 99, where it has "\0""#))
+    });
+    assert!(is_located, "{verdicts:#?}");
 }
 
 #[test]
