@@ -76,7 +76,7 @@ pub(super) fn lost_operations(lost: &LostOperations) -> Markup {
 pub(super) fn ending(record: &Record) -> &'static str {
     match record.verdict {
         _ if record.group() == "harness/unsupported" => {
-            "The service did something that the simulator does not support."
+            "The service failed to start, or did something that the simulator does not support."
         }
         _ if record.group() == "harness/no-progress" => "The run stopped making progress.",
         RunStatus::Valid | RunStatus::Invalid => "A checker found a violation.",

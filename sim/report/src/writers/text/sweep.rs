@@ -5,6 +5,7 @@ use crate::{
     RunStatus, Sweep,
     binaries::executable_lines,
     bugs::Bug,
+    diagnosis::Origin,
     plain::{count, flat, one_line},
     recovery::distributions,
     stacks::{StackLimits, format_stacks},
@@ -178,12 +179,11 @@ fn failure(sweep: &Sweep, bug: &Bug<'_>) -> String {
     // A crash's reason is its standard error. In a checker's reason, a line break is part of a key
     // or a value.
     let is_checked = matches!(record.verdict, RunStatus::Invalid | RunStatus::Unknown);
-    out.push_str(&field(
-        "reason",
-        &diagnosis
-            .reason
-            .replace('\n', if is_checked { "\\n" } else { "\n" }),
-    ));
+    let mut reason = (diagnosis.reason).replace('\n', if is_checked { "\\n" } else { "\n" });
+    if diagnosis.origin == Origin::Cause && diagnosis.reason != record.main_reason() {
+        reason += " (in the run with only the needed faults)";
+    }
+    out += &field("reason", &reason);
     out.extend(bug.describe_symptoms().map(|it| field("seen", &it)));
     out.extend(sweep.notes_on(record).map(|note| field("note", note)));
     if !diagnosis.stacks.is_empty() {
