@@ -46,7 +46,10 @@ use crate::ops::{
 use squall_collections::{Lookup, LookupSet};
 use squall_history::Ownership;
 use squall_judge::{internal::Sink, time_until};
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "lease",
@@ -398,8 +401,9 @@ fn check(view: &View<'_>) -> Verdict {
 /// The clock faults and leader changes that affect when leases expire.
 struct Clocks {
     leaps: Vec<(SimTime, Duration)>,
-    /// The times at which a node became leader. A new leader resets every lease to its full TTL.
-    leader_changes: Vec<SimTime>,
+    /// The start and the end of each change of leader. A new leader resets every lease to its full
+    /// TTL, and the old one responds from its own timers until it steps down.
+    leader_changes: Vec<(SimTime, SimTime)>,
     /// The largest error in the rate of any clock, in parts per million.
     off_ppm: u64,
     /// A new etcd leader also adds an election timeout to every lease.
@@ -409,11 +413,21 @@ struct Clocks {
 impl Clocks {
     fn of(view: &View<'_>, leaps: Vec<(SimTime, Duration)>) -> Clocks {
         let (mut leader_changes, mut off_ppm) = (Vec::new(), 0);
-        for (at, _, observation) in view.observations() {
+        let mut leaders = BTreeSet::new();
+        for (at, node, observation) in view.observations() {
+            if leaders.len() > 1
+                && let Some((_, end)) = leader_changes.last_mut()
+            {
+                *end = at;
+            }
             match observation {
                 Observation::Role {
                     role: Role::Leader, ..
-                } => leader_changes.push(at),
+                } => {
+                    leaders.insert(node);
+                    leader_changes.push((at, at));
+                }
+                Observation::Role { .. } | Observation::Stopped => _ = leaders.remove(&node),
                 Observation::ClockBound { off_ppm: off, .. } => off_ppm = off_ppm.max(*off),
                 _ => {}
             }
@@ -504,10 +518,11 @@ fn check_remaining_ttl(lease: LeaseId, record: &LeaseHistory, clocks: &Clocks) -
             .chain(reports)
             .filter(|(from, _)| from.returned_at < evidence.invoked_at)
         {
-            let quiet =
-                !clocks.leader_changes.iter().any(|leader_changes| {
-                    (from.invoked..=evidence.returned).contains(leader_changes)
-                }) && !record.renewal_windows.iter().any(|(invoked, until)| {
+            let quiet = !clocks
+                .leader_changes
+                .iter()
+                .any(|(start, end)| *start <= evidence.returned && *end >= from.invoked)
+                && !record.renewal_windows.iter().any(|(invoked, until)| {
                     *invoked <= evidence.returned && *until > from.returned
                 });
             let elapsed = clocks.min_measured(evidence.invoked.since(from.returned));
@@ -676,7 +691,8 @@ mod tests {
     ///
     /// Invocations look like `call 1 grant` or `call 1 attach k`, and responses like `1 granted` or
     /// `1 gone`. `deleted 9 k 5` means that watch 9 receives the deletion of `k` at revision 5. The
-    /// other steps are `leap 500`, `slow 1000`, `leader`, `limit`, `slack`, `healed` and `finals`.
+    /// other steps are `leap 500`, `slow 1000`, `leader`, `second leads`, `second follows`, `limit`,
+    /// `slack`, `healed` and `finals`.
     fn verdict(script: &str) -> &'static str {
         let lease = LeaseId(7);
         let mut history = Vec::new();
@@ -794,6 +810,18 @@ mod tests {
                         leader: None,
                     },
                 },
+                ["second", role] => EntryKind::Node {
+                    node: NodeId(2),
+                    saw: Observation::Role {
+                        term: 1,
+                        role: if role == "leads" {
+                            Role::Leader
+                        } else {
+                            Role::Follower
+                        },
+                        leader: None,
+                    },
+                },
                 ["healed"] => EntryKind::Healed {
                     within: 1,
                     nodes: vec![],
@@ -860,6 +888,19 @@ mod tests {
         ] {
             assert_eq!(verdict(&format!("{granted}; {script}")), expect, "{script}");
         }
+    }
+
+    #[test]
+    fn a_renewal_by_a_deposed_leader_gives_no_upper_bound() {
+        let start = "0 second leads; 0 call 1 grant; 10 1 granted; 900 leader";
+        let (renewal, query) = (
+            "1000 call 2 keep; 1010 2 renewed",
+            "2190 call 3 left; 2200 3 left 1",
+        );
+        let late = format!("{start}; {renewal}; 1400 second follows; {query}");
+        let early = format!("{start}; 950 second follows; {renewal}; {query}");
+        assert_eq!(verdict(&late), "valid");
+        assert_eq!(verdict(&early), "remaining-ttl-too-high");
     }
 
     #[test]
