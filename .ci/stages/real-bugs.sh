@@ -20,7 +20,14 @@ export PYTHONDONTWRITEBYTECODE=1
 
 PATH=$(dirname "$squall"):$PATH
 systems/real-bugs/redis-aof/install 8.8.0 "$work/installed/redis-aof-8.8.0"
+systems/real-bugs/etcd/install 3.5.30 "$work/installed/etcd-3.5.30"
+for version in 2.6.0 2.6.0-sync; do systems/real-bugs/sealed/a/install "$version" "$work/installed/tarantool-$version"; done
 cd "$work/installed"
+reproduce replicas-equal/ etcd-snapshot-rename/plan.yaml --system etcd-3.5.30/system.yaml
+reproduce no-panic/refusal zookeeper-unsynced-log/lost-header.yaml --system zookeeper-3.9.6/system.yaml
+reproduce no-panic/refusal zookeeper-unsynced-log/lost-record.yaml --system zookeeper-3.9.6/system.yaml
+reproduce durable/lost-write tarantool-recovery/unsynced-log.yaml --system tarantool-2.6.0/system.yaml
+reproduce no-panic/panic tarantool-recovery/pending-transaction.yaml --system tarantool-2.6.0-sync/system.yaml
 reproduce linearizable/ raft-engine-recovery/read-error.yaml --system raft-engine-0.4.2/system.yaml
 reproduce no-panic/refusal failed-syncs/raft-engine.yaml --system raft-engine-0.4.2/system.yaml
 reproduce linearizable/ failed-syncs/goleveldb.yaml --system goleveldb-20200815/system.yaml
