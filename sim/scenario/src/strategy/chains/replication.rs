@@ -21,7 +21,7 @@ enum Twist {
     OldConfirmations,
     /// It is paused for most of its isolation.
     Paused,
-    /// Another node restarts, and may forget the leader's lease.
+    /// Another node restarts, and may forget that it has confirmed the leader.
     Forgotten,
     /// Nothing else happens.
     Quiet,
