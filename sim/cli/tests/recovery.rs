@@ -37,6 +37,24 @@ fn time_of(project: &Project, event: &str) -> Option<u64> {
 }
 
 #[test]
+fn an_abandoned_trigger_does_not_freeze_its_node() {
+    let project = project(&["read-only"], "n1", &[]);
+    let kill = "kill: { target: n1, restart_after: 10ms }";
+    let faults = format!(
+        "faults: [{{ at: 1s, {kill} }}, {{ at: 4s, {kill} }}, \
+         {{ when: {{ event: before-reply }}, within: 4200ms..9s, {kill} }}]\n"
+    );
+    project.scenario(10, &[&faults, REGISTER, STATED]);
+    let output = project.expect(
+        &format!("{RUN} --history h.jsonl"),
+        1,
+        &["faults-abandoned"],
+    );
+    let history = fs::read_to_string(project.path().join("h.jsonl")).unwrap();
+    assert!(!history.contains("before replying"), "{output}");
+}
+
+#[test]
 #[ignore = "slow; CI runs it"]
 fn one_request_in_ten_must_not_fail_for_good() {
     let parts = ["lasting-errors", "0 of 800 in a rerun without faults"];

@@ -196,6 +196,15 @@ impl CallTriggers {
         std::mem::take(&mut self.lock().held)
     }
 
+    /// Cancels all triggers, and releases the nodes that wait for one. The faults can end before
+    /// the plan's duration, and nothing would release a node after that.
+    pub(crate) fn disarm(&self, context: &RunContext) {
+        self.lock().groups.clear();
+        for call in self.take_held() {
+            context.machine.release(context.host(call.host));
+        }
+    }
+
     fn lock(&self) -> MutexGuard<'_, State> {
         self.state.lock().expect("this mutex is never poisoned")
     }

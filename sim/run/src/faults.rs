@@ -87,6 +87,7 @@ impl<'r> Faults<'r> {
         if self.fire_until_end(calls).await && context.plan.repeats_early_faults() {
             self.repeat_early_faults(calls).await;
         }
+        calls.disarm(context);
         context.recorder.await_events(BTreeSet::new());
         self.unseen.iter_mut().for_each(UnseenRestarts::cancel);
         self.finish_process_faults();
