@@ -1,5 +1,5 @@
-# Shrunk from `swarm`, seed 1039243890836049: the violation is no-panic/refusal.
-# This plan fails with the timing seed in `world_seed` below; 20 of 20 other timing seeds fail too.
+# The violation is no-panic/refusal. `squall verify` fails with 4 of 4 timings.
+# Values are larger than a page, so the next append does not rewrite all the data of the failed sync.
 format: 1
 name: failed-sync
 seed: "1039243890836049"
@@ -14,7 +14,7 @@ workloads:
       rotate_after: 10
       think: 0s..106ms
       mix: { add: 8, read: 1 }
-      value_size: 1125B..1500B
+      value_size: 5000B
       seed: 6412178831926435552
 duration: 300ms
 faults:

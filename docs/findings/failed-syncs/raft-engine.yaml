@@ -1,33 +1,18 @@
-# Shrunk from `swarm`, seed 681029623545063: the violation is no-panic/refusal.
-# This plan fails with the timing seed in `world_seed` below; 12 of 20 other timing seeds fail too.
+# The violation is no-panic/refusal. `squall verify` fails with 4 of 4 timings.
+# Values are larger than a page, so the next append does not rewrite all the data of the failed sync.
 format: 1
 name: failed-sync
-seed: "681029623545063"
-world_seed: 6700849829789611550
-setup_seed: 10641087867
+seed: "1"
+world_seed: 1
 system_file: raft-engine
-warm_up: { workload: { register: { clients: 1, keys: 1, rotate_after: 8, think: 0s, mix: { write: 1 } } } }
-cluster: { nodes: 1, network: { latency: 500us..2ms }, disk: { sync: 100us..400us }, cpus: 4 }
+cluster: { nodes: 1 }
 workloads:
-  - set:
-      clients: 2
-      keys: 3
-      rotate_after: 30
-      think: 0s..52ms
-      mix: { add: 8, read: 1 }
-      value_size: 1125B..1500B
-      seed: 2187687363600156139
-clients: { timeout: 40ms }
-duration: 900ms
+  - set: { clients: 1, keys: 1, think: 0s..10ms, mix: { add: 1 }, value_size: 5000B, seed: 1 }
+duration: 300ms
 faults:
-  - id: disk-io-error-5
+  - id: disk-io-error-1
     when: { event: before-sync, path: "db/*.raftlog", during: service, count: 2 }
-    within: 640.6ms..671.8ms
-    disk: { io-error: { target: n1, once: true, for: 21.1ms, restart_after: 1ms } }
-  - id: stop-2
-    at: 408.4ms
-    stop: { target: n1, grace: 160ms, restart_after: 1ms }
-  - id: disk-lose-unsynced-4
-    at: 898.6ms
-    disk: { lose-unsynced: { target: n1, restart_after: 7.5ms } }
-liveness: { overtime: 180s }
+    disk: { io-error: { target: n1, once: true, for: 10ms, restart_after: 1ms } }
+  - id: disk-lose-unsynced-1
+    at: 250ms
+    disk: { lose-unsynced: { target: n1, restart_after: 10ms } }
