@@ -114,8 +114,13 @@ impl Inode {
         if self.is_clean() {
             return;
         }
+        let per_page = BLOCK / SECTOR;
         for sector in written.into_keys() {
-            self.failed.remove(&sector);
+            // Linux writes whole pages, including the parts that a failed sync left in the cache.
+            let first = sector / per_page * per_page;
+            for neighbour in first..first + per_page {
+                self.failed.remove(&neighbour);
+            }
             self.misplaced.remove(&sector);
             self.stray.remove(&sector);
         }

@@ -57,7 +57,7 @@ pub(crate) struct Inode {
     pub(super) last_sync: Option<SimTime>,
     pub(super) sync_error: Option<SyncError>,
     /// Sectors whose sync failed. The cache treats them as clean, so they are not durable until
-    /// they are rewritten (Rebello et al., ATC 2020, "Can applications recover from fsync
+    /// their page is rewritten (Rebello et al., ATC 2020, "Can applications recover from fsync
     /// failures?").
     failed: OldSectors,
     /// The writes to those sectors.

@@ -147,7 +147,7 @@ fn an_unsynced_truncation_is_kept_or_lost_as_a_whole() {
 
 #[test]
 fn data_of_failed_sync_is_durable_only_after_rewrite() {
-    let contents = |rewritten: bool| {
+    let contents = |rewritten: Option<usize>| {
         let all = (0..60).map(|seed| {
             let mut inode = Inode::default();
             inode.write(START, 0, &[1; SECTOR]);
@@ -156,15 +156,15 @@ fn data_of_failed_sync_is_durable_only_after_rewrite() {
             inode.write(START, 0, &[2; SECTOR]);
             let layer = inode.begin_sync(WHOLE_FILE);
             inode.fail_sync(layer);
-            if rewritten {
-                inode.write(START, 0, &[2; SECTOR]);
+            if let Some(offset) = rewritten {
+                inode.write(START, offset, &[2; SECTOR]);
             }
             // This sync succeeds, but only writes dirty sectors. Without the rewrite there are
             // none.
             let layer = inode.begin_sync(WHOLE_FILE);
             inode.complete_sync(layer);
             assert_eq!(
-                inode.data(),
+                inode.data()[..SECTOR],
                 [2; SECTOR],
                 "the cache must still hold the new data"
             );
@@ -175,8 +175,10 @@ fn data_of_failed_sync_is_durable_only_after_rewrite() {
             .into_iter()
             .collect::<Vec<_>>()
     };
-    assert_eq!(contents(false), [1, 2]);
-    assert_eq!(contents(true), [2]);
+    assert_eq!(contents(None), [1, 2]);
+    assert_eq!(contents(Some(0)), [2]);
+    assert_eq!(contents(Some(BLOCK - SECTOR)), [2]);
+    assert_eq!(contents(Some(BLOCK)), [1, 2]);
 }
 
 #[test]
