@@ -36,6 +36,12 @@ reproduce liveness/not-served redis-config-read/plan.yaml --system redis-aof-8.8
 reproduce liveness/not-rejoined pysyncobj-stuck-follower/plan.yaml --system pysyncobj-0.3.17/system.yaml
 reproduce linearizable/ d-engine-unwritten-entries/plan.yaml --system d-engine-0.2.4/system.yaml
 reproduce linearizable/ d-engine-stale-read/late-response.yaml --system d-engine-0.2.4/system.yaml
+for plan in replication/{lagging-follower,isolated-leader} unwritten-entries/partial-record; do
+  reproduce linearizable/ "d-engine-$plan.yaml" --system d-engine-0.2.4/system.yaml
+done
+reproduce liveness/not-served d-engine-unwritten-entries/failed-apply.yaml --system d-engine-0.2.4/system.yaml
+reproduce no-panic/refusal raft-engine-recovery/failed-rotation.yaml --system raft-engine-0.4.2/system.yaml
+reproduce no-panic/refusal failed-syncs/redis.yaml --system redis-aof-8.8.0/system.yaml
 install_conda seaweedfs 4.18
 install_debian curl
 PATH=$PATH:$tools/seaweedfs-4.18/bin
