@@ -41,6 +41,9 @@ const TURNS_MAX: f64 = 4.0;
 const TURNS_IF_NEW: f64 = 0.5;
 const TURNS_IF_REPEATED: f64 = 2.0;
 
+/// The multiple of the median share above which a chain is dominant, as those of a stack are.
+const DOMINANCE: u32 = 5;
+
 /// The number of attempts after which an aim that was never reached is no longer preferred.
 const ATTEMPTS_MAX: u32 = 3;
 
@@ -124,7 +127,9 @@ impl Feedback {
         // Shards take every N-th number, so a draw decides this. Every chain first has a turn.
         let is_plain =
             rng.ratio(1, UNGUIDED_EVERY) && self.turns.len() >= self.outliner.chains().len();
-        let guided = (!is_plain).then(|| self.draw(seeds, &mut rng)).flatten();
+        let guided = (!is_plain)
+            .then(|| self.draw(seeds, plain, &mut rng))
+            .flatten();
         let (seed, outline) = guided.unwrap_or_else(|| (plain, self.outliner.outline(plain)));
         self.count(&outline);
         self.started.insert(seed, outline);
@@ -134,6 +139,7 @@ impl Feedback {
     fn draw(
         &self,
         seeds: Range<u64>,
+        plain: u64,
         rng: &mut squall_history::SeededStream,
     ) -> Option<(u64, Outline)> {
         let mut chains = self.outliner.chains();
@@ -145,9 +151,10 @@ impl Feedback {
                 .get(chain)
                 .map_or(0.0, |turns| turns / f64::from(*share))
         };
-        let (chain, _) = chains
-            .into_iter()
+        let behind = chains
+            .iter()
             .min_by(|a, b| progress(a).total_cmp(&progress(b)))?;
+        let chain = self.dominant_chain(&chains, plain).unwrap_or(behind.0);
         let outlined = self.outliner.seeds_of(chain, seeds).take(COMPARED);
         let mut all = Vec::from_iter(outlined.map(|seed| (seed, self.outliner.outline(seed))));
         let weights = Vec::from_iter(all.iter().map(|(_, outline)| self.weight(outline)));
@@ -157,6 +164,22 @@ impl Feedback {
             rest < 0.0
         });
         drawn.map(|index| all.swap_remove(index))
+    }
+
+    /// Returns the chain of `seed`, if it is dominant among `chains`, which are sorted by share. Such
+    /// a chain keeps its share from the start, instead of waiting for all others to have a turn.
+    fn dominant_chain(&self, chains: &[(&'static str, u32)], seed: u64) -> Option<&'static str> {
+        let (_, median) = chains.get(chains.len() / 2)?;
+        let dominant = chains
+            .iter()
+            .filter(|(_, share)| *share > median * DOMINANCE);
+        let has_seed = |chain: &&str| {
+            self.outliner
+                .seeds_of(chain, seed..seed + 1)
+                .next()
+                .is_some()
+        };
+        dominant.map(|(chain, _)| *chain).find(has_seed)
     }
 
     /// Estimates how much more a run can show for its cost than a typical one without new aims.

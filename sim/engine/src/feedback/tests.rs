@@ -2,7 +2,13 @@
 
 use super::*;
 use squall_report::RunStatus;
-use squall_scenario::{internal::need::POWER_LOSS, testing::parse};
+use squall_scenario::{
+    BinarySystem, NodeRole, Vocabulary,
+    internal::need::POWER_LOSS,
+    parse_for_binaries,
+    testing::{parse, service},
+};
+use std::sync::Arc;
 
 const SITES: usize = 20;
 
@@ -50,6 +56,28 @@ fn consecutive(chains: &str, runs: u64) -> Vec<Outline> {
 
 fn loses_power(outline: &Outline) -> bool {
     outline.features.iter().any(|it| it.contains(POWER_LOSS))
+}
+
+#[test]
+fn the_cases_of_a_stack_keep_their_share_from_the_start() {
+    let mut service = service();
+    service.gives.leaders = false;
+    let mut binary = BinarySystem::new("shop", service.name);
+    binary
+        .roles
+        .extend(["web", "db"].map(|it| NodeRole::new(it, Some(1), it == "web")));
+    let text = "format: 1\nname: x\nduration: 10m\nworkloads: [notes: {}]\n\
+        swarm: { chains: all, feedback: true }\n\
+        calibration: { startup: 1s, latency: 20ms, restart: 1s, dependencies: [{ caller: web, callee: db }] }";
+    let services = vec![Arc::new(service)];
+    let scenario = parse_for_binaries("x", text, &Vocabulary { services }, &Arc::new(binary));
+    let mut feedback = Feedback::new(Outliner::new(scenario.unwrap_or_else(|it| panic!("{it}"))));
+    let seeds = Vec::from_iter((0..12).map(|number| feedback.choose(number)));
+    let chains = Vec::from_iter(seeds.iter().map(|seed| feedback.started[seed].chain));
+    let cases = chains
+        .iter()
+        .filter(|it| ["dependency", "between-calls"].contains(it));
+    assert!(cases.count() >= 7, "{chains:?}");
 }
 
 #[test]
