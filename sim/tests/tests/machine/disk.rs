@@ -345,7 +345,8 @@ fn selected_operations_fail_and_a_failed_sync_makes_nothing_durable() {
                 let disk = SimDisk::current();
                 let file = disk.open("f", OpenMode::New).await.unwrap();
                 disk.sync_dir("").await.unwrap();
-                file.append(vec![1; 600]).await.unwrap();
+                // Only the first of the two pages is written again.
+                file.append(vec![1; 4700]).await.unwrap();
                 let errors = |on: &[DiskAccess]| DiskChange::Errors {
                     on: on.to_vec(),
                     errno: Errno::Eio,
@@ -378,14 +379,14 @@ fn selected_operations_fail_and_a_failed_sync_makes_nothing_durable() {
                     .open("f", OpenMode::Existing)
                     .await
                     .unwrap();
-                file.read_at(0, 1000).await.unwrap()
+                file.read_at(0, 5000).await.unwrap()
             })
             .await;
             file.len()
         }));
     }
     assert!(
-        survived.contains(&600) && survived.len() > 1,
+        survived.contains(&4700) && survived.len() > 1,
         "the data must survive with some seeds but not all, despite the later sync: {survived:?}"
     );
 }

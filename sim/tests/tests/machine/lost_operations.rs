@@ -61,6 +61,14 @@ fn each_lost_write_has_its_cause() {
                 denominator: 1,
             },
         };
+        // The later appends must not rewrite the page whose sync fails.
+        run_on(&machine, 1, || async {
+            let file = open().await;
+            file.append(vec![6; 4000]).await.unwrap();
+            file.sync_data().await.unwrap();
+        })
+        .await;
+        machine.end_process(host, false);
         machine.add_disk_fault(host, fault.clone());
         run_on(&machine, 1, || async {
             let file = open().await;
@@ -94,9 +102,9 @@ fn each_lost_write_has_its_cause() {
         Vec::from_iter(found),
         [
             (LossCause::SyncFailed, 0, 10, 1),
-            (LossCause::NotSynced, 1010, 2, 1),
-            (LossCause::NotSynced, 1012, 3998, 1999),
-            (LossCause::SyncIncomplete, 1000, 10, 1),
+            (LossCause::NotSynced, 5010, 2, 1),
+            (LossCause::NotSynced, 5012, 3998, 1999),
+            (LossCause::SyncIncomplete, 5000, 10, 1),
         ]
     );
 }
