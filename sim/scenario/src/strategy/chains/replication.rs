@@ -14,7 +14,7 @@ use squall_history::{
 };
 use std::time::Duration;
 
-/// What misleads a stale leader, besides its clock.
+/// The way in which a stale leader is misled, besides its clock.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Twist {
     /// Its last confirmations are older than they seem.
