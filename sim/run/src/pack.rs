@@ -474,6 +474,12 @@ impl NodeContext {
         self.reporter.context.plan.params()
     }
 
+    /// Returns the plan's `test`, which selects one test of a test program.
+    #[doc(hidden)]
+    pub fn selected_test(&self) -> Option<&str> {
+        self.reporter.context.plan.selected_test()
+    }
+
     /// Returns the plan's `cluster.cpus`, which overrides the system file.
     pub fn cpus(&self) -> Option<u32> {
         self.reporter.context.plan.cpus()

@@ -18,7 +18,7 @@ pub mod need {
 }
 
 pub use crate::model::{Aim, CANDIDATES_PER_RUN, Capacity, FAULTS_EXTENDED, WhatIf};
-pub use crate::model::{PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
+pub use crate::model::{LIST_TESTS, PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
 pub use crate::plan::outline::{Outline, Outliner, has_feedback};
 pub use crate::topology::Topology;
 

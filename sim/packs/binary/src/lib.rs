@@ -47,6 +47,7 @@ mod test_counts;
 mod test_output;
 mod test_program;
 mod test_results;
+mod test_selection;
 #[cfg(test)]
 mod tests;
 mod transcript;

@@ -11,6 +11,7 @@ use crate::{
     startup,
     template::Values,
     test_program::{TestRun, with_output_variable},
+    test_selection::select,
 };
 use squall_env::{Env, Net};
 use squall_history::{
@@ -217,7 +218,7 @@ impl Launcher {
         }
         let launch = upgrade.unwrap_or(&programs.first).with_cpus(node.cpus());
         let (args, env) = kind.command(progress.is_upgraded);
-        let program = launch.with(args, env, &values);
+        let mut program = launch.with(args, env, &values);
         let invoke = |label: String, command: &Command| {
             Invocation::new(
                 label,
@@ -240,6 +241,11 @@ impl Launcher {
             progress.set_starting(kind);
         }
         if let Some(test) = &self.document.test {
+            if let Some(name) = node.selected_test()
+                && let Err(reason) = select(&mut program, (test, args), name, &node.disk)
+            {
+                return abort(&reason).await;
+            }
             let checks = self.document.commands().map(|(spec, it)| {
                 let check = invoke(spec.to_string(), it);
                 (spec, check.map(with_output_variable))

@@ -20,6 +20,7 @@ use super::{
     setup::{ChosenParams, SetupTime},
     spellings::widen,
     swarm::{Aimed, ShortRuns, SwarmSection},
+    test_name::TestName,
     warm_up_section::WarmUp,
     what_if::WhatIfSection,
     workload_list::Workloads,
@@ -86,6 +87,8 @@ arguments! {
         system: Option<SystemName>,
         /// the `name` of the system file that the plan was made for
         system_file: PlanOnly<Name>,
+        /// the one test that the system file's test program runs
+        test: PlanOnly<TestName>,
         /// the system's failover time when the plan was made
         failover: PlanOnly<Duration>,
         /// values for the system's parameters. `--set` overrides those of a system file
@@ -463,6 +466,7 @@ impl Scenario {
             expect: self.expect.clone(),
             bites: self.bites.clone(),
             regression: self.regression.clone().map(Into::into),
+            test: PlanOnly(self.test.clone()),
             what_if: PlanOnly(self.what_if.section()),
         };
         document.write()

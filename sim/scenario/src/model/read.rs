@@ -314,12 +314,14 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         world_seed: document.world_seed.0.map(|seed| seed.0),
         setup_seed: document.setup_seed.0.map(|seed| seed.0),
         warm_up: document.warm_up.0,
+        test: document.test.0,
     };
     scenario.snapshot_often_for_chains();
     binary::fit(d, &mut scenario, tree);
     setup::check(d, &scenario, tree);
     super::warm_up::check(d, &scenario, tree);
     super::no_workload::check(d, &scenario, tree);
+    super::test_name::check(d, &scenario, tree);
     super::crash_states::check(d, &scenario, tree);
     check_zones(d, &scenario, tree);
     super::short_runs::check(d, &scenario, swarm_place, &fault_places);

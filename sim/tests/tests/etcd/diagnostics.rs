@@ -1453,6 +1453,8 @@ fn corpus_covers_every_diagnostic_message() {
     // These need a system with fewer features. sim/scenario/src/reachability.rs tests them.
     missing.retain(|m| !m.contains("this system does not support `"));
     // These need binaries, or a stored measurement. The tests of crash points cover the states.
+    // The tests of `squall test` cover this key.
+    missing.retain(|m| !m.starts_with("test_name.rs"));
     missing.retain(|m| !m.starts_with("crash_points.rs") && !m.starts_with("crash_states.rs"));
     // The YAML parser reports an incomplete document before the tree can.
     missing.retain(|m| !m.contains("a value is missing here"));

@@ -34,7 +34,7 @@ pub(crate) use params::with_params;
 pub(crate) use sections::{CpuModelName, Restart};
 pub(crate) use setup::insert_waits;
 pub use test_files::test_files;
-pub(crate) use test_program::TestProgram;
+pub(crate) use test_program::{TestProgram, TestRunner};
 pub(crate) use topology::{Boot, NodeInfo, SYSTEM_DIR, Topology};
 pub(crate) use values::{HostPath, Map, MountPoint, Pattern};
 

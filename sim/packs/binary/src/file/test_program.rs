@@ -1,7 +1,7 @@
 //! The `test` section, which makes the program a test that runs to completion.
 
-use super::values::{HostPath, List};
-use squall_scenario::language::{Check, arguments};
+use super::values::{HostPath, List, Text};
+use squall_scenario::language::{Check, arguments, words};
 use std::time::Duration;
 
 arguments! {
@@ -17,8 +17,34 @@ arguments! {
         timeout: Duration = Duration::from_secs(120),
         /// the longest stall of a thread that a swarm draws
         max_stall: Duration = Duration::from_millis(8),
+        /// the program's test framework, through which a scenario's `test` selects one test
+        runner: Option<TestRunner>,
+        /// the tests that are selected by arguments of their own
+        cases: List<TestCase>,
     }
     check check
+}
+
+words! {
+    /// A test framework that can list its tests, and run one of them.
+    pub(crate) enum TestRunner, "a test runner" {
+        /// Go's package `testing`.
+        Go = "go",
+        /// Rust's default test harness.
+        Libtest = "libtest",
+        /// Python's pytest.
+        Pytest = "pytest",
+    }
+}
+
+arguments! {
+    /// A test that a scenario's `test` can select.
+    pub(crate) struct TestCase, "a test case" {
+        /// the test's name
+        name: Text,
+        /// the arguments that replace the program's `args`, without placeholders
+        args: List<Text>,
+    }
 }
 
 fn check(test: &TestProgram, check: &mut Check<'_>) {
