@@ -10,3 +10,4 @@ pub use crate::trial::{
     CLOCK_RESTORED, COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze, Stop, Trial,
     frozen_periods,
 };
+pub use crate::unavailable_calls::{unavailable_call, unavailable_calls};

@@ -169,6 +169,7 @@ mod time_limits;
 mod timeouts;
 mod trace;
 mod trial;
+mod unavailable_calls;
 mod unready;
 mod unseen;
 mod warm_up;

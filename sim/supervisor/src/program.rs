@@ -303,6 +303,12 @@ impl UnavailableCalls {
         self.0.lock().expect("this mutex is never poisoned")
     }
 
+    /// Returns the calls with their errors.
+    #[doc(hidden)]
+    pub fn names(&self) -> Vec<String> {
+        self.counts().keys().cloned().collect()
+    }
+
     /// Lists the calls with their errors and counts, or returns `None` if there were none.
     pub fn summary(&self) -> Option<String> {
         let describe = |(call, count)| format!("{call} ({count}x)");

@@ -259,6 +259,12 @@ impl Launcher {
             };
             progress.set_ready();
             let needs_checks = run.run(program, progress.options()).await;
+            if node.selected_test().is_some() {
+                for call in progress.unavailable.names() {
+                    node.reporter
+                        .report(squall_run::internal::unavailable_call(&call));
+                }
+            }
             accept_commands(&node, checks.collect(), run.check_runner());
             lifecycle.end_test(needs_checks);
             return std::future::pending().await;

@@ -181,6 +181,12 @@ pub(super) fn connect(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32)
         _ => read_address(k, address, len)?,
     };
     let (pid, has_waited) = (k.pid(), k.call().has_waited);
+    if k.commands.is_program_a_test && !has_waited && k.net.is_elsewhere(&address) {
+        let mut counts = k.commands.current_unavailable().counts();
+        *counts
+            .entry("connect(another host or DNS)".into())
+            .or_default() += 1;
+    }
     let errno = match socket_of(k, fd)?.transport.connect(address, pid) {
         Ok(()) => return Ok(0),
         // The backlog of a Unix socket is full.

@@ -1,8 +1,8 @@
 //! The state that all sockets of a node share, and the creation of sockets.
 
 use super::{
-    address::Family,
-    dns::NameServer,
+    address::{Address, Family},
+    dns::{NAME_SERVER, NameServer},
     interfaces::interfaces,
     netlink::NetlinkSocket,
     tcp::TcpSocket,
@@ -32,6 +32,12 @@ pub(crate) struct Network {
 }
 
 impl Network {
+    /// Returns whether `address` is that of another host, or of the name server.
+    pub(crate) fn is_elsewhere(&self, address: &Address) -> bool {
+        let is_own = |ip: IpAddr| ip.is_unspecified() || self.net.is_local(ip);
+        matches!(address, Address::Ip(to) if *to == NAME_SERVER || !is_own(to.ip().to_canonical()))
+    }
+
     /// Creates the network stack of `process`, which must be the current one.
     pub(crate) fn new(process: &Process, aliases: &[(String, IpAddr)]) -> Network {
         Network {
