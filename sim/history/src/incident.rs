@@ -42,12 +42,16 @@ pub enum IncidentKind {
     Assertion,
     /// A program sent a malformed or oversized SDK message. The run is then not valid.
     InvalidMessage,
-    /// The run was aborted after an assertion had failed. This is the last entry of its history.
+    /// The run was aborted after a failed assertion or an endless loop. This is the last entry of its history.
     Aborted,
     /// A command failed, either because of an outage or because of wrong data. The run is then not valid.
     UnclearFailure,
     /// A thread died of an uncaught error, and the rest of its process continued.
     ThreadCrash,
+    /// A test program exited while some of its goroutines waited for each other's locks.
+    Deadlock,
+    /// A thread computed without end. The run is then aborted.
+    EndlessLoop,
 }
 
 impl IncidentKind {
@@ -60,6 +64,8 @@ impl IncidentKind {
         match self {
             IncidentKind::ChildCrash => ("child-crash", "had a process crash"),
             IncidentKind::ThreadCrash => ("thread-crash", "had a thread crash"),
+            IncidentKind::Deadlock => ("deadlock", "has a deadlock"),
+            IncidentKind::EndlessLoop => ("endless-loop", "has an endless loop"),
             IncidentKind::ClientCrash => ("client-crash", "crashed"),
             IncidentKind::ClientAssertion => ("client-assertion", "failed an assertion"),
             IncidentKind::RestartLoop => ("restart-loop", "exited soon after its start"),

@@ -32,6 +32,17 @@ pub struct Turn {
     pub has_stall: bool,
 }
 
+impl Turn {
+    /// Returns the wait that is still to be tried if this turn never ends.
+    #[doc(hidden)]
+    pub fn next_precaution(&self) -> Option<Precaution> {
+        let longer = DELAYS.into_iter().find(|delay| *delay > self.delayed);
+        self.has_stall
+            .then_some(Precaution::AwaitStalls)
+            .or(longer.map(Precaution::Delay))
+    }
+}
+
 /// The wait that a thread needs before its turn.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -99,13 +110,8 @@ impl BusyWaits {
 
     /// Notes that the latest turn never ended, if another attempt could get past it.
     pub fn note_endless(&self, turn: Turn) {
-        let longer = DELAYS
-            .into_iter()
-            .find(|delay| *delay > turn.delayed)
-            .map(Precaution::Delay);
-        let precaution = turn.has_stall.then_some(Precaution::AwaitStalls).or(longer);
         let state = &mut *self.lock();
-        if let Some(precaution) = precaution
+        if let Some(precaution) = turn.next_precaution()
             && state.known.len() < REPEATS_MAX
         {
             state.known.push((state.turns, turn, precaution));

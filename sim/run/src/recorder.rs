@@ -15,7 +15,9 @@ use squall_effect::{
 };
 use squall_history::{
     ClientId, Entry, EntryKind, Event, History, Incident, IncidentKind, NodeId, Observation,
-    SimTime, assertions::SdkReport, internal::Notice,
+    SimTime,
+    assertions::SdkReport,
+    internal::{Notice, incidents},
 };
 use squall_judge::Elections;
 use squall_machine::{HostId, Machine, Tap, Watcher};
@@ -372,6 +374,10 @@ impl Recorder {
         {
             self.record(now, what);
         }
+    }
+
+    pub(crate) fn has_endless_loop(&self) -> bool {
+        self.inspect(|history| incidents(history).any(|it| it.2.kind == IncidentKind::EndlessLoop))
     }
 
     /// Ends the history of an aborted run, and returns the time of its last entry.

@@ -1,10 +1,16 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
 pub use crate::platform::check_platform;
+pub use crate::secrets::Secrets;
 pub use crate::traffic::{Exchange, Reply};
 
 /// Returns whether programs would observe all that `image` records again, apart from the contents of
 /// files.
 pub fn is_current(image: &crate::host::Image) -> bool {
     image.is_current(crate::layout::is_reports)
+}
+
+/// Has each Go process that exits with 0 examined for deadlocks. It may still change files then.
+pub fn find_deadlocks_at_exit(options: &mut crate::RunOptions) {
+    options.finds_deadlocks = true;
 }

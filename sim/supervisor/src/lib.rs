@@ -49,6 +49,7 @@ mod linux;
 mod platform;
 mod program;
 mod script;
+mod secrets;
 mod traffic;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unavailable;

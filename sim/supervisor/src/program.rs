@@ -58,6 +58,8 @@ pub struct Program {
     pub host_aliases: Vec<(String, IpAddr)>,
     /// The host's directory whose files the disk starts with, if any.
     pub project: Option<Project>,
+    /// The names of the variables whose values must not be recorded.
+    pub(crate) secret_names: Vec<String>,
 }
 
 impl Program {
@@ -76,6 +78,7 @@ impl Program {
             date: None,
             host_aliases: Vec::new(),
             project: None,
+            secret_names: Vec::new(),
         }
     }
 }
@@ -205,6 +208,30 @@ pub enum ProcessEvent<'a> {
         function: Option<&'a str>,
         /// As for `ThreadDied`.
         has_lost_caller: bool,
+        /// The source file and the line of that function, if the executable has them.
+        place: Option<(&'a str, u32)>,
+        /// True if the thread is known to be detached, so that no `join` can receive the panic.
+        is_detached: bool,
+        /// True if the stack shows a failed comparison, a bad index or an arithmetic error.
+        is_failed_check: bool,
+    },
+    /// A thread of the process has ended after catching a Rust panic.
+    #[doc(hidden)]
+    PanicCaught,
+    /// The process has called `exit` with 0, and continues only to be examined for a deadlock.
+    #[doc(hidden)]
+    ExitDelayed,
+    /// Goroutines of the process wait for each other. Each has its function, and its file and line.
+    #[doc(hidden)]
+    Deadlocked(&'a [(String, String)]),
+    /// A thread has computed for so long that the run is about to be aborted. This event repeats in
+    /// a replay.
+    #[doc(hidden)]
+    EndlessLoop {
+        /// The function that does not return, if the executable names it.
+        function: Option<&'a str>,
+        /// True if the loop changes nothing, so that it cannot be a finite computation.
+        is_spinning: bool,
     },
     /// The process replaced its program.
     Executed {
@@ -271,6 +298,8 @@ pub struct RunOptions {
     /// True if the program is a test. It then ends with its first process, faults can fire at its
     /// output, and stalls are chosen for a short run.
     pub is_test: bool,
+    /// True if Go processes are examined for deadlocks when they exit.
+    pub(crate) finds_deadlocks: bool,
     /// The commands to run alongside the program.
     pub(crate) commands: Option<UnboundedReceiver<CommandRequest>>,
     /// True if the program is itself a command, and so ends with its first process.

@@ -26,6 +26,11 @@ const KINDS: &[(&str, &str)] = &[
     ),
     ("child-crash", "No process of a program may crash."),
     ("thread-crash", "No thread may die of an uncaught error."),
+    (
+        "deadlock",
+        "Goroutines must not wait for each other for ever.",
+    ),
+    ("endless-loop", "No thread may compute without end."),
     ("client-crash", "A client program must not crash."),
     (
         "restart-loop",

@@ -13,7 +13,7 @@ use squall_history::OpId;
 use squall_machine::Process;
 use squall_run::{CommandFailure, SimEnv};
 use squall_scenario::format_duration;
-use squall_supervisor::{CommandRunner, Exit, Program, UnavailableCalls};
+use squall_supervisor::{CommandRunner, Exit, Program, UnavailableCalls, internal::Secrets};
 use std::{
     sync::{Arc, Mutex},
     time::Duration,
@@ -108,12 +108,13 @@ impl Invocation {
         let runner = transcript
             .as_ref()
             .map_or_else(|| runner.clone(), |it| runner.watching(&it.begin()));
+        let secrets = Secrets::of(&self.program);
         let running = runner.run_counting(
             self.program.clone(),
             output.unavailable.clone(),
             move |stream, line| match &transcript {
                 Some(transcript) => transcript.push(stream, line),
-                None => output.push(line),
+                None => output.push(&secrets.hide(line)),
             },
         );
         // This task is about to end with the node's program.

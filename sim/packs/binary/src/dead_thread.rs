@@ -71,6 +71,13 @@ impl DeadThread {
         DeadThread::new(("a panic", "panic"), (function.clone(), function), &[&line])
     }
 
+    /// Adds the source line of a panic whose report a test runner has captured.
+    pub(crate) fn at_line(mut self, path: &str, line: u32, source: Option<&str>) -> DeadThread {
+        self.place = Some(format!("{}:{line}", file_name(path)));
+        self.output = Vec::from_iter(source.map(shorten));
+        self
+    }
+
     fn new(
         (error, kind): (&str, &str),
         (place, function): (Option<String>, Option<String>),

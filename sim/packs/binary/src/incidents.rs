@@ -9,6 +9,7 @@ use crate::{
     sanitizer::{Reports, is_signal},
     sdk::Sender,
     startup::{note_line, unavailable_note},
+    stuck,
 };
 use squall_env::{Env, LocalInstant};
 use squall_history::{
@@ -54,7 +55,7 @@ pub(crate) struct Monitor {
     last_crash: Mutex<Option<CrashSite>>,
     /// Whether each process has ended, among those in which a thread has died.
     has_ended: Mutex<BTreeMap<u32, bool>>,
-    /// True if the program is a test, whose exit code covers its threads.
+    /// True if the program is a test, which has its own rules for dead threads.
     is_test: bool,
     /// True if the system file guarantees no recovery from a disk error without a restart.
     needs_restart_after_disk_error: bool,
@@ -217,6 +218,7 @@ impl Monitor {
                 name,
                 function,
                 has_lost_caller,
+                ..
             } => {
                 let thread = DeadThread::of(report);
                 let thread = thread.unwrap_or_else(|| DeadThread::unreported(name, function));
@@ -239,6 +241,13 @@ impl Monitor {
                 if let Some(crash) = log.crash(&end) {
                     monitor.on_crash(crash, &end);
                 }
+            }
+            ProcessEvent::Deadlocked(places) => monitor.record(stuck::deadlock(places)),
+            ProcessEvent::EndlessLoop {
+                function,
+                is_spinning,
+            } if monitor.forbids_loop(is_spinning) => {
+                monitor.record(stuck::endless_loop(function, is_spinning))
             }
             ProcessEvent::ExclusiveBind { port, is_in_use } => {
                 let busy = if is_in_use { port } else { 0 };
@@ -265,6 +274,14 @@ impl Monitor {
             program,
             expected: &self.expected,
             setup_complete: &self.setup_complete,
+        }
+    }
+
+    /// Returns whether a loop is a violation. A test or a first start may just have much to compute.
+    fn forbids_loop(&self, is_spinning: bool) -> bool {
+        match &self.host {
+            Host::Node(node, _) => is_spinning || (!self.is_test && node.has_joined()),
+            Host::Client => false,
         }
     }
 

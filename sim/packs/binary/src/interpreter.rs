@@ -27,14 +27,16 @@ fn is_python(executable: &Executable) -> bool {
 /// Returns the program that runs `found`.
 ///
 /// A script's interpreter becomes the executable if it is Python, or if the simulation could not
-/// see it, as with an installation in a home directory.
+/// see it, as with an installation in a home directory. If `is_test`, the caller mounts the
+/// installation behind a virtual environment, which can then run unchanged.
 pub(crate) fn program(
     found: &Executable,
     dir: &Path,
     search_path: &OsStr,
+    is_test: bool,
 ) -> Result<Program, String> {
     let Some(line) = &found.interpreter else {
-        return Ok(native(found));
+        return Ok(native(found, is_test));
     };
     let (name, argument) = match line.split_once(char::is_whitespace) {
         Some((env, name)) if env.ends_with("/env") => (name.trim(), None),
@@ -62,7 +64,7 @@ pub(crate) fn program(
         .filter(|_| root.ends_with("bin"))
         .unwrap_or(root);
     let script = found.real.strip_prefix(root).unwrap_or(&found.real);
-    let mut program = native(&interpreter);
+    let mut program = native(&interpreter, is_test);
     program.args.extend(argument.map(str::to_string));
     program
         .args
@@ -72,7 +74,7 @@ pub(crate) fn program(
 }
 
 /// Returns the program that runs an ELF executable.
-fn native(found: &Executable) -> Program {
+fn native(found: &Executable, is_test: bool) -> Program {
     if !is_python(found) {
         return Program::new(&found.path);
     }
@@ -90,17 +92,30 @@ fn native(found: &Executable) -> Program {
         {
             program.executable = base;
         }
+        if is_test {
+            let lib = prefix(&program.executable).join("lib");
+            if has_own_library(&lib) {
+                program
+                    .env
+                    .push(("LD_LIBRARY_PATH".into(), lib.display().to_string()));
+            }
+            program.executable.clone_from(&found.path);
+            return program;
+        }
         let packages = format!("{VENV_DIR}/lib/{version}/site-packages");
         program.env.push(("PYTHONPATH".into(), packages));
         program.mounts.push((VENV_DIR.into(), venv));
     }
-    // Such a build finds its own shared library by an absolute path of the host.
-    let lib = prefix(&program.executable).join("lib");
-    if !is_system_path(&lib) && entry_starting_with(&lib, "libpython").is_some() {
+    if has_own_library(&prefix(&program.executable).join("lib")) {
         let lib = format!("{INSTALL_DIR}/lib");
         program.env.push(("LD_LIBRARY_PATH".into(), lib));
     }
     program
+}
+
+/// Returns whether `lib` has a library that its interpreter finds only at its place on the host.
+fn has_own_library(lib: &Path) -> bool {
+    !is_system_path(lib) && entry_starting_with(lib, "libpython").is_some()
 }
 
 /// Returns the interpreter called `name` from which a virtual environment was created.
@@ -110,7 +125,7 @@ fn base_interpreter(config: &str, name: &str) -> Option<PathBuf> {
     host::canonicalize(&Path::new(home.trim()).join(name)).ok()
 }
 
-fn entry_starting_with(dir: &Path, prefix: &str) -> Option<String> {
+pub(crate) fn entry_starting_with(dir: &Path, prefix: &str) -> Option<String> {
     let names = host::list(dir).ok()?.into_iter();
     names.filter(|name| name.starts_with(prefix)).max()
 }
@@ -136,7 +151,7 @@ mod tests {
         let search_path = dir.join("venv/bin").into_os_string();
         let of = |name: &str| {
             let found = executable::find(name.as_ref(), &dir, &search_path).unwrap();
-            program(&found, &dir, &search_path)
+            program(&found, &dir, &search_path, false)
         };
         let main = of("app/main.py").unwrap();
         assert_eq!(main.executable, python);

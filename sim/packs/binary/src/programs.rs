@@ -8,6 +8,7 @@ use crate::{
     },
     interpreter,
     template::{Template, Values},
+    test_environment::TestEnvironment,
 };
 use sha2::{Digest, Sha256};
 use squall_history::{Dependency, DependencyKind};
@@ -47,6 +48,7 @@ pub(crate) struct Launch {
     with_roles: Option<Arc<Document>>,
     /// False for the program of a command, whose hash text reports do not show.
     is_under_test: bool,
+    environment: Option<TestEnvironment>,
 }
 
 impl Launch {
@@ -70,15 +72,23 @@ impl Launch {
         base: &Path,
         resolves_link: bool,
     ) -> Result<Launch, String> {
-        let search_path = host::variable("PATH").unwrap_or_default();
+        let environment = test_environment(file)?;
+        let mut search_path = host::variable("PATH").unwrap_or_default();
+        if let Some(environment) = &environment {
+            search_path = environment.activate(search_path);
+        }
         let found = executable::find(binary, base, &search_path)?;
-        let mut program = interpreter::program(&found, base, &search_path)?;
+        let mut program = interpreter::program(&found, base, &search_path, environment.is_some())?;
+        if let Some(environment) = &environment {
+            environment.mount_python(&mut program, &found);
+        }
         if resolves_link && found.interpreter.is_none() {
             program.executable.clone_from(&found.real);
         }
         program.date = file.document.date.as_ref().map(|date| date.time);
         Ok(Launch {
             program,
+            environment,
             is_under_test: true,
             script: found.interpreter.map(|_| found.real),
             dir: host::canonicalize(&file.dir.join(".")).unwrap_or_default(),
@@ -162,6 +172,9 @@ impl Launch {
                 None => program.env.push((name.clone(), value)),
             }
         }
+        if let Some(environment) = &self.environment {
+            environment.add_variables(&mut program);
+        }
         program
     }
 
@@ -193,6 +206,7 @@ impl Launch {
             .iter()
             .map(|path| ("script".to_string(), path.clone()));
         let mut all = squall_supervisor::fingerprint(&self.program);
+        all.extend(self.environment.iter().flat_map(TestEnvironment::checksums));
         for (key, path) in script.chain(named).filter(|(_, path)| host::is_file(path)) {
             let mut hasher = Sha256::new();
             let file = host::open(&path);
@@ -213,6 +227,14 @@ impl Launch {
         };
         all.into_iter().map(typed).collect()
     }
+}
+
+fn test_environment(file: &SystemFile) -> Result<Option<TestEnvironment>, String> {
+    file.document
+        .test
+        .as_ref()
+        .map(|it| TestEnvironment::of(file, it))
+        .transpose()
 }
 
 /// Finds the directory of a test program. An error names the problem.
@@ -409,6 +431,8 @@ pub(crate) fn node_programs(
         of_roles: &overrides.role_upgrade_binaries,
         written: |kind| Some((&kind.upgrade.as_ref()?.binary, kind.inherits_upgrade)),
     };
+    // Its error would otherwise appear as that of a missing binary.
+    test_environment(file)?;
     first.check(&file.document.name.0, kinds)?;
     upgrade.check(&file.document.name.0, kinds)?;
     let programs = kinds.iter().map(|kind| {

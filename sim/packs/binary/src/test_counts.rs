@@ -4,18 +4,23 @@ use crate::crash::pattern;
 use regex_lite::Regex;
 use std::sync::LazyLock;
 
-/// The lines with which Go, Rust, pytest, unittest, Node, Mocha and Jest report that tests did not run.
+/// The lines with which Go, Rust, pytest, unittest, Node, Mocha, Jest, JUnit, GoogleTest, ctest
+/// and TAP report that tests did not run.
 static NONE_RAN: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
         r"^(testing: warning: no tests to run|test result: ok\. 0 passed;|Ran 0 tests in|",
         r"[#ℹ] pass 0$| +0 passing|Tests: +(\d+ (skipped|todo), )+\d+ total|",
-        r"[= ]*(no tests ran|\d+ (skipped|deselected)(, \d+ (deselected|warnings?))*) in [\d.]+s)",
+        r"OK \(0 tests\)$|\[ +0 tests successful +\]|\[  PASSED  \] 0 tests|1\.\.0( #|$)|",
+        r"No tests were found!!!| *\d+/\d+ Test +#\d+: .*\*\*\*(Skipped|Not Run \(Disabled\))|",
+        r"[= ]*(no tests ran|\d+ warnings?|\d+ (skipped|deselected)(, \d+ (deselected|warnings?))*) in [\d.]+s)",
     ))
 });
 
 static SOME_RAN: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
         r"^(test result: |[= ]*\d+ (passed|failed).* in [\d.]+s|",
+        r"OK \(\d+ tests?\)$|\[ +\d+ tests successful +\]|\[  PASSED  \] \d+ test|",
+        r" *\d+/\d+ Test +#\d+: .* Passed |",
         r"[#ℹ] pass \d+$| +\d+ passing|Tests: .*\d+ passed)",
     ))
 });
@@ -45,6 +50,8 @@ pub(crate) struct TestCounts {
     has_failed: bool,
     /// True after the failure of a Go test, unless that was a message in another runner's output.
     has_go_failure: bool,
+    /// True if no totals of a pass have followed the last failure.
+    ends_with_failure: bool,
     has_skipped: bool,
     /// A lower bound of the number of tests that ran.
     ran: u64,
@@ -58,7 +65,11 @@ pub(crate) struct TestCounts {
 
 impl TestCounts {
     pub(crate) fn push(&mut self, line: &str) {
-        self.has_failed |= SOME_FAILED.is_match(line);
+        let is_failure = SOME_FAILED.is_match(line);
+        self.has_failed |= is_failure;
+        self.ends_with_failure = is_failure
+            || line.starts_with("--- FAIL: ")
+            || (self.ends_with_failure && line != "PASS" && !ALL_PASSED.is_match(line));
         if self.has_go_failure {
             self.has_failed |=
                 line == "FAIL" || line.starts_with("FAIL\t") || line.starts_with("panic: ");
@@ -95,6 +106,11 @@ impl TestCounts {
 
     pub(crate) fn has_failed(&self) -> bool {
         self.has_failed || self.has_go_failure
+    }
+
+    /// Returns whether the outermost runner has failed, and not only one that a test has started.
+    pub(crate) fn ends_with_failure(&self) -> bool {
+        self.ends_with_failure
     }
 
     pub(crate) fn ran_no_tests(&self) -> bool {
@@ -141,6 +157,16 @@ mod tests {
             ("  0 passing (1ms)|  2 pending", true),
             ("Tests:       2 skipped, 2 total", true),
             ("Tests:       1 skipped, 1 passed, 2 total", false),
+            ("I|OK (0 tests)", true),
+            ("OK (0 tests)|OK (1 test)", false),
+            ("[         0 tests successful      ]", true),
+            ("[        10 tests successful      ]", false),
+            ("[  PASSED  ] 0 tests.", true),
+            ("1/1 Test #1: a ...***Skipped   0.00 sec", true),
+            (
+                "1/2 Test #1: a ...***Skipped|2/2 Test #2: b ...   Passed  0 sec",
+                false,
+            ),
             ("done", false),
         ] {
             let mut counts = TestCounts::default();

@@ -26,6 +26,8 @@ pub(crate) struct Failure {
     test: Option<String>,
     /// Empty if the test failed without a message.
     message: String,
+    /// True if the message may be a log line.
+    is_guess: bool,
 }
 
 impl Failure {
@@ -33,6 +35,14 @@ impl Failure {
         Failure {
             test: test.map(shorten),
             message: shorten(message),
+            is_guess: false,
+        }
+    }
+
+    fn guess(test: Option<&str>, message: &str) -> Failure {
+        Failure {
+            is_guess: true,
+            ..Failure::new(test, message)
         }
     }
 }
@@ -58,7 +68,25 @@ pub(crate) fn summarize(lines: &[String]) -> Option<Failure> {
         .or_else(|| exception(&lines))
         .or_else(|| unittest(indented))
         .or_else(|| tap(&lines))
-        .or_else(|| Some(Failure::new(None, lines.last()?)))
+        .or_else(|| Some(Failure::guess(None, lines.last()?)))
+}
+
+/// Returns the title of a run whose runner has reported the tests `failed`. It has a message only if
+/// that is known to be the failure of one of them. Without such tests, this is like [`summarize`].
+pub(crate) fn title(failed: &[&str], lines: &[String]) -> Option<Failure> {
+    let found = summarize(lines)?;
+    let test = match (found.test.as_deref(), failed) {
+        (None, []) => return Some(found),
+        (Some(test), []) => test,
+        (None, [only]) => only,
+        // The results of TAP have numbers instead of names.
+        (Some(test), [first, ..]) if failed.contains(&test) || first.starts_with("test ") => test,
+        (_, [first, ..]) => return Some(Failure::new(Some(first), "")),
+    };
+    Some(Failure::new(
+        Some(test),
+        if found.is_guess { "" } else { &found.message },
+    ))
 }
 
 fn trimmed(lines: &[String]) -> Vec<&str> {

@@ -9,7 +9,9 @@ use crate::{
     output::{generalize, observations},
     startup::{cpu_note, note_line, unavailable_note},
     test_counts::TestCounts,
-    test_output::summarize,
+    test_output::title,
+    test_results::{Report, TestStatus},
+    test_threads::TestThreads,
 };
 use squall_env::{Env, timeout_at};
 use squall_history::{
@@ -20,11 +22,13 @@ use squall_history::{
 use squall_machine::{Process, StackLog, Volume};
 use squall_run::{NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED};
 use squall_scenario::format_duration;
-use squall_supervisor::{CommandRunner, Exit, OutputStream, ProcessEvent, Program, RunOptions};
+use squall_supervisor::{
+    CommandRunner, Exit, OutputStream, ProcessEvent, Program, RunOptions,
+    internal::{Secrets, find_deadlocks_at_exit},
+};
 use std::{
     collections::VecDeque,
-    fs::File,
-    sync::{Arc, Mutex},
+    sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
 
@@ -40,6 +44,12 @@ const LINE_MAX: usize = 400;
 const PYTEST_EMPTY: i32 = 5;
 /// The time after the exit within which a fault can still fire.
 const LINGER: Duration = Duration::from_millis(1);
+
+/// The further time that a program gets if its exit is delayed to examine it.
+const EXAMINATION_MAX: Duration = Duration::from_secs(10);
+
+const HIDDEN_FAILURE: &str = "the program exited with code 0, although its test runner reported a \
+    failure. Pass on the runner's exit code";
 
 const NO_OUTPUT: &str = "the check reads $SQUALL_OUTPUT, but the program printed nothing to \
     standard output. Print and flush a line after each commit";
@@ -57,6 +67,11 @@ pub(crate) fn with_output_variable(mut check: Invocation) -> Invocation {
 struct Transcript {
     lines: VecDeque<String>,
     counts: TestCounts,
+    report: Report,
+    threads: TestThreads,
+    secrets: Secrets,
+    /// The processes that have called `exit`, and continue only to be examined.
+    exited: Vec<u32>,
     /// The path of the first Go test binary that the program has started.
     go_test: Option<String>,
 }
@@ -64,6 +79,9 @@ struct Transcript {
 impl Transcript {
     fn push(&mut self, line: &str) {
         self.counts.push(line);
+        self.report.push(line, None);
+        let line = self.secrets.hide(line);
+        self.threads.push(&line);
         if !line.trim().is_empty() {
             self.lines
                 .push_back(line.replace('\t', "    ").chars().take(LINE_MAX).collect());
@@ -73,10 +91,46 @@ impl Transcript {
         }
     }
 
-    fn note_start(&mut self, path: &str, executable: &File) {
-        if self.go_test.is_none() && is_go_test(path.as_ref(), executable) {
-            self.go_test = Some(path.to_string());
+    /// Returns false for an event that a process would not have had if it had exited at once.
+    fn observe(&mut self, pid: u32, event: ProcessEvent<'_>) -> bool {
+        match event {
+            ProcessEvent::Executed { path, file }
+                if self.go_test.is_none() && is_go_test(path.as_ref(), file) =>
+            {
+                self.go_test = Some(path.to_string())
+            }
+            ProcessEvent::ExitDelayed => self.exited.push(pid),
+            ProcessEvent::SdkMessage(_) => return !self.exited.contains(&pid),
+            _ => self.threads.observe(pid, event),
         }
+        true
+    }
+
+    fn ran_no_tests(&self) -> bool {
+        let tests = self.report.results(&[], Some(Exit::Code(0)));
+        let has_skipped_all =
+            !tests.is_empty() && tests.iter().all(|it| it.status == TestStatus::Skipped);
+        self.counts.ran_no_tests() || (has_skipped_all && !self.counts.ran_some_test())
+    }
+
+    fn title(&mut self, exit: Exit) -> Option<String> {
+        let tests = self.report.results(&[], Some(exit));
+        let failed = tests.iter().filter(|it| it.status == TestStatus::Failed);
+        let failed = Vec::from_iter(failed.map(|it| self.secrets.hide(&it.id)));
+        let failed = Vec::from_iter(failed.iter().map(|it| &**it));
+        title(&failed, self.lines.make_contiguous()).map(|it| it.to_string())
+    }
+
+    /// Returns an incident if a script may have dropped the exit code of a failed runner.
+    fn hidden_failure(&self) -> Option<Incident> {
+        let incident = || {
+            Incident::new(
+                IncidentKind::Unfinished,
+                HIDDEN_FAILURE.to_string(),
+                self.excerpt(),
+            )
+        };
+        self.counts.ends_with_failure().then(incident)
     }
 
     /// Returns an incident if the program's exit code may stem from a Go test that skipped everything.
@@ -115,6 +169,10 @@ impl Transcript {
         lines.splice(..0, (start > 0).then(|| "[...]".to_string()));
         lines
     }
+}
+
+fn lock(transcript: &Mutex<Transcript>) -> MutexGuard<'_, Transcript> {
+    transcript.lock().expect("this mutex is never poisoned")
 }
 
 /// One boot of a node whose program is a test.
@@ -185,10 +243,7 @@ impl TestRun<'_> {
         let (lifecycle, reporter) = (self.node.lifecycle.clone(), self.node.reporter.clone());
         let (kind, has_checks) = (self.kind.clone(), self.has_checks);
         move |stream, line| {
-            transcript
-                .lock()
-                .expect("this mutex is never poisoned")
-                .push(line);
+            lock(&transcript).push(line);
             observations(&kind, line)
                 .into_iter()
                 .for_each(|it| reporter.report(it));
@@ -203,40 +258,49 @@ impl TestRun<'_> {
     /// Returns false if the test has failed.
     async fn run_program(&self, program: Program, mut options: RunOptions) -> bool {
         options.is_test = true;
+        // The checks must find the files as the program left them.
+        if !self.has_checks {
+            find_deadlocks_at_exit(&mut options);
+        }
         let (transcript, unavailable) = (
-            Arc::<Mutex<Transcript>>::default(),
+            Arc::new(Mutex::new(Transcript {
+                secrets: Secrets::of(&program),
+                ..Transcript::default()
+            })),
             options.unavailable.clone(),
         );
         let (shared, mut observer) = (transcript.clone(), options.observer.take());
         options.observer = Some(Box::new(move |pid, event| {
-            if let ProcessEvent::Executed { path, file } = event {
-                shared
-                    .lock()
-                    .expect("this mutex is never poisoned")
-                    .note_start(path, file);
+            if lock(&shared).observe(pid, event) {
+                observer.iter_mut().for_each(|it| it(pid, event));
             }
-            observer.iter_mut().for_each(|it| it(pid, event));
         }));
         let mut running = Box::pin(squall_supervisor::run_with(
             program.clone(),
             options,
             self.follower(transcript.clone()),
         ));
-        let exit = timeout_at::<SimEnv, _>(SimEnv::now() + self.timeout, &mut running)
+        let mut exit = timeout_at::<SimEnv, _>(SimEnv::now() + self.timeout, &mut running)
             .await
             .ok();
+        if exit.is_none() && !lock(&transcript).exited.is_empty() {
+            let deadline = SimEnv::now() + EXAMINATION_MAX;
+            exit = timeout_at::<SimEnv, _>(deadline, &mut running).await.ok();
+        }
         if exit.is_none() {
             StackLog::capture(DumpReason::Stuck, &|_| true);
         }
         drop(running);
-        let mut transcript = transcript.lock().expect("this mutex is never poisoned");
-        let is_empty = transcript.counts.ran_no_tests();
+        let mut transcript = lock(&transcript);
+        let is_empty = transcript.ran_no_tests();
         let mut incident = match exit {
-            Some(Exit::Code(code))
-                if !transcript.counts.has_failed()
-                    && (code == 0 || (code == PYTEST_EMPTY && is_empty)) =>
-            {
-                if let Some(incident) = transcript.hidden_skips() {
+            Some(Exit::Code(code)) if code == 0 || (code == PYTEST_EMPTY && is_empty) => {
+                let has_runner = transcript.counts.ran_some_test();
+                let death = transcript.threads.take_failure(has_runner);
+                let failure = death
+                    .or_else(|| transcript.hidden_failure())
+                    .filter(|_| !self.was_disturbed());
+                if let Some(incident) = failure.or_else(|| transcript.hidden_skips()) {
                     self.monitor.record(incident);
                 }
                 let event = if is_empty { TEST_EMPTY } else { TEST_PASSED };
@@ -278,8 +342,7 @@ impl TestRun<'_> {
     }
 
     fn failure(&self, exit: Exit, transcript: &mut Transcript) -> Incident {
-        let summary = summarize(transcript.lines.make_contiguous()).map(|it| it.to_string());
-        let message = match (summary, exit) {
+        let message = match (transcript.title(exit), exit) {
             (Some(line), Exit::Code(_)) => generalize(&line),
             (Some(line), Exit::Signal(_)) => {
                 format!("it {exit} after printing: {}", generalize(&line))
@@ -289,10 +352,7 @@ impl TestRun<'_> {
         let function = self.monitor.take_failing_function(true);
         let function = function.filter(|_| matches!(exit, Exit::Signal(_)));
         let mut output = transcript.excerpt();
-        output.push(match exit {
-            Exit::Code(0) => format!("[{exit}, but reported a failed test]"),
-            _ => format!("[{exit}]"),
-        });
+        output.push(format!("[{exit}]"));
         let identity = Identity::error(message, None, function);
         error_incident(IncidentKind::FailedTest, identity, output)
     }

@@ -19,6 +19,9 @@ pub struct Metadata {
     pub mode: u32,
     /// The time of the last modification, in seconds since 1970.
     pub modified: i64,
+    /// The nanoseconds since the start of that second.
+    #[serde(default)]
+    pub(crate) modified_nanos: i64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -40,6 +43,7 @@ impl Metadata {
             size: 0,
             mode: 0,
             modified: 0,
+            modified_nanos: 0,
         }
     }
 
@@ -67,6 +71,7 @@ impl From<fs::Metadata> for Metadata {
                 size: real.len(),
                 mode: real.mode() & 0o777,
                 modified: real.mtime(),
+                modified_nanos: real.mtime_nsec(),
             },
             kind if kind.is_dir() => Metadata::DIRECTORY,
             kind if kind.is_symlink() => Metadata::LINK,

@@ -13,12 +13,14 @@
 //! | `scheduler` | The choice of the thread to run |
 //! | `programs` | The list of a simulation's programs |
 //! | `inspect` | The stacks of all threads, and what they wait for |
+//! | `endless` | The report of a thread that computes without end |
 //! | `snapshot` | Clones of a simulation |
 
 mod abi;
 mod calls;
 pub mod debugger;
 mod end;
+mod endless;
 mod fs;
 mod inspect;
 mod kernel;
@@ -37,6 +39,7 @@ pub use sys::fork::exit_clone;
 pub use tracee::cpu_profile;
 
 use crate::program::{Exit, OutputFn, OutputStream, Program, RunOptions, UnavailableCalls};
+use crate::secrets::Secrets;
 use end::End;
 use kernel::Kernel;
 use scheduler::Scheduler;
@@ -135,7 +138,10 @@ async fn supervise(
     scheduler.kernel.commands.is_program_a_command = options.is_command;
     scheduler.kernel.commands.is_program_a_test = options.is_test;
     scheduler.kernel.timing.is_punctual = options.is_test;
-    scheduler.kernel.output.observer = options.observer;
+    let secrets = Secrets::of(program);
+    scheduler.kernel.output.secrets = secrets.clone();
+    scheduler.kernel.output.observer = options.observer.map(|it| secrets.hide_from(it));
+    scheduler.kernel.commands.finds_deadlocks = options.finds_deadlocks;
     StackLog::set_inspector(inspect::log_programs);
     let listed = programs::Listed::new(scheduler);
     if options.is_fault_target {
@@ -151,7 +157,8 @@ async fn supervise(
         return end;
     }
     if let End::Stuck(_) = end {
-        inspect::log_endless(&mut scheduler.kernel);
+        let evidence = scheduler.watchdog.evidence;
+        endless::examine(&mut scheduler.kernel, evidence);
     }
     scheduler.kernel.output.flush();
     let written = scheduler.kernel.mappings().write_back_all();

@@ -50,7 +50,7 @@ pub(super) struct Scheduler {
     listeners: [SignalListener; HOST_SIGNALS.len()],
     /// The events of `listeners`, and their count at the last check.
     signal_edges: (Edges, Option<u64>),
-    watchdog: Watchdog,
+    pub(super) watchdog: Watchdog,
     busy_waits: Arc<BusyWaits>,
     /// The rest of [`DELAY_ALLOWANCE`].
     allowance: Duration,
@@ -176,6 +176,9 @@ impl Scheduler {
             self.kernel.enter(pid);
             match self.step() {
                 Err(End::Exited(exit)) => self.end_process(pid, exit)?,
+                Err(End::Stuck(_) | End::Unsupported(_)) if self.kernel.is_exit_delayed() => {
+                    self.end_process(pid, Exit::Code(0))?
+                }
                 result => result?,
             }
         }
@@ -206,7 +209,7 @@ impl Scheduler {
         while let Some(turn) = self.begin_turn() {
             let trap = self.run_thread(turn.has_stall);
             if self.watchdog.found_endless_turn && self.kernel.threads.len() > 1 {
-                self.busy_waits.note_endless(turn);
+                self.watchdog.note_possible_busy_wait(turn);
             }
             if !matches!(trap?, Trap::Breakpoint(_) | Trap::Edge)
                 || !self.kernel.thread().is_runnable()
@@ -357,7 +360,10 @@ impl Scheduler {
         };
         let kernel = &mut self.kernel;
         if let Some((line, tracee)) = self.call_line.as_mut().zip(recorded) {
-            let (thread, accesses) = (kernel.thread().id, tracee.memory.finish_recording());
+            let (thread, mut accesses) = (kernel.thread().id, tracee.memory.finish_recording());
+            for excerpt in accesses.excerpts.values_mut() {
+                kernel.output.secrets.mask(excerpt);
+            }
             let call = calls::CompletedCall {
                 thread,
                 number,
@@ -525,6 +531,7 @@ impl Scheduler {
             Trap::Edge => self.kernel.pass_edge()?,
             Trap::Spinning if has_stall => self.kernel.wait_out_stalls(),
             Trap::Spinning if thread.yields >= SPINS_MAX => {
+                self.watchdog.note_endless_spin();
                 return Err(End::Stuck(format!(
                     "thread {} spins at address {:#x} without system calls, and no other thread \
                      has released it. This is usually a deadlock on a spin lock, or an empty loop",

@@ -388,6 +388,7 @@ impl Document {
         document.ports.remove_defaults();
         if let Some(test) = &mut document.test {
             test.project.0.clear();
+            test.python = None;
         }
         let roles = document.nodes.0.iter_mut();
         let roles = roles.map(|(_, role)| (&mut role.binary, &mut role.upgrade, &mut role.mounts));

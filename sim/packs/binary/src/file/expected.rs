@@ -50,6 +50,7 @@ word_value!(
         IncidentKind::Assertion,
         IncidentKind::ChildCrash,
         IncidentKind::ThreadCrash,
+        IncidentKind::Deadlock,
         IncidentKind::ClientCrash,
         IncidentKind::ClientAssertion,
         IncidentKind::RestartLoop,

@@ -1,6 +1,6 @@
 //! The `test` section, which makes the program a test that runs to completion.
 
-use super::values::{HostPath, List, Text};
+use super::values::{HostPath, KeyRule, List, Text, VariableName};
 use squall_scenario::language::{Check, arguments, words};
 use std::time::Duration;
 
@@ -13,6 +13,10 @@ arguments! {
         workdir: Option<HostPath>,
         /// the paths to leave out of the copy, relative to `project`
         exclude: List<HostPath>,
+        /// the variables to take from Squall's own environment. Reports hide their values
+        inherit: Option<List<Text>>,
+        /// the Python interpreter whose installation or virtual environment comes first in `PATH`
+        python: Option<HostPath>,
         /// the simulated time within which the program must exit
         timeout: Duration = Duration::from_secs(120),
         /// the longest stall of a thread that a swarm draws
@@ -55,6 +59,10 @@ fn check(test: &TestProgram, check: &mut Check<'_>) {
                 format!("`{key}` must be greater than 0 and at most 1h"),
             );
         }
+    }
+    let mut inherited = test.inherit.iter().flat_map(|it| &it.0);
+    if let Some(message) = inherited.find_map(|it| VariableName::violation(&it.0)) {
+        check.error("inherit", message);
     }
     for (key, paths) in [
         ("workdir", test.workdir.as_slice()),

@@ -29,6 +29,8 @@ struct Test<'l> {
     assertions: Vec<String>,
     /// Its last message. Earlier ones may only be logs.
     last: Option<String>,
+    /// True if its messages come from several lines. Go prints logs and errors alike.
+    has_several_sources: bool,
 }
 
 /// Returns the message of several lines that starts with the first of `lines`.
@@ -67,7 +69,9 @@ fn failed_tests<'l>(lines: &[&'l str]) -> Vec<Test<'l>> {
             tests[current].assertions.push(message.clone());
             tests[current].last = Some(message);
         } else if GO_MESSAGE.is_match(line) {
-            tests[current].last = Some(line.to_string());
+            let earlier = tests[current].last.replace(line.to_string());
+            tests[current].has_several_sources |=
+                earlier.is_some_and(|it| it.split(' ').next() != line.split(' ').next());
         }
     }
     let names = Vec::from_iter(failed.iter().map(|it| tests[*it].name));
@@ -95,7 +99,10 @@ pub(super) fn first_failure(lines: &[&str]) -> Option<Failure> {
         None => {
             let test = tests.first()?;
             let message = test.assertions.first().or(test.last.as_ref());
-            Some(Failure::new(Some(test.name), message.map_or("", |it| it)))
+            Some(Failure {
+                is_guess: test.assertions.is_empty() && test.has_several_sources,
+                ..Failure::new(Some(test.name), message.map_or("", |it| it))
+            })
         }
     }
 }

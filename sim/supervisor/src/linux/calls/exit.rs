@@ -22,6 +22,11 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     };
     k.audit();
     k.enter(pid);
+    let exit = if k.is_exit_delayed() {
+        Exit::Code(0)
+    } else {
+        exit
+    };
     let command = k.own_process().command;
     let (function, has_panicked) = k.examine_exit(exit);
     let outage = (exit != Exit::Code(0)).then(|| k.recent_outage());

@@ -95,7 +95,11 @@ pub(super) fn exit(k: &mut Kernel, code: i32) -> Reply {
     Err(Stop::ThreadExited)
 }
 
-pub(super) fn exit_group(_: &mut Kernel, code: i32) -> Reply {
+pub(super) fn exit_group(k: &mut Kernel, code: i32) -> Reply {
+    if let Some(argument) = k.delay_exit(code)? {
+        return Ok(argument as i64);
+    }
+    k.report_caught_panics();
     Err(End::Exited(Exit::Code(code & 0xff)).into())
 }
 

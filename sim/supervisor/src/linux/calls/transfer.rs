@@ -344,6 +344,10 @@ fn write_file(k: &mut Kernel, request: &Request, file: DataFile) -> Reply {
 }
 
 pub(super) fn send(k: &mut Kernel, request: Request) -> Reply {
+    if matches!(request.fd, libc::STDOUT_FILENO | libc::STDERR_FILENO) && k.is_exit_delayed() {
+        k.examine_late_output()?;
+        return Ok(request.buffers.len() as i64);
+    }
     let is_observed = request.fd == libc::STDERR_FILENO && k.output.observer.is_some();
     let errors = is_observed.then(|| request.buffers.clone());
     let sent = send_buffers(k, request)?;

@@ -14,18 +14,24 @@ const CACHE_DIR: &str = "__pycache__";
 const FLAGS: Range<usize> = 4..8;
 const SOURCE_TIME: Range<usize> = 8..12;
 
+fn is_installed(path: &str) -> bool {
+    [
+        "/lib/python",
+        "/lib64/python",
+        "/site-packages/",
+        "/dist-packages/",
+    ]
+    .iter()
+    .any(|part| path.contains(part))
+}
+
+/// Returns whether `path` is a module whose cache is visible, and which so needs the fixed time.
+pub(super) fn may_have_cache(path: &str) -> bool {
+    path.ends_with(".py") && is_installed(path)
+}
+
 /// Returns whether `path` is in a cache that is not part of Python or of an installed package.
 pub(super) fn is_hidden(path: &str) -> bool {
-    let is_installed = |dir: &str| {
-        [
-            "/lib/python",
-            "/lib64/python",
-            "/site-packages/",
-            "/dist-packages/",
-        ]
-        .iter()
-        .any(|part| dir.contains(part))
-    };
     path.split('/').any(|name| name == CACHE_DIR) && !is_installed(path)
 }
 

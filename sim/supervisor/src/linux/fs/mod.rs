@@ -9,6 +9,7 @@ mod mappings;
 mod namespace;
 mod outside;
 mod project;
+mod project_times;
 mod sdk_paths;
 
 pub(crate) use locks::{Lock, LockOwner, Locks};

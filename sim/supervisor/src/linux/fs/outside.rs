@@ -4,7 +4,9 @@
 //! A symbolic link on the host appears as its target if the program cannot see that. Times, owners
 //! and inode numbers are replaced, so that two copies of an installation give the same run.
 
-use super::{bytecode, generated, host_paths::HostPaths, sdk_paths::SdkPaths};
+use super::{
+    bytecode, generated, host_paths::HostPaths, project_times::ProjectTimes, sdk_paths::SdkPaths,
+};
 use crate::{
     host,
     layout::{Layout, SDK_LIBRARY, below, is_reports, is_sdk_library},
@@ -64,6 +66,7 @@ pub(crate) struct Outside {
     /// The inode numbers given out so far, by canonical path.
     inodes: BTreeMap<OsString, u64>,
     host_paths: HostPaths,
+    project_times: Option<ProjectTimes>,
 }
 
 impl Outside {
@@ -74,6 +77,7 @@ impl Outside {
             sdk_paths: SdkPaths::default(),
             inodes: BTreeMap::new(),
             host_paths: HostPaths::default(),
+            project_times: ProjectTimes::of(program),
         }
     }
 
@@ -138,7 +142,11 @@ impl Outside {
             }
             Entry::Host(..) | Entry::Ancestor => (Path::new(path), libc::S_IFDIR | 0o555, 0),
         };
-        Status::fixed(self.inode(key), mode, len)
+        let mut status = Status::fixed(self.inode(key), mode, len);
+        if let (Entry::Host(_, file), Some(times)) = (entry, &self.project_times) {
+            status.modified = times.modified(path, file).unwrap_or(status.modified);
+        }
+        status
     }
 
     /// Returns the inode number of the file whose canonical path is `key`.

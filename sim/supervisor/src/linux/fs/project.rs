@@ -101,7 +101,7 @@ impl FileSystem {
         let mut bytes = vec![0; source.status.len as usize];
         source.file.read_exact_at(&mut bytes, 0)?;
         self.volume(Volume::Disk).fill_placeholder(path, &bytes)?;
-        self.set_mode(path, source.status.mode | 0o200)
+        self.set_attributes(path, source.status.mode | 0o200, source.status.modified)
     }
 
     fn fill_dir(&mut self, dir: &str, origin: &str) -> io::Result<()> {
@@ -135,10 +135,14 @@ impl FileSystem {
     }
 
     fn set_mode(&self, path: &str, mode: u32) -> io::Result<()> {
+        self.set_attributes(path, mode, Status::INSTALLED_AT)
+    }
+
+    fn set_attributes(&self, path: &str, mode: u32, modified: i64) -> io::Result<()> {
         let status = Status::from(self.volume(Volume::Disk).status(path)?);
         Ok(self.store(Status {
             mode,
-            modified: Status::INSTALLED_AT,
+            modified,
             ..status
         })?)
     }

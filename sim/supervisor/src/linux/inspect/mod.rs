@@ -24,11 +24,11 @@ pub(super) fn log_programs(
 }
 
 /// Logs a program whose current thread computes without end. The program cannot continue afterwards.
-pub(super) fn log_endless(kernel: &mut Kernel) {
+pub(super) fn log_endless(kernel: &mut Kernel, reason: DumpReason) {
     if let Some((log, thread)) = StackLog::current().zip(kernel.threads.get(kernel.current)) {
         thread.traced.halt();
         let endless = Some(thread.id);
-        log_program(&log, DumpReason::Aborted, kernel, endless);
+        log_program(&log, reason, kernel, endless);
     }
 }
 

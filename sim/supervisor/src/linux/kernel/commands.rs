@@ -31,6 +31,8 @@ pub(crate) struct Commands {
     pub(crate) is_program_a_command: bool,
     /// The value of `RunOptions::is_test`.
     pub(crate) is_program_a_test: bool,
+    /// The value of `RunOptions::finds_deadlocks`.
+    pub(crate) finds_deadlocks: bool,
     /// The unavailable calls of the program itself.
     pub(crate) unavailable: UnavailableCalls,
     pub(super) running: BTreeMap<u32, Command>,

@@ -7,6 +7,8 @@ mod commands;
 mod completions;
 mod coverage;
 mod crash;
+mod deadlocks;
+mod delayed_exit;
 mod delivery;
 mod edge_names;
 mod family;

@@ -1,6 +1,9 @@
 //! Splits a program's output into lines.
 
-use crate::program::{OutputFn, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver};
+use crate::{
+    program::{OutputFn, OutputStream, ProcessEnd, ProcessEvent, ProcessObserver},
+    secrets::Secrets,
+};
 use squall_machine::Process;
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -13,6 +16,8 @@ const RESPONSE_MAX: usize = 16 << 20;
 pub(crate) struct Output {
     process: Arc<Process>,
     on_line: OutputFn,
+    /// The texts that logs must not have. `on_line` still receives them.
+    pub(crate) secrets: Secrets,
     /// The unfinished line of each stream.
     partial: [Vec<u8>; 2],
     /// The length at which a line of each stream is split.
@@ -29,6 +34,7 @@ impl Output {
         Output {
             process,
             on_line,
+            secrets: Secrets::default(),
             observer: None,
             partial_errors: BTreeMap::new(),
             is_in_callback: false,
@@ -67,6 +73,12 @@ impl Output {
         }
     }
 
+    pub(crate) fn observe(&mut self, pid: u32, event: ProcessEvent<'_>) {
+        if let Some(observer) = &mut self.observer {
+            observer(pid, event);
+        }
+    }
+
     pub(crate) fn observe_end(&mut self, pid: u32, end: ProcessEnd<'_>) {
         if self
             .partial_errors
@@ -76,9 +88,7 @@ impl Output {
             self.observe_errors(pid, b"\n");
         }
         self.partial_errors.remove(&pid);
-        if let Some(observer) = &mut self.observer {
-            observer(pid, ProcessEvent::Ended(end));
-        }
+        self.observe(pid, ProcessEvent::Ended(end));
     }
 
     /// Emits any unfinished lines.
@@ -97,7 +107,7 @@ impl Output {
             OutputStream::Stdout => "stdout",
             OutputStream::Stderr => "stderr",
         };
-        self.process.log(level, &line);
+        self.process.log(level, &self.secrets.hide(&line));
         self.is_in_callback = true;
         (self.on_line)(stream, &line);
         self.is_in_callback = false;

@@ -1,6 +1,9 @@
 //! A live process of the program.
 
-use super::{actions::Signals, edge_names::EdgeNames, sampling::Sites, timers::Timer};
+use super::{
+    actions::Signals, delayed_exit::DelayedExit, edge_names::EdgeNames, sampling::Sites,
+    timers::Timer,
+};
 use crate::{
     linux::{
         objects::{Descriptors, Directory},
@@ -43,6 +46,7 @@ pub(crate) struct UserProcess {
     pub(super) traffic: Option<Traffic>,
     /// The time in the run of its last transfer on a socket, if that found the socket broken.
     pub(super) broken_at: Option<Duration>,
+    pub(super) delayed_exit: Option<Box<DelayedExit>>,
 }
 
 impl UserProcess {
@@ -79,6 +83,7 @@ impl UserProcess {
             raised: None,
             traffic: None,
             broken_at: None,
+            delayed_exit: None,
         }
     }
 }

@@ -14,10 +14,14 @@ use super::{
 use crate::{
     linux::{
         objects::FileId,
-        tracee::{Backtrace, Unwinder},
+        tracee::{Backtrace, Inspector, Unwinder},
     },
     program::ProcessEvent,
 };
+
+/// The offsets in glibc's descriptor of a thread between which it names the joining thread. A
+/// detached thread names itself there.
+const JOINER_OFFSETS: std::ops::Range<u64> = 0x600..0x680;
 
 impl Kernel {
     /// Notes that the current thread writes `bytes` to a log, which is the open file `file`.
@@ -92,6 +96,9 @@ impl Kernel {
         if let Some(panic) = panic.filter(|_| is_fatal == Some(true)) {
             return self.report_panic(thread, &panic);
         }
+        if is_fatal == Some(false) {
+            self.output.observe(self.pid, ProcessEvent::PanicCaught);
+        }
         let Some(report) = thread.vitals.report.take() else {
             return;
         };
@@ -132,6 +139,28 @@ impl Kernel {
         }
     }
 
+    /// Reports whether a thread of the current process, which exits, has caught a panic.
+    pub(crate) fn report_caught_panics(&mut self) {
+        let has_caught = |it: &Thread| {
+            it.vitals
+                .panic
+                .as_ref()
+                .is_some_and(|it| it.is_fatal == Some(false))
+        };
+        if self.threads_in(self.pid).any(has_caught) {
+            self.output.observe(self.pid, ProcessEvent::PanicCaught);
+        }
+    }
+
+    fn is_detached(&self, thread: &Thread) -> bool {
+        Inspector::of(&thread.traced)
+            .registers()
+            .is_ok_and(|registers| {
+                let (own, mut offsets) = (registers.fs_base, JOINER_OFFSETS.step_by(8));
+                offsets.any(|it| self.memory().peek(own.wrapping_add(it)) == Some(own))
+            })
+    }
+
     fn is_last_act(&self, report: &Report) -> bool {
         !report.has_continued && report.is_recent(self.clock.now())
     }
@@ -140,15 +169,17 @@ impl Kernel {
         let report = thread.vitals.report.as_ref();
         let report = report.filter(|it| it.origin == Origin::Rust);
         let function = self.process.unwatched(|| panic.stack.failing_function());
+        let place = self.process.unwatched(|| panic.stack.own_line());
         let event = ProcessEvent::ThreadPanicked {
+            place: place.as_ref().map(|(file, line)| (file.as_str(), *line)),
+            is_detached: self.is_detached(thread),
+            is_failed_check: panic.stack.is_failed_check(),
             report: &String::from_utf8_lossy(report.map_or(&[][..], |it| &it.text)),
             name: &thread.settings.name.to_string(),
             function: function.as_deref(),
             has_lost_caller: panic.has_lost_caller || report.is_some_and(|it| it.has_lost_caller),
         };
-        if let Some(observer) = &mut self.output.observer {
-            observer(self.pid, event);
-        }
+        self.output.observe(self.pid, event);
     }
 
     fn report_death(&mut self, report: &Report) {
@@ -157,8 +188,6 @@ impl Kernel {
             is_main: matches!(report.origin, Origin::PythonMain | Origin::JavaMain),
             has_lost_caller: report.has_lost_caller,
         };
-        if let Some(observer) = &mut self.output.observer {
-            observer(self.pid, event);
-        }
+        self.output.observe(self.pid, event);
     }
 }

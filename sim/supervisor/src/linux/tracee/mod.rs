@@ -42,11 +42,11 @@ pub(crate) use loader::is_native_executable;
 pub(crate) use memory::{Accesses, Buffers, Excerpts, Memory, Region};
 pub(crate) use process::Tracee;
 pub(crate) use running::{Instruction, Interposer, Trap};
-pub(crate) use stack::{Backtrace, Sample, Unwinder, resolve};
+pub(crate) use stack::{Backtrace, Blocked, GoExit, GoLock, Sample, Unwinder, resolve};
 pub(crate) use startup::Launch;
 pub(crate) use thread::{CRASH_SIGNALS, TracedThread};
 pub(crate) use tracer::{prepare_clone, prepare_template, prepare_thread, reclaim_core};
-pub(crate) use watchdog::Watchdog;
+pub(crate) use watchdog::{LoopEvidence, Watchdog};
 
 /// The id of a program's first process. The ids of later threads and processes count up from it.
 pub(crate) const PROCESS_ID: u32 = 100;

@@ -284,7 +284,7 @@ impl Tracee {
         })
     }
 
-    fn cpu_time(&self, tid: Pid) -> Option<Duration> {
+    pub(super) fn cpu_time(&self, tid: Pid) -> Option<Duration> {
         let stat = std::fs::read(format!("/proc/{}/task/{tid}/stat", self.pid)).ok()?;
         let stat = String::from_utf8_lossy(&stat);
         // After the thread's name, fields 11 and 12 are the user and system time in units of 10 ms.

@@ -2,7 +2,7 @@
 
 use crate::linux::end::End;
 use nix::unistd::Pid;
-use squall_machine::BusyWaits;
+use squall_machine::{BusyWaits, Turn};
 use std::{sync::Arc, time::Duration};
 
 /// The factor by which the limit is higher for a program that still makes system calls.
@@ -15,7 +15,21 @@ const SHORTENING: u32 = 4;
 const ADVICE: &str = "Make the loop sleep or yield; if the computation really takes this long, \
                       raise SQUALL_WATCHDOG (seconds)";
 
+/// The evidence behind an [`End::Stuck`].
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum LoopEvidence {
+    /// The thread repeats a loop that changes nothing.
+    Spinning,
+    /// One turn, whose start is repeatable, has reached the limit.
+    EndlessTurn,
+    /// A limit that does not depend on the speed of this computer has been reached.
+    Counted,
+    /// The moment is not repeatable, or the loop may be a correct busy wait.
+    Inconclusive,
+}
+
 pub(crate) struct Watchdog {
+    pub(crate) evidence: LoopEvidence,
     /// The CPU time that a thread may use between two system calls.
     limit: Option<Duration>,
     /// The CPU time of the long computations since all threads last waited.
@@ -30,6 +44,7 @@ pub(crate) struct Watchdog {
 impl Watchdog {
     pub(crate) fn new(limit: Option<Duration>) -> Watchdog {
         Watchdog {
+            evidence: LoopEvidence::Counted,
             limit,
             busy: Duration::ZERO,
             found_endless_turn: false,
@@ -41,6 +56,23 @@ impl Watchdog {
     /// Notes that all threads wait.
     pub(crate) fn note_idle(&mut self) {
         self.busy = Duration::ZERO;
+    }
+
+    pub(crate) fn note_endless_spin(&mut self) {
+        self.evidence = LoopEvidence::Spinning;
+    }
+
+    /// Notes that an endless `turn` may only have waited for another thread.
+    pub(crate) fn note_possible_busy_wait(&mut self, turn: Turn) {
+        self.busy_waits.note_endless(turn);
+        if turn.next_precaution().is_some() {
+            self.evidence = LoopEvidence::Inconclusive;
+        }
+    }
+
+    fn expire(&mut self, evidence: LoopEvidence, reason: String) -> End {
+        self.evidence = evidence;
+        End::Stuck(reason)
     }
 
     pub(super) fn is_endless(&self, since_call: Duration) -> bool {
@@ -62,7 +94,7 @@ impl Watchdog {
         self.repeating
             .extend((is_repeat && is_at_site).then_some(tid));
         match self.limit {
-            Some(limit) if is_repeat && used >= limit / SHORTENING => Err(End::Stuck(format!(
+            Some(limit) if is_repeat && used >= limit / SHORTENING => Err(self.expire(LoopEvidence::Inconclusive, format!(
                 "ran for {limit:?} of CPU time without a system call, and still for {used:?} after \
                  the other threads had run first. {ADVICE}"
             ))),
@@ -76,11 +108,11 @@ impl Watchdog {
         self.busy += since_check;
         self.found_endless_turn = self.is_endless(since_call);
         match self.limit {
-            Some(limit) if self.found_endless_turn => Err(End::Stuck(format!(
+            Some(limit) if self.found_endless_turn => Err(self.expire(LoopEvidence::EndlessTurn, format!(
                 "ran for {limit:?} of CPU time without a system call. This is usually an endless \
                  loop, or a busy wait that no other thread ends within a second. {ADVICE}"
             ))),
-            Some(limit) if self.busy / BUSY_FACTOR >= limit => Err(End::Stuck(format!(
+            Some(limit) if self.busy / BUSY_FACTOR >= limit => Err(self.expire(LoopEvidence::Inconclusive, format!(
                 "and the node's other threads ran for {:?} of CPU time without ever all waiting. \
                  Computing takes almost no virtual time, so a busy loop keeps timers from expiring. \
                  {ADVICE}",
@@ -94,7 +126,6 @@ impl Watchdog {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use squall_machine::Turn;
 
     #[test]
     fn a_delayed_turn_counts_only_if_it_has_become_short() {

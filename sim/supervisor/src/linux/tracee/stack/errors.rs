@@ -36,6 +36,13 @@ impl Backtrace {
         Some(is_rust_thread && !self.is_truncated && !start[1..].iter().any(Code::catches))
     }
 
+    /// Returns whether a comparison, an index or arithmetic has raised this Rust panic.
+    pub(crate) fn is_failed_check(&self) -> bool {
+        const CHECKS: [&str; 3] = ["assert_failed", "panic_bounds_check", "panic_const"];
+        let mut symbols = self.frames.iter().filter_map(Code::symbol);
+        symbols.any(|name| name.contains("panicking") && CHECKS.iter().any(|it| name.contains(it)))
+    }
+
     /// Returns whether the Python interpreter prints a traceback after its program has ended.
     pub(crate) fn is_in_final_traceback(&self) -> bool {
         let mut outermost_first = self.frames.iter().rev().filter_map(Code::symbol);

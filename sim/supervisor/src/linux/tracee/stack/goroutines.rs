@@ -6,10 +6,10 @@ use super::unwind::{Backtrace, Code, Loaded, Unwinder};
 use crate::linux::tracee::code::Registers;
 
 // The offsets of `m`, `sched.sp`, `sched.pc` and `sched.g`.
-const THREAD: u64 = 48;
-const SAVED_SP: u64 = 56;
+pub(super) const THREAD: u64 = 48;
+pub(super) const SAVED_SP: u64 = 56;
 const SAVED_IP: u64 = 64;
-const ITSELF: u64 = 72;
+pub(super) const ITSELF: u64 = 72;
 
 /// The most goroutines of one process that are read.
 const GOROUTINES_MAX: u64 = 10_000;
@@ -17,12 +17,18 @@ const GOROUTINES_MAX: u64 = 10_000;
 impl Unwinder<'_> {
     /// Returns the stacks of the goroutines that no thread runs. Unwind the threads first.
     pub(crate) fn goroutines(&self) -> Vec<Backtrace> {
+        self.all_goroutines()
+            .filter_map(|it| self.parked(it))
+            .collect()
+    }
+
+    /// Returns the address of each goroutine.
+    pub(super) fn all_goroutines(&self) -> impl Iterator<Item = u64> {
         let (list, len) = self
             .modules()
             .find_map(|it| self.find_list(it))
             .unwrap_or_default();
-        let all = (0..len.min(GOROUTINES_MAX)).filter_map(|index| self.goroutine_at(list, index));
-        all.filter_map(|it| self.parked(it)).collect()
+        (0..len.min(GOROUTINES_MAX)).filter_map(move |index| self.goroutine_at(list, index))
     }
 
     fn goroutine_at(&self, list: u64, index: u64) -> Option<u64> {
@@ -55,7 +61,7 @@ impl Unwinder<'_> {
             })
     }
 
-    fn parked(&self, goroutine: u64) -> Option<Backtrace> {
+    pub(super) fn parked(&self, goroutine: u64) -> Option<Backtrace> {
         self.word(goroutine + THREAD).filter(|it| *it == 0)?;
         let mut registers = Registers::default();
         registers.0[Registers::SP] = self.word(goroutine + SAVED_SP).filter(|it| *it != 0)?;

@@ -2,9 +2,12 @@
 //! after it has ended.
 
 mod errors;
+mod go_locks;
 mod goroutines;
+mod looping;
 mod resolve;
 mod unwind;
 
+pub(crate) use go_locks::{Blocked, GoExit, GoLock};
 pub(crate) use resolve::{Sample, resolve};
 pub(crate) use unwind::{Backtrace, Unwinder};

@@ -146,6 +146,28 @@ pub(crate) fn resolve(mut samples: Vec<Sample>) -> Vec<Stack> {
 }
 
 impl Backtrace {
+    /// Like [`Backtrace::failing_function`], but passes over the calls that are inlined into it.
+    pub(super) fn enclosing_function(&self) -> Option<String> {
+        let mut resolver = Resolver::new(Sources::Embedded);
+        let lines = self
+            .frames
+            .iter()
+            .flat_map(|it| resolver.lines(it).into_iter().rev());
+        let name = lines
+            .filter(|it| !it.is_runtime)
+            .find_map(|it| it.function)?;
+        Some(shorten(name).replace(char::is_control, " "))
+    }
+
+    /// Returns the file and the line of the innermost call outside the runtime.
+    pub(crate) fn own_line(&self) -> Option<(String, u32)> {
+        let mut resolver = Resolver::new(Sources::Embedded);
+        let mut lines = self.frames.iter().flat_map(|it| resolver.lines(it));
+        lines
+            .find(|it| !it.is_runtime)
+            .and_then(|it| it.file.zip(it.line))
+    }
+
     /// Returns the innermost named function outside the runtime and any crash handler. It depends
     /// only on the contents of the files that the program has loaded.
     pub(crate) fn failing_function(&self) -> Option<String> {
