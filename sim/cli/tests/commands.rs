@@ -73,6 +73,8 @@ mod symptoms;
 mod system_files;
 mod targets;
 mod test_command;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod test_environment;
 mod tidy;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod tolerance;

@@ -1,6 +1,8 @@
 //! Writes the system file and the scenarios of a test command.
 
+mod mentions;
 mod paths;
+mod variables;
 
 use super::{
     options::TestCommand,
@@ -20,6 +22,7 @@ use std::{
     fs,
     path::{Path, PathBuf},
 };
+use variables::{Shell, Variables, may_be_secret, python_of};
 
 pub(super) const UNDISTURBED: &str = "undisturbed";
 pub(super) const SCHEDULES: &str = "schedules";
@@ -38,6 +41,7 @@ pub struct TestFiles {
     pub(super) label: String,
     pub(super) name: String,
     dir: PathBuf,
+    variables: Variables,
 }
 
 impl TestCommand {
@@ -49,6 +53,7 @@ impl TestCommand {
         let regressions = find_files(&Vec::from_iter(regressions_dir())).unwrap_or_default();
         let system_of = |file: &PathBuf| recorded_system_file(&input::read(file).ok()?);
         let kept = Vec::from_iter(regressions.iter().filter_map(system_of));
+        let shell = Shell::read(self, &current);
         let mut all: Vec<TestFiles> = Vec::new();
         for program in toolchain::programs(&self.words, &current, scratch.path())? {
             program.require_tests()?;
@@ -56,10 +61,12 @@ impl TestCommand {
             // A crate's library and its binary have the same name.
             let twins = all.iter().filter(|it| it.name.starts_with(&name)).count();
             name.extend((twins > 0).then(|| format!("-{}", twins + 1)));
+            let variables = shell.variables_of(self, &program);
             let files = TestFiles {
                 command: self.clone(),
                 label: program.label().to_string(),
-                dir: reports.join("tests").join(&name),
+                dir: reports.join("tests").join(name.clone() + &variables.suffix),
+                variables,
                 name,
             };
             files.write(&program, reports)?;
@@ -71,13 +78,20 @@ impl TestCommand {
     /// Returns a name that is the same in every checkout and build, so that regressions keep applying.
     /// Other settings give another name, so that earlier runs keep their system file.
     ///
-    /// Earlier releases hashed absolute paths into the project as they were written. That name is
-    /// used if it is among `kept`, the names that regressions have.
+    /// Earlier releases hashed absolute paths into the project as they were written, and the values
+    /// of all variables. That name is used
+    /// if it is among `kept`, the names that regressions have.
     fn system_name(&self, program: &Program, kept: &[String]) -> String {
         let literal = self.hashed_name(program, &String::clone);
+        let mut public = self.clone();
+        let secrets = public
+            .env
+            .iter_mut()
+            .filter(|(name, value)| may_be_secret(name, value));
+        secrets.for_each(|(_, value)| value.clear());
         match kept.iter().any(|name| name.starts_with(&literal)) {
             true => literal,
-            false => self.hashed_name(program, &|it| in_copy(it, project_root(&program.dir))),
+            false => public.hashed_name(program, &|it| in_copy(it, project_root(&program.dir))),
         }
     }
 
@@ -257,7 +271,7 @@ impl TestFiles {
         let given = program
             .env
             .iter()
-            .chain(&command.env)
+            .chain(&self.variables.stored)
             .map(|(name, value)| (name.as_str(), value.as_str()));
         let env = DEFAULT_ENV
             .into_iter()
@@ -280,7 +294,11 @@ impl TestFiles {
                 mounts.insert(at, source.clone().into());
             }
         }
-        Ok(json!({
+        let python = python_of(program).map(|it| match is_in_project(&it, root) {
+            true => between(&base, &it),
+            false => text_of(&it),
+        });
+        let mut system = json!({
             "format": 1,
             "name": self.name,
             "binary": binary,
@@ -301,6 +319,13 @@ impl TestFiles {
             "checks": command.check.as_ref().map(|it| json!({ "check": run(it) })),
             // Tests crash their children on purpose, and report the result in their exit code.
             "expected_failures": [{ "kind": "child-crash" }],
-        }))
+        });
+        if let Some(python) = python {
+            system["test"]["python"] = python?.into();
+        }
+        if !self.variables.inherited.is_empty() {
+            system["test"]["inherit"] = self.variables.inherited.clone().into();
+        }
+        Ok(system)
     }
 }
