@@ -1,6 +1,7 @@
 //! The policy by which a node's threads are stalled between their instructions.
 
 use crate::Span;
+use squall_history::internal::Hold;
 use std::fmt;
 
 /// A kind of place in a program at which a thread can be stalled.
@@ -17,6 +18,8 @@ pub enum StallPoint {
     Calls,
     /// The coverage callbacks of a program that is instrumented for the Antithesis SDKs.
     Coverage,
+    /// Loads outside the stack.
+    Loads,
 }
 
 impl StallPoint {
@@ -27,6 +30,7 @@ impl StallPoint {
         ("stores", StallPoint::Stores),
         ("calls", StallPoint::Calls),
         ("coverage", StallPoint::Coverage),
+        ("loads", StallPoint::Loads),
     ];
 }
 
@@ -40,6 +44,9 @@ pub struct Preemption {
     pub stall: Span,
     /// A regular expression that limits the stalls to the functions whose names contain a match.
     pub functions: Option<String>,
+    /// The places that replace `at` and `functions`. An empty list requests a profile.
+    #[doc(hidden)]
+    pub holds: Option<Vec<Hold>>,
 }
 
 impl Preemption {
@@ -49,6 +56,7 @@ impl Preemption {
             at,
             stall,
             functions: None,
+            holds: None,
         }
     }
 }
@@ -57,6 +65,13 @@ impl Preemption {
 /// have coverage callbacks, so those are named only if they are the sole kind.
 impl fmt::Display for Preemption {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(holds) = &self.holds {
+            let names = Vec::from_iter(holds.iter().map(|it| it.at.as_str()));
+            return match names.is_empty() {
+                true => f.write_str("at any place"),
+                false => write!(f, "at {}", names.join(", ")),
+            };
+        }
         let used = StallPoint::WORDS
             .iter()
             .filter(|it| self.at.contains(&it.1))

@@ -12,5 +12,6 @@ pub use crate::{
     incident::{concluded, conclusion_of, error_incident, identity_of, named_incident},
     loss::{Loss, LossRun, LossStep, list_nodes},
     notice::{ExitDetails, Notice, assertions, exit_details, incidents, stalls},
+    places::{EXIT_PLACE, Hold, Place, PlaceProfile, Sharing},
     view::{attach, attachment, exit_details_in, inherit},
 };

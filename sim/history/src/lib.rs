@@ -55,6 +55,7 @@ mod observe;
 mod outcome;
 mod ownership;
 mod payload;
+mod places;
 mod probed_state;
 mod rng;
 pub mod stacks;

@@ -5,6 +5,7 @@ mod tests;
 
 use crate::error_level::ErrorLevel;
 use crate::loss::{Loss, LossStep};
+use crate::places::PlaceProfile;
 use crate::{Entry, Incident, NodeId, OpId, Party, SimTime, Stall, assertions::AssertionSummary};
 use crate::{execution::ExecutionRecord, identity::Identity, incident::conclusion_of};
 use serde::{Deserialize, Serialize};
@@ -43,6 +44,13 @@ pub enum Notice {
         /// The stall.
         #[serde(flatten)]
         stall: Stall,
+    },
+    /// A program whose places were profiled has ended.
+    Profile {
+        /// The node that ran the program.
+        node: NodeId,
+        /// The places.
+        profile: Box<PlaceProfile>,
     },
     /// A trial after the faults has made a step.
     Loss {
@@ -94,7 +102,9 @@ impl Notice {
             Notice::Incident { host, .. } => Some(*host),
             Notice::Exit { node, .. } | Notice::Stall { node, .. } => Some(Party::Node(*node)),
             Notice::Loss { loss, .. } => loss.lost.first().copied().map(Party::Node),
-            Notice::GracefulRestart { node, .. } => Some(Party::Node(*node)),
+            Notice::GracefulRestart { node, .. } | Notice::Profile { node, .. } => {
+                Some(Party::Node(*node))
+            }
             Notice::Assertions(_) => None,
             Notice::Execution(record) => Some(Party::Client(record.client)),
         }
@@ -114,6 +124,9 @@ impl fmt::Display for Notice {
                 write!(f, "is about to exit: {}", details.notes.join("; "))
             }
             Notice::Stall { stall, .. } => stall.fmt(f),
+            Notice::Profile { profile, .. } => {
+                write!(f, "has been profiled (places: {})", profile.places.len())
+            }
             Notice::Execution(record) => record.fmt(f),
             Notice::Loss { loss, step } => loss.describe(*step, f),
             Notice::GracefulRestart {

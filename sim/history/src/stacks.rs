@@ -18,6 +18,9 @@ pub enum DumpReason {
     Stuck,
     /// The run was aborted because the program did not start or never waited.
     Aborted,
+    /// A fault held a thread. Its stack comes first, and any second one is that of a thread that
+    /// ran meanwhile.
+    Held,
 }
 
 /// The stacks of one program at one time.

@@ -16,6 +16,11 @@ pub struct Stall {
     pub function: String,
     /// The position in the function, such as `at server+0x1a2b`.
     pub position: String,
+    /// The name of the place, if the fault lists it. The stall then ends early if no other thread
+    /// can run.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub place: Option<String>,
 }
 
 impl Stall {
@@ -26,6 +31,7 @@ impl Stall {
             nanos,
             function,
             position,
+            place: None,
         }
     }
 }
@@ -33,9 +39,10 @@ impl Stall {
 impl fmt::Display for Stall {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let length = format_duration(Duration::from_micros(self.nanos.div_ceil(1_000)));
+        let bound = if self.place.is_some() { "at most " } else { "" };
         write!(
             f,
-            "thread {} stalled for {length} in {} ({})",
+            "thread {} stalled for {bound}{length} in {} ({})",
             self.thread, self.function, self.position
         )
     }

@@ -7,7 +7,8 @@ use crate::{
 use squall_effect::Preemption;
 use squall_env::LocalInstant;
 use squall_history::{
-    ClientId, Incident, NodeId, SeededStream, SimTime, Stall, assertions::SdkReport, stream,
+    ClientId, Incident, NodeId, SeededStream, SimTime, Stall, assertions::SdkReport,
+    internal::PlaceProfile, stream,
 };
 use std::{
     net::IpAddr,
@@ -206,11 +207,24 @@ impl Machine {
         until: SimTime,
         on_stall: impl Fn(Stall) + Send + Sync + 'static,
     ) {
-        let on_stall = Box::new(on_stall);
+        self.preempt_and_profile(host, policy, until, on_stall, drop);
+    }
+
+    /// Like [`Machine::preempt`], with a receiver for the profiles that `policy` may request.
+    #[doc(hidden)]
+    pub fn preempt_and_profile(
+        &self,
+        host: HostId,
+        policy: Preemption,
+        until: SimTime,
+        on_stall: impl Fn(Stall) + Send + Sync + 'static,
+        on_profile: impl Fn(PlaceProfile) + Send + Sync + 'static,
+    ) {
         let fault = Arc::new(ActivePreemption {
             policy,
             until,
-            on_stall,
+            on_stall: Box::new(on_stall),
+            on_profile: Box::new(on_profile),
         });
         self.lock().1.hosts[host.0].preemptions.push(fault);
     }

@@ -1,7 +1,7 @@
 //! The request that a host's external programs have their threads stalled.
 
 use squall_effect::Preemption;
-use squall_history::{SimTime, Stall};
+use squall_history::{SimTime, Stall, internal::PlaceProfile};
 
 /// A `preempt` fault on one host. It outlasts restarts.
 #[non_exhaustive]
@@ -12,4 +12,7 @@ pub struct ActivePreemption {
     pub until: SimTime,
     /// The receiver of each stall. It is called while the machine is unlocked.
     pub on_stall: Box<dyn Fn(Stall) + Send + Sync>,
+    /// Likewise for the profile of each program that ends, if the policy requests one.
+    #[doc(hidden)]
+    pub on_profile: Box<dyn Fn(PlaceProfile) + Send + Sync>,
 }

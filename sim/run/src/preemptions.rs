@@ -44,9 +44,16 @@ impl PreemptedNode {
                 preempted.record_stall(&context, stall);
             }
         };
-        context
-            .machine
-            .preempt(context.host(target), policy.clone(), until, on_stall);
+        let (weak, profiled) = (Arc::downgrade(context), started.clone());
+        let on_profile = move |profile| {
+            if let Some(context) = weak.upgrade() {
+                let (text, profile) = (format!("profile {node}"), Box::new(profile));
+                profiled.record(&context, text, EffectResult::Started);
+                context.record(Notice::Profile { node, profile }.into_entry());
+            }
+        };
+        let (machine, host) = (&context.machine, context.host(target));
+        machine.preempt_and_profile(host, policy.clone(), until, on_stall, on_profile);
         Some(started)
     }
 
@@ -63,6 +70,7 @@ impl PreemptedNode {
     pub(crate) fn finish(&self, context: &RunContext) {
         let PreemptedNode { node, policy, .. } = self;
         let (text, result) = match self.stalls.load(Relaxed) {
+            0 if policy.holds.as_ref().is_some_and(Vec::is_empty) => return,
             0 => (
                 format!(
                     "no thread of {node} was stalled: it has only one, or none arrived {policy}"

@@ -19,7 +19,9 @@ pub mod need {
 
 pub use crate::model::{Aim, CANDIDATES_PER_RUN, Capacity, FAULTS_EXTENDED, WhatIf};
 pub use crate::model::{LIST_TESTS, PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
+pub use crate::model::{Places, held_places};
 pub use crate::plan::outline::{Outline, Outliner, has_feedback};
+pub use crate::probe::places::{profile_plan, set_places};
 pub use crate::topology::Topology;
 
 /// Returns the changes that an experiment has made to the power losses of `plan`.

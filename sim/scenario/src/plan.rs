@@ -273,6 +273,7 @@ pub(crate) fn plan_with(registry: &[&dyn Strategy], scenario: &Scenario, seed: u
 fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
     let (mut plan, mut drawn, nodes) = (draft.plan, draft.faults, draft.nodes);
     (plan.swarm, plan.swarm_shape, plan.calibration) = (None, SwarmShape::default(), None);
+    plan.places = None;
     // Sort by start time, with event-triggered faults first.
     drawn.sort_by_key(|fault| match fault.start {
         PlannedStart::At(at) => at,

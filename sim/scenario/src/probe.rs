@@ -1,4 +1,4 @@
-//! Measures a service with probe runs, for `calibration: auto` and `crash_points`.
+//! Measures a service with probe runs, for `calibration: auto`, `crash_points` and a test's swarm.
 //!
 //! Like the shrinker, this module only proposes plans and interprets their results. The engine runs
 //! them.
@@ -9,6 +9,7 @@ mod crash_points;
 mod draft;
 mod failures;
 mod observed;
+pub(crate) mod places;
 mod sites;
 mod stack;
 mod summary;
@@ -22,7 +23,7 @@ pub use observed::{Observed, Runner, Stop};
 use crate::{
     Calibration, Diagnostics, Scenario,
     language::Value,
-    model::{CalibrationSetting, Chain, Chains, PointList},
+    model::{CalibrationSetting, Chain, Chains, Places, PointList},
     parse_value, plan,
     yaml::flow,
 };
@@ -36,6 +37,8 @@ pub struct Measurements {
     calibration: Option<String>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     crash_points: Option<PointList>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    places: Option<Places>,
     /// The probes of the calibration that broke the service.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     failed_probes: Vec<FailedProbe>,
@@ -47,6 +50,7 @@ impl Measurements {
         Measurements {
             calibration: self.calibration.clone(),
             crash_points: self.crash_points.as_ref().map(|it| it.for_seed(seed)),
+            places: self.places.as_ref().map(|it| it.for_seed(seed)),
             failed_probes: Vec::new(),
         }
     }
@@ -76,6 +80,7 @@ impl Scenario {
         let all = Measurements {
             calibration: known.map(|it| flow(&it.write())),
             crash_points: self.crash_list.as_deref().cloned(),
+            places: self.places.as_deref().cloned(),
             failed_probes: (self.calibration()).map_or(vec![], |it| it.failed_probes.clone()),
         };
         Some(all).filter(|all| *all != Measurements::default())
@@ -93,6 +98,7 @@ impl Scenario {
             self.set_calibration(*values);
         }
         self.crash_list = measurements.crash_points.clone().map(Into::into);
+        self.places = measurements.places.clone().map(Into::into);
         Ok(())
     }
 }
@@ -137,6 +143,12 @@ pub(crate) fn measure_with_notes(
              enough. Add `swarm.chains`, or remove it"
                 .to_string(),
         );
+    }
+    if scenario.runs_test() && scenario.swarm.is_some() && scenario.places.is_none() {
+        let (found, note) = places::profile(scenario, run);
+        lines.push(format!("{} places at which to hold threads", found.len()));
+        notes.extend(note);
+        places::set_places(scenario, found);
     }
     if scenario.crash_points.is_some() && scenario.crash_list.is_none() {
         let measure = |run: &mut Runner<'_>| crash_points::list(scenario, run);

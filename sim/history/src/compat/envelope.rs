@@ -91,7 +91,9 @@ impl Notice {
             Notice::Stall { stall, .. } => stall.into(),
             Notice::Assertions(summary) => summary.into(),
             Notice::Execution(record) => wrap(EXECUTION, &record),
-            Notice::Loss { .. } | Notice::GracefulRestart { .. } => wrap(WHOLE, &self),
+            Notice::Loss { .. } | Notice::GracefulRestart { .. } | Notice::Profile { .. } => {
+                wrap(WHOLE, &self)
+            }
         };
         EntryKind::Node { node, saw }
     }

@@ -38,6 +38,7 @@ use crate::{
     },
 };
 use squall_effect::StallPoint;
+use squall_history::internal::Hold;
 use std::time::Duration;
 
 type Built = Box<dyn Fault>;
@@ -230,8 +231,14 @@ pub(crate) fn preempt(
         at: Set(places.to_vec()),
         stall: SampledSpan(stall),
         functions: None,
+        hold: None,
         duration: Span::fixed(length),
     })
+}
+
+/// Returns a `preempt` fault on all nodes that lists its places.
+pub(crate) fn holds(all: Vec<Hold>, stall: Option<Span>, length: Duration) -> Built {
+    Box::new(Preempt::holding(all, stall, length))
 }
 
 pub(crate) fn partition(shape: Shape, direction: Direction, length: Duration) -> Built {

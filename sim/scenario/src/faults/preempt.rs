@@ -6,7 +6,7 @@ use crate::{
     effect::{ClusterView, Effect},
     language::{Value, arguments, as_text, word_value},
     target::{NodeTarget, Target},
-    values::{SampledSpan, Set, Span},
+    values::{List, Number, SampledSpan, Set, Span},
     yaml::{Diagnostic, Node},
 };
 use serde_json::json;
@@ -14,8 +14,10 @@ use squall_effect::{
     Preemption,
     StallPoint::{self, Atomics, Calls, Coverage, Locks, Stores},
 };
-use squall_history::SeededStream;
+use squall_history::{SeededStream, internal::Hold};
 use std::time::Duration;
+
+const DEFAULT_PLACES: [StallPoint; 3] = [Locks, Atomics, Coverage];
 
 const DEFAULT_STALL: SampledSpan = SampledSpan(Span {
     min: Duration::from_micros(100),
@@ -29,11 +31,13 @@ arguments! {
         /// the nodes whose threads are stalled
         target: NodeTarget,
         /// the kinds of place at which a thread may be stalled
-        at: Set<StallPoint> = Set(vec![Locks, Atomics, Coverage]),
+        at: Set<StallPoint> = Set(DEFAULT_PLACES.to_vec()),
         /// the length of a stall, drawn for each one
         stall: SampledSpan = DEFAULT_STALL,
         /// limits the stalls to the functions whose names contain a match
         functions: Option<FunctionPattern>,
+        /// the exact places, which replace `at` and `functions`; an empty list only profiles a test
+        hold: Option<List<HeldPlace>>,
         /// the duration of the fault
         duration ["for"]: Span,
     }
@@ -42,9 +46,60 @@ arguments! {
             check.error("at", "`at` must list at least one kind of place").help =
                 Some("omit it for `[locks, atomics, coverage]`".to_string());
         }
+        if args.hold.is_some() && (args.functions.is_some() || args.at.0 != DEFAULT_PLACES) {
+            check.error("hold", "`hold` cannot be combined with `at` or `functions`").help =
+                Some("remove one of them".to_string());
+        }
         if args.stall.0.min.is_zero() {
             check.error("stall", "`stall` must be greater than 0");
         }
+    }
+}
+
+arguments! {
+    /// A place at which threads wait until no other thread can run.
+    pub(crate) struct HeldPlace, "a hold" {
+        /// the place
+        at: PlaceName,
+        /// the number of the only arrival to hold
+        arrival: Option<Number<1, 100_000>>,
+        /// the time for which the hold continues even if no other thread can run
+        wait: Option<Duration>,
+        /// the places to report if another thread reaches them meanwhile
+        rivals: List<PlaceName> = List(vec![]),
+    }
+}
+
+impl From<Hold> for HeldPlace {
+    fn from(hold: Hold) -> HeldPlace {
+        HeldPlace {
+            at: PlaceName(hold.at),
+            arrival: hold.arrival.map(|it| Number(it.into())),
+            wait: hold.wait,
+            rivals: List(hold.rivals.into_iter().map(PlaceName).collect()),
+        }
+    }
+}
+
+impl From<&HeldPlace> for Hold {
+    fn from(place: &HeldPlace) -> Hold {
+        Hold {
+            at: place.at.0.clone(),
+            arrival: place.arrival.map(|it| it.0 as u32),
+            wait: place.wait,
+            rivals: place.rivals.0.iter().map(|it| it.0.clone()).collect(),
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct PlaceName(String);
+
+impl Value for PlaceName {
+    as_text!("a place, such as `main.put#3`", json!({ "type": "string" }));
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        Some(PlaceName(decoder.text(node, &Self::form())?.to_string()))
     }
 }
 
@@ -69,6 +124,45 @@ impl Value for FunctionPattern {
     }
 }
 
+impl Preempt {
+    pub(super) fn holding(all: Vec<Hold>, stall: Option<Span>, length: Duration) -> Preempt {
+        Preempt {
+            target: NodeTarget(Target::All),
+            at: Set(DEFAULT_PLACES.to_vec()),
+            stall: stall.map_or(DEFAULT_STALL, SampledSpan),
+            functions: None,
+            hold: Some(List(all.into_iter().map(HeldPlace::from).collect())),
+            duration: Span::fixed(length),
+        }
+    }
+
+    fn with_holds(&self, all: Vec<HeldPlace>) -> Preempt {
+        Preempt {
+            hold: Some(List(all)),
+            ..self.clone()
+        }
+    }
+}
+
+/// Returns the schedules that lack one hold, and then those in which one holds less.
+fn simpler_schedules(all: &[HeldPlace]) -> Vec<Vec<HeldPlace>> {
+    let replaced = |index: usize, by: &[HeldPlace]| [&all[..index], by, &all[index + 1..]].concat();
+    let mut found = Vec::from_iter((0..all.len()).rev().map(|index| replaced(index, &[])));
+    found.retain(|it| !it.is_empty());
+    for (index, hold) in all.iter().enumerate() {
+        let first = hold.arrival.or(Some(Number(1)));
+        for (arrival, wait) in [(hold.arrival, None), (first, hold.wait)] {
+            let simpler = HeldPlace {
+                arrival,
+                wait,
+                ..hold.clone()
+            };
+            found.extend((simpler != *hold).then(|| replaced(index, &[simpler])));
+        }
+    }
+    found
+}
+
 impl Kind for Preempt {
     const NAME: &'static str = "preempt";
     const FAMILY: Family = Family::Process;
@@ -89,12 +183,17 @@ impl Kind for Preempt {
             at: Set(rng.pick(&kinds).to_vec()),
             stall: DEFAULT_STALL,
             functions: None,
+            hold: None,
             duration: Span::millis(1_000, 4_000),
         }
     }
 
     /// The defaults are not simpler, because they allow stalls at more places.
     fn simplified(&self) -> Vec<Self> {
+        if let Some(all) = &self.hold {
+            let simpler = simpler_schedules(&all.0).into_iter();
+            return simpler.map(|it| self.with_holds(it)).collect();
+        }
         let without = |index| {
             let mut fewer = self.clone();
             fewer.at.0.remove(index);
@@ -111,6 +210,9 @@ impl Kind for Preempt {
     }
 
     fn in_function(&self, name: &str) -> Option<Box<dyn super::Fault>> {
+        if self.hold.is_some() {
+            return None;
+        }
         let escaped = |c: char| {
             r"\.+*?()|[]{}^$"
                 .contains(c)
@@ -135,6 +237,7 @@ impl PlannedEffects for PlannedPreempt {
     fn preemption(&self) -> Option<Preemption> {
         let mut policy = Preemption::new(self.at.0.clone(), self.stall.0);
         policy.functions = self.functions.clone().map(|pattern| pattern.0);
+        policy.holds = (self.hold.as_ref()).map(|all| all.0.iter().map(Hold::from).collect());
         Some(policy)
     }
 }

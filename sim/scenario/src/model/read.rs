@@ -277,6 +277,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         calibration: document.calibration,
         crash_points: document.crash_points,
         crash_list: None,
+        places: None,
         swarm_shape: document
             .swarm
             .as_ref()

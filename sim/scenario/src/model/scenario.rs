@@ -68,6 +68,8 @@ pub struct Scenario {
     /// The `crash_points` section and, once probes have run, its points. Both are `None` in a plan.
     pub(crate) crash_points: Option<CrashPoints>,
     pub(crate) crash_list: Option<Arc<PointList>>,
+    /// The places of a test program, once probes have found them.
+    pub(crate) places: Option<Arc<super::Places>>,
     /// The random mix of additional faults. It is `None` in a plan, which lists the drawn faults in
     /// `faults`.
     pub swarm: Option<Swarm>,

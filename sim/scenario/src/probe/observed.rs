@@ -5,7 +5,7 @@ use super::{
     stack::Stack,
     temporary::{pattern_of, scratch_files},
 };
-use crate::{Plan, Scenario, topology::Topology};
+use crate::{Plan, Scenario, model::Places, topology::Topology};
 use serde::{Deserialize, Serialize};
 use squall_history::{
     CommandOp, Effect, EffectChange, Entry, EntryKind, LEADER_INFERRED, NodeId, OpId, Party,
@@ -122,6 +122,8 @@ pub struct Observed {
     pub(super) reached: Vec<Reached>,
     #[serde(default)]
     pub(super) stack: Stack,
+    #[serde(default)]
+    pub(super) places: Places,
     pub(super) end: Duration,
     /// The first checker whose verdict is not `valid`, if the run was checked.
     pub failed_checker: Option<String>,
@@ -168,6 +170,7 @@ impl Observed {
     /// Adds the next entries of the history. `system_calls` is the running total over the whole run.
     pub fn add(&mut self, entries: &[Entry], system_calls: &[(SimTime, u64)]) {
         self.system_calls = Vec::from_iter(system_calls.iter().map(|(at, n)| (elapsed(*at), *n)));
+        self.places.add(entries);
         for entry in entries {
             let now = elapsed(entry.t);
             self.end = now;

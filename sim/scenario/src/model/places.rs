@@ -1,0 +1,236 @@
+//! The places of a test program, and the choice of those at which a seed holds threads.
+
+use serde::{Deserialize, Serialize};
+use squall_history::{
+    Entry, SeededStream,
+    internal::{EXIT_PLACE, Hold, Notice, Place, PlaceProfile, Sharing, stalls},
+    stream,
+};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// The number of places of a schedule. Each entry is equally likely.
+const DEPTHS: [usize; 5] = [1, 1, 2, 2, 3];
+
+/// The microseconds for which a hold outlasts idle threads, if it does.
+const WAITS: [u64; 3] = [100, 400, 2_000];
+
+/// The factor by which the arrivals at a hot place may exceed those that were counted.
+const HOT_FACTOR: u32 = 8;
+
+/// 2^64 divided by the golden ratio. Its multiples cover a range evenly, from any start.
+const GOLDEN_STEP: u64 = 0x9e37_79b9_7f4a_7c15;
+
+const RIVALS_MAX: usize = 3;
+
+/// The places that the undisturbed runs of a test have reached.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Places {
+    profile: PlaceProfile,
+    /// The holds of the one seed to which this has been reduced.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    chosen: Option<Vec<Hold>>,
+}
+
+/// Returns the percentage of the choices that go to all places like this one.
+fn share(place: &Place) -> u64 {
+    match (place.sharing, place.is_library) {
+        (Sharing::Contended, false) => 55,
+        (Sharing::Contended, true) => 20,
+        (Sharing::Shared, false) => 14,
+        (Sharing::Private, false) => 8,
+        (Sharing::Shared | Sharing::Private, true) => 3,
+    }
+}
+
+/// Returns the names of the places at which a run has held a thread.
+pub fn held_places(history: &[Entry]) -> BTreeSet<String> {
+    let all = stalls(history).filter_map(|(.., stall)| stall.place);
+    all.filter(|it| it != EXIT_PLACE).collect()
+}
+
+impl Places {
+    /// Adds the profile in `history`, if it has one.
+    pub fn add(&mut self, history: &[Entry]) {
+        for entry in history {
+            if let Some(Notice::Profile { profile, .. }) = Notice::of(&entry.what) {
+                self.add_profile(*profile);
+            }
+        }
+    }
+
+    /// Adds the places of other runs of the same test.
+    pub fn merge(&mut self, other: Places) {
+        self.add_profile(other.profile);
+    }
+
+    fn add_profile(&mut self, other: PlaceProfile) {
+        let own = &mut self.profile;
+        own.is_concurrent |= other.is_concurrent;
+        own.is_interpreted |= other.is_interpreted;
+        own.unexplored_runtime = own.unexplored_runtime.take().or(other.unexplored_runtime);
+        let indexes = BTreeMap::from_iter(own.places.iter().map(|it| it.name.clone()).zip(0..));
+        for place in other.places {
+            let Some(&index) = indexes.get(&place.name) else {
+                own.places.push(place);
+                continue;
+            };
+            let known: &mut Place = &mut own.places[index];
+            known.arrivals = known.arrivals.max(place.arrivals);
+            known.sharing = known.sharing.max(place.sharing);
+            known.is_hot |= place.is_hot;
+            for rival in place.rivals {
+                if known.rivals.len() < RIVALS_MAX && !known.rivals.contains(&rival) {
+                    known.rivals.push(rival);
+                }
+            }
+        }
+    }
+
+    /// Returns the number of places.
+    pub fn len(&self) -> usize {
+        self.profile.places.len()
+    }
+
+    /// Returns true if there is no place.
+    pub fn is_empty(&self) -> bool {
+        self.len() == 0
+    }
+
+    /// Returns whether the test's own code had several threads or goroutines.
+    pub fn is_concurrent(&self) -> bool {
+        self.profile.is_concurrent
+    }
+
+    /// Returns the name of a runtime that had several threads, but whose programs have no places.
+    pub fn unexplored_runtime(&self) -> Option<&str> {
+        self.profile.unexplored_runtime.as_deref()
+    }
+
+    pub(crate) fn is_interpreted(&self) -> bool {
+        self.profile.is_interpreted
+    }
+
+    /// Returns only what is needed to plan `seed`.
+    pub(crate) fn for_seed(&self, seed: u64) -> Places {
+        Places {
+            profile: PlaceProfile {
+                places: Vec::new(),
+                unexplored_runtime: self.profile.unexplored_runtime.clone(),
+                ..self.profile
+            },
+            chosen: Some(self.holds(seed)),
+        }
+    }
+
+    /// Returns the schedule of `seed`, which is never empty.
+    pub(crate) fn holds(&self, seed: u64) -> Vec<Hold> {
+        if let Some(chosen) = &self.chosen {
+            return chosen.clone();
+        }
+        let (rng, all) = (&mut stream(seed, "test holds"), &self.profile.places);
+        // Consecutive seeds start from different places, so few of them cover all the likely ones.
+        let mut indexes = Vec::from_iter(self.weighted(seed.wrapping_mul(GOLDEN_STEP)));
+        for _ in 1..*rng.pick(&DEPTHS) {
+            let rival = indexes.last().and_then(|it| self.near_rival(*it, rng));
+            let next = rival.filter(|_| rng.ratio(1, 2));
+            let next = next.or_else(|| self.weighted(rng.bits()));
+            indexes.extend(next.filter(|it| !indexes.contains(it)));
+        }
+        let mut holds = Vec::from_iter(indexes.iter().map(|it| draw_hold(&all[*it], rng)));
+        if rng.ratio(1, 2) || holds.is_empty() {
+            holds.push(Hold {
+                at: EXIT_PLACE.to_string(),
+                ..Hold::default()
+            });
+        }
+        holds
+    }
+
+    /// Returns the index of the place at `fraction / 2^64` of the total weight.
+    fn weighted(&self, fraction: u64) -> Option<usize> {
+        let mut classes = BTreeMap::<u64, Vec<usize>>::new();
+        for (index, place) in self.profile.places.iter().enumerate() {
+            classes.entry(share(place)).or_default().push(index);
+        }
+        let mut rest = (fraction >> 32) * classes.keys().sum::<u64>();
+        classes.iter().rev().find_map(|(share, members)| {
+            let position = (rest / share * members.len() as u64) >> 32;
+            rest = rest.saturating_sub(share << 32);
+            members.get(position as usize).copied()
+        })
+    }
+
+    /// Returns a rival of a place, or one of the places that follow that rival.
+    fn near_rival(&self, index: usize, rng: &mut SeededStream) -> Option<usize> {
+        let all = &self.profile.places;
+        let rivals = Some(&all[index].rivals).filter(|it| !it.is_empty())?;
+        let name = rng.pick(rivals);
+        let start = all.iter().position(|it| it.name == *name)?;
+        let mut following = (start..all.len()).filter(|it| share(&all[*it]) >= share(&all[start]));
+        following.nth(rng.below(3) as usize)
+    }
+}
+
+fn draw_hold(place: &Place, rng: &mut SeededStream) -> Hold {
+    let counted = u64::from(place.arrivals.max(1));
+    let arrival = match rng.below(10) {
+        0..5 => None,
+        5 | 6 => Some(1),
+        7 => Some(counted - rng.below(counted.min(2))),
+        8 if place.is_hot => Some(rng.in_range(1..=counted * u64::from(HOT_FACTOR))),
+        _ => Some(rng.in_range(1..=counted)),
+    };
+    let waits = arrival.is_some() && rng.ratio(1, 2);
+    Hold {
+        at: place.name.clone(),
+        arrival: arrival.map(|it| it as u32),
+        wait: waits.then(|| Duration::from_micros(*rng.pick(&WAITS))),
+        rivals: place.rivals.clone(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn places(contended: usize, private: usize) -> Places {
+        let place = |number| Place {
+            name: format!("f#{number}"),
+            arrivals: 2,
+            sharing: match number < contended {
+                true => Sharing::Contended,
+                false => Sharing::Private,
+            },
+            ..Place::default()
+        };
+        let mut all = Places::default();
+        all.profile.places = (0..contended + private).map(place).collect();
+        all
+    }
+
+    #[test]
+    fn a_few_seeds_cover_the_contended_places_among_many_others() {
+        let all = places(10, 500);
+        for first in [0, 1_000, u64::MAX - 30] {
+            let starts = (first..first + 21).map(|seed| all.holds(seed).remove(0).at);
+            let starts = BTreeSet::from_iter(starts);
+            assert!((0..10).all(|it| starts.contains(&format!("f#{it}"))));
+        }
+    }
+
+    #[test]
+    fn a_schedule_has_one_to_three_places_and_sometimes_the_exit() {
+        let (all, mut shapes) = (places(10, 10), BTreeSet::new());
+        for seed in 0..100 {
+            let holds = all.for_seed(seed).holds(seed);
+            let exits = holds.iter().filter(|it| it.at == EXIT_PLACE).count();
+            shapes.insert((holds.len() - exits, exits));
+        }
+        let expected = [(1, 0), (1, 1), (2, 0), (2, 1), (3, 0), (3, 1)];
+        assert_eq!(shapes, expected.into());
+        assert_eq!(places(0, 0).holds(1)[0].at, EXIT_PLACE);
+    }
+}
