@@ -99,7 +99,7 @@ fn variables_reach_the_test_and_secrets_reach_no_file() {
     let project = Project::new(":");
     project.write(
         "check.sh",
-        "export -p >&2; echo \"got $SLOW $API_TOKEN\"; exit 1",
+        "export -p >&2; echo \"got $SLOW $API_TOKEN ${GIVEN%?}...\"; exit 1",
     );
     let (secrets, test) = (
         "export API_TOKEN=sesame-one GIVEN=sesame-two;",
@@ -125,7 +125,7 @@ fn variables_reach_the_test_and_secrets_reach_no_file() {
         0,
         "variable GIVEN",
     );
-    project.expect("grep -r sesame .", 1, "");
+    project.expect("find . -type f -exec zcat -f {} + | grep -a sesame", 1, "");
 }
 
 #[test]

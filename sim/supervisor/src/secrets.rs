@@ -1,14 +1,17 @@
 //! Keeps the values of some of a program's variables out of logs and reports.
 
 use crate::program::{ProcessEvent, ProcessObserver, Program};
-use std::{borrow::Cow, cmp::Reverse};
+use std::{borrow::Cow, collections::BTreeMap, ops::Range};
 
 /// The length in bytes of the shortest text that is hidden. Shorter ones occur in any output.
 const LEN_MIN: usize = 4;
 
-/// The texts to hide, longest first, each with its replacement.
+/// The length of the shortest part of a longer secret that is hidden. Test runners abbreviate values.
+const PART_LEN: usize = 8;
+
+/// The pieces of text to hide, each with the name of its variable.
 #[derive(Clone, Default)]
-pub struct Secrets(Vec<(String, String)>);
+pub struct Secrets(BTreeMap<Vec<u8>, String>);
 
 impl Secrets {
     /// Gives `program` a variable whose value must not be recorded.
@@ -20,7 +23,7 @@ impl Secrets {
     /// Returns the secrets of `program`: each line of such a value, its escaped form, and the password
     /// if it is a URL.
     pub fn of(program: &Program) -> Secrets {
-        let mut all = Vec::new();
+        let mut all = BTreeMap::new();
         for (name, value) in program
             .env
             .iter()
@@ -29,33 +32,50 @@ impl Secrets {
             let parts = value.lines().map(str::trim).chain(password(value));
             for part in parts.filter(|it| it.len() >= LEN_MIN) {
                 let forms = [part.to_string(), part.escape_debug().to_string()];
-                all.extend(forms.map(|it| (it, format!("${{{name}}}"))));
+                let pieces = forms
+                    .iter()
+                    .flat_map(|it| it.as_bytes().windows(it.len().min(PART_LEN)));
+                let pieces = pieces.filter(|it| it.iter().any(|byte| !b" -=_".contains(byte)));
+                all.extend(pieces.map(|it| (it.to_vec(), name.clone())));
             }
         }
-        all.dedup();
-        all.sort_by_key(|it| Reverse(it.0.len()));
         Secrets(all)
+    }
+
+    /// Returns the ranges of `bytes` that overlapping pieces cover, each with a variable's name.
+    fn find(&self, bytes: &[u8]) -> Vec<(Range<usize>, &str)> {
+        let mut found: Vec<(Range<usize>, &str)> = Vec::new();
+        for start in (0..bytes.len()).take_while(|_| !self.0.is_empty()) {
+            let mut ends = (start + LEN_MIN..=bytes.len().min(start + PART_LEN)).rev();
+            let piece = ends.find_map(|end| Some((end, self.0.get(&bytes[start..end])?)));
+            match (piece, found.last_mut()) {
+                (Some((end, name)), Some(last)) if start < last.0.end => {
+                    *last = (last.0.start..end.max(last.0.end), name)
+                }
+                (Some((end, name)), _) => found.push((start..end, name)),
+                (None, _) => {}
+            }
+        }
+        found
     }
 
     /// Replaces each secret in `text` with `${NAME}`.
     pub fn hide<'t>(&self, text: &'t str) -> Cow<'t, str> {
-        self.0.iter().fold(text.into(), |text, (secret, name)| {
-            match text.contains(secret) {
-                true => text.replace(secret, name).into(),
-                false => text,
-            }
-        })
+        let found = self.find(text.as_bytes());
+        if found.is_empty() {
+            return text.into();
+        }
+        let mut bytes = text.as_bytes().to_vec();
+        for (range, name) in found.into_iter().rev() {
+            bytes.splice(range, format!("${{{name}}}").into_bytes());
+        }
+        String::from_utf8_lossy(&bytes).into_owned().into()
     }
 
-    /// Overwrites each secret in an excerpt of memory, even if the excerpt ends within it.
+    /// Overwrites each secret in an excerpt of memory.
     pub(crate) fn mask(&self, bytes: &mut [u8]) {
-        for (secret, _) in &self.0 {
-            for start in 0..bytes.len().saturating_sub(LEN_MIN - 1) {
-                let end = bytes.len().min(start + secret.len());
-                if secret.as_bytes().starts_with(&bytes[start..end]) {
-                    bytes[start..end].fill(b'*');
-                }
-            }
+        for (range, _) in self.find(bytes) {
+            bytes[range].fill(b'*');
         }
     }
 
