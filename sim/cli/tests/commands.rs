@@ -75,6 +75,8 @@ mod targets;
 mod test_command;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod test_environment;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod test_suites;
 mod tidy;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod tolerance;

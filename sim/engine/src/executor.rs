@@ -114,6 +114,9 @@ impl<'a> Executor<'a> {
             options: WorkerOptions {
                 limits: systems.limits,
                 is_contained: false,
+                runs_tests: systems
+                    .binary_system()
+                    .is_some_and(|it| it.test_stall.is_some()),
                 cancel,
                 lines_dir: None,
             },
@@ -189,8 +192,21 @@ impl<'a> Executor<'a> {
 
     /// Like [`Executor::run`], for a task that finds its own plan.
     pub(crate) fn call<T: Task>(&self, task: T, isolation: Isolation) -> Result<T::Output, Error> {
+        self.call_within(task, isolation, None)
+    }
+
+    /// Like [`Executor::call`], but a `cutoff` replaces the worker's limit on wall-clock time. The task
+    /// does not know of it, so its result does not depend on it.
+    pub(crate) fn call_within<T: Task>(
+        &self,
+        task: T,
+        isolation: Isolation,
+        cutoff: Option<Duration>,
+    ) -> Result<T::Output, Error> {
         let (Isolation::Pooled { may_share } | Isolation::Fresh { may_share }) = isolation;
-        let (clones, options) = (self.systems.clones(), self.options);
+        let (clones, mut options) = (self.systems.clones(), self.options);
+        let time_limit = options.limits.wall_time;
+        options.limits.wall_time = cutoff.or(time_limit);
         if self.stays_here(may_share) {
             let systems = self.systems.clone();
             return on_thread(move || task.execute(&systems), options.cancel);
@@ -204,7 +220,7 @@ impl<'a> Executor<'a> {
                 may_share,
                 may_clone,
                 is_contained: options.is_contained,
-                time_limit: options.limits.wall_time,
+                time_limit,
             };
             let result = worker.run(&task, terms, clones, options);
             self.idle().extend(worker.is_alive().then_some(worker));
@@ -223,7 +239,7 @@ impl<'a> Executor<'a> {
             may_share: false,
             may_clone: false,
             is_contained: options.is_contained,
-            time_limit: options.limits.wall_time,
+            time_limit,
         };
         let result = Worker::start(false, options)?.run(&task, terms, clones, options);
         result.expect("a worker that does not fork is the process of its run")

@@ -28,23 +28,24 @@
 //! ```
 
 mod error;
-mod event;
+pub(crate) mod event;
 pub(crate) mod goals;
 pub(crate) mod launcher;
 pub(crate) mod legacy;
 pub(crate) mod lines;
 pub(crate) mod manifest;
 pub(crate) mod outcome;
-mod prepared;
+pub(crate) mod prepared;
 pub(crate) mod records;
 pub(crate) mod report_options;
-mod runner;
+pub(crate) mod runner;
 pub(crate) mod schedule;
 pub(crate) mod seed;
 pub(crate) mod selection;
 pub(crate) mod settings;
 mod shard;
 mod shrinking;
+mod test_facts;
 mod usage;
 
 pub use error::SweepError;

@@ -18,4 +18,6 @@ pub use crate::{
     result::{FindingClass, RunFinding, RunResult},
     sweep::SweepResults,
     symptoms::{Symptoms, symptoms_of},
+    test_rows::{TestRow, TestVerdict},
+    writers::tests_junit,
 };

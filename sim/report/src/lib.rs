@@ -80,6 +80,7 @@ mod sweep;
 mod symptoms;
 mod tally;
 mod test_failure;
+mod test_rows;
 #[cfg(test)]
 mod testing;
 mod trace;

@@ -32,6 +32,9 @@ const STDERR_BYTES: usize = 8 << 10;
 /// The maximum number of runs that one process executes.
 const RUNS_PER_PROCESS: u32 = 50;
 
+/// The same for a test program, whose runs are short, and which a new process must disassemble again.
+const TEST_RUNS_PER_PROCESS: u32 = 1_000;
+
 /// The maximum resident memory, in bytes, of a process that is reused for another run.
 const REUSE_BYTES: u64 = 256 << 20;
 
@@ -47,6 +50,7 @@ pub(super) struct WorkerOptions<'a> {
     pub(super) limits: Limits,
     /// If false, a worker's output appears as that of this process.
     pub(super) is_contained: bool,
+    pub(super) runs_tests: bool,
     pub(super) cancel: &'a AtomicBool,
     /// The directory in which the supervisor records the lines that programs reach.
     pub(super) lines_dir: Option<&'a Path>,
@@ -154,8 +158,12 @@ impl Worker {
                 let resident = meter
                     .pid
                     .and_then(|pid| platform::current().resident_bytes(pid));
-                let is_young =
-                    self.runs < RUNS_PER_PROCESS && resident.is_some_and(|it| it < bytes);
+                let runs_max = if options.runs_tests {
+                    TEST_RUNS_PER_PROCESS
+                } else {
+                    RUNS_PER_PROCESS
+                };
+                let is_young = self.runs < runs_max && resident.is_some_and(|it| it < bytes);
                 let is_clean = terms.may_share && reply.result.as_ref().is_ok_and(T::is_clean);
                 if !(is_clean && (is_young || reply.has_template)) {
                     self.retire(options);
@@ -318,6 +326,7 @@ impl Drop for Worker {
         self.retire(WorkerOptions {
             limits: Limits::default(),
             is_contained: true,
+            runs_tests: false,
             cancel: &AtomicBool::new(false),
             lines_dir: None,
         });

@@ -8,7 +8,10 @@ pub use crate::{
         report_options::ReportOptions,
         seed::{result_of_run, sweep_of_run},
     },
-    test_command::outcome::TestRun,
+    test_command::{
+        options::TestRun,
+        outcome::{ProgramOutcome, SuiteOutcome},
+    },
 };
 
 pub use crate::test_command::options::set_crash_states;

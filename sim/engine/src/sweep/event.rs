@@ -66,6 +66,18 @@ pub enum SweepEvent<'a> {
         /// The number of failed runs.
         failures: usize,
     },
+    /// A run of `squall test` has ended.
+    #[doc(hidden)]
+    TestProgress {
+        /// The name of the program.
+        program: &'a str,
+        /// The number of its tests that have had a run.
+        started: usize,
+        /// The number of its tests.
+        tests: usize,
+        /// The number of their finished schedules.
+        schedules: usize,
+    },
     /// The first run has shown that the lines of a program cannot be measured, for this reason.
     LinesMissing(&'a str),
     /// The sweep has finished executing runs, and will start no more.

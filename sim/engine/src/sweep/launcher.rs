@@ -28,7 +28,10 @@ use squall_report::{
     CanaryResult, KnownFailures, Provenance, RunStatus, TestResult, internal::RunResult,
 };
 use squall_run::CallDifference;
-use squall_scenario::probe::{FailedProbe, Measurements};
+use squall_scenario::{
+    Plan,
+    probe::{FailedProbe, Measurements},
+};
 use std::{
     collections::BTreeSet,
     fs::{self, File},
@@ -38,6 +41,7 @@ use std::{
         Mutex, PoisonError,
         atomic::{AtomicU64, Ordering},
     },
+    time::Duration,
 };
 
 /// A task, and the names that its record needs even if the task gives no result.
@@ -50,6 +54,8 @@ pub(crate) struct Request {
     canary: Option<String>,
     /// The name of the scenario's system.
     system: String,
+    /// The wall-clock time after which the first execution is abandoned.
+    pub(crate) cutoff: Option<Duration>,
 }
 
 impl Request {
@@ -75,6 +81,7 @@ impl Request {
             scenario: entry.expected.scenario.clone(),
             seed: entry.plan.clone().unwrap_or_else(|| seed.to_string()),
             canary: entry.expected.canary.clone(),
+            cutoff: None,
             system: entry.system.clone(),
         }
     }
@@ -90,6 +97,7 @@ impl Request {
             scenario: entry.expected.scenario.clone(),
             seed: probe.seed.clone(),
             canary: None,
+            cutoff: None,
             system: entry.system.clone(),
         }
     }
@@ -100,17 +108,27 @@ impl Request {
         measurements: Option<&Measurements>,
         seed: u64,
     ) -> Request {
-        let plan = loaded.plan(seed);
+        let measurements = measurements.map(|all| all.for_seed(seed));
+        Request::of_plan(&loaded.plan(seed), loaded.source.clone(), measurements)
+    }
+
+    /// Returns the request for a plan that was made from the YAML in `scenario`.
+    pub(crate) fn of_plan(
+        plan: &Plan,
+        scenario: String,
+        measurements: Option<Measurements>,
+    ) -> Request {
         let source = Source::Planned {
             plan: plan.to_yaml_text(),
-            scenario: loaded.source.clone(),
+            scenario,
         };
         Request {
-            task: SeedTask::new(source, measurements.map(|all| all.for_seed(seed))),
+            task: SeedTask::new(source, measurements),
             scenario: plan.name.clone(),
             seed: plan.seed.clone().unwrap_or_default(),
             canary: plan.expect.checker().map(String::from),
             system: plan.system.clone(),
+            cutoff: None,
         }
     }
 
@@ -129,20 +147,20 @@ pub(crate) struct Launcher<'a> {
     pub(crate) causes: Ledger,
     pub(crate) on_event: OnEvent<'a>,
     /// The directory for the histories that are compared.
-    dir: &'a Path,
+    dir: PathBuf,
     /// The fingerprints of the failures that have been confirmed from scratch.
     confirmed: Mutex<BTreeSet<Option<String>>>,
     launched: AtomicU64,
 }
 
 impl<'a> Launcher<'a> {
-    pub(crate) fn new(executor: Executor<'a>, known: KnownFailures, dir: &'a Path) -> Launcher<'a> {
+    pub(crate) fn new(executor: Executor<'a>, known: KnownFailures, dir: &Path) -> Launcher<'a> {
         Launcher {
             executor,
             known,
             causes: Ledger::default(),
             on_event: &|_| {},
-            dir,
+            dir: dir.to_path_buf(),
             confirmed: Mutex::default(),
             launched: AtomicU64::new(0),
         }
@@ -181,6 +199,11 @@ impl<'a> Launcher<'a> {
             twice: recheck,
         });
         Ok(run)
+    }
+
+    /// Executes a run, and neither confirms nor investigates its failure.
+    pub(crate) fn run_once(&self, request: &Request) -> Result<SeedRun, Error> {
+        self.execute(request, None, false)
     }
 
     /// Executes a run, and all further runs that its record needs.
@@ -249,10 +272,26 @@ impl<'a> Launcher<'a> {
             true => Isolation::Fresh { may_share },
             false => Isolation::Pooled { may_share },
         };
-        self.executor.call(task, isolation).or_else(|error| {
-            let record = error.to_result(&request.scenario, &request.seed);
-            record.map(SeedRun::from).ok_or(error)
-        })
+        let cutoff = request.cutoff.filter(|_| !is_repeated);
+        self.executor
+            .call_within(task, isolation, cutoff)
+            .or_else(|error| {
+                let record = error.to_result(&request.scenario, &request.seed);
+                let is_cut_off = cutoff.is_some()
+                    && matches!(
+                        error,
+                        Error::Unfinished {
+                            status: RunStatus::TimedOut,
+                            ..
+                        }
+                    );
+                record
+                    .map(|it| SeedRun {
+                        is_cut_off,
+                        ..it.into()
+                    })
+                    .ok_or(error)
+            })
     }
 
     /// Returns true for a failure that is not known, and for the first instance of a known one.

@@ -86,7 +86,7 @@ pub(crate) struct MergedShard {
     pub(crate) ended: Option<String>,
 }
 
-fn hash_file(path: &Path) -> Result<String, Error> {
+pub(super) fn hash_file(path: &Path) -> Result<String, Error> {
     let bytes = fs::read(path).map_err(Error::io(path))?;
     Ok(hex::encode(Sha256::digest(bytes)))
 }

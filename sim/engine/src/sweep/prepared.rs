@@ -1,5 +1,7 @@
 //! Starts, resumes and finishes a sweep.
 
+pub(crate) mod open;
+
 use super::{
     error::SweepError,
     event::{OnEvent, SweepEvent},
@@ -232,7 +234,7 @@ impl PreparedSweep {
     /// An error after the first run has started does not discard the results. It is returned by
     /// [`SweepOutcome::into_result`].
     pub fn run(
-        mut self,
+        self,
         systems: &Systems,
         cancel: &AtomicBool,
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
@@ -276,10 +278,8 @@ impl PreparedSweep {
             }
             on_event(event);
         };
-        let Execution { log, stop, error } =
-            self.execute(log, &dir, deadline, systems, cancel, &on_run_event);
-        let mut sweep = log.sweep;
-        let error = error.or(lines::report(&mut sweep, &dir).err());
+        let mut execution = self.execute(log, &dir, deadline, systems, cancel, &on_run_event);
+        let sweep = &mut execution.log.sweep;
         for entry in &self.manifest.scenarios {
             let name = &entry.expected.scenario;
             if sweep.runs() == 0 && selected.iter().any(|it| it.scenario == *name) {
@@ -289,6 +289,21 @@ impl PreparedSweep {
             }
         }
         sweep.selected = selected;
+        self.finish(execution, dir, deadline, systems, cancel, on_event)
+    }
+
+    /// Records why the runs have ended, and shrinks the failures if that was requested.
+    fn finish(
+        mut self,
+        Execution { log, stop, error }: Execution,
+        dir: PathBuf,
+        deadline: Option<u64>,
+        systems: &Systems,
+        cancel: &AtomicBool,
+        on_event: OnEvent<'_>,
+    ) -> Result<SweepOutcome, Error> {
+        let mut sweep = log.sweep;
+        let error = error.or(lines::report(&mut sweep, &dir).err());
         sweep.cut_short = stop.map(|reason| reason.describe(&log.usage));
         sweep.context = self.manifest.context();
         sweep.context.strict = self.settings.strict;
@@ -363,16 +378,14 @@ impl PreparedSweep {
             let first_ordinary = runs.iter().take_while(|run| !run.is_ordinary()).count();
             runs[first_ordinary..].reverse();
         }
-        let cores = || std::thread::available_parallelism().map_or(1, usize::from);
-        let jobs = self.settings.jobs.map_or_else(cores, |jobs| jobs as usize);
+        let jobs = self.settings.jobs();
         let executor = Executor::new(systems, jobs, cancel).contained(self.settings.limits());
         let lines_dir = lines::lines_dir(dir);
         let executor = executor.measuring_lines(lines_dir.as_deref());
         let mut launcher = Launcher::new(executor, log.sweep.known_failures().clone(), dir);
-        let budget_s = (self.settings.time_budget_ms).map(|ms| ms as f64 / 1e3 * jobs as f64);
         let size = SweepSize {
             runs: runs.len(),
-            budget_s,
+            budget_s: self.settings.budget_s(),
             deadline,
         };
         launcher.causes = Ledger::new(self.settings.causes, size);
@@ -383,7 +396,7 @@ impl PreparedSweep {
         }
         let runner = Runner {
             runs: &runs,
-            launcher,
+            launcher: &launcher,
             settings: &self.settings,
             bugs: &self.manifest.bugs,
             dir,

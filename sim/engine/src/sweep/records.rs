@@ -85,12 +85,12 @@ pub(crate) fn read_sweep(
 
 /// The record log of a sweep: the file that this process appends to, and the totals of the records
 /// from all processes.
-pub(super) struct RecordLog {
+pub(crate) struct RecordLog {
     file: File,
     path: PathBuf,
     /// The number of bytes read so far from each record file that another process writes.
     read_offsets: BTreeMap<PathBuf, u64>,
-    pub(super) sweep: Sweep,
+    pub(crate) sweep: Sweep,
     pub(super) usage: Usage,
     /// The state of each scenario's search, if feedback chooses its seeds.
     pub(super) feedback: BTreeMap<String, Feedback>,
@@ -165,8 +165,24 @@ impl RecordLog {
         Ok(())
     }
 
+    /// Stores a finished run. If it fails the sweep, this announces it and returns true.
+    pub(crate) fn report(
+        &mut self,
+        mut record: RunResult,
+        on_event: OnEvent<'_>,
+    ) -> Result<bool, Error> {
+        // A frequent known failure would otherwise fill the disk.
+        if record.kept.is_some() && self.sweep.repeats_known(&record) {
+            record.kept.take_if(|dir| fs::remove_dir_all(dir).is_ok());
+        }
+        let failure = self.append(record)?;
+        Ok(failure
+            .inspect(|it| on_event(SweepEvent::RunFailed(&it.to_record())))
+            .is_some())
+    }
+
     /// Appends a record to this process's file. Returns it if it fails the sweep.
-    pub(super) fn append(&mut self, mut record: RunResult) -> Result<Option<&RunResult>, Error> {
+    fn append(&mut self, mut record: RunResult) -> Result<Option<&RunResult>, Error> {
         self.sweep.omit_repeated_assertions(&mut record);
         let line = record.to_line() + "\n";
         if let Err(error) = self.file.write_all(line.as_bytes()) {

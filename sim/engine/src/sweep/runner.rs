@@ -11,19 +11,16 @@ use super::{
     usage::Usage,
 };
 use crate::{Error, clock::unix_ms, regression, scenario};
-use squall_report::{
-    TestResult,
-    internal::{RunResult, SweepResults},
-};
+use squall_report::{TestResult, internal::RunResult};
 use squall_scenario::{Plan, Regression};
-use std::{fs, path::Path};
+use std::path::Path;
 
 /// The key of the notes in a record that reports show with its failure.
 const NOTE_SOURCE: &str = "harness";
 
 /// The reason why a sweep stopped starting runs before the end of its schedule.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum StopReason {
+pub(crate) enum StopReason {
     MaxFailures,
     TimeBudget,
     /// The last `until_quiet` runs produced no event, fault or failure that had not been seen
@@ -68,7 +65,7 @@ impl Execution {
 /// The settings and state that all runs of a sweep share.
 pub(super) struct Runner<'a> {
     pub(super) runs: &'a [ScheduledRun<'a>],
-    pub(super) launcher: Launcher<'a>,
+    pub(super) launcher: &'a Launcher<'a>,
     pub(super) settings: &'a Settings,
     pub(super) bugs: &'a [String],
     /// The sweep's directory.
@@ -211,14 +208,8 @@ impl Runner<'_> {
             .then_some(StopReason::Quiet)
     }
 
-    fn record(&self, log: &mut RecordLog, mut record: RunResult) -> Result<(), Error> {
-        // A frequent known failure would otherwise fill the disk.
-        if record.kept.is_some() && log.sweep.repeats_known(&record) {
-            record.kept.take_if(|dir| fs::remove_dir_all(dir).is_ok());
-        }
-        if let Some(failure) = log.append(record)? {
-            (self.on_event)(SweepEvent::RunFailed(&failure.to_record()));
-        }
+    fn record(&self, log: &mut RecordLog, record: RunResult) -> Result<(), Error> {
+        log.report(record, self.on_event)?;
         (self.on_event)(SweepEvent::Progress {
             done: log.sweep.runs(),
             total: self.runs.len(),

@@ -1,6 +1,6 @@
 //! Runs one seed, makes its record, and saves the run if it fails.
 
-use super::goals::note_coverage;
+use super::{goals::note_coverage, test_facts::TestFacts};
 use crate::{
     Aborted, Error, Exit, Systems,
     artifacts::{create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to},
@@ -80,6 +80,8 @@ pub(crate) struct SeedTask {
     pub(super) saved_enough: Vec<String>,
     /// If false, the run starts from scratch.
     pub(super) may_clone: bool,
+    /// If true, the result has the output of a test program. A clone does not record that.
+    pub(crate) returns_output: bool,
 }
 
 /// The result of a [`SeedTask`].
@@ -91,6 +93,9 @@ pub(crate) struct SeedRun {
     /// The details of a run that has a verdict, but did not simply pass.
     pub(crate) notice: Option<Notice>,
     pub(crate) aborted: Option<Aborted>,
+    /// True if the run was ended at the cutoff of its request.
+    pub(crate) is_cut_off: bool,
+    pub(crate) test: TestFacts,
 }
 
 /// The details that `run` prints about a run that it stops at.
@@ -110,6 +115,8 @@ impl From<RunResult> for SeedRun {
             is_cloned: false,
             notice: None,
             aborted: None,
+            is_cut_off: false,
+            test: TestFacts::default(),
         }
     }
 }
@@ -132,6 +139,7 @@ impl SeedTask {
             history: None,
             saved_enough: vec![],
             may_clone: true,
+            returns_output: false,
         }
     }
 
@@ -277,7 +285,9 @@ impl Task for SeedTask {
         let (loaded, plan) = self.load(systems)?;
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(&plan));
         let clone = || run_in_clone(&plan, Default::default(), stop_at.clone(), systems);
-        let cloned = self.may_clone.then(clone).flatten();
+        let cloned = (self.may_clone && !self.returns_output)
+            .then(clone)
+            .flatten();
         let (is_cloned, recording) = (cloned.is_some(), Recording::new(&plan, systems)?);
         let checked = match cloned.map_or_else(|| recording.run_until(&plan, stop_at, systems), Ok)
         {
@@ -313,14 +323,24 @@ impl Task for SeedTask {
             });
         }
         record.cpu_s = round_cpu_s(job_cpu_s(record.cpu_s));
+        let output = self.returns_output.then_some(&recording);
+        let test = plan
+            .runs_test()
+            .then(|| TestFacts::of(&checked.run.history, output));
         Ok(SeedRun {
             is_cloned,
+            test: test.unwrap_or_default(),
             notice,
             ..record.into()
         })
     }
 
     fn is_clean(run: &SeedRun) -> bool {
-        run.is_cloned || run.record.verdict == RunStatus::Valid
+        run.is_cloned
+            || run.record.verdict == RunStatus::Valid
+            || run
+                .record
+                .events
+                .contains_key(squall_judge::TEST_EMPTY.name())
     }
 }

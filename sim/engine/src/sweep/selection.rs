@@ -242,7 +242,18 @@ pub(crate) fn load_entries<'a>(
         }
         loaded.push((path, scenario));
     }
-    let entry = |(path, scenario): &(&Path, Scenario)| ScenarioEntry {
+    let entry = |(path, scenario): &(&Path, Scenario)| entry_of(path, scenario, systems);
+    let is_used = |name: &str| loaded.iter().any(|(_, scenario)| scenario.system == name);
+    let packs = systems.all().iter().filter(|pack| is_used(pack.name()));
+    Ok((
+        loaded.iter().map(entry).collect(),
+        environment::of_all(packs),
+    ))
+}
+
+/// Returns the manifest's entry for the scenario at `path`, without measurements.
+pub(crate) fn entry_of(path: &Path, scenario: &Scenario, systems: &Systems) -> ScenarioEntry {
+    ScenarioEntry {
         measurements: None,
         seed_count: None,
         feedback: (has_feedback(scenario) && scenario.expect == Expect::Valid).then_some(false),
@@ -258,13 +269,7 @@ pub(crate) fn load_entries<'a>(
         may_share_process: systems
             .get(&scenario.system)
             .is_ok_and(|pack| pack.may_share_process()),
-    };
-    let is_used = |name: &str| loaded.iter().any(|(_, scenario)| scenario.system == name);
-    let packs = systems.all().iter().filter(|pack| is_used(pack.name()));
-    Ok((
-        loaded.iter().map(entry).collect(),
-        environment::of_all(packs),
-    ))
+    }
 }
 
 /// Returns the fault kinds that the scenario's swarm may draw, and that it does not also list.

@@ -63,7 +63,7 @@ pub(crate) struct Settings {
     /// started earlier do not count against this budget.
     pub(super) budget_since: u64,
     pub(super) until_quiet: Option<u64>,
-    pub(super) max_fail: u64,
+    pub(crate) max_fail: u64,
     pub(super) recheck_percent: u64,
     pub(super) timeout_ms: u64,
     pub(super) memory_limit: u64,
@@ -106,6 +106,17 @@ impl Settings {
             strict: options.strict || self.strict,
             causes: self.causes,
         }
+    }
+
+    /// Returns the number of parallel runs.
+    pub(crate) fn jobs(&self) -> usize {
+        let cores = || std::thread::available_parallelism().map_or(1, usize::from);
+        self.jobs.map_or_else(cores, |jobs| jobs as usize)
+    }
+
+    /// Returns the time budget of all jobs together, in seconds.
+    pub(super) fn budget_s(&self) -> Option<f64> {
+        (self.time_budget_ms).map(|ms| ms as f64 / 1e3 * self.jobs() as f64)
     }
 
     /// Returns the time and memory limits for one run.

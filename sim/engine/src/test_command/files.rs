@@ -2,11 +2,13 @@
 
 mod mentions;
 mod paths;
+mod scenarios;
 mod variables;
 
 use super::{
-    options::TestCommand,
-    toolchain::{self, Program},
+    options::{RACE_DIVISOR, TestCommand},
+    runner::Runner,
+    toolchain::{self, Program, Wanted},
 };
 use crate::{
     Error, input,
@@ -22,7 +24,7 @@ use std::{
     fs,
     path::{Path, PathBuf},
 };
-use variables::{Shell, Variables, may_be_secret, python_of};
+use variables::{Shell, Variables, may_be_secret, python_of, withhold_credentials};
 
 pub(super) const UNDISTURBED: &str = "undisturbed";
 pub(super) const SCHEDULES: &str = "schedules";
@@ -42,12 +44,31 @@ pub struct TestFiles {
     pub(super) name: String,
     dir: PathBuf,
     variables: Variables,
+    pub(super) runner: Option<Runner>,
+    /// The names of the system file's `test.cases`, and those of the disabled tests.
+    pub(super) cases: Vec<String>,
+    pub(super) skipped: Vec<String>,
+    /// True if the user's command runs all tests of the program in one process.
+    pub(super) shares_process: bool,
+    /// The files of the same program, built with `-race`.
+    pub(super) race: Option<Box<TestFiles>>,
+    /// True in those files.
+    pub(super) detects_races: bool,
+    /// True for a command that is divided into other programs, but has regressions as a whole.
+    pub(super) has_only_regressions: bool,
+    pub(super) notes: Vec<String>,
 }
 
 impl TestCommand {
     /// Builds the command's programs if it is `go test` or `cargo test`, and writes the files of each
     /// below `reports`.
     pub fn write_files(&self, reports: &Path) -> Result<Vec<TestFiles>, Error> {
+        self.write_builds(reports, false)
+    }
+
+    /// Like [`write_files`](Self::write_files). `with_race` also builds Go tests with `-race`.
+    #[doc(hidden)]
+    pub fn write_builds(&self, reports: &Path, with_race: bool) -> Result<Vec<TestFiles>, Error> {
         let current = std::env::current_dir().map_err(Error::io(Path::new(".")))?;
         let scratch = tempfile::tempdir().map_err(Error::io(&std::env::temp_dir()))?;
         let regressions = find_files(&Vec::from_iter(regressions_dir())).unwrap_or_default();
@@ -55,24 +76,65 @@ impl TestCommand {
         let kept = Vec::from_iter(regressions.iter().filter_map(system_of));
         let shell = Shell::read(self, &current);
         let mut all: Vec<TestFiles> = Vec::new();
-        for program in toolchain::programs(&self.words, &current, scratch.path())? {
+        let (whole, single_tests) = (Program::of(&self.words, &current)?, self.check.is_none());
+        let has_race_runs = self.seeds.end.saturating_sub(self.seeds.start) >= RACE_DIVISOR
+            || kept.iter().any(|it| it.ends_with("-race"));
+        let race = with_race && single_tests && has_race_runs;
+        for mut program in
+            toolchain::programs(&whole, Wanted { single_tests, race }, scratch.path())?
+        {
             program.require_tests()?;
             let mut name = self.system_name(&program, &kept);
             // A crate's library and its binary have the same name.
             let twins = all.iter().filter(|it| it.name.starts_with(&name)).count();
             name.extend((twins > 0).then(|| format!("-{}", twins + 1)));
-            let variables = shell.variables_of(self, &program);
-            let files = TestFiles {
-                command: self.clone(),
-                label: program.label().to_string(),
-                dir: reports.join("tests").join(name.clone() + &variables.suffix),
-                variables,
-                name,
-            };
-            files.write(&program, reports)?;
+            if ["make", "gmake"].contains(&whole.label()) {
+                withhold_credentials(&mut program, self);
+            }
+            let mut files = self.write_program(&program, name, &shell, reports)?;
+            if let Some(race) = &program.race {
+                let mut race =
+                    self.write_program(race, format!("{}-race", files.name), &shell, reports)?;
+                race.detects_races = true;
+                files.race = Some(race.into());
+            }
             all.push(files);
         }
+        let name = self.system_name(&whole, &kept);
+        if single_tests && kept.contains(&name) && all.iter().all(|it| it.name != name) {
+            all.push(TestFiles {
+                has_only_regressions: true,
+                ..self.write_program(&whole, name, &shell, reports)?
+            });
+        }
         Ok(all)
+    }
+
+    fn write_program(
+        &self,
+        program: &Program,
+        name: String,
+        shell: &Shell,
+        reports: &Path,
+    ) -> Result<TestFiles, Error> {
+        let variables = shell.variables_of(self, program);
+        let files = TestFiles {
+            command: self.clone(),
+            label: program.label().to_string(),
+            dir: reports.join("tests").join(name.clone() + &variables.suffix),
+            variables,
+            name,
+            runner: self.check.is_none().then(|| program.runner()).flatten(),
+            cases: program.cases.iter().map(|it| it.0.clone()).collect(),
+            skipped: program.skipped.clone(),
+            shares_process: !program.isolates_tests,
+            race: None,
+            detects_races: false,
+            has_only_regressions: false,
+            notes: program.notes.clone(),
+        };
+        files.write(program, reports)?;
+        Ok(files)
     }
 
     /// Returns a name that is the same in every checkout and build, so that regressions keep applying.
@@ -222,29 +284,9 @@ impl TestFiles {
             atomic::copy_program(copy, &path).map_err(Error::io(&path))?;
         }
         self.write_yaml("system", &to_yaml(&self.system(program, reports)?))?;
-        let chosen = self.command.chosen_states.as_ref();
-        let states = chosen.map_or(self.command.states.to_string(), ToString::to_string);
-        let keys = format!("crash_points: {{ states: {states} }}\n");
-        let crashes = self.command.check.as_ref().map(|_| (CRASHES, keys));
-        let always = [
-            (UNDISTURBED, String::new()),
-            (
-                SCHEDULES,
-                "swarm: { kinds: [preempt], pick: 1 }\n".to_string(),
-            ),
-        ];
-        for (part, keys) in always.into_iter().chain(crashes) {
-            // `prepare` has a time limit of its own.
-            let (name, duration) = (
-                self.scenario_name(part),
-                format_duration(self.command.timeout * 2),
-            );
-            self.write_yaml(
-                part,
-                &format!("format: 1\nname: {name}\nduration: {duration}\n{keys}"),
-            )?;
-        }
-        Ok(())
+        let crashes = self.command.check.as_ref().map(|_| CRASHES);
+        let mut parts = [UNDISTURBED, SCHEDULES].into_iter().chain(crashes);
+        parts.try_for_each(|part| self.write_scenario(part, None))
     }
 
     fn write_yaml(&self, part: &str, text: &str) -> Result<(), Error> {
@@ -277,6 +319,9 @@ impl TestFiles {
             .into_iter()
             .chain(given)
             .map(|(name, value)| (name.to_string(), portable(value).into()));
+        let cases = program.cases.iter().map(|(name, args)| {
+            json!({ "name": name, "args": Vec::from_iter(args.iter().map(|it| in_copy(it, root))) })
+});
         let outputs = ["runs", "tests", "latest"].map(|it| reports.join(it));
         let excluded = outputs.iter().filter_map(|it| relative(it, root));
         let mut mounts = Map::new();
@@ -313,6 +358,8 @@ impl TestFiles {
                 "workdir": relative(&program.dir, root),
                 "exclude": Vec::from_iter(excluded),
                 "timeout": timeout,
+                "runner": self.runner,
+                "cases": Vec::from_iter(cases),
                 "max_stall": format_duration(command.max_stall),
             },
             "prepare": command.prepare.as_ref().map(run),

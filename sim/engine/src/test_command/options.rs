@@ -1,7 +1,14 @@
 //! The description of a command to test.
 
+use crate::{known::KnownSources, sweep::Shard};
 use squall_scenario::internal::CrashStates;
 use std::{collections::BTreeMap, ops::Range, path::PathBuf, time::Duration};
+
+/// The number of seeds of each test, unless the user chooses a number or a budget.
+pub(super) const DEFAULT_SCHEDULES: u64 = 200;
+
+/// The factor by which a build with `-race` gets fewer seeds and less time.
+pub(super) const RACE_DIVISOR: u64 = 4;
 
 /// A command to test in the current directory.
 #[derive(Clone, Debug)]
@@ -37,7 +44,11 @@ impl TestCommand {
     /// Describes a command with the default settings.
     pub fn new(words: Vec<String>, check: Option<String>) -> TestCommand {
         TestCommand {
-            seeds: 0..if check.is_some() { 20 } else { 200 },
+            seeds: 0..if check.is_some() {
+                20
+            } else {
+                DEFAULT_SCHEDULES
+            },
             words,
             check,
             prepare: None,
@@ -51,6 +62,19 @@ impl TestCommand {
             max_stall: Duration::from_millis(8),
         }
     }
+}
+
+/// The further options of `squall test`.
+#[derive(Default)]
+pub struct TestRun {
+    /// The failures that do not fail the test.
+    pub known: KnownSources,
+    /// The part of the schedules and crashes to run. Every shard has the undisturbed runs.
+    pub shard: Option<Shard>,
+    /// True if only the budget limits the number of seeds.
+    pub fills_budget: bool,
+    /// The percentage of the budget for finding the causes of failures, if it is not the default.
+    pub cause_percent: Option<u64>,
 }
 
 /// Chooses the disk states at each crash point, by their names or their number.

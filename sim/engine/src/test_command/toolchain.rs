@@ -1,7 +1,14 @@
 //! Finds the programs of a command. `go test` and `cargo test` run natively, with a runner that
 //! records each test binary instead of starting it.
 
+mod ctest;
+mod junit;
+mod make;
+mod nextest;
+
+use super::runner::Runner;
 use crate::Error;
+use serde::de::DeserializeOwned;
 use std::{
     collections::BTreeMap,
     fs,
@@ -28,7 +35,7 @@ const CARGO_TARGETS: [&str; 6] = [
 ];
 
 /// One program to simulate.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Program {
     pub(super) dir: PathBuf,
     pub(super) binary: String,
@@ -36,9 +43,49 @@ pub(super) struct Program {
     pub(super) env: BTreeMap<String, String>,
     /// A temporary copy of a binary that no longer exists.
     pub(super) copy: Option<PathBuf>,
+    /// The same Go test, built with `-race`.
+    pub(super) race: Option<Box<Program>>,
+    /// The name of each test that has arguments of its own, and those arguments.
+    pub(super) cases: Vec<(String, Vec<String>)>,
+    /// The names of further tests that are disabled.
+    pub(super) skipped: Vec<String>,
+    /// True if the user's command gives each test its own process.
+    pub(super) isolates_tests: bool,
+    /// Remarks for the report.
+    pub(super) notes: Vec<String>,
 }
 
 impl Program {
+    /// Describes the command `words` in `dir`.
+    pub(super) fn of(words: &[String], dir: &Path) -> Result<Program, Error> {
+        let missing = || Error::Usage("name the command to test after `--`".to_string());
+        let (binary, args) = words.split_first().ok_or_else(missing)?;
+        Ok(Program {
+            dir: dir.to_path_buf(),
+            binary: binary.clone(),
+            args: args.to_vec(),
+            ..Program::default()
+        })
+    }
+
+    /// Returns the framework that lists and selects the program's tests, if it has one.
+    pub(super) fn runner(&self) -> Option<Runner> {
+        let found = || which::which_in(&self.binary, std::env::var_os("PATH"), &self.dir).ok();
+        let path = self
+            .copy
+            .clone()
+            .or_else(found)
+            .filter(|_| self.cases.is_empty())?;
+        Runner::of(&path, &self.args)
+    }
+
+    /// Returns a command, without arguments, that runs the program outside the simulation.
+    fn native(&self) -> Command {
+        let mut command = Command::new(&self.binary);
+        command.current_dir(&self.dir).envs(&self.env);
+        command
+    }
+
     /// Fails if a Go test binary would only list its tests.
     pub(super) fn require_tests(&self) -> Result<(), Error> {
         match self.args.iter().any(|it| it.starts_with("-test.list")) {
@@ -59,76 +106,181 @@ impl Program {
     }
 }
 
-/// Returns the programs that the command `words` runs in `dir`. `scratch` is an empty directory.
+/// The ways in which a command may be divided and built.
+#[derive(Clone, Copy)]
+pub(super) struct Wanted {
+    pub(super) single_tests: bool,
+    pub(super) race: bool,
+}
+
+/// Returns the programs that `command` runs. Their copies are below the temporary directory `scratch`.
 pub(super) fn programs(
-    words: &[String],
-    dir: &Path,
+    command: &Program,
+    wanted: Wanted,
     scratch: &Path,
 ) -> Result<Vec<Program>, Error> {
-    let Some((binary, args)) = words.split_first() else {
-        return Err(Error::Usage(
-            "name the command to test after `--`".to_string(),
-        ));
-    };
-    let (tool, recorder) = (
-        binary.rsplit('/').next().unwrap_or_default(),
-        scratch.join("record"),
-    );
-    let (mut command, runner) = (Command::new(binary), format!("sh {}", recorder.display()));
+    let (tool, args) = (command.label(), &command.args);
     let options = args
         .iter()
         .take_while(|it| it.starts_with(['+', '-']))
         .count();
     let (head, rest) = args.split_at(args.len().min(options + 1));
-    command.args(head);
-    match (tool, head.last().map(String::as_str)) {
-        ("go", Some("test")) => _ = command.args(["-exec", &runner]),
-        ("cargo", Some("test" | "t")) => configure_cargo(&mut command, rest, &runner)?,
+    let native = || {
+        let mut native = command.native();
+        native.args(head).stderr(Stdio::inherit());
+        native
+    };
+    let mut all = match (tool, head.last().map(String::as_str)) {
+        ("go", Some("test")) => go_programs(&native, rest, wanted, scratch)?,
+        ("cargo", Some("test" | "t")) => record(tool, scratch, |runner| {
+            let mut cargo = native();
+            configure_cargo(&mut cargo, rest, runner)?;
+            cargo.args(rest);
+            Ok(cargo)
+        })?,
+        ("cargo", Some("nextest")) if rest.first().is_some_and(|it| it == "run" || it == "r") => {
+            nextest::programs(native(), &rest[1..])?
+        }
         ("go" | "cargo", _) => {
             return Err(Error::Usage(format!(
                 "`{tool}` itself cannot be simulated: use `{tool} test`, or run `{tool} build` and name \
-             the binary after `--`"
+                 the binary after `--`"
             )));
         }
-        _ => {
-            return Ok(vec![Program {
-                dir: dir.to_path_buf(),
-                binary: binary.clone(),
-                args: args.to_vec(),
-                env: BTreeMap::new(),
-                copy: None,
-            }]);
+        ("mvn" | "mvnw" | "gradle" | "gradlew", _) => {
+            return Err(Error::Usage(format!(
+                "`{tool}` itself cannot be simulated: compile the tests with it, and name `java -cp \
+                 CLASSPATH org.junit.platform.console.ConsoleLauncher --scan-classpath` after `--`"
+            )));
         }
+        ("make" | "gmake", _) => make_programs(command, wanted, scratch)?,
+        ("ctest", _) if wanted.single_tests => ctest::programs(command)?,
+        ("java", _) if wanted.single_tests => vec![Program {
+            cases: junit::cases(command),
+            ..command.clone()
+        }],
+        _ => vec![command.clone()],
+    };
+    for program in &mut all {
+        program.env.extend(command.env.clone());
+        program
+            .race
+            .iter_mut()
+            .for_each(|it| it.env.extend(command.env.clone()));
     }
-    fs::write(&recorder, RECORDER).map_err(Error::io(&recorder))?;
-    let output = command
-        .args(rest)
-        .stderr(Stdio::inherit())
-        .output()
-        .map_err(Error::io(Path::new(binary)))?;
-    let calls = fs::read_dir(scratch)
+    Ok(all)
+}
+
+fn make_programs(make: &Program, wanted: Wanted, scratch: &Path) -> Result<Vec<Program>, Error> {
+    let (commands, mut all) = (make::commands(make, scratch)?, Vec::new());
+    for command in &commands {
+        let mut own = programs(command, wanted, scratch)?;
+        if let Some(first) = own.first_mut() {
+            let line = format!("{} {}", command.binary, command.args.join(" "));
+            first
+                .notes
+                .push(format!("Squall tested `{line}` in place of make"));
+        }
+        all.extend(own);
+    }
+    all.extend(commands.is_empty().then(|| make.clone()));
+    Ok(all)
+}
+
+/// Builds Go's test binaries, and those with `-race` unless the user has decided on that flag.
+fn go_programs(
+    go_test: &dyn Fn() -> Command,
+    args: &[String],
+    wanted: Wanted,
+    scratch: &Path,
+) -> Result<Vec<Program>, Error> {
+    let build = |with_race: bool| {
+        record("go", scratch, |runner| {
+            let mut go = go_test();
+            if with_race {
+                go.args(["-race", "-vet=off"]).stderr(Stdio::piped());
+            }
+            go.args(["-exec", runner]).args(args);
+            Ok(go)
+        })
+    };
+    let (mut all, flags) = (build(false)?, std::env::var("GOFLAGS").unwrap_or_default());
+    let mut given = args.iter().map(String::as_str).chain(flags.split(' '));
+    if !wanted.race || given.any(|it| matches!(it.split('=').next(), Some("-race" | "--race"))) {
+        return Ok(all);
+    }
+    match build(true) {
+        Ok(builds) => {
+            for program in &mut all {
+                let same = builds.iter().find(|it| it.dir == program.dir);
+                program.race = same.cloned().map(Box::new);
+            }
+        }
+        Err(_) => all[0].notes.push(
+            "no schedule uses the race detector, because `go test -race` does not build here. It \
+             needs cgo and a C compiler"
+                .to_string(),
+        ),
+    }
+    Ok(all)
+}
+
+/// Runs the command that `configure` makes from a runner, and returns the programs that it starts.
+fn record(
+    tool: &str,
+    scratch: &Path,
+    configure: impl FnOnce(&str) -> Result<Command, Error>,
+) -> Result<Vec<Program>, Error> {
+    let dir = tempfile::tempdir_in(scratch)
         .map_err(Error::io(scratch))?
-        .flatten()
-        .map(|it| it.path());
+        .keep();
+    let output = configure(&write_script(&dir, RECORDER)?)?.output();
+    let (output, all) = (output.map_err(Error::io(Path::new(tool)))?, calls_in(&dir)?);
+    let problem = match (output.status.success(), all.is_empty()) {
+        (true, false) => return Ok(all),
+        (true, true) => "had no test binary to run",
+        (false, _) => "could not build the tests",
+    };
+    let lines = String::from_iter(
+        String::from_utf8_lossy(&output.stdout)
+            .lines()
+            .map(|it| format!("\n  | {}", squall_report::escape_line(it))),
+    );
+    Err(Error::Usage(format!("`{tool} test` {problem}{lines}")))
+}
+
+/// Writes a script that records its calls in `dir`, and returns the command that runs it.
+fn write_script(dir: &Path, text: &str) -> Result<String, Error> {
+    let path = dir.join("record");
+    fs::write(&path, text).map_err(Error::io(&path))?;
+    Ok(format!("sh {}", path.display()))
+}
+
+fn calls_in(dir: &Path) -> Result<Vec<Program>, Error> {
+    let entries = fs::read_dir(dir).map_err(Error::io(dir))?.flatten();
+    let calls = entries.map(|it| it.path()).filter(|it| it.is_dir());
     let mut all = calls
-        .filter(|it| it.is_dir())
         .map(|it| recorded(&it))
         .collect::<Result<Vec<_>, _>>()?;
-    if !output.status.success() || all.is_empty() {
-        let problem = if output.status.success() {
-            "had no test binary to run"
-        } else {
-            "could not build the tests"
-        };
-        let lines = String::from_iter(
-            String::from_utf8_lossy(&output.stdout)
-                .lines()
-                .map(|it| format!("\n  | {}", squall_report::escape_line(it))),
-        );
-        return Err(Error::Usage(format!("`{tool} test` {problem}{lines}")));
-    }
     all.sort();
     Ok(all)
+}
+
+/// Runs the command `name` natively, and parses the list of tests that it prints.
+fn read_json<T: DeserializeOwned>(mut command: Command, name: &str) -> Result<T, Error> {
+    let failed = |why: &dyn std::fmt::Display| {
+        Error::Usage(format!(
+            "`{name}` did not list the tests ({why}): check that the command works outside Squall"
+        ))
+    };
+    let output = command
+        .stderr(Stdio::inherit())
+        .output()
+        .map_err(|it| failed(&it))?;
+    match output.status.success() {
+        true => serde_json::from_slice(&output.stdout).map_err(|it| failed(&it)),
+        false => Err(failed(&output.status)),
+    }
 }
 
 fn configure_cargo(cargo: &mut Command, args: &[String], runner: &str) -> Result<(), Error> {
@@ -163,5 +315,6 @@ fn recorded(call: &Path) -> Result<Program, Error> {
             .map(|(name, value)| (name.to_string(), value.to_string()))
             .collect(),
         copy: Some(call.join("binary")).filter(|it| it.exists()),
+        ..Program::default()
     })
 }

@@ -1,6 +1,8 @@
 //! The `junit` format: JUnit XML for CI servers, with a suite for each scenario and a case for each
 //! seed.
 
+pub(super) mod suites;
+
 use super::{CheckWriter, Format, RunsWriter};
 use crate::{
     CommandLine, Problem, Record, RunStatus, Sweep, TestResult,

@@ -17,7 +17,7 @@ mod timeline;
 mod verdicts;
 mod wide;
 
-pub use junit::combined_junit;
+pub use junit::{combined_junit, suites::tests_junit};
 
 pub use html::{nightly_page, run_page};
 pub use replay_field::with_replay_command;

@@ -9,18 +9,20 @@ use crate::{
 use clap::builder::NonEmptyStringValueParser;
 use squall_engine::{
     Error, Exit, Systems,
-    internal::executor::{TestRun, limits, on_probe_note},
+    internal::executor::{ProgramOutcome, SuiteOutcome, TestRun, limits, on_probe_note},
     interrupt,
     sweep::{SweepEvent, SweepOptions},
-    test_command::{TestCommand, TestFiles, TestOutcome},
+    test_command::{TestCommand, TestFiles},
 };
 use squall_input::units;
-use squall_report::{Format, Sweep, combined_junit};
+use squall_report::{Format, combined_junit, internal::tests_junit};
 use squall_scenario::internal::CrashStates;
 use std::{path::PathBuf, time::Duration};
 
 const CRASHES: &str = "Power losses";
 const DEFAULT_BUDGET: Duration = Duration::from_secs(60);
+/// The number of seeds of each test if the budget should end the search.
+const MANY_SEEDS: u64 = 100_000;
 const SIMULATED_TIME_MAX: Duration = Duration::from_secs(30 * 60);
 
 #[derive(Clone, Copy, PartialEq, clap::ValueEnum)]
@@ -30,14 +32,17 @@ enum Disk {
 }
 
 #[derive(clap::Args)]
-#[command(mut_arg("count", default("200 thread schedules, or 20 with --check")))]
+#[command(mut_arg(
+    "count",
+    default("200 for each test, 20 with --check, or as many as --budget allows")
+))]
 #[command(mut_arg("max_fail", default("1")))]
 #[command(mut_arg(
     "budget",
-    default("1m for each program, or none with --count, --seeds or --check")
+    default("1m for the whole command, or none with --count, --seeds or --check")
 ))]
 pub(crate) struct Args {
-    /// The program and its arguments, or a `go test` or `cargo test` command
+    /// The program and its arguments, such as `go test ./...`, `cargo test`, `pytest` or `ctest`
     #[arg(required = true, last = true)]
     command: Vec<String>,
     #[command(flatten)]
@@ -109,12 +114,15 @@ impl Args {
         }
         command.timeout = self.simulated_timeout.unwrap_or(command.timeout);
         command.max_stall = self.max_stall.unwrap_or(command.max_stall);
-        command.seeds = self.seeds.range(command.seeds.end)?;
+        let count = self.fills_budget().then_some(MANY_SEEDS);
+        command.seeds = self.seeds.range(count.unwrap_or(command.seeds.end))?;
         Ok(command)
     }
 
-    fn max_fail(&self) -> u64 {
-        self.search.max_fail.unwrap_or(1)
+    fn fills_budget(&self) -> bool {
+        self.search.options().time_budget.is_some()
+            && !self.seeds.has_count()
+            && self.check.is_none()
     }
 
     fn options(&self, builtin: &Systems) -> SweepOptions {
@@ -122,7 +130,7 @@ impl Args {
         let (options, limits) = (self.search.options(), limits(builtin));
         SweepOptions {
             reports: self.reports.clone(),
-            max_fail: Some(self.max_fail()),
+            max_fail: self.search.max_fail.or(Some(1)),
             time_budget: options
                 .time_budget
                 .or(is_open_ended.then_some(DEFAULT_BUDGET)),
@@ -132,11 +140,20 @@ impl Args {
         }
     }
 
-    fn write_junit(&self, sweeps: &[Sweep]) -> Result<(), Error> {
-        self.junit.write(|| Ok(combined_junit(sweeps)))
+    fn to_junit(&self, suite: &SuiteOutcome) -> String {
+        let all = suite.programs.iter();
+        if self.check.is_some() {
+            let counted = all.filter(|it| !it.outcome.is_idle || suite.exit == Exit::Inconclusive);
+            return combined_junit(&Vec::from_iter(counted.map(|it| it.outcome.sweep.clone())));
+        }
+        let only_line = || suite.programs.last()?.outcome.text.lines().last();
+        let problem = suite.last_line.as_deref().or_else(only_line);
+        let programs = Vec::from_iter(all.map(|it| (&*it.label, &*it.tests, &it.outcome.sweep)));
+        tests_junit(&programs, problem.filter(|_| suite.exit != Exit::Ok))
     }
 
-    fn print(&self, files: &TestFiles, outcome: &TestOutcome, word: &str) -> Result<(), Error> {
+    fn print(&self, program: &ProgramOutcome) -> Result<(), Error> {
+        let outcome = &program.outcome;
         if !self.json {
             show(&outcome.text);
             return Ok(());
@@ -144,93 +161,64 @@ impl Args {
         let mut object: serde_json::Value =
             serde_json::from_str(&Format::JSON.sweep(&outcome.sweep)?)
                 .expect("the JSON format writes JSON");
-        (object["program"], object["result"]) = (files.label().into(), word.to_lowercase().into());
+        object["program"] = program.label.clone().into();
+        object["result"] = program.word.to_lowercase().into();
         object["summary"] = outcome.text.trim_end().into();
+        object["tests"] = serde_json::json!(program.tests);
         println!("{object}");
         Ok(())
     }
 }
 
 pub(crate) fn run(args: &Args, builtin: &Systems) -> Result<Exit, Error> {
-    args.write_junit(&[incomplete("the test did not finish")])?;
-    let mut sweeps = Vec::new();
-    let result = run_all(args, builtin, &mut sweeps);
-    sweeps.extend(
-        result
-            .as_ref()
-            .err()
-            .map(|error| incomplete(&error.to_string())),
-    );
-    args.write_junit(&sweeps)?;
-    result
+    let write_problem = |text: &str| args.junit.write(|| Ok(combined_junit(&[incomplete(text)])));
+    write_problem("the test did not finish")?;
+    let suite = search(args, builtin).or_else(|it| write_problem(&it.to_string()).and(Err(it)))?;
+    suite.programs.iter().try_for_each(|it| args.print(it))?;
+    match &suite.last_line {
+        Some(line) if args.json => eprintln!("{line}"),
+        Some(line) => show(&format!("{line}\n")),
+        None => {}
+    }
+    args.junit.write(|| Ok(args.to_junit(&suite)))?;
+    Ok(suite.exit)
 }
 
-fn run_all(args: &Args, builtin: &Systems, sweeps: &mut Vec<Sweep>) -> Result<Exit, Error> {
+fn search(args: &Args, builtin: &Systems) -> Result<SuiteOutcome, Error> {
     if args.simulated_timeout.max(args.max_stall) > Some(SIMULATED_TIME_MAX) {
         let message = "--simulated-timeout and --max-stall must be at most 30m";
         return Err(Error::Usage(message.to_string()));
     }
     squall_supervisor::internal::check_platform().map_err(|why| Error::Usage(why.to_string()))?;
-    let programs = args.test_command()?.write_files(&args.reports)?;
-    let (mut exit, mut failures, mut idle) = (None, 0, Vec::new());
+    let programs = args.test_command()?.write_builds(&args.reports, true)?;
     let search = TestRun {
         known: args.known.sources(),
         shard: args.search.shard,
-        // In a whole project, some binaries have no tests or no threads.
-        skips_idle: programs.len() > 1,
+        fills_budget: args.fills_budget(),
         cause_percent: args.search.cause_share,
     };
-    for files in &programs {
-        let (outcome, word) = run_one(args, &search, files, builtin)?;
-        args.print(files, &outcome, word)?;
-        if outcome.is_idle && search.skips_idle {
-            idle.push(outcome.sweep);
-            continue;
+    let load = |files: &TestFiles| {
+        squall_report::clear_system_options();
+        let options = SystemOptions::of_file(files.system_file());
+        let mut systems = options.apply(builtin, true)?;
+        options.warn_about_host();
+        on_probe_note(&mut systems, |note| eprintln!("{note}"));
+        Ok(systems)
+    };
+    let (progress, options) = (Progress::new(), args.options(builtin));
+    let on_event = |event: SweepEvent<'_>| match event {
+        SweepEvent::TestProgress {
+            program,
+            started,
+            tests,
+            schedules,
+        } => progress
+            .update(|| format!("{program}: {started} of {tests} tests, {schedules} schedules")),
+        SweepEvent::Progress { done, total, .. } if args.check.is_some() => {
+            progress.update(|| format!("{done} of {total} runs"))
         }
-        failures += outcome.sweep.failures().len() as u64;
-        sweeps.push(outcome.sweep);
-        if exit.is_none() || (outcome.exit != Exit::Ok && exit != Some(Exit::Violation)) {
-            exit = Some(outcome.exit);
-        }
-        if failures >= args.max_fail() || outcome.exit == Exit::Interrupted {
-            break;
-        }
-    }
-    if exit.is_none() {
-        let line = "UNKNOWN  no program had anything to explore\n";
-        if args.json {
-            eprint!("{line}")
-        } else {
-            show(line)
-        }
-        *sweeps = idle;
-    }
-    Ok(exit.unwrap_or(Exit::Inconclusive))
-}
-
-fn run_one(
-    args: &Args,
-    search: &TestRun,
-    files: &TestFiles,
-    builtin: &Systems,
-) -> Result<(TestOutcome, &'static str), Error> {
-    squall_report::clear_system_options();
-    let options = SystemOptions::of_file(files.system_file());
-    let mut systems = options.apply(builtin, true)?;
-    options.warn_about_host();
-    on_probe_note(&mut systems, |note| eprintln!("{note}"));
-    let progress = Progress::new();
-    search.run(
-        files,
-        &args.options(builtin),
-        &systems,
-        interrupt::flag(),
-        &|event| match event {
-            SweepEvent::Progress { done, total, .. } => {
-                progress.update(|| format!("{}: {done} of {total} runs", files.label()))
-            }
-            SweepEvent::RunsEnded => progress.clear(),
-            event => print_shrinking(event, &progress),
-        },
-    )
+        SweepEvent::RunsEnded => progress.clear(),
+        event => print_shrinking(event, &progress),
+    };
+    search.run(&programs, &load, &options, interrupt::flag(), &on_event)
 }

@@ -72,6 +72,25 @@ pub(super) fn may_be_secret(name: &str, value: &str) -> bool {
     !is_plain && env::var(name).is_ok_and(|it| it == value)
 }
 
+/// Removes the variables of a makefile that look like credentials, so that no report stores them.
+pub(super) fn withhold_credentials(program: &mut Program, command: &TestCommand) {
+    let is_secret = |name: &String, value: &mut String| {
+        !name.starts_with("CARGO_PKG_")
+            && (is_among(name, CREDENTIALS) || (value.contains("://") && value.contains('@')))
+    };
+    for (name, _) in program.env.extract_if(.., is_secret) {
+        let note = format!(
+            "the makefile's {name} may be a secret. If a test needs it, pass `--env {name}`"
+        );
+        program
+            .notes
+            .extend((!command.env.contains_key(&name)).then_some(note));
+    }
+    if let Some(race) = &mut program.race {
+        withhold_credentials(race, command);
+    }
+}
+
 /// The variables that one program gets from `--env` and from the shell.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Variables {

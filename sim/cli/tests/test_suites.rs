@@ -1,0 +1,170 @@
+//! `squall test` on commands that have several tests.
+
+use crate::support::{expect_exit, squall};
+use serde_json::Value;
+use std::{fs, process::Command};
+use tempfile::{TempDir, tempdir};
+
+const RUST_TESTS: &str = r#"
+use std::{sync::{Mutex, atomic::{AtomicBool, Ordering::SeqCst}}, thread};
+static IS_SET: AtomicBool = AtomicBool::new(false);
+fn twice(work: impl Fn() + Sync) { thread::scope(|it| { it.spawn(&work); it.spawn(&work); }) }
+#[test] fn a_endless() { loop { _ = std::fs::metadata("."); thread::sleep(std::time::Duration::from_micros(1)) } }
+#[test] fn a_sets() { IS_SET.store(true, SeqCst) }
+#[test] fn broken() { panic!("always") }
+#[test] fn needs_order() { assert!(IS_SET.load(SeqCst)) }
+#[test] #[ignore] fn ok_ignored() {}
+#[test] fn ok_single() {}
+#[test] fn ok_threads() { let n = Mutex::new(0); twice(|| *n.lock().unwrap() += 1) }
+#[test] fn racy() {
+    let n = Mutex::new(0);
+    twice(|| { let old = *n.lock().unwrap(); *n.lock().unwrap() = old + 1 });
+    assert_eq!(*n.lock().unwrap(), 2);
+}
+"#;
+
+const GO_TESTS: &str = r#"package a
+import "testing"
+var shared int
+func TestSub(t *testing.T) {
+    t.Run("good", func(t *testing.T) { c := make(chan int); go func() { c <- 1 }(); <-c })
+    t.Run("bad", func(t *testing.T) { t.Fatal("not selected") })
+}
+func TestSkip(t *testing.T) { t.Skip() }
+func TestDataRace(t *testing.T) { c := make(chan int); go func() { shared = 1; c <- 1 }(); shared = 1; <-c }
+"#;
+
+fn project(files: &[(&str, &str)], build: &str) -> TempDir {
+    let dir = tempdir().unwrap();
+    for (name, text) in files {
+        fs::write(dir.path().join(name), text).unwrap();
+    }
+    let output = Command::new("sh")
+        .args(["-c", build])
+        .current_dir(&dir)
+        .output();
+    expect_exit(&output.unwrap(), 0);
+    dir
+}
+
+/// Runs `squall test`, and returns the rows of the named tests.
+#[track_caller]
+fn rows(dir: &TempDir, line: &str, code: i32) -> Vec<Value> {
+    let line = format!("test --json --junit junit.xml --jobs 1 {line}");
+    let report = expect_exit(&squall(dir.path(), &Vec::from_iter(line.split(' '))), code);
+    let xml = fs::read_to_string(dir.path().join("junit.xml")).unwrap();
+    assert_eq!(
+        [xml.contains("<failure"), xml.contains("<error")],
+        [code == 1, code == 4],
+        "{xml}"
+    );
+    let report: Value = serde_json::from_str(&report).unwrap();
+    let mut rows = report["tests"].as_array().unwrap().clone();
+    assert!(
+        rows.iter()
+            .all(|it| xml.contains(&format!("<testcase name={}", it["name"])))
+    );
+    rows.retain(|it| it["name"] != "(all tests together)");
+    rows
+}
+
+fn results(rows: &[Value]) -> String {
+    let all = rows
+        .iter()
+        .map(|it| format!("{}={}", it["name"], it["result"]));
+    Vec::from_iter(all).join(" ").replace('"', "")
+}
+
+#[track_caller]
+fn with_failure(dir: &TempDir, row: &Value, command: &str, code: i32) -> String {
+    let words = row["replay"].as_str().unwrap().split(' ').skip(2);
+    expect_exit(
+        &squall(
+            dir.path(),
+            &Vec::from_iter([command].into_iter().chain(words)),
+        ),
+        code,
+    )
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn each_rust_test_has_its_own_result() {
+    let dir = project(
+        &[("suite.rs", RUST_TESTS)],
+        "rustc --edition 2021 --test suite.rs",
+    );
+    let found = rows(&dir, "--count 12 -- ./suite ok_", 0);
+    assert_eq!(
+        results(&found),
+        "ok_ignored=skip ok_single=single-threaded ok_threads=pass"
+    );
+    assert_eq!([&found[1]["schedules"], &found[2]["schedules"]], [0, 12]);
+    assert_eq!(
+        rows(&dir, "--count 24 --shard 2/2 -- ./suite ok_t", 0)[0]["schedules"],
+        12
+    );
+    rows(&dir, "-- ./suite ok_single", 4);
+    rows(&dir, "-- ./suite no_such_test", 4);
+    rows(&dir, "--budget 1ms -- ./suite ok_", 4);
+
+    let line = "--count 12 -- ./suite --test-threads 1 sets broken order ok_t";
+    let expected = "a_sets=single-threaded broken=fail needs_order=unknown ok_threads=pass";
+    assert_eq!(results(&rows(&dir, line, 1)), expected);
+
+    let line = "-- ./suite endless racy";
+    let found = rows(&dir, line, 1);
+    assert_eq!(results(&found), "a_endless=unfinished racy=fail");
+    with_failure(&dir, &found[1], "replay", 1);
+    with_failure(&dir, &found[1], "keep", 0);
+    assert_eq!(
+        rows(&dir, line, 1).last().unwrap()["summary"],
+        "the regression failed"
+    );
+}
+
+#[test]
+#[ignore = "needs Go; CI runs it"]
+fn go_tests_are_found_behind_make_and_run_with_the_race_detector() {
+    let makefile = "test:\n\t@echo testing\n\tgo test -race=false -run 'Sub/good|Skip'\n\
+        more: test\n\ttouch made $(shell touch evaluated)\n";
+    let dir = project(
+        &[
+            ("a_test.go", GO_TESTS),
+            ("go.mod", "module a\n"),
+            ("Makefile", makefile),
+        ],
+        ":",
+    );
+    assert_eq!(
+        results(&rows(&dir, "--count 8 -- make test", 0)),
+        "TestSub=pass TestSkip=skip"
+    );
+    expect_exit(&squall(dir.path(), &["test", "--", "make", "more"]), 2);
+    assert!(
+        ["made", "evaluated"]
+            .iter()
+            .all(|it| !dir.path().join(it).exists())
+    );
+    let found = rows(&dir, "--count 8 -- go test -run DataRace", 1);
+    assert!(with_failure(&dir, &found[0], "replay", 1).contains("data-race"));
+}
+
+#[test]
+fn a_plan_selects_a_case_of_the_system_file() {
+    let system = "format: 1\nname: s\nbinary: sh\nargs: [-c, 'exit 1']\n\
+        test: { cases: [{ name: good one, args: [-c, 'exit 0'] }] }\n";
+    let dir = project(&[("s.yaml", system)], ":");
+    for (key, code) in [("", 1), ("test: good one", 0), ("test: other", 2)] {
+        let scenario = format!("format: 1\nname: x\nduration: 5s\n{key}\n");
+        fs::write(dir.path().join("x.yaml"), scenario).unwrap();
+        expect_exit(
+            &squall(dir.path(), &["run", "x.yaml", "--system=s.yaml"]),
+            code,
+        );
+    }
+    let scenario = "format: 1\nname: x\nduration: 5s\ntest: a\nworkloads: [register]\n";
+    fs::write(dir.path().join("x.yaml"), scenario).unwrap();
+    let errors = squall(dir.path(), &["lint", "x.yaml"]).stderr;
+    assert!(String::from_utf8_lossy(&errors).contains("`test` needs a system file"));
+}

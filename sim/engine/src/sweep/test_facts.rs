@@ -1,0 +1,38 @@
+//! Collects what the search of `squall test` needs from a run besides its record.
+
+use crate::run::Recording;
+use serde::{Deserialize, Serialize};
+use squall_history::Entry;
+use squall_run::internal::unavailable_calls;
+use squall_scenario::internal::{Places, held_places};
+use std::collections::BTreeSet;
+
+/// The facts about one run of a test program.
+#[derive(Default, Serialize, Deserialize)]
+pub(crate) struct TestFacts {
+    /// The profile of an undisturbed run.
+    pub(crate) places: Places,
+    /// The places at which a thread was held.
+    pub(crate) held: BTreeSet<String>,
+    /// The calls that failed because the simulation does not provide them.
+    pub(crate) unavailable: BTreeSet<String>,
+    /// The lines of standard output, if they were requested and are complete.
+    pub(crate) output: Vec<String>,
+}
+
+impl TestFacts {
+    pub(super) fn of(history: &[Entry], recording: Option<&Recording>) -> TestFacts {
+        let mut lines = recording.map(Recording::output).unwrap_or_default();
+        // This stream stands for omitted lines.
+        let is_complete = lines.iter().all(|it| it.about != "squall");
+        lines.retain(|it| is_complete && it.about == "stdout");
+        let mut places = Places::default();
+        places.add(history);
+        TestFacts {
+            places,
+            held: held_places(history),
+            unavailable: unavailable_calls(history),
+            output: lines.into_iter().map(|it| it.text).collect(),
+        }
+    }
+}
