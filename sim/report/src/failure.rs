@@ -369,7 +369,7 @@ impl FailureSummary {
         };
         self.stacks
             .iter()
-            .filter(|it| it.reason == reason)
+            .filter(|it| it.reason == reason || it.reason == DumpReason::Held)
             .cloned()
             .collect()
     }

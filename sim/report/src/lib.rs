@@ -71,6 +71,7 @@ mod remarks;
 mod renamed;
 mod reproduce;
 mod result;
+mod schedule;
 mod seed;
 mod stacks;
 mod stalls;

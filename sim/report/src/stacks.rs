@@ -3,6 +3,7 @@
 use crate::{
     names::NodeNames,
     plain::{count, flat},
+    schedule::schedule_lines,
 };
 use squall_history::stacks::{DumpReason, Frame, Stack, StackDump, ThreadState};
 
@@ -50,7 +51,9 @@ pub(crate) fn format_named_stacks(
     names: &NodeNames,
 ) -> String {
     let (mut lines, mut hidden) = (Vec::new(), 0);
-    for (index, dump) in dumps.iter().enumerate() {
+    // Shorter reports have a line for each hold instead.
+    let is_shown = |it: &&StackDump| limits == StackLimits::NONE || it.reason != DumpReason::Held;
+    for (index, dump) in dumps.iter().filter(is_shown).enumerate() {
         if index >= limits.programs {
             hidden += dump.stacks.len();
             continue;
@@ -77,6 +80,9 @@ pub(crate) fn format_named_stacks(
             "The saved run's stacks.txt has {}.",
             count(hidden as u64, "more stack")
         ));
+    }
+    if limits != StackLimits::NONE {
+        lines.extend(schedule_lines(dumps));
     }
     lines.iter().map(|line| flat(line) + "\n").collect()
 }

@@ -6,26 +6,16 @@ use crate::{
     lost_operations::{action, fate},
     plain::{count, flat},
     result::RunResult,
+    schedule::schedule_lines,
     stacks::{StackLimits, format_stacks},
     stalls::suspect_stalls,
     sweep::SweepResults,
 };
 use squall_history::{
-    Entry, Incident, IncidentKind, SimTime, View,
-    calls::parse_trigger,
-    internal::{Notice, incidents},
+    Entry, Incident, IncidentKind, SimTime, View, calls::parse_trigger, internal::incidents,
+    stacks::DumpReason,
 };
 use squall_judge::Verdict;
-
-/// The beginnings of the names of functions whose stalls are shown only if there are no others.
-const RUNTIMES: [&str; 6] = [
-    "alloc::",
-    "std::",
-    "sync.",
-    "test::",
-    "testing.",
-    "testing::",
-];
 
 fn field(label: &str, lines: impl IntoIterator<Item = String>) -> String {
     let labels = std::iter::once(label).chain(std::iter::repeat(""));
@@ -49,15 +39,7 @@ fn stalls(history: &[Entry], at: SimTime) -> Vec<String> {
     let Verdict::Invalid(witness) = Verdict::invalid("", at, String::new()) else {
         return vec![];
     };
-    let is_own = |entry: &&Entry| match Notice::of(&entry.what) {
-        Some(Notice::Stall { stall, .. }) => {
-            let name = stall.function.trim_start_matches(['<', '&']);
-            !RUNTIMES.iter().any(|it| name.starts_with(it))
-        }
-        _ => false,
-    };
-    let own = Vec::from_iter(history.iter().filter(is_own).cloned());
-    suspect_stalls(if own.is_empty() { history } else { &own }, &witness)
+    suspect_stalls(history, &witness)
         .iter()
         .map(|(.., stall)| stall.to_string())
         .collect()
@@ -95,16 +77,22 @@ impl Sweep {
         let mut out = format!("seed {}: {}\n", flat(&record.seed), flat(&reason));
         let (id, runs) = (bug.key.id(), count(bug.count(), "run"));
         out += &field("bug", [format!("{id}: {runs}, {}", bug.title())]);
+        let holds = schedule_lines(&diagnosis.stacks);
         if let Some((at, _, incident)) = incident {
             out += &field(
                 "output",
                 incident.output.iter().map(|line| format!("| {line}")),
             );
-            out += &field("stalls", stalls(history, at));
+            if holds.is_empty() {
+                out += &field("stalls", stalls(history, at));
+            }
         }
+        out += &field("holds", holds);
+        let mut stacks = diagnosis.stacks.clone();
+        stacks.retain(|it| it.reason != DumpReason::Held);
         out += &field(
             "stacks",
-            format_stacks(&diagnosis.stacks, StackLimits::RUN)
+            format_stacks(&stacks, StackLimits::RUN)
                 .lines()
                 .map(String::from),
         );

@@ -43,7 +43,7 @@ const SUBSTITUTE_TIMINGS: u64 = 2;
 /// The most parts into which the faults are split, to remove each part with one run.
 const CHUNKS_MAX: usize = 10;
 
-/// The number of timings under which stalls in only one function are tried.
+/// The number of timings under which stalls at fewer places are tried.
 const FUNCTION_TIMINGS: u64 = 4;
 
 /// The runs that passed after a change.
@@ -176,6 +176,7 @@ impl Inquiry {
 
     /// Tests each remaining fault, and looks for the function in which a stall matters.
     pub(super) fn refine(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+        self.shorten_schedules(bench)?;
         self.find_function(bench)?;
         if self.fired().any(|it| class_of(it) == LOAD) {
             let evidence = self.insist(bench, self.without(|it| class_of(it) == LOAD))?;
@@ -229,6 +230,25 @@ impl Inquiry {
                 self.offer(bench, smaller)?;
             }
             size /= 2;
+        }
+        Ok(())
+    }
+
+    /// Removes and simplifies the holds that faults list, for as long as the failure remains.
+    fn shorten_schedules(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+        let simpler = |it: &ScheduledFault, index: usize| {
+            it.fault.planned()?.preemption()?.holds?;
+            it.fault.leaner().into_iter().nth(index)
+        };
+        let mut index = 0;
+        while let Some(candidate) = replaced(&self.plan, |it| simpler(it, index)) {
+            index += 1;
+            for number in 0..FUNCTION_TIMINGS {
+                if self.offer(bench, Some(under(&candidate, number)))? {
+                    index = 0;
+                    break;
+                }
+            }
         }
         Ok(())
     }

@@ -27,6 +27,13 @@ pub(super) fn explaining(report: &RunReport, history: &[Entry], log: &StackLog) 
         }
     }
     dumps.sort_by_key(|it| it.reason != DumpReason::Crash);
+    if report
+        .verdicts
+        .iter()
+        .any(|it| matches!(it.1, Verdict::Invalid(_)))
+    {
+        dumps.extend(log.dumps(&|it| it.reason == DumpReason::Held));
+    }
     dumps
 }
 

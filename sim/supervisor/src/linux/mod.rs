@@ -160,6 +160,7 @@ async fn supervise(
         let evidence = scheduler.watchdog.evidence;
         endless::examine(&mut scheduler.kernel, evidence);
     }
+    scheduler.kernel.preemption.report_profile();
     scheduler.kernel.output.flush();
     let written = scheduler.kernel.mappings().write_back_all();
     written.map_or_else(End::of_mapping, |()| end)

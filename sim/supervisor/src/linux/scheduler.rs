@@ -155,6 +155,7 @@ impl Scheduler {
             }
             let deadlines = [
                 self.end_waits(),
+                self.kernel.review_holds(),
                 next_timer,
                 next_timer_fd,
                 next_scan,
@@ -168,6 +169,7 @@ impl Scheduler {
             if !self.kernel.resumes_held_call() && !self.choose_thread() {
                 if self.kernel.timing.note_idle(self.kernel.clock.now()) {
                     self.watchdog.note_idle();
+                    self.kernel.note_idle(next_deadline);
                 }
                 self.sleep_until(next_deadline, cx);
                 return Ok(());
@@ -187,8 +189,7 @@ impl Scheduler {
     /// Advances the current thread to its next trap, if it need not wait. Fails with
     /// [`End::Exited`] if its process exits.
     fn step(&mut self) -> Result<(), End> {
-        let thread = self.kernel.thread();
-        thread.stall.take_if(|_| thread.wait.is_none());
+        self.kernel.end_hold();
         let can_run = self.complete_call()?;
         if let Some(reason) = self.kernel.blame.take().filter(|_| can_run) {
             self.show_debugger(Moment::Blamed(&reason))?;
@@ -216,7 +217,7 @@ impl Scheduler {
             {
                 break;
             }
-            if self.kernel.commands.is_program_a_test {
+            if self.kernel.preemption.kinds().is_none() {
                 self.kernel.update_breakpoints()?;
             }
         }
@@ -379,7 +380,7 @@ impl Scheduler {
         let thread = kernel.thread();
         (thread.call, thread.last_call) = (None, Some(number));
         if number != libc::SYS_sched_yield as u64 {
-            thread.yields = 0;
+            (thread.yields, thread.all_yields) = (0, 0);
         }
         match result {
             Some(value) => thread.traced.finish_call(value)?,
@@ -412,12 +413,14 @@ impl Scheduler {
             OnSignal::Defer => None,
             OnSignal::Fail | OnSignal::Restart => self.kernel.deliver_signal()?,
         };
+        let now = self.kernel.clock.now();
         let thread = self.kernel.thread();
         let call = thread
             .call
             .as_mut()
             .expect("the thread must be in a system call");
         let Some(action) = handled else {
+            call.waits_since.get_or_insert(now);
             (call.has_waited, thread.wait) = (true, Some(wait));
             return Ok(Poll::Pending);
         };
@@ -448,6 +451,7 @@ impl Scheduler {
         // The return of a handler may unblock these signals.
         let has_pending = self.kernel.pending_signals() != 0;
         self.kernel.publish_coverage();
+        let slice = self.kernel.begin_slice();
         let owner = self.kernel.memory_owner();
         let Kernel {
             threads,
@@ -470,7 +474,7 @@ impl Scheduler {
             nanos: timing.reading_cost(thread.last_call),
         };
         clock.publish(&tracee.pages, readings);
-        let breakpoints = processes[&owner].sites.as_ref().map(|it| &it.breakpoints);
+        let breakpoints = Some(&processes[&owner].sites.breakpoints);
         let (vitals, executable) = (&mut thread.vitals, &processes[&thread.pid].executable);
         let mut on_panic = |traced: &_| {
             if output.observer.is_some() {
@@ -526,7 +530,7 @@ impl Scheduler {
                 clock.spend(INSTRUCTION_NANOS);
                 thread.traced.finish_random(instruction, entropy.bits())?;
             }
-            Trap::HandlerReturned => {}
+            Trap::HandlerReturned | Trap::SliceEnded => {}
             Trap::Breakpoint(address) => self.kernel.pass_breakpoint(address)?,
             Trap::Edge => self.kernel.pass_edge()?,
             Trap::Spinning if has_stall => self.kernel.wait_out_stalls(),
@@ -545,6 +549,7 @@ impl Scheduler {
                 thread.wait = Some(Wait::delay(clock.after(timing.spin_pause(thread.yields))));
             }
         }
+        self.kernel.end_slice(slice, trap)?;
         self.kernel.thread().busy += self.kernel.clock.now() - start;
         self.kernel.own_process().busy += self.kernel.clock.now() - start;
         Ok(trap)

@@ -64,7 +64,7 @@ pub(super) fn mmap(
     }
     k.usable_file(fd)?;
     let (tracee, id) = (k.tracee().clone(), k.file_id(fd)?);
-    let sites = (k.own_process().sites.as_ref()).map(|it| it.breakpoints.clone());
+    let sites = k.own_process().sites.breakpoints.clone();
     let (open, thread) = (k.files.get(id), &mut k.threads[k.current].traced);
     let (address, inode) = match &open.object {
         _ if !open.is_readable() => return Err(Errno::EACCES.into()),
@@ -82,12 +82,10 @@ pub(super) fn mmap(
                 }
                 thread.trap_random(&file.file, offset, address as u64, len)?;
                 thread.trap_panics(&file.file, offset, address as u64, len)?;
-                let is_site = |at| sites.as_ref().is_some_and(|it| it.site_at(at).is_some());
+                let is_site = |at| sites.owns(at);
                 let (file, code) = ((&file.file, false), address as u64..address as u64 + len);
                 (tracee.line_probes()).add(thread, file, offset, code, &is_site)?;
-                if let Some(sites) = &mut k.own_process().sites {
-                    sites.is_complete = false;
-                }
+                k.own_process().sites.is_complete = false;
             }
             return Ok(address);
         }

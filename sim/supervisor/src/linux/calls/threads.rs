@@ -189,7 +189,11 @@ pub(super) fn sched_yield(k: &mut Kernel) -> Reply {
     if k.call().has_waited {
         return Ok(0);
     }
-    let yields = (k.thread().yields + 1).min(YIELD_BACKOFF_MAX);
-    k.thread().yields = yields;
-    Err(Wait::delay(k.clock.after(k.timing.backoff(yields))).into())
+    k.thread().yields = (k.thread().yields + 1).min(YIELD_BACKOFF_MAX);
+    k.thread().all_yields = k.thread().all_yields.saturating_add(1);
+    let yields = match k.timing.is_punctual {
+        true => k.thread().all_yields,
+        false => k.thread().yields,
+    };
+    Err(Wait::delay(k.clock.after(k.timing.yield_pause(yields))).into())
 }

@@ -152,7 +152,7 @@ impl Attachment {
 }
 
 fn view(kernel: &Kernel, thread: &Thread) -> ThreadView {
-    let sites = kernel.processes[&thread.pid].sites.as_ref();
+    let sites = &kernel.processes[&thread.pid].sites;
     ThreadView {
         id: thread.id,
         pid: thread.pid,
@@ -160,6 +160,6 @@ fn view(kernel: &Kernel, thread: &Thread) -> ThreadView {
         call: thread.call.is_some().then(|| thread.traced.call().0),
         is_stalled: thread.stall.is_some(),
         inspector: Inspector::of(&thread.traced),
-        stall_sites: sites.map(|it| it.breakpoints.clone()),
+        stall_sites: sites.breakpoints.clone(),
     }
 }

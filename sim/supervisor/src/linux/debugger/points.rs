@@ -3,10 +3,10 @@
 //! They are in a process only while one of its threads runs. Forks, system calls and the `preempt`
 //! fault therefore never see them, and they apply to every later process of the executable.
 
-use crate::linux::tracee::{Inspector, Watchpoint};
+use crate::linux::tracee::{Breakpoints, Inspector, Watchpoint};
 use std::{collections::BTreeMap, fs::File, io, os::unix::fs::FileExt};
 
-pub(super) const INT3: u8 = 0xcc;
+const INT3: u8 = 0xcc;
 
 const DEBUG_REGISTERS: usize = 4;
 const USER_MEMORY_END: u64 = 0x7fff_ffff_f000;
@@ -74,9 +74,15 @@ impl Points {
     }
 
     /// Inserts the points for a thread that is about to run.
-    pub(super) fn insert(&self, thread: Inspector, only_in_loader: bool) -> io::Result<Inserted> {
+    pub(super) fn insert(
+        &self,
+        thread: Inspector,
+        patches: Breakpoints,
+        only_in_loader: bool,
+    ) -> io::Result<Inserted> {
         let mut inserted = Inserted {
             thread,
+            patches,
             memory: thread.open_memory()?,
             replaced: BTreeMap::new(),
             has_watchpoints: !only_in_loader && !self.watchpoints.is_empty(),
@@ -96,6 +102,7 @@ impl Points {
 /// The points that are in a process. Dropping this removes them.
 pub(super) struct Inserted {
     thread: Inspector,
+    pub(super) patches: Breakpoints,
     memory: File,
     replaced: BTreeMap<u64, u8>,
     has_watchpoints: bool,
@@ -106,15 +113,19 @@ impl Inserted {
     /// `preempt` fault goes first: the thread returns to the address once that has been removed.
     pub(super) fn add(&mut self, address: u64, expected: &[u8]) {
         let mut code = vec![0; expected.len().max(1)];
-        if self.memory.read_exact_at(&mut code, address).is_ok()
-            && code[0] != INT3
+        let is_mapped = self.memory.read_exact_at(&mut code, address).is_ok();
+        self.patches.hide(address, &mut code);
+        let (address, mut first) = (self.patches.moved(address), [INT3]);
+        if is_mapped
+            && self.memory.read_exact_at(&mut first, address).is_ok()
+            && first != [INT3]
             && code
                 .iter()
                 .zip(expected)
                 .all(|(found, byte)| [*byte, INT3].contains(found))
             && self.memory.write_all_at(&[INT3], address).is_ok()
         {
-            self.replaced.insert(address, code[0]);
+            self.replaced.insert(address, first[0]);
         }
     }
 

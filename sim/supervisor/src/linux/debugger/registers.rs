@@ -1,6 +1,6 @@
 //! A thread's registers, in the layout that gdb assumes for Linux on x86-64.
 
-use crate::linux::tracee::Inspector;
+use crate::linux::tracee::{Breakpoints, Inspector};
 use gdbstub::arch;
 use std::io;
 
@@ -31,11 +31,26 @@ impl Default for Registers {
 }
 
 impl Registers {
-    pub(super) fn read(thread: Inspector) -> io::Result<Registers> {
+    pub(super) fn read(thread: Inspector, code: &Breakpoints) -> io::Result<Registers> {
         let (r, saved) = (thread.registers()?, thread.vector_registers()?);
         let general = [
-            r.rax, r.rbx, r.rcx, r.rdx, r.rsi, r.rdi, r.rbp, r.rsp, r.r8, r.r9, r.r10, r.r11,
-            r.r12, r.r13, r.r14, r.r15, r.rip,
+            r.rax,
+            r.rbx,
+            r.rcx,
+            r.rdx,
+            r.rsi,
+            r.rdi,
+            r.rbp,
+            r.rsp,
+            r.r8,
+            r.r9,
+            r.r10,
+            r.r11,
+            r.r12,
+            r.r13,
+            r.r14,
+            r.r15,
+            code.origin(r.rip),
         ];
         let narrow = [r.eflags, r.cs, r.ss, r.ds, r.es, r.fs, r.gs].map(|it| it as u32);
         let (x87, sse, mxcsr) = (&saved[32..160], &saved[160..416], &saved[24..28]);

@@ -177,7 +177,7 @@ impl Session {
         let other = self.exclusive_thread().filter(|id| *id != self.current);
         if let Some(thread) = other.and_then(|id| self.target.thread(id))
             && let Some(start) = self.target.request.step_from
-            && thread.inspector.registers().is_ok_and(|it| it.rip != start)
+            && thread.position().is_some_and(|it| it != start)
         {
             return self.signal(thread.id, Signal::SIGTRAP);
         }

@@ -13,8 +13,8 @@ use std::io;
 enum Cause {
     /// The program or the `preempt` fault.
     Other,
-    /// A step that has only returned from a system call so far.
-    CallReturned,
+    /// A step that has only returned from a system call so far, or is in the counter of a loop.
+    Unfinished,
     Stop(Reason),
 }
 
@@ -34,6 +34,9 @@ impl Session {
             signal: Signal::SIGTRAP,
         };
         let address = thread.registers()?.rip.wrapping_sub(1);
+        let patches = &inserted.patches;
+        let is_in_counter = patches.counters().next().is_some()
+            && self.step_start() == Some(patches.origin(address.wrapping_add(1)));
         let watchpoint = thread
             .triggered_watchpoint()
             .and_then(|slot| self.target.points.watchpoints.get(slot).copied());
@@ -41,7 +44,7 @@ impl Session {
             (libc::SI_KERNEL, _) if inserted.contains(address) => {
                 thread.set_instruction_pointer(address)?;
                 let ends_step = self.resumed.step_end == Some(address);
-                self.target.points.reported = (!ends_step).then_some(address);
+                self.target.points.reported = (!ends_step).then_some(patches.origin(address));
                 Cause::Stop(if ends_step {
                     stepped
                 } else {
@@ -61,7 +64,8 @@ impl Session {
                 })
             }
             _ if self.step_start().is_none() => Cause::Other,
-            (libc::TRAP_BRKPT, _) => Cause::CallReturned,
+            (libc::TRAP_BRKPT, _) => Cause::Unfinished,
+            (libc::TRAP_TRACE, _) if is_in_counter => Cause::Unfinished,
             // The second code is that of a step into a signal handler.
             (libc::TRAP_TRACE | libc::TRAP_UNK, _) => Cause::Stop(stepped),
             _ => Cause::Other,
@@ -71,14 +75,17 @@ impl Session {
 
 impl Interposer for Session {
     fn before_resume(&mut self, thread: Inspector, how: Resume) -> Result<Resume, End> {
+        let view = self.target.thread(self.current);
+        let patches = view.map(|it| it.stall_sites.clone()).unwrap_or_default();
         if self.controls_current_thread() && !self.resumed.is_in_call {
             // The supervisor completes system calls and intercepted instructions itself.
             if let Some(start) = self.step_start()
-                && thread
-                    .registers()
-                    .map_err(End::failed("read registers"))?
-                    .rip
-                    != start
+                && patches.origin(
+                    thread
+                        .registers()
+                        .map_err(End::failed("read registers"))?
+                        .rip,
+                ) != start
             {
                 self.signal(self.current, Signal::SIGTRAP)?;
             }
@@ -87,10 +94,10 @@ impl Interposer for Session {
         if !self.controls_current_thread() {
             return Ok(how);
         }
-        let inserted = self
-            .target
-            .points
-            .insert(thread, self.target.destination.is_some());
+        let inserted =
+            self.target
+                .points
+                .insert(thread, patches, self.target.destination.is_some());
         let mut inserted = inserted.map_err(End::failed("insert breakpoints and watchpoints"))?;
         if let Some(address) = self.resumed.step_end {
             inserted.add(address, &[]);
@@ -112,7 +119,7 @@ impl Interposer for Session {
             .map_err(End::failed("inspect a trap"))?
         {
             Cause::Other => Ok(false),
-            Cause::CallReturned => Ok(true),
+            Cause::Unfinished => Ok(true),
             Cause::Stop(reason) => self.stop(self.current, reason).map(|()| true),
         }
     }

@@ -2,7 +2,7 @@
 
 use super::{
     loader::Libraries,
-    points::{Breakpoint, INT3, Points},
+    points::{Breakpoint, Points},
     registers::{LinuxX86_64, Registers},
     survey::{Destination, Subject},
 };
@@ -38,22 +38,23 @@ pub(super) struct ThreadView {
     pub(super) call: Option<u64>,
     pub(super) is_stalled: bool,
     pub(super) inspector: Inspector,
-    pub(super) stall_sites: Option<tracee::Breakpoints>,
+    pub(super) stall_sites: tracee::Breakpoints,
 }
 
 impl ThreadView {
     /// Reads as much memory as is mapped, without the breakpoints of the `preempt` fault.
     fn read(&self, start: u64, bytes: &mut [u8]) -> io::Result<usize> {
         let len = self.inspector.open_memory()?.read_at(bytes, start)?;
-        for (byte, address) in bytes[..len]
-            .iter_mut()
-            .zip(start..)
-            .filter(|it| *it.0 == INT3)
-        {
-            let site = self.stall_sites.as_ref().and_then(|it| it.site_at(address));
-            *byte = site.map_or(INT3, |site| site.first_byte);
-        }
+        self.stall_sites.hide(start, &mut bytes[..len]);
         Ok(len)
+    }
+
+    /// Returns the address of the thread's next instruction, as the program's files have it.
+    pub(super) fn position(&self) -> Option<u64> {
+        Some(
+            self.stall_sites
+                .origin(self.inspector.registers().ok()?.rip),
+        )
     }
 }
 
@@ -195,7 +196,7 @@ impl multithread::MultiThreadBase for Target {
     fn read_registers(&mut self, registers: &mut Registers, tid: Tid) -> TargetResult<(), Self> {
         // A thread that has exited during a step has only zeros.
         if let Some(thread) = self.thread(tid.get() as u32) {
-            *registers = Registers::read(thread.inspector)?;
+            *registers = Registers::read(thread.inspector, &thread.stall_sites)?;
         }
         Ok(())
     }
@@ -264,11 +265,8 @@ impl multithread::MultiThreadSingleStep for Target {
         tid: Tid,
         signal: Option<Signal>,
     ) -> Result<(), Infallible> {
-        let registers = self
-            .thread(tid.get() as u32)
-            .and_then(|it| it.inspector.registers().ok());
-        (self.request.thread, self.request.step_from) =
-            (None, Some(registers.map_or(0, |it| it.rip)));
+        let position = self.thread(tid.get() as u32).and_then(ThreadView::position);
+        (self.request.thread, self.request.step_from) = (None, Some(position.unwrap_or(0)));
         self.name_thread(tid, signal);
         Ok(())
     }

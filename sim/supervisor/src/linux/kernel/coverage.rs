@@ -14,12 +14,12 @@ impl Kernel {
         if number == 0 {
             return;
         }
-        let (process, fault) = (&self.processes[&self.pid], self.preemption.fault.as_ref());
-        let is_on = fault.is_some_and(|it| it.1.kinds.contains(&StallPoint::Coverage))
-            && process
-                .sites
-                .as_ref()
-                .is_some_and(|it| it.origin.0 == number)
+        let process = &self.processes[&self.pid];
+        let is_on = self
+            .preemption
+            .kinds()
+            .is_some_and(|it| it.0.contains(&StallPoint::Coverage))
+            && process.sites.is_armed_for(number)
             && self.memory_owner() == self.pid;
         let word = process.tracee.pages.word(Word::CoverageFault);
         word.store(if is_on { number } else { 0 }, Relaxed);
@@ -30,22 +30,18 @@ impl Kernel {
         let (_, [edge, return_address, slot, ..]) = self.thread().traced.call();
         self.thread().traced.finish_call(0)?;
         let process = &self.processes[&self.pid];
-        let (Some((_, selection)), Some(sites)) = (&self.preemption.fault, &process.sites) else {
+        let Some((_, functions)) = self.preemption.kinds() else {
             return Ok(());
         };
         let location = match return_address.checked_sub(1) {
-            Some(call) => sites.breakpoints.locate(call),
+            Some(call) => process.sites.breakpoints.locate(call),
             None => process.edge_names.locate(edge, &mut self.fs.outside),
         };
         let mut location = location.unwrap_or_else(Location::unknown);
         // An edge that the sampler has not seen is never armed again.
-        if selection
-            .functions
-            .as_ref()
-            .is_none_or(|it| it.is_match(&location.function))
-        {
+        if functions.is_none_or(|it| it.is_match(&location.function)) {
             location.position += ", at a coverage callback";
-            self.arrive(SiteId::Edge { slot }, location);
+            self.sample_arrival(SiteId::Edge { slot }, location, None);
         }
         Ok(())
     }

@@ -1,32 +1,78 @@
 //! The state of a program's `preempt` fault.
 
-use super::sampling::Sampler;
+use super::{
+    held_stacks::HeldStacks,
+    profile::Profiler,
+    sampling::{Sampler, SiteId},
+    schedule::Schedule,
+    sharing::SharedData,
+};
 use crate::linux::{end::End, tracee::Selection};
 use regex_lite::Regex;
+use squall_effect::StallPoint;
 use squall_history::SeededStream;
 use squall_machine::{ActivePreemption, Process};
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
+
+/// The way in which a fault chooses the arrivals to hold.
+pub(super) enum Policy {
+    None,
+    /// The places that the run itself reaches take turns.
+    Sampled(SharedData<SiteId>),
+    /// The plan lists the places.
+    Listed(Schedule),
+    /// The arrivals are only recorded.
+    Profiled(Box<Profiler>),
+}
 
 pub(crate) struct Preemption {
-    pub(super) fault: Option<(Arc<ActivePreemption>, Selection)>,
+    pub(super) fault: Option<Arc<ActivePreemption>>,
+    pub(super) policy: Policy,
+    pub(super) selection: Selection,
     /// A number that changes whenever `fault` does.
     pub(super) number: u64,
     /// The program's monotonic time at which the fault ends.
     pub(super) end: u64,
     pub(super) sampler: Sampler,
+    /// The time of the last review of the holds, if one was in progress.
+    pub(super) reviewed_at: Option<u64>,
+    /// The numbers of the places that interpreters have reported.
+    pub(super) names: BTreeMap<String, usize>,
+    pub(super) stacks: HeldStacks,
 }
 
 impl Preemption {
     pub(super) fn new(rng: SeededStream) -> Preemption {
         Preemption {
             fault: None,
+            policy: Policy::None,
+            selection: Selection::Nothing,
             number: 0,
             end: 0,
             sampler: Sampler {
                 rng,
                 repaid_at: 0,
-                short_run: None,
+                is_eager: false,
             },
+            reviewed_at: None,
+            names: BTreeMap::new(),
+            stacks: HeldStacks::default(),
+        }
+    }
+
+    /// Returns the kinds of place and the functions, if the fault samples its places.
+    pub(crate) fn kinds(&self) -> Option<(&[StallPoint], Option<&Regex>)> {
+        let Selection::Kinds(kinds, functions) = &self.selection else {
+            return None;
+        };
+        Some((kinds, functions.as_ref()))
+    }
+
+    /// Ends the fault's profile, if it has one, and passes it on.
+    pub(crate) fn report_profile(&mut self) {
+        let policy = std::mem::replace(&mut self.policy, Policy::None);
+        if let (Some(fault), Policy::Profiled(profiler)) = (&self.fault, policy) {
+            (fault.on_profile)(profiler.finish());
         }
     }
 
@@ -34,26 +80,37 @@ impl Preemption {
     pub(crate) fn follow(&mut self, process: &Process, now: u64, is_test: bool) -> Result<(), End> {
         let (active, left) = process.preemption().unzip();
         self.end = now.saturating_add(left.unwrap_or_default().as_nanos() as u64);
-        if active.as_ref().map(Arc::as_ptr) == self.fault.as_ref().map(|it| Arc::as_ptr(&it.0)) {
+        if active.as_ref().map(Arc::as_ptr) == self.fault.as_ref().map(Arc::as_ptr) {
             return Ok(());
         }
-        (self.fault, self.number, self.sampler.repaid_at) = (None, self.number + 1, now);
-        if let Some(active) = active {
-            let functions = active
-                .policy
-                .functions
-                .as_deref()
-                .map(Regex::new)
-                .transpose();
-            let selection = Selection {
-                kinds: active.policy.at.clone(),
-                after_atomics: is_test,
-                functions: functions.map_err(|error| {
+        self.report_profile();
+        (self.number, self.sampler.repaid_at, self.sampler.is_eager) =
+            (self.number + 1, now, is_test);
+        let policy = active
+            .as_ref()
+            .map(|it| (&it.policy, it.policy.holds.as_deref()));
+        (self.policy, self.selection) = match policy {
+            None => (Policy::None, Selection::Nothing),
+            Some((_, Some([]))) => (Policy::Profiled(Box::default()), Selection::Places),
+            Some((_, Some(holds))) => {
+                let names = holds.iter().flat_map(|it| it.rivals.iter().chain([&it.at]));
+                (
+                    Policy::Listed(Schedule::new(holds)),
+                    Selection::Named(names.cloned().collect()),
+                )
+            }
+            Some((policy, None)) => {
+                let functions = policy.functions.as_deref().map(Regex::new).transpose();
+                let functions = functions.map_err(|error| {
                     End::Unsupported(format!("`functions` is invalid: {error}"))
-                })?,
-            };
-            self.fault = Some((active, selection));
-        }
+                })?;
+                (
+                    Policy::Sampled(SharedData::default()),
+                    Selection::Kinds(policy.at.clone(), functions),
+                )
+            }
+        };
+        self.fault = active;
         Ok(())
     }
 }

@@ -1,7 +1,7 @@
 //! A live process of the program.
 
 use super::{
-    actions::Signals, delayed_exit::DelayedExit, edge_names::EdgeNames, sampling::Sites,
+    actions::Signals, arming::Sites, delayed_exit::DelayedExit, edge_names::EdgeNames,
     timers::Timer,
 };
 use crate::{
@@ -38,7 +38,7 @@ pub(crate) struct UserProcess {
     /// The signal that the process receives when its parent exits, or 0.
     pub(crate) parent_death_signal: i32,
     /// The sites at which a `preempt` fault may stall the process's threads.
-    pub(crate) sites: Option<Sites>,
+    pub(crate) sites: Sites,
     pub(crate) edge_names: EdgeNames,
     /// The last crash signal that the process has sent to itself, and the stack of the sender.
     pub(super) raised: Option<(i32, Sample)>,
@@ -78,7 +78,7 @@ impl UserProcess {
             has_executed: false,
             is_subreaper: false,
             parent_death_signal: 0,
-            sites: None,
+            sites: Sites::default(),
             edge_names: EdgeNames::default(),
             raised: None,
             traffic: None,

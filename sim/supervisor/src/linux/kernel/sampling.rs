@@ -4,9 +4,7 @@
 //! whenever as much time has passed as all stalls have taken. A site in a hot loop
 //! therefore gets no more stalls, and costs no more, than any other.
 
-pub(super) mod short_run;
-
-use crate::linux::tracee::{Breakpoints, Location};
+use crate::linux::tracee::Location;
 use squall_effect::Span;
 use squall_history::SeededStream;
 use std::collections::BTreeMap;
@@ -25,6 +23,8 @@ const DEBT_MAX: u64 = 12;
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum SiteId {
+    /// A place that an interpreter has reported, with a number for its name.
+    Named(usize),
     Instruction(u64),
     /// A coverage callback, with the address of its slot in the library.
     Edge {
@@ -42,42 +42,39 @@ pub(crate) enum SiteId {
 #[derive(Clone, Copy, PartialEq)]
 enum Tier {
     Rare,
+    /// Several threads use the data of these sites.
+    Contended,
     Common,
     Library,
 }
 
 /// The tiers from which the next site is armed. Each entry is equally likely.
-const TIERS: [Tier; 9] = {
-    use Tier::{Common, Library, Rare};
+const TIERS: [Tier; 13] = {
+    use Tier::{Common, Contended, Library, Rare};
     [
-        Rare, Rare, Rare, Rare, Common, Common, Common, Common, Library,
+        Rare, Rare, Rare, Rare, Contended, Contended, Contended, Contended, Common, Common, Common,
+        Common, Library,
     ]
 };
 
-/// The sites of one process.
+/// The sites of one process that take turns.
 #[derive(Clone, Default)]
-pub(crate) struct Sites {
-    pub(crate) breakpoints: Breakpoints,
-    /// False if the process may have mapped code that has no breakpoints yet.
-    pub(crate) is_complete: bool,
-    /// The number of the fault that the sites belong to, and the time at which it armed them.
-    pub(super) origin: (u64, u64),
-    /// The `pause` instructions whose breakpoints have been removed.
-    pub(super) idle_pauses: Vec<u64>,
+pub(super) struct Rota {
+    /// The time at which all sites were armed.
+    start: u64,
     /// The sites that threads have reached, each with the time since which it is armed again.
     reached: BTreeMap<SiteId, Option<u64>>,
     /// Whether a thread has reached a site in the program's own code.
     has_own: bool,
     /// The sites that wait to be armed, by [`Tier`].
-    disarmed: [Vec<SiteId>; 3],
-    visits: short_run::Visits,
+    disarmed: [Vec<SiteId>; 4],
 }
 
-impl Sites {
-    pub(super) fn new(fault: u64, now: u64) -> Sites {
-        Sites {
-            origin: (fault, now),
-            ..Sites::default()
+impl Rota {
+    pub(super) fn new(start: u64) -> Rota {
+        Rota {
+            start,
+            ..Rota::default()
         }
     }
 
@@ -87,7 +84,6 @@ impl Sites {
 
     /// Disarms a site for the rest of the fault.
     pub(super) fn retire(&mut self, site: SiteId) {
-        self.visits.forget(site);
         self.reached.insert(site, None);
         self.disarmed
             .iter_mut()
@@ -100,17 +96,13 @@ pub(super) struct Sampler {
     pub(super) rng: SeededStream,
     /// The time by which the program will have made up for its stalls.
     pub(super) repaid_at: u64,
-    /// The state of the choices for a test program, from its first arrival on.
-    pub(super) short_run: Option<short_run::ShortRun>,
+    /// True for a test program, which may pass a racy place only once.
+    pub(super) is_eager: bool,
 }
 
 impl Sampler {
     /// Returns a site to arm, if one is due.
-    pub(super) fn next_to_arm(&mut self, sites: &mut Sites, now: u64) -> Option<SiteId> {
-        if let Some(site) = sites.visits.next_due(now) {
-            sites.reached.insert(site, Some(now));
-            return Some(site);
-        }
+    pub(super) fn next_to_arm(&mut self, sites: &mut Rota, now: u64) -> Option<SiteId> {
         if self.repaid_at > now || sites.disarmed.iter().all(Vec::is_empty) {
             return None;
         }
@@ -132,15 +124,16 @@ impl Sampler {
     /// Disarms a site that a thread has reached. Returns the length of the stall, if there is one.
     pub(super) fn arrive(
         &mut self,
-        sites: &mut Sites,
-        (site, location): (SiteId, &Location),
+        sites: &mut Rota,
+        (site, location, is_contended): (SiteId, &Location, bool),
         lengths: Span,
         now: u64,
     ) -> Option<u64> {
         let earlier = sites.reached.insert(site, None);
-        let tier = match now - earlier.unwrap_or(Some(sites.origin.1))? {
+        let tier = match now - earlier.unwrap_or(Some(sites.start))? {
             _ if location.is_library => Tier::Library,
             RARE_AFTER.. => Tier::Rare,
+            _ if is_contended => Tier::Contended,
             _ => Tier::Common,
         };
         sites.disarmed[tier as usize].push(site);
@@ -148,7 +141,8 @@ impl Sampler {
         // All sites start out armed, so most first arrivals only show that a site is in use.
         let odds = match (earlier, tier) {
             (None, Tier::Library) => 64,
-            (None, Tier::Common) => 8,
+            (None, Tier::Common | Tier::Contended) if self.is_eager => 3,
+            (None, Tier::Common | Tier::Contended) => 8,
             // Libraries have so many sites that one is always ready to use up the budget.
             (Some(_), Tier::Library) if sites.has_own => 8,
             (None, Tier::Rare) | (Some(_), _) => 1,
@@ -159,7 +153,7 @@ impl Sampler {
         (is_affordable && self.rng.ratio(1, odds)).then(|| match tier {
             // There may be no second chance, so the stall must be long enough to matter.
             Tier::Rare => self.rng.in_range(least..=most),
-            Tier::Common | Tier::Library => {
+            Tier::Contended | Tier::Common | Tier::Library => {
                 let low = least << self.rng.in_range(0..=(most / least).ilog2().into());
                 self.rng.in_range(low..=most.min(2 * low))
             }

@@ -1,115 +1,96 @@
-//! Stalls threads at breakpoints and system calls while a `preempt` fault is active.
+//! Passes the arrivals at breakpoints and system calls to the policy of the `preempt` fault.
 
 use super::{
-    clock::Deadline,
-    sampling::{Sampler, SiteId, Sites},
+    holds::Request,
+    preemption::Policy,
+    sampling::SiteId,
+    schedule::{Arrival, Interest},
     state::Kernel,
-    thread::Wait,
 };
-use crate::linux::{end::End, tracee::Location};
+use crate::linux::{
+    end::End,
+    tracee::{Location, SiteKind, Use},
+};
 use squall_effect::StallPoint;
-use squall_history::Stall;
+use squall_history::internal::EXIT_PLACE;
 
 /// The nanoseconds within which Go notices a goroutine that keeps its only CPU, and preempts it.
 const GO_TIME_SLICE: u64 = 30_000_000;
 
-/// The nanoseconds that a stalled thread gets to release a spin lock before its waiters try again.
-const HEAD_START: u64 = 20_000;
-
-/// The length of `pause` in bytes.
-const PAUSE_LEN: u64 = 2;
-
 /// The alignment in bytes that the stacks of all threads and goroutines share.
 const STACK_ALIGNMENT: u64 = 2048;
 
-const ALIVE: &str = "the process must be alive";
+pub(super) const ALIVE: &str = "the process must be alive";
+const KNOWN: &str = "a breakpoint must have a site";
 
 impl Kernel {
-    /// Returns the process whose memory the current one uses, which is its parent after `vfork`.
-    pub(crate) fn memory_owner(&self) -> u32 {
-        let parent = self
-            .threads
-            .iter()
-            .find(|it| it.vfork_child == Some(self.pid));
-        parent.map_or(self.pid, |thread| thread.pid)
-    }
-
-    /// Returns whether the current process belongs to the service, and can race with another thread
-    /// of the same executable.
-    fn can_race(&self) -> bool {
-        let own = &self.processes[&self.pid];
-        let owners = self.threads.iter().map(|it| &self.processes[&it.pid]);
-        let mut peers = owners.filter(|it| it.executable == own.executable);
-        own.command.is_none() && !self.commands.is_program_a_command && peers.nth(1).is_some()
-    }
-
-    /// Brings the breakpoints up to date, before the current thread runs.
-    pub(crate) fn update_breakpoints(&mut self) -> Result<(), End> {
-        if self.preemption.number == 0 || self.memory_owner() != self.pid {
-            return Ok(());
-        }
-        let has_stall = self.has_stalled_thread();
-        let (number, now, can_race) = (self.preemption.number, self.clock.now(), self.can_race());
-        let process = self.processes.get_mut(&self.pid).expect(ALIVE);
-        if let Some(outdated) = process.sites.take_if(|it| it.origin.0 != number) {
-            let (tracee, thread) = (&process.tracee, &self.threads[self.current].traced);
-            outdated.breakpoints.remove_all(tracee)?;
-            tracee.line_probes().restore(thread, &tracee.memory)?;
-        }
-        let Some((_, selection)) = self.preemption.fault.as_ref().filter(|_| can_race) else {
-            return Ok(());
-        };
-        let sites = process.sites.get_or_insert_with(|| Sites::new(number, now));
-        if !std::mem::replace(&mut sites.is_complete, true) {
-            // Disassembling a large program takes seconds.
-            self.process.unwatched(|| {
-                sites
-                    .breakpoints
-                    .add_new_files(&process.tracee, &process.executable, selection)
-            })?;
-        }
-        while let Some(site) = self.preemption.sampler.next_to_arm(sites, now) {
-            match site {
-                SiteId::Instruction(address) => {
-                    sites.breakpoints.set(&process.tracee, address, true)?
-                }
-                SiteId::Edge { slot } => _ = process.tracee.memory.write(slot, &[0; 4]),
-                SiteId::Call { .. } => {}
-            }
-        }
-        while has_stall && let Some(address) = sites.idle_pauses.pop() {
-            sites.breakpoints.set(&process.tracee, address, true)?;
-        }
-        Ok(())
-    }
-
     /// Handles the breakpoint at `address`, which the current thread has hit.
     pub(crate) fn pass_breakpoint(&mut self, address: u64) -> Result<(), End> {
-        let (owner, wait) = (self.memory_owner(), self.wait_for_stalled_thread());
-        let process = self.processes.get_mut(&owner).expect(ALIVE);
-        let sites = process
-            .sites
-            .as_mut()
-            .expect("a breakpoint must have a site");
-        let thread = &mut self.threads[self.current];
-        let is_pause = sites
-            .breakpoints
+        let owner = self.memory_owner();
+        let sites = &mut self.processes.get_mut(&owner).expect(ALIVE).sites;
+        let (code, thread) = (&sites.breakpoints, &mut self.threads[self.current]);
+        let (site, function) = code
             .site_at(address)
-            .is_some_and(|it| it.kind.is_none());
-        if is_pause && wait.is_some() {
-            thread.wait = wait;
-            return thread.traced.continue_at(address + PAUSE_LEN);
-        }
+            .zip(code.function_at(address))
+            .expect(KNOWN);
+        let access = thread.traced.access(&site, function);
+        let actor = match function.is_go {
+            true => thread.traced.goroutine(),
+            false => thread.id.into(),
+        };
         thread.traced.continue_at(address)?;
-        sites.breakpoints.set(&process.tracee, address, false)?;
-        if is_pause {
-            sites.idle_pauses.push(address);
-        } else if let Some(location) = sites.breakpoints.locate(address)
-            && owner == self.pid
-        {
-            self.arrive(SiteId::Instruction(address), location);
+        thread.traced.has_arrived = true;
+        sites.has_spawned |= site.kind == SiteKind::Spawn;
+        let id = SiteId::Instruction(address);
+        let interest = if owner != self.pid {
+            Interest::Rest
+        } else if site.kind == SiteKind::Switch {
+            sites.last_thread = None;
+            Interest::Drop
+        } else if self.preemption.kinds().is_some() {
+            let location = code.locate(address).expect(KNOWN);
+            self.sample_arrival(id, location, access.map(|it| (actor, it)));
+            Interest::Drop
+        } else {
+            let (name, is_library) = code.place_at(address).expect(KNOWN);
+            let arrival = Arrival {
+                site: id,
+                name: &name,
+                kind: site.kind,
+                is_library,
+                actor,
+                access,
+            };
+            let locate = |k: &Kernel| k.processes[&owner].sites.breakpoints.locate(address);
+            self.arrive(&arrival, |k| locate(k).expect(KNOWN))
+        };
+        let process = self.processes.get_mut(&owner).expect(ALIVE);
+        match interest {
+            Interest::Keep => return Ok(()),
+            Interest::Rest => process.sites.rest(&process.tracee, address)?,
+            Interest::WhileHolding => process.sites.idle_rivals.push(address),
+            Interest::Drop => {}
         }
-        Ok(())
+        self.thread().traced.disarm(&site)
+    }
+
+    /// Lets the fault hold the current thread before it ends a process with several threads.
+    fn pass_exit(&mut self) {
+        let arrival = Arrival {
+            site: SiteId::Instruction(self.thread().traced.instruction_pointer()),
+            name: EXIT_PLACE,
+            kind: SiteKind::Call,
+            is_library: true,
+            actor: self.thread().id.into(),
+            access: None,
+        };
+        if self.threads_in(self.pid).count() > 1 {
+            self.arrive(&arrival, |_| Location {
+                function: EXIT_PLACE.to_string(),
+                position: "before `exit_group`".to_string(),
+                ..Location::unknown()
+            });
+        }
     }
 
     /// Lets the fault stall the current thread before or after its system call `number`.
@@ -118,21 +99,24 @@ impl Kernel {
         number: u64,
         name: impl FnOnce() -> String,
     ) -> Result<(), End> {
-        let Some((_, selection)) = &self.preemption.fault else {
+        let thread = &self.threads[self.current];
+        match (&mut self.preemption.policy, number as i64) {
+            (Policy::Listed(_), libc::SYS_exit_group) => self.pass_exit(),
+            (Policy::Profiled(it), libc::SYS_clone) => it.sharing.note_spawn(thread.id.into()),
+            _ => {}
+        }
+        let Some((kinds, functions)) = self.preemption.kinds() else {
             return Ok(());
         };
         let process = self.processes.get_mut(&self.pid).expect(ALIVE);
-        let Some(sites) = process
-            .sites
-            .as_mut()
-            .filter(|it| it.origin.0 == self.preemption.number)
-        else {
+        let sites = &mut process.sites;
+        if !sites.is_armed_for(self.preemption.number) {
             return Ok(());
-        };
+        }
         // In generated code, calls replace the places that need breakpoints.
         let is_replacement =
-            sites.breakpoints.has_generated_code && selection.kinds != [StallPoint::Coverage];
-        if !is_replacement && !selection.kinds.contains(&StallPoint::Calls) {
+            sites.breakpoints.has_generated_code && kinds != [StallPoint::Coverage];
+        if !is_replacement && !kinds.contains(&StallPoint::Calls) {
             return Ok(());
         }
         let thread = &self.threads[self.current];
@@ -147,7 +131,7 @@ impl Kernel {
             depth,
             has_returned,
         };
-        if !sites.is_armed(site)
+        if !sites.rota.is_armed(site)
             || sites
                 .breakpoints
                 .function_at(address)
@@ -159,7 +143,7 @@ impl Kernel {
             .breakpoints
             .callers(&process.tracee, stack)
             .into_iter();
-        let caller = match &selection.functions {
+        let caller = match functions {
             Some(pattern) => callers.find(|it| pattern.is_match(&it.function)),
             None => callers
                 .min_by_key(|it| it.is_library)
@@ -170,85 +154,59 @@ impl Kernel {
                 let side = if has_returned { "after" } else { "before" };
                 let position = format!("{}, {side} `{}`", caller.position, name());
                 // Go hands over the CPU of a thread that is in a system call.
-                self.arrive(
+                self.sample_arrival(
                     site,
                     Location {
                         position,
                         is_go: false,
                         ..caller
                     },
+                    None,
                 );
             }
-            None => sites.retire(site),
+            None => sites.rota.retire(site),
         }
         Ok(())
     }
 
-    pub(super) fn arrive(&mut self, site: SiteId, location: Location) {
+    /// Lets the sampler decide on an arrival. `access` has the thread or goroutine, and its data.
+    pub(super) fn sample_arrival(
+        &mut self,
+        site: SiteId,
+        location: Location,
+        access: Option<(u64, (u64, Use))>,
+    ) {
         let (preemption, now) = (&mut self.preemption, self.clock.now());
-        let is_test = self.commands.is_program_a_test;
-        let choose = if is_test {
-            Sampler::arrive_in_test
-        } else {
-            Sampler::arrive
+        let (Some(fault), Policy::Sampled(sharing)) = (&preemption.fault, &mut preemption.policy)
+        else {
+            return;
         };
-        let process = self.processes.get_mut(&self.pid).expect(ALIVE);
-        if let (Some((fault, _)), Some(sites)) = (&preemption.fault, &mut process.sites)
-            && now < preemption.end
-            && let Some(drawn) = choose(
-                &mut preemption.sampler,
-                sites,
-                (site, &location),
-                fault.policy.stall,
-                now,
-            )
+        if let Some((actor, access)) = access {
+            sharing.note(site, actor, access);
+        }
+        let rota = &mut self.processes.get_mut(&self.pid).expect(ALIVE).sites.rota;
+        let arrival = (site, &location, sharing.is_contended(site));
+        if now < preemption.end
+            && let Some(drawn) = preemption
+                .sampler
+                .arrive(rota, arrival, fault.policy.stall, now)
         {
-            let least = if location.is_go && self.cpus == 1 && !is_test {
-                GO_TIME_SLICE
-            } else {
-                0
-            };
-            let nanos = drawn.max(least).min(preemption.end - now);
+            let keeps_cpu = location.is_go && self.cpus == 1 && !self.commands.is_program_a_test;
+            let nanos = drawn
+                .max(u64::from(keeps_cpu) * GO_TIME_SLICE)
+                .min(preemption.end - now);
             preemption.sampler.charge(nanos, now);
-            let thread = &mut self.threads[self.current];
-            thread.stall = Some((site, now + nanos));
-            thread.wait = Some(Wait::delay(self.clock.after(nanos)));
-            (fault.on_stall)(Stall::new(
-                thread.id,
-                nanos,
-                location.function,
-                location.position,
-            ));
+            let access = access.map(|it| it.1);
+            self.hold(
+                Request {
+                    site,
+                    nanos,
+                    wait: nanos,
+                    access,
+                    listed: None,
+                },
+                |_| location,
+            );
         }
-    }
-
-    /// Returns a wait until just after the next stalled thread continues, if there is one.
-    fn wait_for_stalled_thread(&self) -> Option<Wait> {
-        let running = self.threads.iter().filter(|it| !it.is_stopped);
-        let end = running.filter_map(|it| Some(it.stall?.1)).min()?;
-        Some(Wait::delay(Deadline::Monotonic(
-            end.max(self.clock.now()) + HEAD_START,
-        )))
-    }
-
-    /// Makes the current thread, which was found spinning, wait for all stalled ones. Finding it
-    /// is expensive, so their sites get no further stalls.
-    pub(crate) fn wait_out_stalls(&mut self) {
-        let mut last = self.clock.now();
-        for thread in &self.threads {
-            let Some((site, end)) = thread.stall else {
-                continue;
-            };
-            last = last.max(end);
-            if let Some(sites) = &mut self.processes.get_mut(&thread.pid).expect(ALIVE).sites {
-                sites.retire(site);
-            }
-        }
-        self.thread().wait = Some(Wait::delay(Deadline::Monotonic(last + HEAD_START)));
-    }
-
-    /// Returns whether the fault keeps a thread other than the current one from running.
-    pub(crate) fn has_stalled_thread(&self) -> bool {
-        self.preemption.number > 0 && self.wait_for_stalled_thread().is_some()
     }
 }

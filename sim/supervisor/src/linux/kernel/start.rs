@@ -155,6 +155,7 @@ impl Kernel {
             cpu: Cpu::of(program),
             clock,
             timing: Timing::new(streams.threads(&process)),
+            computed: 0,
             preemption: Preemption::new(streams.preemption(&process)),
             entropy,
             streams,

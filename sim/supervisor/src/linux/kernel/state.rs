@@ -59,6 +59,8 @@ pub(crate) struct Kernel {
     pub(crate) clock: Clock,
     pub(crate) timing: Timing,
     pub(crate) preemption: Preemption,
+    /// The estimated nanoseconds of computing in loops since all threads last waited for long.
+    pub(super) computed: u64,
     /// The source of the program's own random numbers.
     pub(crate) entropy: SeededStream,
     pub(super) streams: Streams,

@@ -1,7 +1,8 @@
 //! A thread of the program, its system call in progress, and what it waits for.
 
 use super::{
-    clock::Deadline, sampling::SiteId, settings::Settings, signals::Pending, vitals::Vitals,
+    clock::Deadline, holds::Held, settings::Settings, signals::Pending, slices::Work,
+    vitals::Vitals,
 };
 use crate::linux::{
     abi::Ptr,
@@ -78,6 +79,10 @@ pub(crate) struct FutexWait {
 /// The progress of a system call. Its handler runs again after each wait.
 #[derive(Default)]
 pub(crate) struct Call {
+    /// The time at which the call first waited.
+    pub(crate) waits_since: Option<u64>,
+    /// The nanoseconds of its waits during which a fault has held another thread.
+    pub(super) overtaken: u64,
     /// True if the call has waited at least once.
     pub(crate) has_waited: bool,
     pub(crate) deadline: Option<Deadline>,
@@ -138,10 +143,15 @@ pub(crate) struct Thread {
     pub(crate) robust_list: Ptr<robust_list_head>,
     /// The number of times in a row that the thread has yielded or been found spinning.
     pub(crate) yields: u32,
+    /// The number of times in a row that it has yielded, without a limit.
+    pub(crate) all_yields: u32,
     /// The number of the last system call that the thread completed.
     pub(crate) last_call: Option<u64>,
-    /// The site at which a fault has stalled the thread and the end of the stall, until it continues.
-    pub(crate) stall: Option<(SiteId, u64)>,
+    /// The hold that a fault has put on the thread, until it continues.
+    pub(crate) stall: Option<Held>,
+    /// The time by which a test's thread will have made up for its holds.
+    pub(super) repaid_at: u64,
+    pub(super) work: Work,
     /// The time for which the thread has just been kept from entering a busy wait.
     pub(crate) delayed: Duration,
     pub(crate) vitals: Vitals,
@@ -164,8 +174,11 @@ impl Thread {
             exit_futex: Ptr::NULL,
             robust_list: Ptr::NULL,
             yields: 0,
+            all_yields: 0,
             last_call: None,
             stall: None,
+            repaid_at: 0,
+            work: Work::default(),
             delayed: Duration::ZERO,
             vitals: Vitals::default(),
         }

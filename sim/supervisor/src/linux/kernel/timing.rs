@@ -8,6 +8,9 @@ const MILLISECOND: u64 = 1_000_000;
 /// The time by which Linux may delay any timer.
 const TIMER_SLACK: u64 = 50 * MICROSECOND;
 
+/// The time within which a sleeping thread counts as about to run.
+pub(super) const MOMENT: u64 = 10 * MICROSECOND;
+
 /// The number of system calls without a pause after which a program counts as busy-polling.
 const BUSY_CALLS: u64 = 20_000;
 
@@ -40,8 +43,8 @@ pub(crate) struct Timing {
     is_stopping: bool,
     /// The number of times that a thread was found spinning since that request.
     spins_while_stopping: u64,
-    /// True if even very short sleeps end on time. Go sleeps before it moves a goroutine away from a
-    /// stalled thread, which a test's stalls must outlast.
+    /// True for a test, whose threads only a fault delays. Go sleeps before it moves a goroutine away
+    /// from a held thread, so even very short sleeps end on time.
     pub(crate) is_punctual: bool,
 }
 
@@ -100,7 +103,7 @@ impl Timing {
     }
 
     /// Notes that a system call has returned `result`. Loading files is not polling, however many
-    /// calls it takes.
+    /// calls it takes, and neither is a test's waking of another thread.
     pub(crate) fn note_result(&mut self, number: u64, result: i64) {
         use libc::{SYS_getdents64, SYS_mmap, SYS_open, SYS_openat, SYS_pread64, SYS_read};
         let loads = [
@@ -111,7 +114,8 @@ impl Timing {
             SYS_pread64,
             SYS_read,
         ];
-        if result > 0 && loads.contains(&(number as i64)) {
+        let hands_over = self.is_punctual && number as i64 == libc::SYS_futex;
+        if result > 0 && (hands_over || loads.contains(&(number as i64))) {
             self.calls_since_idle = 0;
         }
     }
@@ -173,7 +177,7 @@ impl Timing {
 
     /// Decides whether a thread loses its CPU before a system call, and for how long.
     pub(crate) fn stall(&mut self, now: u64) -> Option<u64> {
-        let stalls = self.rng.below(512) == 0;
+        let stalls = !self.is_punctual && self.rng.below(512) == 0;
         let nanos = stalls.then(|| self.rng.in_range(10 * MICROSECOND..=2 * MILLISECOND))?;
         self.stalled_until = self.stalled_until.max(now + nanos);
         Some(nanos)
@@ -191,6 +195,9 @@ impl Timing {
     /// Returns how long a sleep of `requested` really takes. Very short sleeps are polling loops,
     /// such as Go's monitor thread, which would otherwise make half of all system calls.
     pub(crate) fn sleep(&mut self, requested: u64) -> u64 {
+        if self.is_punctual && requested < MOMENT {
+            return requested;
+        }
         let most = if requested < 100 * MICROSECOND && !self.is_punctual {
             self.short_sleep_slack
         } else {
@@ -213,6 +220,17 @@ impl Timing {
     pub(crate) fn spin_pause(&mut self, count: u32) -> u64 {
         self.spins_while_stopping += u64::from(self.is_stopping);
         self.backoff(count) + self.spins_while_stopping.saturating_sub(3) * 20 * MILLISECOND
+    }
+
+    /// Returns how long a thread pauses after it has yielded `count` times in a row. A test may
+    /// yield after each piece of its work, so its pauses grow slowly.
+    pub(crate) fn yield_pause(&mut self, count: u32) -> u64 {
+        match self.is_punctual {
+            true => self
+                .rng
+                .in_range(1..=u64::from(4 + count / 16).min(400) * MICROSECOND),
+            false => self.backoff(count),
+        }
     }
 
     /// Returns how long a thread pauses after it has yielded or spun `count` times in a row.

@@ -28,6 +28,10 @@ pub(crate) enum Word {
     ReadingNanos,
     /// The number of the fault that stalls threads at coverage callbacks, or 0.
     CoverageFault,
+    /// The nanoseconds for which the running thread may still compute in loops that have counters.
+    Slice,
+    /// The register that such a counter borrows.
+    SavedRegister,
 }
 
 impl Word {

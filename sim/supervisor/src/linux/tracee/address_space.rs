@@ -96,15 +96,16 @@ impl AddressSpace {
     /// Returns the address for a new mapping of `len` bytes, which must be whole pages.
     pub(super) fn find(&self, len: u64, backing: Backing) -> Option<u64> {
         let aligned = backing.huge_page_offset(len).and_then(|offset| {
-            let highest = self.highest(len + HUGE_PAGE)? + HUGE_PAGE;
+            let highest = self.highest(len + HUGE_PAGE, MAPPINGS_END)? + HUGE_PAGE;
             Some(highest - (highest - offset) % HUGE_PAGE)
         });
-        aligned.or_else(|| self.highest(len))
+        aligned.or_else(|| self.highest(len, MAPPINGS_END))
     }
 
-    fn highest(&self, len: u64) -> Option<u64> {
+    /// Returns the highest address of `len` free bytes below `limit`.
+    pub(super) fn highest(&self, len: u64, limit: u64) -> Option<u64> {
         self.gaps.iter().rev().find_map(|(start, end)| {
-            let address = MAPPINGS_END.min(*end).checked_sub(len)?;
+            let address = limit.min(*end).checked_sub(len)?;
             (address >= *start).then_some(address)
         })
     }

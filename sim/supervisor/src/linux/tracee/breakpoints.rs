@@ -4,29 +4,19 @@
 //! [`Breakpoints`] is therefore valid for a fork.
 
 use super::{
-    code::{Function, Site, SiteTable, is_runtime_file, is_virtual_machine_file},
-    memory::Region,
+    code::{Function, Operand, Origin, Site, SiteKind, Use, is_virtual_machine_file},
+    counters::Counters,
+    image::{Image, Selection},
     process::Tracee,
     thread::{INT3, TracedThread},
 };
 use crate::linux::{end::End, sys::pages::PAGE};
 use nix::sys::ptrace;
-use regex_lite::Regex;
 use squall_effect::StallPoint;
 use std::{
-    fs::{self, File},
-    io,
-    os::unix::fs::FileExt,
+    hash::{DefaultHasher, Hash, Hasher},
     sync::Arc,
 };
-
-/// The sites that get breakpoints.
-pub(crate) struct Selection {
-    pub(crate) kinds: Vec<StallPoint>,
-    pub(crate) functions: Option<Regex>,
-    /// Whether `atomics` includes the places after atomic instructions.
-    pub(crate) after_atomics: bool,
-}
 
 /// A position in a program's code.
 #[derive(Clone)]
@@ -50,181 +40,153 @@ impl Location {
     }
 }
 
-/// A mapping of a file's code.
-struct Image {
-    region: Region,
-    name: String,
-    is_executable: bool,
-    table: Arc<SiteTable>,
-    /// An address in memory minus the same address in the table.
-    bias: u64,
-    /// The selected sites, with their addresses in memory.
-    sites: Vec<Site>,
-}
-
-impl Image {
-    /// Returns `None` for a region that is left alone. `executable` is the path that the process sees.
-    fn open(tracee: &Tracee, region: Region, executable: &str) -> io::Result<Option<Image>> {
-        let (own, path) = (tracee.executable_link(), tracee.memory.path_of(&region));
-        let (is_executable, text) = (path == fs::read_link(&own)?, path.to_string_lossy());
-        let seen = if is_executable { executable } else { &text };
-        let name = seen.rsplit('/').next().unwrap_or_default().to_string();
-        let table = match is_executable {
-            true => SiteTable::of(&File::open(own)?)?,
-            false if is_runtime_file(&name) || !path.is_file() => return Ok(None),
-            false => SiteTable::of(&File::open(&path)?)?,
-        };
-        Ok(table.address_of(region.offset).map(|address| Image {
-            bias: region.start.wrapping_sub(address),
-            sites: Vec::new(),
-            region,
-            name,
-            is_executable,
-            table,
-        }))
-    }
-
-    fn contains(&self, address: u64) -> bool {
-        (self.region.start..self.region.end).contains(&address)
-    }
-
-    fn name_of(&self, function: &Function) -> String {
-        function
-            .name()
-            .unwrap_or_else(|| format!("{}+{:#x}", self.name, function.addresses.start))
-    }
-
-    fn select(&mut self, selection: &Selection) {
-        for sites in self.table.sites.chunk_by(|a, b| a.function == b.function) {
-            let function = &self.table.functions[sites[0].function as usize];
-            let (mut is_match, mut is_library) = (None, None);
-            let mut is_wanted = |kind| match &selection.functions {
-                _ if !selection.kinds.contains(&kind) => false,
-                Some(pattern) => {
-                    *is_match.get_or_insert_with(|| pattern.is_match(&self.name_of(function)))
-                }
-                None => {
-                    kind != StallPoint::Stores
-                        || !*is_library.get_or_insert_with(|| function.is_library())
-                }
-            };
-            let offered = sites
-                .iter()
-                .filter(|it| selection.after_atomics || !it.follows_atomic);
-            let wanted = Vec::from_iter(offered.filter(|it| it.kind.is_none_or(&mut is_wanted)));
-            for site in wanted {
-                let address = site.address.wrapping_add(self.bias);
-                if self.contains(address) {
-                    self.sites.push(Site { address, ..*site });
-                }
-            }
-        }
-        self.sites.dedup_by_key(|site| site.address);
-    }
-
-    /// Sets or removes the breakpoints at `sites`, unless the program has changed or unmapped them.
-    fn patch(&self, tracee: &Tracee, sites: &[Site], is_set: bool) -> io::Result<()> {
-        let [first, last] = match sites {
-            [] => return Ok(()),
-            _ => [sites[0].address, sites[sites.len() - 1].address],
-        };
-        // The program may have unloaded a library.
-        let regions = (!self.is_executable)
-            .then(|| tracee.memory.regions_in(first..last + 1))
-            .transpose()?;
-        let is_mapped = |address| {
-            regions.as_ref().is_none_or(|all| {
-                all.iter()
-                    .any(|it| self.is_in(it) && (it.start..it.end).contains(&address))
-            })
-        };
-        let memory = File::options()
-            .read(true)
-            .write(true)
-            .open(format!("/proc/{}/mem", tracee.pid))?;
-        for page in sites
-            .chunk_by(|a, b| a.address / PAGE == b.address / PAGE)
-            .filter(|it| is_mapped(it[0].address))
-        {
-            let start = page[0].address;
-            let mut code = vec![0; (page[page.len() - 1].address - start) as usize + 1];
-            memory.read_exact_at(&mut code, start)?;
-            for site in page {
-                let byte = &mut code[(site.address - start) as usize];
-                if [site.first_byte, INT3].contains(byte) {
-                    *byte = if is_set { INT3 } else { site.first_byte };
-                }
-            }
-            memory.write_all_at(&code, start)?;
-        }
-        Ok(())
-    }
-
-    /// Returns whether `region` maps a part of this image. `mprotect` can split one.
-    fn is_in(&self, region: &Region) -> bool {
-        let origin = |it: &Region| (it.inode, it.start.wrapping_sub(it.offset));
-        origin(region) == origin(&self.region)
-            && region.start < self.region.end
-            && self.region.start < region.end
-    }
-}
-
-/// The sites of one process that may have a breakpoint.
+/// The sites of one process that may have a breakpoint, and the counters of its loops.
 #[derive(Clone, Default)]
 pub(crate) struct Breakpoints {
     images: Vec<Arc<Image>>,
     /// True if the process has loaded a virtual machine, whose generated code has no such sites.
     pub(crate) has_generated_code: bool,
+    /// True once a thread has been parked, which can happen at any instruction.
+    pub(crate) was_parked: bool,
 }
 
 impl Breakpoints {
-    /// Sets all breakpoints in the files that have been mapped since the last call.
-    pub(crate) fn add_new_files(
+    /// Opens the files that are new, apart from those whose names `skips` accepts.
+    fn open_new_files(
         &mut self,
         tracee: &Tracee,
         executable: &str,
-        selection: &Selection,
-    ) -> Result<(), End> {
-        let regions = tracee
+        skips: fn(&str) -> bool,
+    ) -> Result<Vec<Image>, End> {
+        let mut regions = tracee
             .memory
             .regions()
             .map_err(End::failed("list mappings"))?;
         self.images
             .retain(|image| image.is_executable || regions.iter().any(|it| image.is_in(it)));
-        for region in regions
-            .into_iter()
-            .filter(|it| it.inode != 0 && it.permissions == "r-xp")
-        {
+        regions.retain(|it| it.inode != 0 && it.permissions == "r-xp");
+        let mut found = Vec::new();
+        for region in regions {
             let path = tracee.memory.path_of(&region);
             let name = path.file_name().unwrap_or_default().to_string_lossy();
             self.has_generated_code |= is_virtual_machine_file(&name);
-            if !self.images.iter().any(|image| image.is_in(&region))
-                && let Some(mut image) = Image::open(tracee, region, executable)
-                    .map_err(End::failed("read a program's code"))?
-            {
-                image.select(selection);
-                image
-                    .patch(tracee, &image.sites, true)
-                    .map_err(End::failed("set breakpoints"))?;
-                self.images.push(Arc::new(image));
+            if !self.images.iter().any(|image| image.is_in(&region)) {
+                let image = Image::open(tracee, region, executable, skips);
+                found.extend(image.map_err(End::failed("read a program's code"))?);
             }
+        }
+        Ok(found)
+    }
+
+    /// Only fills the cache of disassembled files.
+    pub(crate) fn prepare(
+        tracee: &Tracee,
+        executable: &str,
+        skips: fn(&str) -> bool,
+    ) -> Result<(), End> {
+        Breakpoints::default()
+            .open_new_files(tracee, executable, skips)
+            .map(drop)
+    }
+
+    /// Adds counters and breakpoints to the files that have been mapped since the last call.
+    pub(crate) fn add_new_files(
+        &mut self,
+        (tracee, thread): (&Tracee, &mut TracedThread),
+        (executable, skips): (&str, fn(&str) -> bool),
+        selection: &Selection,
+    ) -> Result<(), End> {
+        for mut image in self.open_new_files(tracee, executable, skips)? {
+            let code = (&image.table, image.bias);
+            let counters =
+                Counters::install((tracee, thread), code, &image.region, self.was_parked)?;
+            image.counters = counters.map(Arc::new);
+            image
+                .select(tracee, selection)
+                .map_err(End::failed("set breakpoints"))?;
+            self.images.push(Arc::new(image));
         }
         Ok(())
     }
 
-    pub(crate) fn remove_all(&self, tracee: &Tracee) -> Result<(), End> {
-        let removed = self
-            .images
-            .iter()
-            .try_for_each(|it| it.patch(tracee, &it.sites, false));
-        removed.map_err(End::failed("remove breakpoints"))
+    /// Replaces all breakpoints.
+    pub(crate) fn select(
+        &mut self,
+        tracee: &Tracee,
+        thread: &TracedThread,
+        selection: &Selection,
+    ) -> Result<(), End> {
+        for image in &mut self.images {
+            Arc::make_mut(image)
+                .select(tracee, selection)
+                .map_err(End::failed("set breakpoints"))?;
+        }
+        tracee
+            .line_probes()
+            .restore(thread, &tracee.memory, &|at| self.owns(at))
     }
 
-    /// Sets or removes one breakpoint, if its file is still mapped.
-    pub(crate) fn set(&self, tracee: &Tracee, address: u64, is_set: bool) -> Result<(), End> {
-        let found = self.image_at(address).zip(self.site_at(address));
-        let patched = found.map_or(Ok(()), |(image, site)| image.patch(tracee, &[site], is_set));
-        patched.map_err(End::failed("change a breakpoint"))
+    /// Sets the breakpoints of selected sites again, if their files are still mapped.
+    pub(crate) fn arm(&self, tracee: &Tracee, addresses: &[u64]) -> Result<(), End> {
+        for image in &self.images {
+            let mut indexes = Vec::from_iter(addresses.iter().filter_map(|it| image.index_at(*it)));
+            indexes.sort_unstable();
+            image
+                .patch(tracee, &indexes, true)
+                .map_err(End::failed("set breakpoints"))?;
+        }
+        Ok(())
+    }
+
+    pub(crate) fn counters(&self) -> impl Iterator<Item = &Counters> {
+        self.images.iter().filter_map(|it| it.counters.as_deref())
+    }
+
+    /// Returns whether the byte at `address` is that of a site, or part of a jump to a counter.
+    pub(crate) fn owns(&self, address: u64) -> bool {
+        self.site_at(address).is_some()
+            || self
+                .counters()
+                .any(|it| it.replaced_byte(address).is_some())
+    }
+
+    /// Changes `code`, which was read at `start`, to what it would be without counters and breakpoints.
+    pub(crate) fn hide(&self, start: u64, code: &mut [u8]) {
+        for (byte, address) in code.iter_mut().zip(start..) {
+            let site = self.site_at(address).filter(|_| *byte == INT3);
+            let replaced = self.counters().find_map(|it| it.replaced_byte(address));
+            *byte = replaced.or(site.map(|it| it.first_byte)).unwrap_or(*byte);
+        }
+    }
+
+    /// Returns the address at which the instruction at `address` really runs.
+    pub(crate) fn moved(&self, address: u64) -> u64 {
+        self.counters()
+            .find_map(|it| it.moved(address))
+            .unwrap_or(address)
+    }
+
+    /// The inverse of [`Breakpoints::moved`]. A counter is part of the first instruction that it moves.
+    pub(crate) fn origin(&self, address: u64) -> u64 {
+        self.counters()
+            .find_map(|it| it.origin(address))
+            .unwrap_or(address)
+    }
+
+    /// Returns the site at which Go switches between goroutines, if this is a Go program.
+    pub(crate) fn go_switch(&self) -> Option<u64> {
+        self.images
+            .iter()
+            .find_map(|it| Some(it.site(it.table.switch?).address))
+    }
+
+    /// Returns the name of the site at `address`, and whether it is in a library.
+    pub(crate) fn place_at(&self, address: u64) -> Option<(String, bool)> {
+        let image = self.image_at(address)?;
+        let index = image.index_at(address)?;
+        let function = image.table.sites[index as usize].function;
+        let name = image.labels().name(function, index as usize);
+        Some((name, image.origin(function) != Origin::Own))
     }
 
     fn image_at(&self, address: u64) -> Option<&Arc<Image>> {
@@ -232,8 +194,8 @@ impl Breakpoints {
     }
 
     pub(crate) fn site_at(&self, address: u64) -> Option<Site> {
-        let sites = &self.image_at(address)?.sites;
-        Some(sites[sites.binary_search_by_key(&address, |it| it.address).ok()?])
+        let image = self.image_at(address)?;
+        Some(image.site(image.index_at(address)?))
     }
 
     pub(crate) fn function_at(&self, address: u64) -> Option<&Function> {
@@ -244,7 +206,7 @@ impl Breakpoints {
     pub(crate) fn locate(&self, address: u64) -> Option<Location> {
         let (image, function) = (self.image_at(address)?, self.function_at(address)?);
         Some(Location {
-            function: image.name_of(function),
+            function: function.name_in(&image.name),
             position: format!("{}+{:#x}", image.name, address.wrapping_sub(image.bias)),
             is_library: !image.is_executable || function.is_library(),
             is_go: function.is_go,
@@ -261,7 +223,7 @@ impl Breakpoints {
             .unwrap_or_default();
         let follows_call = |address: &u64| {
             let mut code = tracee.memory.read(address - 6, 6).unwrap_or_default();
-            let is_site = |at| self.site_at(at).is_some();
+            let is_site = |at| self.owns(at);
             tracee.line_probes().hide(address - 6, &mut code, &is_site);
             matches!(
                 code[..],
@@ -287,6 +249,48 @@ impl TracedThread {
     pub(crate) fn continue_at(&mut self, address: u64) -> Result<(), End> {
         self.regs.rip = address;
         self.store_registers()
+    }
+
+    /// Removes the breakpoint that the thread has hit.
+    pub(crate) fn disarm(&self, site: &Site) -> Result<(), End> {
+        let written = self.write_code(site.address, site.first_byte);
+        written.map_err(End::failed("remove a breakpoint"))
+    }
+
+    /// Returns the address of the goroutine of a thread that is stopped in Go code.
+    pub(crate) fn goroutine(&self) -> u64 {
+        self.regs.r14
+    }
+
+    /// Returns the data that the thread is about to use at `site`, which is in `function`.
+    pub(crate) fn access(&mut self, site: &Site, function: &Function) -> Option<(u64, Use)> {
+        let Operand::Argument { .. } = site.operand else {
+            return site.operand.memory(site.address, |it| *self.register(it));
+        };
+        let regs = &self.regs;
+        // Rust and C++ pass the address for a large result first.
+        let has_result = function.is_mangled() && regs.rdi.wrapping_sub(regs.rsp) < PAGE;
+        let native = if has_result { regs.rsi } else { regs.rdi };
+        let address = if function.is_go { regs.rax } else { native };
+        let how = match site.kind {
+            SiteKind::Point(StallPoint::Locks) => Use::Atomic,
+            SiteKind::Point(_) => Use::Store,
+            SiteKind::Call | SiteKind::Spawn | SiteKind::Switch => Use::Load,
+        };
+        (address >= PAGE).then_some((address, how))
+    }
+
+    /// Returns a hash of the registers and of the top of the stack, which are the same in each pass
+    /// of a loop that only waits.
+    pub(crate) fn state_hash(&mut self, tracee: &Tracee) -> u64 {
+        const RED_ZONE: u64 = 128;
+        let mut hasher = DefaultHasher::new();
+        (0..16).for_each(|it| self.register(it).hash(&mut hasher));
+        let stack = tracee
+            .memory
+            .read(self.regs.rsp.wrapping_sub(RED_ZONE), 512);
+        (self.regs.rip, stack.ok()).hash(&mut hasher);
+        hasher.finish()
     }
 
     pub(crate) fn stack_pointer(&self) -> Result<u64, End> {

@@ -109,8 +109,13 @@ impl LineProbes {
         Ok(())
     }
 
-    /// Sets the breakpoints again, after a fault has removed all of its own.
-    pub(crate) fn restore(&self, thread: &TracedThread, memory: &Memory) -> Result<(), End> {
+    /// Sets the breakpoints again, after a fault has removed some of its own.
+    pub(crate) fn restore(
+        &self,
+        thread: &TracedThread,
+        memory: &Memory,
+        is_stall_site: IsStallSite,
+    ) -> Result<(), End> {
         for mapping in &self.0 {
             // The program may have unloaded a library.
             let start = mapping.addresses.start;
@@ -118,7 +123,7 @@ impl LineProbes {
             let region = regions.map_err(End::failed("list mappings"))?.pop();
             let region = region.filter(|it| it.permissions == "r-xp");
             if region.is_some_and(|it| it.start.wrapping_sub(it.offset) == mapping.shift) {
-                mapping.arm(thread, &|_| false)?;
+                mapping.arm(thread, is_stall_site)?;
             }
         }
         Ok(())

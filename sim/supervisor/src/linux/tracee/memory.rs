@@ -63,7 +63,7 @@ impl Buffers {
 }
 
 /// One line of `/proc/PID/maps`.
-#[derive(Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Region {
     pub(crate) start: u64,
     pub(crate) end: u64,

@@ -5,6 +5,7 @@
 
 use super::{
     address_space::{AddressSpace, Backing, HUGE_PAGE, LOW, USABLE, whole_pages},
+    inject,
     memory::Region,
     process::Tracee,
     thread::TracedThread,
@@ -124,6 +125,36 @@ impl Tracee {
             false => space.find(whole_pages(len), backing),
         };
         self.place(find, map_at)
+    }
+
+    /// Maps `len` bytes for the supervisor's own code close to `address`, if there is room. `thread`
+    /// must be ready to run.
+    pub(super) fn map_code_near(
+        &self,
+        thread: &mut TracedThread,
+        address: u64,
+        len: u64,
+    ) -> Result<Option<u64>, End> {
+        const FLAGS: i32 = libc::MAP_PRIVATE | libc::MAP_ANONYMOUS | libc::MAP_FIXED_NOREPLACE;
+        const ACCESS: u64 = (libc::PROT_READ | libc::PROT_EXEC) as u64;
+        // Low addresses must stay unmapped, and the heap needs room to grow.
+        const LIMIT_MIN: u64 = 0x7000_0000;
+        if len == 0 {
+            return Ok(None);
+        }
+        let len = whole_pages(len);
+        thread.load_missing_registers()?;
+        let result = self.place(
+            |space| space.highest(len, address.max(LIMIT_MIN)),
+            |start| {
+                let args = [start, len, ACCESS, FLAGS as u64, u64::MAX];
+                let result = inject::try_call(thread.tid, syscalls::Sysno::mmap, &args)?;
+                Ok(Some(result).filter(|it| *it != OCCUPIED))
+            },
+        )?;
+        thread.store_registers()?;
+        let start = u64::try_from(result).ok();
+        Ok(start.inspect(|it| self.note_change(0..0, pages(*it, len))))
     }
 
     /// Returns the result of `attempt` at the address that `find` chooses. `attempt` returns `None`

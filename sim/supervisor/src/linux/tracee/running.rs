@@ -54,6 +54,8 @@ pub(crate) enum Trap {
     Breakpoint(u64),
     /// The thread is in the coverage callback of an armed edge.
     Edge,
+    /// The thread has used up its time slice.
+    SliceEnded,
 }
 
 /// A debugger, which can stop a thread within its turn.
@@ -176,15 +178,22 @@ impl Tracee {
         };
         let (mut signal, mut is_returning) = (0, false);
         thread.is_before_call = false;
+        let mut lifted = self.lift_breakpoint(thread, breakpoints)?;
         loop {
+            let how = if lifted.is_some() { Resume::Step } else { how };
             let prepared = debugger
                 .as_mut()
                 .map(|it| it.before_resume(Inspector::of(thread), how));
             thread.resume(prepared.unwrap_or(Ok(how))?, std::mem::take(&mut signal))?;
-            let (event, is_parked) = self.wait_and_probe(thread, stopwatch, watchdog)?;
-            if let Some(debugger) = &mut debugger
-                && debugger.after_stop(Inspector::of(thread), event)?
-            {
+            let (event, is_parked) = match lifted {
+                Some(_) => (next_event(thread.tid)?, false),
+                None => self.wait_and_probe(thread, stopwatch, watchdog)?,
+            };
+            let handled = debugger
+                .as_mut()
+                .map(|it| it.after_stop(Inspector::of(thread), event));
+            let is_handled = handled.unwrap_or(Ok(false))?;
+            if self.end_step(thread, &mut lifted, event, is_handled)? || is_handled {
                 *stopwatch = Stopwatch::NEW;
                 continue;
             }
@@ -223,9 +232,15 @@ impl Tracee {
                     thread.load_registers()?;
                     let info =
                         trace::signal_info(thread.tid).map_err(End::failed("read a signal"))?;
+                    for counters in breakpoints.iter().flat_map(|it| it.counters()) {
+                        if info.code > 0 && counters.leave_stub(self, thread)? {
+                            self.trap_signal().restore(thread, &self.pages)?;
+                            return Ok(Trap::SliceEnded);
+                        }
+                    }
                     if (number, info.code) == (libc::SIGTRAP, libc::SI_KERNEL) {
                         let address = thread.regs.rip - 1;
-                        let is_site = |at| breakpoints.is_some_and(|it| it.site_at(at).is_some());
+                        let is_site = |at| breakpoints.is_some_and(|it| it.owns(at));
                         if self.line_probes().pass(thread, address, &is_site)? || is_site(address) {
                             self.trap_signal().restore(thread, &self.pages)?;
                             if is_site(address) {

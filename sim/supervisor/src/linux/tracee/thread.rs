@@ -60,6 +60,8 @@ pub(crate) struct TracedThread {
     pub(super) sent_signals: Vec<SignalInfo>,
     /// The addresses at which the thread last received [`CRASH_SIGNALS`], newest first.
     pub(super) crashes: Vec<u64>,
+    /// True if the thread has already hit any breakpoint at its next instruction.
+    pub(crate) has_arrived: bool,
 }
 
 /// Returns the error for an event that the supervisor has not caused.
@@ -116,6 +118,7 @@ impl TracedThread {
             hidden_mask: 0,
             sent_signals: Vec::new(),
             crashes: Vec::new(),
+            has_arrived: false,
         })
     }
 
@@ -138,7 +141,7 @@ impl TracedThread {
         Ok(())
     }
 
-    fn load_missing_registers(&mut self) -> Result<(), End> {
+    pub(super) fn load_missing_registers(&mut self) -> Result<(), End> {
         match self.has_all_registers {
             true => Ok(()),
             false => self.load_registers(),
@@ -183,6 +186,11 @@ impl TracedThread {
             self.crashes.insert(0, self.regs.rip);
             self.crashes.truncate(CRASHES_MAX);
         }
+    }
+
+    /// Returns whether a signal will reach the thread when it is resumed.
+    pub(crate) fn expects_signal(&self) -> bool {
+        !self.sent_signals.is_empty()
     }
 
     pub(crate) fn has_had_crash_signal(&self) -> bool {

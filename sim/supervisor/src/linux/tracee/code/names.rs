@@ -26,6 +26,35 @@ const RUNTIME_FUNCTIONS: &str = "_Exit _exit _int_free _int_malloc _start abort 
     pthread_kill raise realloc rust_begin_unwind rust_panic snprintf sprintf strcat strcpy strlen \
     strncpy syscall";
 
+/// The executables and libraries that interpret programs, without their versions.
+const INTERPRETERS: &str = "beam bun deno dotnet guile java julia libpython lua luajit mono node \
+    nodejs perl php pypy python ruby tclsh";
+
+/// The beginnings of the names of the functions in test runners and sanitizers.
+const RUNNERS: &str = "Catch:: __asan __sanitizer __tsan doctest:: flag. getopts:: os/signal. test:: \
+    testing. testing/ testing::";
+
+/// The parts of the names of library functions into which compilers inline a program's closures.
+const INVOKERS: &str = "::call_mut ::call_once ::_M_invoke ::_M_run __rust_begin_short_backtrace";
+
+/// The party to which a function belongs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Origin {
+    Own,
+    Library,
+    Runner,
+}
+
+/// Returns the name of the interpreter that the file at `path` contains, if any.
+pub(crate) fn interpreter_of(path: &str) -> Option<&'static str> {
+    let name = path.rsplit('/').next()?;
+    let is_version = |rest: &str| matches!(rest.as_bytes(), [] | [b'0'..=b'9', ..] | b".smp");
+    let found = INTERPRETERS
+        .split(' ')
+        .find(|it| name.strip_prefix(it).is_some_and(is_version));
+    found.map(|it| it.trim_start_matches("lib"))
+}
+
 fn lists(list: &str, name: &str, separators: &[char]) -> bool {
     let root = name.split(separators).next();
     list.split(' ').any(|it| Some(it) == root)
@@ -45,6 +74,7 @@ pub(super) enum Purpose {
     Synchronizes,
     Unlocks,
     Stores,
+    Spawns,
 }
 
 impl Purpose {
@@ -74,7 +104,9 @@ impl Purpose {
         let name = symbol.trim_start_matches('_').to_ascii_lowercase();
         let is_lock =
             |(at, _)| !name[..at].ends_with(['b', 'c']) && !name[at..].starts_with("locked");
-        if name.contains("lock") && name.match_indices("lock").any(is_lock) {
+        if ["pthread_create", "thrd_create"].contains(&&*name) || name.contains("_m_start_thread") {
+            Some(Purpose::Spawns)
+        } else if name.contains("lock") && name.match_indices("lock").any(is_lock) {
             let unlocks = name.contains("unlock") || name.contains("release");
             Some(if unlocks {
                 Purpose::Unlocks
@@ -112,6 +144,8 @@ impl Function {
         ];
         if !self.is_go {
             Purpose::of_symbol(&self.symbol)
+        } else if ["runtime.newproc", "testing.(*T).Parallel"].contains(&&*self.symbol) {
+            Some(Purpose::Spawns)
         } else if self.starts_with(&["sync.(*", "internal/sync.(*"]) || self.starts_with(&CHANNELS)
         {
             Purpose::of_symbol(&self.symbol).or(Some(Purpose::Synchronizes))
@@ -134,7 +168,53 @@ impl Function {
             "sync.runtime_",
             "syscall.",
         ];
-        self.is_go_runtime() || self.is_go && self.starts_with(&PACKAGES)
+        const CONTAINERS: [&str; 3] = ["runtime.map", "internal/runtime/maps.", "internal/sync."];
+        (self.is_go_runtime() || self.is_go && self.starts_with(&PACKAGES))
+            && !self.starts_with(&CONTAINERS)
+    }
+
+    pub(super) fn is_go_switch(&self) -> bool {
+        self.is_go && self.symbol == "runtime.execute"
+    }
+
+    /// Returns whether the function is written in Rust or C++.
+    pub(crate) fn is_mangled(&self) -> bool {
+        self.starts_with(&["_Z", "_R"])
+    }
+
+    /// Classifies a function of a test program. `name` is its name, and `file` that of its file.
+    pub(super) fn origin(&self, name: &str, file: &str) -> Origin {
+        let name = name.trim_start_matches(['<', '&']);
+        // A test binary is named after its package, which may itself be a common library.
+        let package = match self.is_go {
+            true => name
+                .rsplit('/')
+                .next()
+                .and_then(|it| it.split(['.', '_']).next()),
+            false => name.split(':').next(),
+        };
+        let is_library = match self.is_go {
+            true => lists(GO_LIBRARIES, name, &['.', '/', ':']),
+            false => {
+                lists(NATIVE_LIBRARIES, name, &[':'])
+                    && !INVOKERS.split(' ').any(|it| name.contains(it))
+            }
+        };
+        if package == file.split(['.', '-']).next() {
+            Origin::Own
+        } else if RUNNERS.split(' ').any(|it| name.starts_with(it)) {
+            Origin::Runner
+        } else if is_library {
+            Origin::Library
+        } else {
+            Origin::Own
+        }
+    }
+
+    /// Returns the function's name, or else its position in `file`.
+    pub(crate) fn name_in(&self, file: &str) -> String {
+        self.name()
+            .unwrap_or_else(|| format!("{file}+{:#x}", self.addresses.start))
     }
 
     /// Returns whether the function belongs to a standard library or a common framework.

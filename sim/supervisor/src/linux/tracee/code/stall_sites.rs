@@ -3,12 +3,16 @@
 use super::{
     cache::FileCache,
     functions::CodeFile,
-    instructions::{decoder, instructions},
+    instructions::{all_instructions, decoder},
+    labels::Labels,
+    loops::{Loop, loops},
     names::Purpose,
+    operand::{Operand, Use, is_shared_access},
     sites::checks_itself,
     symbols::{Function, Slot},
 };
 use iced_x86::{Instruction, Mnemonic, OpKind, Register};
+use once_cell::race::OnceBox;
 use squall_effect::StallPoint;
 use std::{collections::BTreeMap, fs::File, io, sync::Arc};
 
@@ -21,16 +25,25 @@ const WRAPPER_MAX: u64 = 96;
 /// The most wrappers between a program and a lock function, as in an unoptimised `std::unique_lock`.
 const WRAPPER_DEPTH: usize = 4;
 
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum SiteKind {
+    Point(StallPoint),
+    /// A call of any other function.
+    Call,
+    /// The start of a thread or a goroutine.
+    Spawn,
+    /// The function with which Go resumes a goroutine. No thread is held there.
+    Switch,
+}
+
 #[derive(Clone, Copy)]
 pub(crate) struct Site {
     pub(crate) address: u64,
     /// The index in [`SiteTable::functions`].
     pub(crate) function: u32,
-    /// The kind of place, or `None` for the `pause` of a spin loop.
-    pub(crate) kind: Option<StallPoint>,
+    pub(crate) kind: SiteKind,
     pub(crate) first_byte: u8,
-    /// True after an atomic instruction. An atomic load, which looks like any other, may follow.
-    pub(crate) follows_atomic: bool,
+    pub(crate) operand: Operand,
 }
 
 /// The functions and sites of a file, in ascending order of the addresses that it was linked for.
@@ -38,6 +51,10 @@ pub(crate) struct Site {
 pub(crate) struct SiteTable {
     pub(crate) functions: Vec<Function>,
     pub(crate) sites: Vec<Site>,
+    /// The index of the site of the kind [`SiteKind::Switch`].
+    pub(crate) switch: Option<u32>,
+    pub(crate) loops: Vec<Loop>,
+    labels: OnceBox<Labels>,
     /// For each segment of code, the offset at which it ends, and its address minus its offset.
     segments: Vec<(u64, u64)>,
 }
@@ -49,6 +66,12 @@ impl SiteTable {
             let file = CodeFile::parse(bytes).filter(|it| !checks_itself(it));
             Arc::new(file.as_ref().map(scan).unwrap_or_default())
         })
+    }
+
+    /// Returns the names of the sites. `file` is the name of the table's file.
+    pub(crate) fn labels(&self, file: &str) -> &Labels {
+        self.labels
+            .get_or_init(|| Box::new(Labels::new(self, file)))
     }
 
     /// Returns the address of the page of code at `offset` in the file.
@@ -81,6 +104,9 @@ struct Scan<'a> {
     /// The purposes of call targets.
     purposes: BTreeMap<u64, Purpose>,
     calls: Vec<Call>,
+    loops: Vec<Loop>,
+    /// The targets of the branches that leave their functions.
+    entries: Vec<u64>,
     sites: Vec<Site>,
 }
 
@@ -96,6 +122,16 @@ fn scan(file: &CodeFile) -> SiteTable {
             .extend(function.purpose().map(|it| (function.addresses.start, it)));
         if let Some(code) = file.code_of(function).filter(|_| !function.is_off_limits()) {
             scan.add_function(index as u32, function, code);
+        } else if function.is_go_switch()
+            && let Some([first_byte, ..]) = file.code_of(function)
+        {
+            scan.sites.push(Site {
+                address: function.addresses.start,
+                function: index as u32,
+                kind: SiteKind::Switch,
+                first_byte: *first_byte,
+                operand: Operand::None,
+            });
         }
     }
     scan.add_wrappers(&functions);
@@ -108,28 +144,19 @@ fn scan(file: &CodeFile) -> SiteTable {
             it.p_vaddr.wrapping_sub(it.p_offset),
         )
     });
+    scan.add_calls(&functions);
+    scan.remove_entered_loops();
     SiteTable {
-        sites: scan.finish(),
+        switch: scan
+            .sites
+            .iter()
+            .position(|it| it.kind == SiteKind::Switch)
+            .map(|it| it as u32),
+        sites: scan.sites,
+        loops: scan.loops,
+        labels: OnceBox::new(),
         segments: segments.collect(),
         functions,
-    }
-}
-
-/// Returns the kind of an instruction whose first operand is in memory.
-fn access_kind(instruction: &Instruction, has_frame_pointer: bool) -> Option<StallPoint> {
-    use Mnemonic::*;
-    let base = instruction.memory_base();
-    let is_private = base == Register::RSP
-        || base == Register::RBP && has_frame_pointer
-        || instruction.segment_prefix() == Register::FS;
-    match instruction.mnemonic() {
-        _ if is_private => None,
-        mnemonic if mnemonic == Xchg || instruction.has_lock_prefix() => Some(StallPoint::Atomics),
-        Mov | Add | Sub | Inc | Dec | And | Or | Xor | Movups | Movaps | Movdqu | Movdqa | Movq
-        | Movd | Movsd | Movss | Vmovups | Vmovaps | Vmovdqu | Vmovdqa | Vmovq | Vmovsd => {
-            Some(StallPoint::Stores)
-        }
-        _ => None,
     }
 }
 
@@ -164,54 +191,57 @@ impl Scan<'_> {
     }
 
     fn add_function(&mut self, index: u32, function: &Function, code: &[u8]) {
-        let (start, all) = (function.addresses.start, instructions(code));
+        let (start, all) = (function.addresses.start, all_instructions(code));
         if all.iter().any(Instruction::is_invalid) {
             return;
         }
         let has_frame_pointer = all.iter().take(8).any(sets_frame_pointer);
-        let site = |offset: u64, kind| {
+        self.loops.extend(loops(
+            (start, code),
+            &all,
+            has_frame_pointer,
+            function.is_go,
+        ));
+        let site = |offset: u64, kind, operand| {
             let first_byte = *code.get(offset as usize).filter(|it| **it != 0xcc)?;
             Some(Site {
                 address: start + offset,
                 function: index,
                 kind,
                 first_byte,
-                follows_atomic: false,
+                operand,
             })
         };
         for it in &all {
-            match it.mnemonic() {
-                Mnemonic::Pause if it.len() == 2 => self.sites.extend(site(it.ip(), None)),
-                mnemonic @ (Mnemonic::Call | Mnemonic::Jmp) => {
-                    if let Some((target, before)) =
-                        self.target(it, function).zip(site(it.ip(), None))
-                    {
-                        let after = site(it.next_ip(), None).filter(|_| mnemonic == Mnemonic::Call);
-                        self.calls.push(Call {
-                            target,
-                            before,
-                            after,
-                        });
-                    }
+            let (mnemonic, target) = (it.mnemonic(), self.target(it, function));
+            self.entries
+                .extend(target.filter(|_| mnemonic != Mnemonic::Call));
+            // Go keeps the current goroutine, with the limit of its stack, in this register.
+            let is_stack_check = function.is_go && it.memory_base() == Register::R14;
+            if let Some(target) =
+                target.filter(|_| matches!(mnemonic, Mnemonic::Call | Mnemonic::Jmp))
+            {
+                let [before, after] =
+                    [it.ip(), it.next_ip()].map(|at| site(at, SiteKind::Call, Operand::None));
+                let after = after.filter(|_| mnemonic == Mnemonic::Call);
+                self.calls.extend(before.map(|before| Call {
+                    target,
+                    before,
+                    after,
+                }));
+            } else if is_shared_access(it, has_frame_pointer) && !is_stack_check {
+                let kind = match Use::of(it) {
+                    Use::Load => StallPoint::Loads,
+                    Use::Store | Use::Update(_) => StallPoint::Stores,
+                    Use::Atomic => StallPoint::Atomics,
+                };
+                self.sites
+                    .extend(site(it.ip(), SiteKind::Point(kind), Operand::of(it)));
+                if matches!(mnemonic, Mnemonic::Xchg | Mnemonic::Cmpxchg)
+                    && code.len() <= LOCK_FUNCTION_MAX
+                {
+                    self.purposes.entry(start).or_insert(Purpose::Synchronizes);
                 }
-                mnemonic if it.op0_kind() == OpKind::Memory => {
-                    let kind = access_kind(it, has_frame_pointer);
-                    self.sites.extend(kind.and_then(|_| site(it.ip(), kind)));
-                    if kind == Some(StallPoint::Atomics) {
-                        let next = site(it.next_ip(), kind);
-                        self.sites.extend(next.map(|next| Site {
-                            follows_atomic: true,
-                            ..next
-                        }));
-                    }
-                    if kind.is_some()
-                        && matches!(mnemonic, Mnemonic::Xchg | Mnemonic::Cmpxchg)
-                        && code.len() <= LOCK_FUNCTION_MAX
-                    {
-                        self.purposes.entry(start).or_insert(Purpose::Synchronizes);
-                    }
-                }
-                _ => {}
             }
         }
     }
@@ -242,28 +272,40 @@ impl Scan<'_> {
         );
         for call in std::iter::repeat_n(&short, WRAPPER_DEPTH).flatten() {
             if let Some(&purpose) = self.purposes.get(&call.target)
-                && purpose != Purpose::Stores
+                && matches!(purpose, Purpose::Synchronizes | Purpose::Unlocks)
             {
                 self.purposes.entry(caller(call).start).or_insert(purpose);
             }
         }
     }
 
-    fn finish(mut self) -> Vec<Site> {
+    fn add_calls(&mut self, functions: &[Function]) {
         for Call {
             target,
             before,
             after,
-        } in self.calls
+        } in std::mem::take(&mut self.calls)
         {
-            let (kind, sites) = match self.purposes.get(&target) {
-                None => continue,
-                Some(Purpose::Synchronizes) => (StallPoint::Locks, [Some(before), None]),
-                // Other threads can interfere only once the lock is free.
-                Some(Purpose::Unlocks) => (StallPoint::Locks, [None, after]),
-                Some(Purpose::Stores) => (StallPoint::Stores, [Some(before), after]),
+            let callee = functions
+                .binary_search_by_key(&target, |it| it.addresses.start)
+                .ok();
+            // The stubs of imported functions have unwind information, but no name.
+            let callee = callee.filter(|it| !functions[*it].symbol.is_empty());
+            let operand = Operand::Argument {
+                callee: callee.map(|it| it as u32),
             };
-            let kind = Some(kind);
+            let is_go = functions[before.function as usize].is_go;
+            let before = Some(Site { operand, ..before });
+            let (kind, sites) = match self.purposes.get(&target) {
+                None if is_go && callee.is_none_or(|it| functions[it].is_go_runtime()) => continue,
+                None => (SiteKind::Call, [before, None]),
+                Some(Purpose::Synchronizes) => (SiteKind::Point(StallPoint::Locks), [before, None]),
+                // Other threads can interfere only once the lock is free.
+                Some(Purpose::Unlocks) => (SiteKind::Point(StallPoint::Locks), [None, after]),
+                Some(Purpose::Stores) => (SiteKind::Point(StallPoint::Stores), [before, after]),
+                // The new goroutine can run before the call returns.
+                Some(Purpose::Spawns) => (SiteKind::Spawn, [before.filter(|_| is_go), after]),
+            };
             self.sites.extend(
                 sites
                     .into_iter()
@@ -271,7 +313,27 @@ impl Scan<'_> {
                     .map(|site| Site { kind, ..site }),
             );
         }
-        self.sites.sort_by_key(|site| site.address);
-        self.sites
+        // Of two sites at one address, a selection keeps the first.
+        self.sites.sort_by_key(|it| {
+            (
+                it.address,
+                it.kind != SiteKind::Spawn,
+                matches!(it.operand, Operand::None),
+            )
+        });
+    }
+
+    /// Removes the loops in whose group of instructions a thread can arrive from elsewhere, or stop.
+    fn remove_entered_loops(&mut self) {
+        self.entries.sort_unstable();
+        let (entries, sites) = (&self.entries, &self.sites);
+        self.loops.retain(|it| {
+            let entry = entries.get(entries.partition_point(|at| *at <= it.address));
+            let site = sites.get(sites.partition_point(|site| site.address <= it.address));
+            entry
+                .into_iter()
+                .chain(site.map(|site| &site.address))
+                .all(|at| *at >= it.end())
+        });
     }
 }

@@ -1,0 +1,37 @@
+//! Describes the holds of a run by their source lines.
+
+use squall_history::stacks::{DumpReason, Stack, StackDump};
+use std::collections::BTreeSet;
+
+/// Returns the position of the innermost frame that belongs to the program itself.
+fn position(stack: &Stack) -> Option<String> {
+    let frame = stack.frames.get(stack.focus)?;
+    Some(
+        match (frame.file.as_ref().zip(frame.line), &frame.function) {
+            (Some((file, line)), _) => format!("{file}:{line}"),
+            (None, Some(function)) => format!("{function} ({})", frame.address),
+            (None, None) => frame.address.clone(),
+        },
+    )
+}
+
+/// Returns a line for each position at which a thread was held, in the order of the run.
+pub(crate) fn schedule_lines(dumps: &[StackDump]) -> Vec<String> {
+    let mut seen = BTreeSet::new();
+    let describe = |dump: &StackDump| {
+        let mut parts = dump
+            .stacks
+            .iter()
+            .filter_map(|it| it.threads.first().zip(position(it)));
+        let (held, at) = parts.next().filter(|it| seen.insert(it.1.clone()))?;
+        let other = parts.map(|(it, at)| format!(" while thread {} {} {at}", it.id, it.state));
+        Some(format!(
+            "thread {} {} at {at}{}",
+            held.id,
+            held.state,
+            String::from_iter(other)
+        ))
+    };
+    let holds = dumps.iter().filter(|it| it.reason == DumpReason::Held);
+    holds.filter_map(describe).collect()
+}

@@ -1,0 +1,210 @@
+//! Keeps the breakpoints and the counters of a process up to date.
+
+use super::{
+    preemption::Policy,
+    sampling::{Rota, SiteId},
+    stalls::ALIVE,
+    state::Kernel,
+};
+use crate::linux::{
+    end::End,
+    tracee::{Breakpoints, Selection, Tracee, interpreter_of},
+};
+
+/// The part of a fault's sites that a process has.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+enum Stage {
+    #[default]
+    Nothing,
+    /// A Go test has not yet started a goroutine of its own.
+    AwaitsSpawn,
+    /// The process has all sites of the fault with this number.
+    Armed(u64),
+}
+
+/// The sites of one process.
+#[derive(Clone, Default)]
+pub(crate) struct Sites {
+    pub(crate) breakpoints: Breakpoints,
+    /// False if the process may have mapped code that has no breakpoints yet.
+    pub(crate) is_complete: bool,
+    stage: Stage,
+    pub(super) has_spawned: bool,
+    /// True if an interpreter in the process reports its own places.
+    pub(super) has_named_places: bool,
+    pub(super) rota: Rota,
+    /// The sites to arm when another thread or goroutine runs.
+    resting: Vec<u64>,
+    /// The sites to arm when a thread is held.
+    pub(super) idle_rivals: Vec<u64>,
+    /// The thread that ran last, unless it has switched to another goroutine.
+    pub(super) last_thread: Option<u32>,
+}
+
+impl Sites {
+    pub(super) fn is_armed_for(&self, fault: u64) -> bool {
+        self.stage == Stage::Armed(fault)
+    }
+
+    /// Has the site at `address` armed again for the next thread or goroutine.
+    pub(super) fn rest(&mut self, tracee: &Tracee, address: u64) -> Result<(), End> {
+        if self.resting.is_empty() {
+            self.breakpoints
+                .arm(tracee, self.breakpoints.go_switch().as_slice())?;
+        }
+        self.resting.push(address);
+        Ok(())
+    }
+}
+
+impl Kernel {
+    /// Returns the process whose memory the current one uses, which is its parent after `vfork`.
+    pub(crate) fn memory_owner(&self) -> u32 {
+        let parent = self
+            .threads
+            .iter()
+            .find(|it| it.vfork_child == Some(self.pid));
+        parent.map_or(self.pid, |thread| thread.pid)
+    }
+
+    /// Returns whether the current process belongs to the service, and can race with another thread
+    /// of the same executable. The forks of a shell or another tool that starts a test do not count.
+    pub(super) fn can_race(&self) -> bool {
+        let own = &self.processes[&self.pid];
+        let is_tool = self.commands.is_program_a_test
+            && !own.sites.has_named_places
+            && ["/usr/bin/", "/bin/"]
+                .iter()
+                .any(|it| own.executable.starts_with(it));
+        let mut peers = self.threads.iter().filter(|it| {
+            it.pid == self.pid || !is_tool && self.processes[&it.pid].executable == own.executable
+        });
+        own.command.is_none() && !self.commands.is_program_a_command && peers.nth(1).is_some()
+    }
+
+    /// Returns the interpreter that the current process runs, if it is part of a test.
+    fn test_interpreter(&self) -> Option<&'static str> {
+        interpreter_of(&self.processes[&self.pid].executable)
+            .filter(|_| self.commands.is_program_a_test)
+    }
+
+    /// Returns a test for the names of the files that are not worth disassembling. Only CPython
+    /// needs counters, so that its threads can take turns.
+    fn skipped_files(&self) -> fn(&str) -> bool {
+        match self.test_interpreter() {
+            Some(_) if self.preemption.kinds().is_none() => {
+                |name| interpreter_of(name) != Some("python")
+            }
+            _ => |_| false,
+        }
+    }
+
+    /// Disassembles the files of the current process, so that clones need not.
+    pub(crate) fn prepare_code(&self) -> Result<(), End> {
+        let (own, skips) = (&self.processes[&self.pid], self.skipped_files());
+        self.process
+            .unwatched(|| Breakpoints::prepare(&own.tracee, &own.executable, skips))
+    }
+
+    /// Returns the stage that the current process should be in.
+    fn due_stage(&self, can_race: bool) -> Stage {
+        let (sites, number) = (&self.processes[&self.pid].sites, self.preemption.number);
+        let is_go_test =
+            || self.commands.is_program_a_test && sites.breakpoints.go_switch().is_some();
+        if sites.is_armed_for(number) {
+            sites.stage
+        } else if self.preemption.fault.is_none() || !can_race {
+            Stage::Nothing
+        } else if self.preemption.kinds().is_none() && !sites.has_spawned && is_go_test() {
+            Stage::AwaitsSpawn
+        } else {
+            Stage::Armed(number)
+        }
+    }
+
+    /// Reads new files if `adds_files` is true, and brings the current process to `stage`.
+    fn enter_stage(&mut self, stage: Stage, adds_files: bool) -> Result<(), End> {
+        let (interpreter, skips) = (self.test_interpreter(), self.skipped_files());
+        let process = self.processes.get_mut(&self.pid).expect(ALIVE);
+        let (sites, tracee) = (&mut process.sites, &*process.tracee);
+        let thread = &mut self.threads[self.current].traced;
+        let is_interpreted = sites.has_named_places || interpreter.is_some();
+        let selection = match stage {
+            Stage::AwaitsSpawn => &Selection::Spawns,
+            Stage::Armed(_) if !is_interpreted || self.preemption.kinds().is_some() => {
+                &self.preemption.selection
+            }
+            Stage::Armed(_) | Stage::Nothing => &Selection::Nothing,
+        };
+        // Disassembling a large program takes seconds.
+        self.process.unwatched(|| {
+            if std::mem::replace(&mut sites.stage, stage) != stage {
+                sites.breakpoints.select(tracee, thread, selection)?;
+                sites.rota = Rota::new(self.clock.now());
+            }
+            if adds_files {
+                sites.breakpoints.add_new_files(
+                    (tracee, thread),
+                    (&process.executable, skips),
+                    selection,
+                )?;
+                sites.is_complete = true;
+            }
+            Ok::<_, End>(())
+        })?;
+        if let (Policy::Profiled(profiler), Stage::Armed(_)) = (&mut self.preemption.policy, stage)
+        {
+            let machine = sites
+                .breakpoints
+                .has_generated_code
+                .then_some("a virtual machine");
+            let runtime = interpreter.or(machine).filter(|_| !sites.has_named_places);
+            profiler.note_process(runtime, sites.has_spawned);
+        }
+        Ok(())
+    }
+
+    /// Brings the breakpoints up to date, before the current thread runs.
+    pub(crate) fn update_breakpoints(&mut self) -> Result<(), End> {
+        let is_test = self.commands.is_program_a_test;
+        if self.preemption.number == 0 && !is_test || self.memory_owner() != self.pid {
+            return Ok(());
+        }
+        let (can_race, sites) = (self.can_race(), &self.processes[&self.pid].sites);
+        let stage = sites.stage;
+        // Mapping memory in the thread would discard its signals.
+        if !sites.is_complete
+            && can_race
+            && (is_test || self.preemption.fault.is_some())
+            && !self.thread().traced.expects_signal()
+        {
+            self.enter_stage(stage, true)?;
+        }
+        let due = self.due_stage(can_race);
+        if due != stage {
+            self.enter_stage(due, false)?;
+        }
+        let (has_hold, id) = (self.has_stalled_thread(), self.thread().id);
+        let process = self.processes.get_mut(&self.pid).expect(ALIVE);
+        let (sites, mut addresses) = (&mut process.sites, Vec::new());
+        while can_race
+            && let Some(site) = self
+                .preemption
+                .sampler
+                .next_to_arm(&mut sites.rota, self.clock.now())
+        {
+            match site {
+                SiteId::Instruction(address) => addresses.push(address),
+                SiteId::Edge { slot } => _ = process.tracee.memory.write(slot, &[0; 4]),
+                SiteId::Call { .. } | SiteId::Named(_) => {}
+            }
+        }
+        if sites.last_thread.replace(id) != Some(id) {
+            addresses.append(&mut sites.resting);
+        }
+        if has_hold {
+            addresses.append(&mut sites.idle_rivals);
+        }
+        sites.breakpoints.arm(&process.tracee, &addresses)
+    }
+}

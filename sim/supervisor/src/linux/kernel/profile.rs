@@ -1,0 +1,120 @@
+//! Records the places that a run reaches. Each arrival costs real time, so only the first ones of
+//! each thread are counted.
+
+use super::{
+    schedule::{Arrival, Interest},
+    sharing::SharedData,
+};
+use crate::linux::tracee::{SiteKind, Use};
+use squall_effect::StallPoint;
+use squall_history::internal::{Place, PlaceProfile, Sharing};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The number of arrivals in a run after which each place gets only the allowance of a library.
+const ARRIVALS_MAX: u32 = 6_000;
+
+/// The most places of a profile, and the most rivals of a place.
+const PLACES_MAX: usize = 1_000;
+const RIVALS_MAX: usize = 3;
+
+#[derive(Default)]
+pub(super) struct Profiler {
+    pub(super) profile: PlaceProfile,
+    indexes: BTreeMap<String, usize>,
+    /// The arrivals of each actor at each place.
+    visits: BTreeMap<(usize, u64), u32>,
+    arrivals: u32,
+    pub(super) sharing: SharedData<usize>,
+    /// The actors that have run the program's own code.
+    actors: BTreeSet<u64>,
+    /// The lock that each actor used last.
+    locks: BTreeMap<u64, u64>,
+}
+
+impl Profiler {
+    /// Notes a process that has several threads. Go always has, so its goroutines must show that
+    /// they overlap.
+    pub(super) fn note_process(&mut self, unexplored_runtime: Option<&str>, has_goroutines: bool) {
+        self.profile.is_concurrent |= !has_goroutines;
+        if let Some(name) = unexplored_runtime {
+            self.profile.unexplored_runtime = Some(name.to_string());
+        }
+    }
+
+    pub(super) fn arrive(&mut self, arrival: &Arrival) -> Interest {
+        let (places, actor) = (&mut self.profile.places, arrival.actor);
+        let index = *self
+            .indexes
+            .entry(arrival.name.to_string())
+            .or_insert(places.len());
+        let is_lock = matches!(
+            arrival.kind,
+            SiteKind::Point(StallPoint::Locks | StallPoint::Atomics)
+        );
+        let synchronizes = is_lock || arrival.kind == SiteKind::Spawn;
+        if index == places.len() {
+            places.push(Place {
+                name: arrival.name.to_string(),
+                is_library: arrival.is_library,
+                sharing: if synchronizes {
+                    Sharing::Shared
+                } else {
+                    Sharing::Private
+                },
+                ..Place::default()
+            });
+        }
+        let mut access = arrival.access;
+        if arrival.kind == SiteKind::Spawn {
+            self.sharing.note_spawn(actor);
+        } else if is_lock {
+            // The place after an unlock has no address of its own.
+            self.locks.extend(access.map(|it| (actor, it.0)));
+            access = self.locks.get(&actor).map(|it| (*it, Use::Atomic));
+        }
+        if let Some(access) = access {
+            self.sharing.note(index, actor, access);
+        }
+        self.actors.extend((!arrival.is_library).then_some(actor));
+        let (place, visits) = (
+            &mut places[index],
+            self.visits.entry((index, actor)).or_default(),
+        );
+        (place.arrivals, *visits, self.arrivals) =
+            (place.arrivals + 1, *visits + 1, self.arrivals + 1);
+        let (each, total) = match synchronizes || self.sharing.is_contended(index) {
+            _ if self.arrivals > ARRIVALS_MAX => (1, 4),
+            false if arrival.is_library => (1, 4),
+            true if !arrival.is_library => (32, 128),
+            _ => (3, 16),
+        };
+        place.is_hot |= *visits >= each.max(2) || place.arrivals >= total;
+        match *visits < each {
+            _ if place.arrivals >= total => Interest::Drop,
+            true => Interest::Keep,
+            false => Interest::Rest,
+        }
+    }
+
+    pub(super) fn finish(self) -> PlaceProfile {
+        let mut profile = self.profile;
+        let places = &mut profile.places;
+        for (index, (sharing, mut rivals)) in self.sharing.places {
+            rivals.sort_by_key(|it| places[*it].is_library);
+            places[index].rivals = rivals
+                .iter()
+                .take(RIVALS_MAX)
+                .map(|it| places[*it].name.clone())
+                .collect();
+            places[index].sharing = sharing.max(places[index].sharing);
+            profile.is_concurrent |= !places[index].is_library;
+        }
+        profile.is_concurrent |= self.actors.len() > 1;
+        places.retain(|it| !it.is_library || it.sharing > Sharing::Private);
+        if places.len() > PLACES_MAX {
+            places.sort_by_key(|it| (std::cmp::Reverse(it.sharing), it.is_library));
+            places.truncate(PLACES_MAX);
+        }
+        profile
+    }
+}

@@ -1,0 +1,103 @@
+//! Gives time slices to the threads whose loops have counters. Times are in nanoseconds.
+
+use super::{state::Kernel, thread::Wait};
+use crate::linux::{end::End, sys::pages::Word, tracee::Trap};
+use std::sync::atomic::Ordering::Relaxed;
+
+/// The first slice after a system call, and the longest. A slice grows while its thread is busy.
+const SLICE_MIN: u64 = 20_000;
+const SLICE_MAX: u64 = 500_000;
+
+/// The counters underestimate the cost of most loops. After this much computing, it counts twice,
+/// and so on up to [`FACTOR_MAX`] times, so that a test that works until a deadline stays cheap.
+const FACTOR_STEP: u64 = 5_000_000;
+const FACTOR_MAX: u64 = 4;
+
+/// The shortest wait of all threads that ends a period of computing.
+const IDLE_MIN: u64 = 1_000_000;
+
+/// The computing without a system call after which a thread counts as stuck.
+const ENDLESS: u64 = 20_000_000_000;
+
+/// The computing of one thread since its last system call.
+#[derive(Default)]
+pub(crate) struct Work {
+    nanos: u64,
+    /// Hashes of the thread's state at the end of its last slices, and the number of slices in a row
+    /// that have ended in one of those states.
+    states: [u64; 4],
+    repeats: u32,
+}
+
+impl Work {
+    /// Returns whether the thread seems to wait for another in a loop.
+    pub(super) fn is_spinning(&self) -> bool {
+        self.repeats > 0
+    }
+
+    /// Forgets that, and returns whether it did seem so.
+    pub(super) fn stop_spinning(&mut self) -> bool {
+        std::mem::take(&mut self.repeats) > 0
+    }
+}
+
+impl Kernel {
+    /// Starts a slice for the current thread, and returns its length.
+    pub(crate) fn begin_slice(&self) -> u64 {
+        let work = &self.threads[self.current].work;
+        let slice = match work.is_spinning() {
+            true => SLICE_MIN,
+            false => (work.nanos / 16).clamp(SLICE_MIN, SLICE_MAX),
+        };
+        self.tracee().pages.word(Word::Slice).store(slice, Relaxed);
+        slice
+    }
+
+    /// Accounts for the part of `slice` that the current thread has used until `trap`.
+    pub(crate) fn end_slice(&mut self, slice: u64, trap: Trap) -> Result<(), End> {
+        let used = match trap {
+            Trap::SliceEnded => slice,
+            _ if self.commands.is_program_a_test => {
+                slice.saturating_sub(self.tracee().pages.word(Word::Slice).load(Relaxed))
+            }
+            _ => 0,
+        };
+        self.computed += used;
+        self.clock
+            .spend(used * (1 + self.computed / FACTOR_STEP).min(FACTOR_MAX));
+        let thread = &mut self.threads[self.current];
+        let work = &mut thread.work;
+        if trap == Trap::Spinning {
+            self.own_process().sites.breakpoints.was_parked = true;
+        } else if trap == Trap::Call {
+            *work = Work::default();
+        } else if trap == Trap::SliceEnded {
+            let state = thread.traced.state_hash(&self.processes[&self.pid].tracee);
+            work.repeats = if work.states.contains(&state) {
+                work.repeats + 1
+            } else {
+                0
+            };
+            work.states.rotate_right(1);
+            (work.states[0], work.nanos, thread.yields) = (state, work.nanos + used, 0);
+            if work.nanos > ENDLESS {
+                return Err(End::Stuck(format!(
+                    "thread {} has computed for over a minute of simulated time without a system call. \
+                     This is usually an endless loop",
+                    thread.id
+                )));
+            }
+            // A loop that changes only the heap looks the same, so the pauses grow slowly.
+            let pause = 1 + u64::from(work.repeats) * SLICE_MIN / 16;
+            thread.wait = Some(Wait::delay(self.clock.after(pause)));
+        }
+        Ok(())
+    }
+
+    /// Notes that all threads wait, at most until `deadline`.
+    pub(crate) fn note_idle(&mut self, deadline: Option<u64>) {
+        if deadline.is_none_or(|it| it >= self.clock.now() + IDLE_MIN) {
+            self.computed = 0;
+        }
+    }
+}
