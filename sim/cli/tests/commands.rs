@@ -32,6 +32,8 @@ mod feedback;
 mod formats;
 mod harness_failures;
 mod history_input;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod holds;
 mod host_resources;
 mod import_cycles;
 mod isolation;

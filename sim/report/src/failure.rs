@@ -99,7 +99,8 @@ impl Violation {
                 stalls.text
             )
         };
-        (!stalls.text.starts_with(&needed.text)).then(|| CauseLine::new("unsure", text()))
+        (!cause.has_shortest_schedule && !stalls.text.starts_with(&needed.text))
+            .then(|| CauseLine::new("unsure", text()))
     }
 
     /// Returns the tested cause, or else the faults that precede the violation.

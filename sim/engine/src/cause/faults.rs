@@ -68,6 +68,7 @@ pub(super) struct Inquiry {
     by_id: BTreeMap<String, Evidence>,
     /// The function whose stalls are enough.
     function: Option<String>,
+    has_shortest_schedule: bool,
 }
 
 fn id_of(fault: &ScheduledFault) -> &str {
@@ -125,6 +126,7 @@ impl Inquiry {
             by_class: BTreeMap::new(),
             by_id: BTreeMap::new(),
             function: None,
+            has_shortest_schedule: false,
         }))
     }
 
@@ -236,9 +238,9 @@ impl Inquiry {
 
     /// Removes and simplifies the holds that faults list, for as long as the failure remains.
     fn shorten_schedules(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+        let holds = |it: &ScheduledFault| it.fault.planned()?.preemption()?.holds;
         let simpler = |it: &ScheduledFault, index: usize| {
-            it.fault.planned()?.preemption()?.holds?;
-            it.fault.leaner().into_iter().nth(index)
+            holds(it).and_then(|_| it.fault.leaner().into_iter().nth(index))
         };
         let mut index = 0;
         while let Some(candidate) = replaced(&self.plan, |it| simpler(it, index)) {
@@ -250,6 +252,7 @@ impl Inquiry {
                 }
             }
         }
+        self.has_shortest_schedule = self.plan.faults.iter().any(|it| holds(it).is_some());
         Ok(())
     }
 
@@ -453,6 +456,7 @@ impl Inquiry {
         }
         let is_gone = |id: &&String| self.run.fault(id).is_none();
         cause.harmless = self.original.iter().filter(is_gone).cloned().collect();
+        cause.has_shortest_schedule = self.has_shortest_schedule;
         let has_kill = cause.faults.iter().any(|it| it.need == KILL);
         cause.kill_is_enough = self.had_power_loss && has_kill && !self.has_power_loss();
     }

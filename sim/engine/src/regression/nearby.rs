@@ -99,6 +99,9 @@ pub(crate) fn keeps_triggers(index: u64) -> bool {
 pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
     let rng = &mut stream(index, "a variation of a regression");
     let (mut it, is_first) = (plan.clone().into_scenario(), index < ROUND);
+    if plan.runs_test() && move_holds(&mut it, index) {
+        return finish(plan, it, "holds at nearby places".to_string(), index);
+    }
     let drawn = |percent: u64, rng: &mut SeededStream| match is_first || percent < 100 {
         true => percent,
         false => rng.in_range(50 + percent / 2..=percent * 5 / 4),
@@ -157,6 +160,26 @@ pub(crate) fn variation(plan: &Plan, index: u64) -> Variation {
         expose_losses(&mut it, rng);
     }
     finish(plan, it, about, index)
+}
+
+/// Follows the places of a test's holds through a change to their functions. Returns false if the
+/// plan lists none.
+fn move_holds(plan: &mut Scenario, index: u64) -> bool {
+    let step = (index % ROUND) as i64;
+    let (distance, mut has_moved) = (
+        if step % 2 == 0 {
+            step / 2 + 1
+        } else {
+            -step / 2 - 1
+        },
+        false,
+    );
+    for scheduled in &mut plan.faults {
+        if let Some(fault) = scheduled.fault.with_moved_places(distance) {
+            (scheduled.fault, has_moved) = (fault, true);
+        }
+    }
+    has_moved
 }
 
 /// Returns `plan` with `factor` times the work, under the timing of the variation `index`.

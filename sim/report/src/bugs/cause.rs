@@ -130,6 +130,9 @@ pub struct Cause {
     /// True if the plan has a power loss, but a kill in its place was enough.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub kill_is_enough: bool,
+    /// True if the plan lists its holds, and each of them has been tested.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_shortest_schedule: bool,
     /// The description of the latest earlier kill with which the run passes. The call at which it
     /// fires opens the window of the bug.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -163,6 +166,7 @@ impl Cause {
             harmless: vec![],
             untested: vec![],
             kill_is_enough: false,
+            has_shortest_schedule: false,
             earlier_kill: None,
             lost: vec![],
             disk_model: None,

@@ -82,6 +82,12 @@ pub trait Fault: Debug + Send + Sync {
         None
     }
 
+    /// Returns the fault with each place that it lists moved by `distance` places or lines.
+    #[doc(hidden)]
+    fn with_moved_places(&self, _distance: i64) -> Option<Box<dyn Fault>> {
+        None
+    }
+
     /// Returns whether the fault's targets stay down until all faults end.
     fn stays_down(&self) -> bool {
         false

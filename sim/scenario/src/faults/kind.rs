@@ -114,6 +114,11 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
         None
     }
 
+    /// See [`Fault::with_moved_places`].
+    fn with_moved_places(&self, _distance: i64) -> Option<Box<dyn Fault>> {
+        None
+    }
+
     /// Returns whether the fault's targets stay down until all faults end.
     fn stays_down(&self) -> bool {
         false
@@ -279,6 +284,10 @@ impl<K: Kind> Fault for K {
 
     fn in_function(&self, name: &str) -> Option<Box<dyn Fault>> {
         Kind::in_function(self, name)
+    }
+
+    fn with_moved_places(&self, distance: i64) -> Option<Box<dyn Fault>> {
+        Kind::with_moved_places(self, distance)
     }
 
     fn upgrades(&self) -> bool {

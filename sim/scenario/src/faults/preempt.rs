@@ -95,6 +95,23 @@ impl From<&HeldPlace> for Hold {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct PlaceName(String);
 
+impl PlaceName {
+    /// Adds `distance` to the line of an interpreted place, or else to the place's number.
+    fn moved(&self, distance: i64) -> Option<PlaceName> {
+        let in_line = self.0.rsplit_once('#').map_or(&*self.0, |it| it.0);
+        [(in_line, ':'), (&self.0, '#')]
+            .into_iter()
+            .find_map(|(text, separator)| {
+                let (start, number) = text.rsplit_once(separator)?;
+                let number = number.parse::<u64>().ok()?.saturating_add_signed(distance);
+                Some(PlaceName(format!(
+                    "{start}{separator}{number}{}",
+                    &self.0[text.len()..]
+                )))
+            })
+    }
+}
+
 impl Value for PlaceName {
     as_text!("a place, such as `main.put#3`", json!({ "type": "string" }));
 
@@ -207,6 +224,14 @@ impl Kind for Preempt {
 
     fn need(&self) -> &'static str {
         super::need::STALL
+    }
+
+    fn with_moved_places(&self, distance: i64) -> Option<Box<dyn super::Fault>> {
+        let mut all = self.hold.clone()?.0;
+        for hold in &mut all {
+            hold.at = hold.at.moved(distance).unwrap_or(hold.at.clone());
+        }
+        Some(Box::new(self.with_holds(all)))
     }
 
     fn in_function(&self, name: &str) -> Option<Box<dyn super::Fault>> {

@@ -62,7 +62,14 @@ impl Kernel {
             .open
             .insert(stall.thread, samples.clone());
         let stacks = move || {
-            let all = std::mem::take(&mut *samples.lock().expect(INTACT));
+            let mut all = std::mem::take(&mut *samples.lock().expect(INTACT));
+            // A thread of the runtime explains nothing.
+            if all
+                .get(1)
+                .is_some_and(|it| it.trace.failing_function().is_none())
+            {
+                all.pop();
+            }
             all.into_iter().flat_map(|it| resolve(vec![it])).collect()
         };
         log.add(&self.process, DumpReason::Held, Box::new(stacks));

@@ -1,0 +1,136 @@
+//! The holds and time slices of `squall test`.
+
+use crate::support::{binary, expect_exit, root};
+use std::{fs, process::Command};
+use tempfile::TempDir;
+
+struct Cases(TempDir);
+
+impl Cases {
+    fn new() -> Cases {
+        let cases = Cases(tempfile::tempdir().unwrap());
+        let source = root().join("sim/cli/tests/holds/cases.c");
+        fs::copy(source, cases.0.path().join("cases.c")).unwrap();
+        cases.compile("-O2");
+        cases
+    }
+
+    fn compile(&self, flag: &str) {
+        let mut cc = Command::new("cc");
+        cc.args(["-O2", "-g", "-pthread", "cases.c", "-ocases", flag]);
+        expect_exit(&cc.current_dir(&self.0).output().unwrap(), 0);
+    }
+
+    #[track_caller]
+    fn squall<'a>(&self, args: impl IntoIterator<Item = &'a str>, code: i32) -> String {
+        let mut squall = Command::new(binary());
+        squall
+            .args(args)
+            .current_dir(&self.0)
+            .env_remove("SQUALL_CAUSES");
+        expect_exit(&squall.output().unwrap(), code)
+    }
+
+    #[track_caller]
+    fn test(&self, options: &str, case: &str, code: i32) -> String {
+        let line = format!("test --jobs=1 {options} -- ./cases {case}");
+        self.squall(line.split_whitespace(), code)
+    }
+
+    /// Runs the command that `report` suggests, with `verb` in place of `replay`.
+    #[track_caller]
+    fn follow(&self, report: &str, verb: &str, more: &[&str], code: i32) -> String {
+        let replay = report.lines().find(|it| it.contains(" replay ")).unwrap();
+        let args = [verb].into_iter().chain(replay.split_whitespace().skip(2));
+        self.squall(args.chain(more.iter().copied()), code)
+    }
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn each_kind_of_race_fails_and_its_locked_form_passes() {
+    let (cases, all) = (Cases::new(), ["late", "crowd", "loads", "update", "exit"]);
+    for case in all {
+        let report = cases.test("--count=60 --cause-share=0%", case, 1);
+        assert!(report.contains("Assertion"), "{report}");
+    }
+    cases.compile("-DLOCKED");
+    for case in &all[..4] {
+        cases.test("--count=20", case, 0);
+    }
+}
+
+#[test]
+fn a_schedule_shrinks_to_its_source_lines() {
+    let report = Cases::new().test("--count=60", "update", 1);
+    let holds = Vec::from_iter(report.lines().filter(|it| it.contains(" waited ")));
+    let [only] = holds[..] else {
+        panic!("{report}");
+    };
+    assert!(
+        only.contains("between its load and its store at cases.c:46 while"),
+        "{report}"
+    );
+    assert!(
+        only.ends_with(" ran cases.c:46") && !report.contains("unsure"),
+        "{report}"
+    );
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn a_regression_follows_its_place_through_an_edit() {
+    let cases = Cases::new();
+    let report = cases.test("--count=60", "ticket", 1);
+    cases.follow(&report, "keep", &[], 0);
+    for (flag, code, text) in [
+        ("-DEDITED", 1, "regression failed"),
+        ("-DLOCKED", 0, "regression passed"),
+    ] {
+        cases.compile(flag);
+        let report = cases.test("--count=10 --cause-share=0%", "ticket", code);
+        assert!(report.contains(text), "{report}");
+    }
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn holds_outlast_a_sleep_only_on_request() {
+    let cases = Cases::new();
+    cases.test("--count=80", "deadline", 0);
+    cases.test(
+        "--count=80 --max-stall=100ms --cause-share=0%",
+        "deadline",
+        1,
+    );
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn busy_threads_take_turns_and_are_not_charged_as_polling() {
+    let cases = Cases::new();
+    for (options, case) in [
+        ("--count=10", "busy"),
+        ("--count=10", "carry"),
+        ("--count=1", "turns"),
+    ] {
+        cases.test(options, case, 0);
+    }
+    let report = cases.test("--simulated-timeout=1s --cause-share=0%", "spin", 1);
+    assert!(report.contains("spin at cases.c:"), "{report}");
+}
+
+#[test]
+#[ignore = "needs gdb; CI runs it"]
+fn slices_repeat_exactly_even_while_gdb_steps_through_a_counter() {
+    let cases = Cases::new();
+    let report = cases.test("--cause-share=0%", "counts", 1);
+    assert!(report.contains("| counted "), "{report}");
+    let script = "--at=0s|--|-batch|-ex=break work|-ex=continue|-ex=delete|-ex=stepi 12|-ex=info symbol $pc|-ex=continue";
+    let session = cases.follow(&report, "debug", &Vec::from_iter(script.split('|')), 0);
+    assert!(
+        session.contains("work + ") && !session.contains("??"),
+        "{session}"
+    );
+    assert!(session.contains("the same as the saved run"), "{session}");
+}
