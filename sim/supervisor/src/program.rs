@@ -23,6 +23,10 @@ pub const DATA_DIR: &str = "/data";
 /// other directory, `bin` below this path is that directory.
 pub const INSTALL_DIR: &str = "/opt/service";
 
+/// The directory of the modules that a test's Python processes load.
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub(crate) const PYTHON_HOOK_DIR: &str = "/opt/squall/python";
+
 /// The greatest length of a [`ProcessEvent::SdkMessage`] in bytes.
 pub const SDK_MESSAGE_MAX: usize = 1 << 20;
 

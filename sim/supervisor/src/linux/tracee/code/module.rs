@@ -111,6 +111,14 @@ impl Module {
         guarded(|| self.file.code()?.symbol_at(address))
     }
 
+    /// Returns the address of a function or a variable that the file exports.
+    pub(crate) fn export(&self, name: &str) -> Option<u64> {
+        let (symbols, names) = self.file.code()?.elf.dynamic_symbol_table().ok()??;
+        let mut defined = symbols.into_iter().filter(|it| !it.is_undefined());
+        let found = defined.find(|it| names.get(it.st_name as usize).is_ok_and(|it| it == name));
+        Some(found?.st_value)
+    }
+
     /// Returns whether the call at `address` catches exceptions and panics.
     pub(crate) fn catches_at(&self, address: u64) -> bool {
         let found = guarded(|| {

@@ -10,7 +10,7 @@ impl Code {
         matches!(self, Code::File(file, _) if file.is_runtime)
     }
 
-    fn symbol(&self) -> Option<&str> {
+    pub(super) fn symbol(&self) -> Option<&str> {
         match self {
             Code::File(file, address) => file.module.symbol_at(*address),
             Code::Vdso | Code::SdkLibrary | Code::SignalReturn | Code::Unknown(_) => None,

@@ -5,6 +5,7 @@ mod errors;
 mod go_locks;
 mod goroutines;
 mod looping;
+mod python;
 mod resolve;
 mod unwind;
 

@@ -47,6 +47,17 @@ fn address(code: &Code) -> String {
     }
 }
 
+fn frame_at(line: SourceLine, address: String) -> Frame {
+    let mut frame = Frame::default();
+    (frame.function, frame.file) = (line.function.map(shorten), line.file.map(shorten));
+    (frame.line, frame.address) = (line.line, address);
+    frame
+}
+
+fn python_lines(trace: &Backtrace) -> impl Iterator<Item = &SourceLine> {
+    trace.python.iter().flat_map(|it| &it.lines)
+}
+
 fn takes_lock(frame: &Frame) -> bool {
     let name = frame.function.as_deref().unwrap_or_default().to_lowercase();
     name.contains("rwlock") || name.contains("mutex") && name.contains("lock")
@@ -90,18 +101,25 @@ impl<'a> Resolver<'a> {
     /// Returns the frames, and the index of the first that belongs to the program itself.
     fn frames(&mut self, trace: &'a Backtrace) -> (Vec<Frame>, Option<usize>) {
         let (mut frames, mut focus) = (Vec::new(), None);
-        for (depth, code) in trace.frames.iter().enumerate() {
+        let python = trace.python.as_ref();
+        let native = python.map_or(usize::MAX, |it| it.callees(&trace.frames));
+        for (depth, code) in trace.frames.iter().enumerate().take(native) {
+            let is_interpreter = python.is_some_and(|it| it.is_interpreter(code));
             let mut lines = self.lines(code).into_iter();
             while let Some(line) = lines.next() {
-                if !line.is_runtime && depth >= trace.handler_frames {
+                if !line.is_runtime && !is_interpreter && depth >= trace.handler_frames {
                     focus.get_or_insert(frames.len());
                 }
-                let mut frame = Frame::default();
-                (frame.function, frame.file) = (line.function.map(shorten), line.file.map(shorten));
-                (frame.line, frame.address) = (line.line, address(code));
+                let mut frame = frame_at(line, address(code));
                 frame.is_inlined = lines.len() > 0;
                 frames.push(frame);
             }
+        }
+        for line in python_lines(trace) {
+            if !line.is_runtime {
+                focus.get_or_insert(frames.len());
+            }
+            frames.push(frame_at(line.clone(), "<python>".to_string()));
         }
         (frames, focus.filter(|it| *it < FRAMES_MAX))
     }
@@ -111,7 +129,8 @@ impl<'a> Resolver<'a> {
         let (mut stack, first) = (Stack::default(), group[0]);
         let (frames, focus) = self.frames(&first.trace);
         stack.is_suspect = first.is_culprit || frames[..focus.unwrap_or(0)].iter().any(takes_lock);
-        stack.is_truncated = first.trace.is_truncated || frames.len() > FRAMES_MAX;
+        stack.is_truncated =
+            (first.trace.is_truncated && first.trace.python.is_none()) || frames.len() > FRAMES_MAX;
         stack.frames = frames.into_iter().take(FRAMES_MAX).collect();
         stack.threads = group
             .iter()
@@ -134,6 +153,7 @@ pub(crate) fn resolve(mut samples: Vec<Sample>) -> Vec<Stack> {
         let key = (
             sample.thread.is_some(),
             Vec::from_iter(sample.trace.frames.iter().map(address)),
+            Vec::from_iter(python_lines(&sample.trace).map(|it| (&it.file, it.line))),
         );
         let index = *indexes.entry(key).or_insert(groups.len());
         groups.resize(indexes.len(), Vec::new());

@@ -4,7 +4,7 @@ use crate::layout::SDK_LIBRARY;
 use crate::linux::{
     sys::pages::{CODE_ADDRESS, DATA_ADDRESS},
     tracee::{
-        code::{Callee, Module, Registers, is_runtime_file},
+        code::{Callee, Module, Registers, SourceLine, is_runtime_file},
         memory::Region,
         process::Tracee,
         thread::{TracedThread, next_event},
@@ -56,6 +56,13 @@ impl Code {
     }
 }
 
+/// The Python frames of a thread, innermost first.
+#[derive(Clone)]
+pub(super) struct PythonStack {
+    pub(super) interpreter: Arc<Loaded>,
+    pub(super) lines: Vec<SourceLine>,
+}
+
 /// The frames of one stack, innermost first.
 #[derive(Clone, Default)]
 pub(crate) struct Backtrace {
@@ -63,6 +70,8 @@ pub(crate) struct Backtrace {
     pub(super) is_truncated: bool,
     /// The number of frames that belong to the handlers of a crash.
     pub(super) handler_frames: usize,
+    /// The frames that a report shows in place of the interpreter's.
+    pub(super) python: Option<PythonStack>,
 }
 
 impl Backtrace {
@@ -239,7 +248,9 @@ impl<'a> Unwinder<'a> {
             r.rax, r.rdx, r.rcx, r.rbx, r.rsi, r.rdi, r.rbp, r.rsp, r.r8, r.r9, r.r10, r.r11,
             r.r12, r.r13, r.r14, r.r15, r.rip,
         ]);
-        self.unwind(registers, false, &thread.crashes)
+        let mut trace = self.unwind(registers, false, &thread.crashes);
+        trace.python = self.python_stack(r.fs_base);
+        trace
     }
 }
 
