@@ -60,6 +60,8 @@ mod process_trees;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod project;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod python;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod recovery;
 mod reference;
 mod regressions;

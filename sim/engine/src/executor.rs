@@ -215,7 +215,9 @@ impl<'a> Executor<'a> {
             && let Some(mut worker) = self.forking_worker()?
         {
             let system = self.systems.binary_system();
-            let may_clone = system.is_some_and(|it| it.setup_wait.is_some()) && clones.is_enabled();
+            let may_clone = system
+                .is_some_and(|it| it.setup_wait.is_some() || it.starts_test_early)
+                && clones.is_enabled();
             let terms = Terms {
                 may_share,
                 may_clone,

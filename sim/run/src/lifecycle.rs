@@ -45,6 +45,8 @@ pub(crate) struct NodeState {
     pub(crate) failed_starts: u32,
     /// The number of the latest of those exits in a row that no other node can have caused.
     pub(crate) isolated_failed_starts: u32,
+    /// True once a test program has collected its tests, and waits for the selection of one.
+    pub(crate) has_collected: bool,
     /// Set once a test program has ended. It is true if the checks should follow.
     pub(crate) test_end: Option<bool>,
     /// The standard output of a test program.

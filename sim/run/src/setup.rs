@@ -6,6 +6,7 @@ use crate::{
     heal::with_background,
     membership::{Membership, node_hosts},
     pack::Pack,
+    test_program::await_collection,
     warm_up::warm_up,
 };
 use squall_history::NodeId;
@@ -37,7 +38,10 @@ pub(crate) async fn set_up(
     machine.begin_setup();
     nodes.iter().for_each(|id| membership.boot(*id));
     let phase = async {
-        run_setup(context, membership).await;
+        match context.plan.runs_test() {
+            true => await_collection(context, membership).await,
+            false => run_setup(context, membership).await,
+        }
         settle(context, &**pack, nodes.to_vec()).await;
         if context.plan.planned_warm_up().is_some() {
             warm_up(context, membership, pack).await;

@@ -8,6 +8,7 @@ use std::{
     fs::File,
     net::IpAddr,
     path::PathBuf,
+    pin::Pin,
     sync::{Arc, Mutex, MutexGuard},
     time::SystemTime,
 };
@@ -304,11 +305,16 @@ pub struct RunOptions {
     pub is_test: bool,
     /// True if Go processes are examined for deadlocks when they exit.
     pub(crate) finds_deadlocks: bool,
+    /// The name of the test that pytest must run. It is first polled when the collection has ended.
+    #[doc(hidden)]
+    pub test_selection: Option<TestSelection>,
     /// The commands to run alongside the program.
     pub(crate) commands: Option<UnboundedReceiver<CommandRequest>>,
     /// True if the program is itself a command, and so ends with its first process.
     pub(crate) is_command: bool,
 }
+
+pub(crate) type TestSelection = Pin<Box<dyn Future<Output = String> + Send>>;
 
 /// A function that receives each line of output.
 pub(crate) type OutputFn = Box<dyn FnMut(OutputStream, &str) + Send>;

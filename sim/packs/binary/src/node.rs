@@ -11,7 +11,7 @@ use crate::{
     startup,
     template::Values,
     test_program::{TestRun, with_output_variable},
-    test_selection::select,
+    test_selection::{select, with_selection},
 };
 use squall_env::{Env, Net};
 use squall_history::{
@@ -241,8 +241,10 @@ impl Launcher {
             progress.set_starting(kind);
         }
         if let Some(test) = &self.document.test {
+            let has_checks = !self.document.checks.0.is_empty();
             if let Some(name) = node.selected_test()
-                && let Err(reason) = select(&mut program, (test, args), name, &node.disk)
+                && let Err(reason) =
+                    select(&mut program, (test, args), name, &node.disk, has_checks)
             {
                 return abort(&reason).await;
             }
@@ -255,10 +257,11 @@ impl Launcher {
                 kind,
                 monitor: &progress.monitor,
                 timeout: test.timeout,
-                has_checks: !self.document.checks.0.is_empty(),
+                has_checks,
             };
             progress.set_ready();
-            let needs_checks = run.run(program, progress.options()).await;
+            let options = with_selection(progress.options(), &node);
+            let needs_checks = run.run(program, options).await;
             if node.selected_test().is_some() {
                 for call in progress.unavailable.names() {
                     node.reporter

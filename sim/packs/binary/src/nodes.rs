@@ -7,6 +7,7 @@ use crate::{
     file::{Document, NODES_MAX, NodeKind, Restart, SystemFile, Topology, insert_waits},
     node::Launcher,
     programs::{Overrides, node_programs},
+    test_selection::starts_early,
 };
 use squall_history::{Dependency, DependencyKind, Event, NodeId};
 use squall_run::{
@@ -251,6 +252,7 @@ fn limits(
     limits.roles = roles.collect();
     limits.allows_no_workload = !document.has_protocol();
     limits.test_stall = document.test.as_ref().map(|test| test.max_stall);
+    limits.starts_test_early = starts_early(document);
     limits.guarantees = document.guarantees.to_guarantees();
     limits.params = document.allowed_params();
     limits.commands = document.commands().map(|(spec, _)| spec).collect();

@@ -4,15 +4,28 @@ mod go;
 mod libtest;
 
 use crate::{
-    file::{TestProgram, TestRunner},
+    file::{Document, TestProgram, TestRunner},
     template::Template,
 };
 use squall_machine::Volume;
-use squall_run::SimDisk;
-use squall_supervisor::Program;
+use squall_run::{NodeContext, SimDisk};
+use squall_supervisor::{Program, RunOptions};
 
 /// The directory in memory from which pytest imports Squall's plugin.
 const PLUGIN_DIR: &str = "run/squall-select";
+
+/// Returns whether the program can start before its test is known. Checks need the crash points of
+/// that start too.
+pub(crate) fn starts_early(document: &Document) -> bool {
+    let waits = |it: &TestProgram| it.runner == Some(TestRunner::Pytest) && it.cases.0.is_empty();
+    document.test.as_ref().is_some_and(waits) && document.checks.0.is_empty()
+}
+
+/// Lets the plugin for pytest wait for the plan's test.
+pub(crate) fn with_selection(mut options: RunOptions, node: &NodeContext) -> RunOptions {
+    options.test_selection = Some(Box::pin(node.lifecycle.clone().await_selected_test()));
+    options
+}
 
 /// Changes `program` so that it runs only the test `name`. Its last arguments are the system file's
 /// `args`. An error describes the problem.
@@ -21,6 +34,7 @@ pub(crate) fn select(
     (test, args): (&TestProgram, &[Template]),
     name: &str,
     disk: &SimDisk,
+    has_checks: bool,
 ) -> Result<(), String> {
     let own = program.args.split_off(program.args.len() - args.len());
     let case = test.cases.0.iter().find(|it| it.name.0 == name);
@@ -28,7 +42,7 @@ pub(crate) fn select(
         (Some(case), _) => case.args.0.iter().map(|it| it.0.clone()).collect(),
         (None, Some(TestRunner::Go)) => go::arguments(&own, name),
         (None, Some(TestRunner::Libtest)) => libtest::arguments(&own, name),
-        (None, Some(TestRunner::Pytest)) => with_pytest_plugin(program, own, name, disk)?,
+        (None, Some(TestRunner::Pytest)) => with_pytest_plugin(program, own, disk, has_checks)?,
         (None, None) => {
             return Err(format!(
                 "the system file cannot select the test `{name}`: set its `test.runner`, or add \
@@ -44,8 +58,8 @@ pub(crate) fn select(
 fn with_pytest_plugin(
     program: &mut Program,
     mut args: Vec<String>,
-    name: &str,
     disk: &SimDisk,
+    has_checks: bool,
 ) -> Result<Vec<String>, String> {
     let (memory, path) = (
         disk.volume(Volume::Memory),
@@ -62,7 +76,9 @@ fn with_pytest_plugin(
             .env
             .push(("PYTHONPATH".into(), format!("/{PLUGIN_DIR}"))),
     }
-    program.env.push(("SQUALL_TEST".into(), name.into()));
+    if has_checks {
+        program.env.push(("SQUALL_HAS_CHECKS".into(), "1".into()));
+    }
     let end = args.iter().position(|it| it == "--").unwrap_or(args.len());
     args.splice(end..end, ["-p", "squall_select"].map(String::from));
     Ok(args)

@@ -175,8 +175,11 @@ impl Scenario {
         self.profile.binary.as_ref()?.setup_wait
     }
 
-    /// Returns whether the nodes boot and the system file's `setup` runs before time 0.
+    /// Returns whether the nodes boot and the system file's `setup` runs before time 0. A test
+    /// program can likewise collect its tests.
     pub fn has_setup_phase(&self) -> bool {
-        self.setup_wait().is_some() && !self.sets_up_during_faults
+        let starts_early = self.profile.binary.iter().any(|it| it.starts_test_early);
+        (self.setup_wait().is_some() && !self.sets_up_during_faults)
+            || (starts_early && self.test.is_some())
     }
 }

@@ -70,7 +70,8 @@ impl<'s> Draft<'s> {
     pub(super) fn new(scenario: &'s Scenario, turn: u64, seed: u64) -> Draft<'s> {
         let mut plan = scenario.clone();
         (plan.bites, plan.bitten, plan.seed) = (None, None, Some(turn.to_string()));
-        if plan.has_setup_phase() {
+        // All tests of a program share one setup phase.
+        if plan.has_setup_phase() && !plan.runs_test() {
             let spacing = match plan.swarm_shape.feedback {
                 true => CANDIDATES_PER_RUN,
                 false => 1,

@@ -64,6 +64,9 @@ pub struct BinarySystem {
     /// If the program is a test that runs to completion on one node, the longest stall that a swarm
     /// draws for it.
     pub test_stall: Option<Duration>,
+    /// True if the test program starts in a setup phase, and learns of the plan's `test` at time 0.
+    #[doc(hidden)]
+    pub starts_test_early: bool,
     /// The service's guarantees across restarts and disk errors.
     pub guarantees: Guarantees,
 }
@@ -96,6 +99,7 @@ impl BinarySystem {
             param_overrides: Params::new(),
             allows_no_workload: false,
             test_stall: None,
+            starts_test_early: false,
             guarantees: Guarantees::default(),
         }
     }

@@ -129,11 +129,12 @@ async fn supervise(
     on_output: OutputFn,
 ) -> End {
     let started = tracee::prepare_thread()
-        .and_then(|()| Kernel::start(program, process, options.input, on_output));
+        .and_then(|()| Kernel::start(program, process, options.input, on_output, options.is_test));
     let mut scheduler = match started {
         Ok(kernel) => Scheduler::new(kernel, options.unavailable),
         Err(end) => return end,
     };
+    scheduler.kernel.commands.test_selection = options.test_selection;
     scheduler.kernel.commands.requests = options.commands;
     scheduler.kernel.commands.is_program_a_command = options.is_command;
     scheduler.kernel.commands.is_program_a_test = options.is_test;

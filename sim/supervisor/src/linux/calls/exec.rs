@@ -181,8 +181,11 @@ fn replace_program(
     image: Image,
     given_path: &str,
     args: Vec<CString>,
-    env: Vec<CString>,
+    mut env: Vec<CString>,
 ) -> Reply {
+    if k.commands.is_program_a_test {
+        k.fs.outside.hook_python(&image.path, &mut env);
+    }
     k.fs.outside.sdk_paths.add(&env);
     let launch = Launch {
         name: &image.path,

@@ -5,7 +5,8 @@ use super::{
     identity::set_ids,
     memory::update_times,
     notify::report_change,
-    paths::{locate_with_flags, status_of},
+    paths::{locate_with_flags, read_path, status_of},
+    python_hook,
 };
 use crate::linux::{
     abi::{AtFlags, Dir, Flags, Mode, Ptr, Text, Time, pack},
@@ -124,6 +125,12 @@ pub(super) fn statfs(k: &mut Kernel, path: Text, out: Ptr<libc::statfs64>) -> Re
 pub(super) fn fstatfs(k: &mut Kernel, fd: i32, out: Ptr<libc::statfs64>) -> Reply {
     let status = status_of_descriptor(k, fd)?;
     write_file_system(k, out, status)
+}
+
+pub(super) fn access(k: &mut Kernel, path: Text, wanted: u32) -> Reply {
+    let name = read_path(k, path).unwrap_or_default();
+    python_hook::handle(k, &name)
+        .unwrap_or_else(|| faccessat(k, Dir(libc::AT_FDCWD), path, wanted, Flags(0)))
 }
 
 pub(super) fn faccessat(k: &mut Kernel, dir: Dir, path: Text, wanted: u32, flags: Flags) -> Reply {

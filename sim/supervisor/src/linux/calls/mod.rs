@@ -31,6 +31,7 @@ mod proc_files;
 mod proc_process;
 mod process_memory;
 mod processes;
+mod python_hook;
 mod robust;
 mod scheduling;
 mod sdk;

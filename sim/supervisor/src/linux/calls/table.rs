@@ -300,9 +300,7 @@ fn classify(call: Sysno) -> Class {
         S::newfstatat => simulated(metadata::fstatat),
         S::statfs => simulated(metadata::statfs),
         S::fstatfs => simulated(metadata::fstatfs),
-        S::access => simulated(|k: K, path, mode| {
-            metadata::faccessat(k, CWD, path, mode, Flags(0))
-        }),
+        S::access => simulated(metadata::access),
         S::faccessat => simulated(|k: K, dir, path, mode| {
             metadata::faccessat(k, dir, path, mode, Flags(0))
         }),

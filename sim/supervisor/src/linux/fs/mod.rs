@@ -10,6 +10,7 @@ mod namespace;
 mod outside;
 mod project;
 mod project_times;
+mod python_hook;
 mod sdk_paths;
 
 pub(crate) use locks::{Lock, LockOwner, Locks};

@@ -5,7 +5,8 @@
 //! and inode numbers are replaced, so that two copies of an installation give the same run.
 
 use super::{
-    bytecode, generated, host_paths::HostPaths, project_times::ProjectTimes, sdk_paths::SdkPaths,
+    bytecode, generated, host_paths::HostPaths, project_times::ProjectTimes, python_hook,
+    sdk_paths::SdkPaths,
 };
 use crate::{
     host,
@@ -15,13 +16,13 @@ use crate::{
         sys::pages::PAGE,
         tracee::sdk_library,
     },
-    program::{DATA_DIR, Program},
+    program::{DATA_DIR, PYTHON_HOOK_DIR, Program},
 };
 use nix::errno::Errno;
 use squall_machine::Process;
 use std::{
     collections::{BTreeMap, BTreeSet},
-    ffi::OsString,
+    ffi::{CString, OsString},
     net::Ipv4Addr,
     path::{Path, PathBuf},
 };
@@ -79,6 +80,21 @@ impl Outside {
             host_paths: HostPaths::default(),
             project_times: ProjectTimes::of(program),
         }
+    }
+
+    /// Makes a new process with the environment `env` load the hook, if its `executable` is Python.
+    pub(crate) fn hook_python(&mut self, executable: &str, env: &mut Vec<CString>) {
+        if python_hook::is_python(executable) {
+            python_hook::add_to_path(env);
+            for (name, text) in python_hook::FILES {
+                self.add_hook_file(name, text.to_string());
+            }
+        }
+    }
+
+    pub(crate) fn add_hook_file(&mut self, name: &str, text: String) {
+        self.generated
+            .insert(format!("{PYTHON_HOOK_DIR}/{name}"), text);
     }
 
     /// Returns the paths that exist whatever the host contains.

@@ -32,6 +32,8 @@ pub(crate) struct Sites {
     pub(super) has_spawned: bool,
     /// True if an interpreter in the process reports its own places.
     pub(super) has_named_places: bool,
+    /// True if the process ends its own time slices, so that its loops need no counters.
+    pub(super) has_own_slices: bool,
     pub(super) rota: Rota,
     /// The sites to arm when another thread or goroutine runs.
     resting: Vec<u64>,
@@ -91,7 +93,9 @@ impl Kernel {
     /// Returns a test for the names of the files that are not worth disassembling. Only CPython
     /// needs counters, so that its threads can take turns.
     fn skipped_files(&self) -> fn(&str) -> bool {
+        let has_own_slices = self.processes[&self.pid].sites.has_own_slices;
         match self.test_interpreter() {
+            _ if has_own_slices && self.preemption.kinds().is_none() => |_| true,
             Some(_) if self.preemption.kinds().is_none() => {
                 |name| interpreter_of(name) != Some("python")
             }

@@ -3,7 +3,7 @@
 use super::output::Output;
 use crate::{
     linux::fs::Outside,
-    program::{CommandRequest, Exit, UnavailableCalls},
+    program::{CommandRequest, Exit, TestSelection, UnavailableCalls},
     traffic::Traffic,
 };
 use std::{
@@ -33,6 +33,8 @@ pub(crate) struct Commands {
     pub(crate) is_program_a_test: bool,
     /// The value of `RunOptions::finds_deadlocks`.
     pub(crate) finds_deadlocks: bool,
+    /// The value of `RunOptions::test_selection`, until it has completed.
+    pub(crate) test_selection: Option<TestSelection>,
     /// The unavailable calls of the program itself.
     pub(crate) unavailable: UnavailableCalls,
     pub(super) running: BTreeMap<u32, Command>,

@@ -49,6 +49,7 @@ pub(crate) use actions::Action;
 pub(crate) use aio::{IO_REQUESTS_MAX, IoContext, IoEvent, IoRequest, Progress, Ring};
 pub(crate) use clock::{Deadline, NANOS_PER_SECOND, Readings, TICK};
 pub(crate) use family::{Change, INIT, Member};
+pub(crate) use named_places::NamedPlace;
 pub(crate) use process::UserProcess;
 pub(crate) use reply::{Reply, Stop, unavailable, unsupported};
 pub(crate) use sdk_line::Nesting;

@@ -8,6 +8,9 @@ use std::sync::atomic::Ordering::Relaxed;
 const SLICE_MIN: u64 = 20_000;
 const SLICE_MAX: u64 = 500_000;
 
+/// The length of a slice that an interpreter measures itself.
+const OWN_SLICE: u64 = 200_000;
+
 /// The counters underestimate the cost of most loops. After this much computing, it counts twice,
 /// and so on up to [`FACTOR_MAX`] times, so that a test that works until a deadline stays cheap.
 const FACTOR_STEP: u64 = 5_000_000;
@@ -92,6 +95,19 @@ impl Kernel {
             thread.wait = Some(Wait::delay(self.clock.after(pause)));
         }
         Ok(())
+    }
+
+    /// Declares whether the current process calls [`Kernel::end_own_slice`] in its loops.
+    pub(crate) fn set_own_slices(&mut self, has_them: bool) {
+        self.own_process().sites.has_own_slices = has_them;
+    }
+
+    /// Ends a slice at the request of an interpreter, which knows where its threads can switch.
+    pub(crate) fn end_own_slice(&mut self) {
+        self.computed += OWN_SLICE;
+        self.clock
+            .spend(OWN_SLICE * (1 + self.computed / FACTOR_STEP).min(FACTOR_MAX));
+        self.thread().wait = Some(Wait::delay(self.clock.after(1)));
     }
 
     /// Notes that all threads wait, at most until `deadline`.

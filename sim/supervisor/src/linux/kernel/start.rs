@@ -57,9 +57,10 @@ fn launch(
     program: &Program,
     outside: &mut Outside,
     random: [u8; 16],
+    is_test: bool,
 ) -> Result<(Tracee, TracedThread, String), End> {
-    let layout = &outside.layout;
-    let entry = Entry::find(program, layout).map_err(|reason| cannot_start(program, reason))?;
+    let entry =
+        Entry::find(program, &outside.layout).map_err(|reason| cannot_start(program, reason))?;
     let mut env = BTreeMap::from(DEFAULT_ENV);
     if entry.is_interpreter() {
         env.insert("PATH", SCRIPT_PATH);
@@ -83,11 +84,16 @@ fn launch(
     let env = env
         .iter()
         .map(|(name, value)| c_string(&format!("{name}={value}")));
+    let mut env = env.collect::<Result<_, _>>()?;
+    if is_test {
+        outside.hook_python(&entry.path, &mut env);
+    }
+    let layout = &outside.layout;
     let launch = Launch {
         name: &program.executable.to_string_lossy(),
         executable: &host::open(&entry.file).map_err(|error| cannot_start(program, error))?,
         args: args.collect::<Result<_, _>>()?,
-        env: env.collect::<Result<_, _>>()?,
+        env,
         ignored_signals: 0,
         random,
         open_loader: &|name| layout.open_loader(name),
@@ -105,6 +111,7 @@ impl Kernel {
         process: Arc<Process>,
         input: Option<UnboundedReceiver<Vec<u8>>>,
         on_line: OutputFn,
+        is_test: bool,
     ) -> Result<Kernel, End> {
         let failed = |error: std::io::Error| cannot_start(program, error);
         if !(1..=64).contains(&program.cpus) {
@@ -133,7 +140,7 @@ impl Kernel {
         let mut outside = Outside::new(program, &process, net.ip());
         let mut entropy = streams.entropy(&process);
         let random = random_bytes(&mut entropy, 16).as_chunks().0[0];
-        let (tracee, main, executable) = launch(program, &mut outside, random)?;
+        let (tracee, main, executable) = launch(program, &mut outside, random, is_test)?;
         let mut fs = FileSystem::new(disk.clone(), outside).map_err(failed)?;
         if let Some(project) = &program.project {
             fs.attach(project).map_err(failed)?;
@@ -217,7 +224,7 @@ impl Kernel {
         let data_dir = self.fs.volume(Volume::Disk).open_dir("");
         let data_dir = Arc::new(data_dir.map_err(|error| cannot_start(program, error))?);
         let random = self.random_bytes(16).as_chunks().0[0];
-        let (tracee, main, executable) = launch(program, &mut outside, random)?;
+        let (tracee, main, executable) = launch(program, &mut outside, random, false)?;
         self.last_thread_id += 1;
         let (pid, settings) = (self.last_thread_id, Settings::first(&executable, self.cpus));
         let mut first = UserProcess::first(tracee, executable, Directory::Writable(data_dir));

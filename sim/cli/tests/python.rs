@@ -1,0 +1,77 @@
+//! Places and stacks in Python, and clones of pytest.
+
+use crate::support::{expect_exit, squall};
+use std::fs;
+use tempfile::{TempDir, tempdir};
+
+const PYTHON: &str = "/usr/bin/python3";
+
+const SUITE: &str = "import atexit, cases
+atexit.register(print, 'handler ran')
+def test_plain(): print('plain ran')
+def test_tickets(): cases.tickets()
+";
+
+fn project() -> TempDir {
+    let dir = tempdir().unwrap();
+    fs::create_dir(dir.path().join("site")).unwrap();
+    for (name, text) in [
+        ("cases.py", include_str!("python/cases.py")),
+        ("site/sitecustomize.py", "OWNER = 'user'"),
+        ("test_suite.py", SUITE),
+    ] {
+        fs::write(dir.path().join(name), text).unwrap();
+    }
+    dir
+}
+
+#[track_caller]
+fn expect(dir: &TempDir, command: &str, code: i32, texts: &[&str]) -> String {
+    let args = Vec::from_iter(command.split_whitespace());
+    let output = squall(dir.path(), &args);
+    let all = expect_exit(&output, code) + &String::from_utf8_lossy(&output.stderr);
+    for text in texts {
+        assert!(all.contains(text), "no {text:?} in:\n{all}");
+    }
+    all
+}
+
+#[test]
+#[ignore = "needs Python; CI runs it"]
+fn a_deadlock_within_a_line_shows_python_frames() {
+    let command = format!("test --jobs=1 --count=60 -- {PYTHON} cases.py transfer");
+    expect(
+        &project(),
+        &command,
+        1,
+        &["move at /data/cases.py:33", "together at /data/cases.py:14"],
+    );
+}
+
+#[test]
+#[ignore = "needs Python; CI runs it"]
+fn correct_programs_do_not_notice_the_hook() {
+    for (case, count) in [("unnoticed", 20), ("busy", 5)] {
+        let command = format!(
+            "test --jobs=1 --count={count} --env=PYTHONPATH=site -- {PYTHON} cases.py {case}"
+        );
+        expect(&project(), &command, 0, &["PASS"]);
+    }
+}
+
+#[test]
+#[ignore = "needs pytest; CI runs it"]
+fn a_race_that_a_clone_of_pytest_finds_replays_from_scratch() {
+    let (dir, command) = (
+        project(),
+        format!("test --jobs=1 --count=60 -- {PYTHON} -m pytest -s"),
+    );
+    let report = expect(&dir, &command, 1, &["test_tickets", "cases.py:23"]);
+    assert!(
+        !report.contains("plain ran") && !report.contains("clone"),
+        "{report}"
+    );
+    let (_, rest) = report.split_once(" replay ").unwrap();
+    let replay = format!("replay {}", rest.lines().next().unwrap());
+    expect(&dir, &replay, 1, &["test_tickets", "handler ran"]);
+}
