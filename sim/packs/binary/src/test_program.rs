@@ -9,7 +9,7 @@ use crate::{
     output::{generalize, observations},
     startup::{cpu_note, note_line, unavailable_note},
     test_counts::TestCounts,
-    test_output::title,
+    test_output::{summarize, title},
     test_results::{Report, TestStatus},
     test_threads::TestThreads,
 };
@@ -342,7 +342,7 @@ impl TestRun<'_> {
     }
 
     fn failure(&self, exit: Exit, transcript: &mut Transcript) -> Incident {
-        let message = match (transcript.title(exit), exit) {
+        let describe = |line: Option<String>| match (line, exit) {
             (Some(line), Exit::Code(_)) => generalize(&line),
             (Some(line), Exit::Signal(_)) => {
                 format!("it {exit} after printing: {}", generalize(&line))
@@ -353,7 +353,12 @@ impl TestRun<'_> {
         let function = function.filter(|_| matches!(exit, Exit::Signal(_)));
         let mut output = transcript.excerpt();
         output.push(format!("[{exit}]"));
-        let identity = Identity::error(message, None, function);
-        error_incident(IncidentKind::FailedTest, identity, output)
+        // Stored fingerprints have the summary, even where the runner's result gives a better title.
+        let summary = summarize(transcript.lines.make_contiguous()).map(|it| it.to_string());
+        let [identity, title] = [summary, transcript.title(exit)]
+            .map(|it| Identity::error(describe(it), None, function.clone()));
+        let mut incident = error_incident(IncidentKind::FailedTest, identity, output);
+        incident.message = title.to_string();
+        incident
     }
 }
