@@ -155,7 +155,7 @@ fn a_plan_selects_a_case_of_the_system_file() {
     let system = "format: 1\nname: s\nbinary: sh\nargs: [-c, 'exit 1']\n\
         test: { cases: [{ name: good one, args: [-c, 'exit 0'] }] }\n";
     let dir = project(&[("s.yaml", system)], ":");
-    for (key, code) in [("", 1), ("test: good one", 0), ("test: other", 2)] {
+    for (key, code) in [("", 1), ("test: good one", 0), ("test: other", 6)] {
         let scenario = format!("format: 1\nname: x\nduration: 5s\n{key}\n");
         fs::write(dir.path().join("x.yaml"), scenario).unwrap();
         expect_exit(

@@ -1,7 +1,7 @@
 //! Lists the tests of one program, and runs them in the turns that the suite grants.
 
 use super::{
-    files::{SCHEDULES, TestFiles, UNDISTURBED},
+    files::{SCHEDULES, TestFiles},
     options::{DEFAULT_SCHEDULES, RACE_DIVISOR},
     terms::{Loaded, Terms, Turn},
     undisturbed::{Finding, UNDISTURBED_RUNS, Undisturbed},
@@ -30,6 +30,13 @@ const GROWTH: u64 = 3;
 /// The longest run of all tests together with which they also get schedules, in milliseconds.
 const TOGETHER_MAX_MS: u64 = 2_000;
 
+/// The most time that is allowed for a new worker to disassemble a program, in milliseconds.
+const STARTUP_MAX_MS: u64 = 4_000;
+
+/// The ratio of all runs to those that are repeated to detect nondeterminism, by cost, unless the user
+/// chooses their number. A repetition needs a new process, and can cost as much as many clones.
+const RECHECK_RATIO: u64 = 10;
+
 /// The search in one program.
 pub(super) struct Search<'a> {
     sweep: OpenSweep<'a>,
@@ -50,11 +57,17 @@ pub(super) struct Tests<'a> {
     /// The time that a new worker may need before a test starts, in milliseconds.
     startup_ms: u64,
     has_rechecked: bool,
+    recheck_ms: u64,
 }
 
 enum Work {
     Profile(Scope, u64),
-    Schedule(Arc<LoadedScenario>, Schedule, bool),
+    Schedule {
+        scenario: Arc<LoadedScenario>,
+        schedule: Schedule,
+        is_first: bool,
+        may_recheck: bool,
+    },
 }
 
 enum Done {
@@ -68,12 +81,11 @@ impl<'a> Search<'a> {
         program.activate();
         let (files, systems, run) = (program.files, &program.systems, terms.run);
         let selection = Selection {
-            paths: vec![files.path(UNDISTURBED)],
             seeds: files.command.seeds.clone(),
             shard: run.shard,
             ..Selection::default()
         };
-        let sweep = PreparedSweep::new(&selection, terms.options, systems, terms.on_event)?
+        let sweep = PreparedSweep::of_regressions(&selection, terms.options, systems)?
             .with_known_failures(&run.known)?
             .with_causes(run.cause_percent, false)
             .open(terms.deadline, systems, terms.cancel, terms.on_event)?;
@@ -100,6 +112,7 @@ impl<'a> Search<'a> {
                 may_run_together: false,
                 startup_ms: 0,
                 has_rechecked: false,
+                recheck_ms: 0,
             },
             sweep,
         })
@@ -157,10 +170,18 @@ impl<'a> Search<'a> {
                 let (run, finding) = undisturbed.run(launcher, (&scope, number), cutoff)?;
                 Ok((run, Done::Profile(number, finding)))
             }
-            Work::Schedule(scenario, schedule, is_first) => {
+            Work::Schedule {
+                scenario,
+                schedule,
+                is_first,
+                may_recheck,
+            } => {
                 let mut request = Request::of_loaded(&scenario, None, schedule.seed);
                 (request.cutoff, request.task.save) = (cutoff, undisturbed.save.clone());
-                let run = launcher.run(&request, request.is_rechecked(is_first, percent));
+                let run = launcher.run(
+                    &request,
+                    may_recheck && request.is_rechecked(is_first, percent),
+                );
                 run.map(|run| (run, Done::Schedule(schedule)))
             }
         };
@@ -260,12 +281,20 @@ impl Tests<'_> {
         let due = self.charges().filter(|it| it.1 < turn.allowance_ms);
         let least = due.min_by_key(|(index, charge)| (self.units[*index].running, *charge));
         let (index, _) = least.filter(|_| self.terms.stop().is_none())?;
+        let spent_ms: u64 = self.units.iter().map(|it| it.spent_ms).sum();
+        let may_recheck = self.terms.options.recheck_percent.is_some()
+            || self.recheck_ms * RECHECK_RATIO <= spent_ms;
         let unit = &mut self.units[index];
         let work = match unit.stage {
             Stage::Profile(number) => Work::Profile(unit.scope.clone(), number),
             Stage::Schedules | Stage::Ended(..) => {
                 let is_first = !std::mem::replace(&mut self.has_rechecked, true);
-                Work::Schedule(unit.scenario.clone()?, unit.next_schedule()?, is_first)
+                Work::Schedule {
+                    scenario: unit.scenario.clone()?,
+                    schedule: unit.next_schedule()?,
+                    is_first,
+                    may_recheck,
+                }
             }
         };
         unit.running += 1;
@@ -285,6 +314,16 @@ impl Tests<'_> {
         took_ms: u64,
         log: &mut RecordLog,
     ) -> Result<(), Error> {
+        // The first run with threads includes the disassembly, which is lost with a run that is cut off.
+        if (run.is_cut_off || run.test.places.is_concurrent())
+            && !self.units.iter().any(|it| it.places.is_concurrent())
+        {
+            let estimate_ms = if run.is_cut_off { took_ms / 2 } else { took_ms };
+            self.startup_ms = self.startup_ms.max(estimate_ms.min(STARTUP_MAX_MS));
+        }
+        if run.record.made.as_ref().is_some_and(|it| it.twice) {
+            self.recheck_ms += took_ms;
+        }
         let unit = &mut self.units[index];
         (unit.spent_ms, unit.longest_ms) = (unit.spent_ms + took_ms, unit.longest_ms.max(took_ms));
         match done {
@@ -436,10 +475,14 @@ impl Tests<'_> {
     fn record(
         &mut self,
         index: usize,
-        record: RunResult,
+        mut record: RunResult,
         (schedule, summary): (usize, String),
         log: &mut RecordLog,
     ) -> Result<bool, Error> {
+        // A plan that was copied to the regressions must not hide the run that it is named after.
+        if log.sweep.has(&record.scenario, &record.seed) {
+            record.seed += "-again";
+        }
         let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
         let has_failed = record.test_result() == TestResult::Failed;
         let (unit, is_new) = (

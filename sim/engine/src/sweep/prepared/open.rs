@@ -5,16 +5,19 @@ use crate::{
     Error, Systems,
     artifacts::create_report_dir,
     cause::{Ledger, SweepSize},
+    environment,
     executor::{Executor, spawn},
     sweep::{
-        SweepOutcome,
+        MAX_SEEDS, Selection, SweepError, SweepOptions, SweepOutcome,
         event::OnEvent,
         launcher::{Launcher, without_leading_dash},
-        manifest::hash_file,
+        manifest::{Manifest, hash_file},
         records::RecordLog,
         runner::{Execution, Runner, StopReason},
         schedule::ScenarioEntry,
         seed::Save,
+        selection::{load_entries, regression_files},
+        settings::Settings,
     },
 };
 use std::{collections::BTreeMap, path::PathBuf, sync::atomic::AtomicBool};
@@ -29,22 +32,51 @@ pub(crate) struct OpenSweep<'a> {
 }
 
 impl PreparedSweep {
-    /// Creates the report directory and runs the selected plans, but no scenario. `deadline` replaces
+    /// Prepares a sweep of the system file's regressions, even if there are none. `selection` has no paths.
+    pub(crate) fn of_regressions(
+        selection: &Selection,
+        options: &SweepOptions,
+        systems: &Systems,
+    ) -> Result<PreparedSweep, Error> {
+        if selection.seeds.end.saturating_sub(selection.seeds.start) > MAX_SEEDS {
+            return Err(SweepError::TooManySeeds { max: MAX_SEEDS }.into());
+        }
+        let (files, settings) = (
+            regression_files(systems)?,
+            Settings::default().with(options),
+        );
+        let mut manifest = Manifest::new(&files, selection)?;
+        (manifest.scenarios, manifest.environment) =
+            load_entries(files.iter().map(PathBuf::as_path), &[], systems)?;
+        if files.is_empty() {
+            let packs = systems
+                .all()
+                .iter()
+                .filter(|it| it.binary_system().is_some());
+            manifest.environment = environment::of_all(packs);
+        }
+        manifest.options = Some(settings.clone());
+        Ok(PreparedSweep {
+            manifest,
+            settings,
+            reports: options.reports.clone(),
+            resumed_dir: None,
+            is_budget_spent: false,
+            lines: None,
+        })
+    }
+
+    /// Creates the report directory, and runs what has been selected. `deadline` replaces
     /// the end of the time budget.
     pub(crate) fn open<'a>(
-        mut self,
+        self,
         deadline: Option<u64>,
         systems: &'a Systems,
         cancel: &'a AtomicBool,
         on_event: OnEvent<'a>,
     ) -> Result<OpenSweep<'a>, Error> {
         spawn::require_workers()?;
-        let (manifest, settings) = (&mut self.manifest, &self.settings);
-        manifest.scenarios.retain(|it| it.plan.is_some());
-        let plans = &manifest.scenarios;
-        manifest
-            .files
-            .retain(|file| plans.iter().any(|it| it.path == file.0));
+        let (manifest, settings) = (&self.manifest, &self.settings);
         let known = manifest.known_failures.load(vec![])?;
         let dir = create_report_dir(&self.reports)?;
         manifest.save(&dir)?;
