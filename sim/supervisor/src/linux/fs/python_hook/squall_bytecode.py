@@ -81,7 +81,7 @@ class Bytecode:
 
     def access(self, start: int, end: int) -> str:
         """Returns `w` and the name that these instructions write first, or `r` and one that they read."""
-        read = ""
+        read = tested = ""
         for it in self.all[max(0, start - (self.all[start].opname in CHANGES)) : end]:
             if it.opname in WRITES:
                 return f"w{it.argval}"
@@ -90,6 +90,9 @@ class Bytecode:
                 return "w" + read
             if it.opname in READS and not is_method and "NULL" not in it.argrepr:
                 read = it.argval
+            # A condition is the read on which a race most likely depends.
+            if "JUMP" in it.opname and "_IF_" in it.opname:
+                tested = tested or read
             if it.opname.startswith(EXITS):
                 break
-        return read and "r" + read
+        return read and "r" + (tested or read)
