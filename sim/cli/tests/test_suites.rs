@@ -163,7 +163,7 @@ fn a_plan_selects_a_case_of_the_system_file() {
             code,
         );
     }
-    let scenario = "format: 1\nname: x\nduration: 5s\ntest: a\nworkloads: [register]\n";
+    let scenario = "format: 1\nname: x\nduration: 5s\ntest: a\nworkloads: [{ register: {} }]\n";
     fs::write(dir.path().join("x.yaml"), scenario).unwrap();
     let errors = squall(dir.path(), &["lint", "x.yaml"]).stderr;
     assert!(String::from_utf8_lossy(&errors).contains("`test` needs a system file"));
