@@ -263,6 +263,9 @@ impl<'a> Build<'a> {
         text.extend(notice.map(|it| it + "\n"));
         text += &TestRow::table(&self.rows[usize::from(is_whole)..]);
         let mut summary = match is_whole {
+            true if word == "FAIL" && self.rows[0].result == TestVerdict::Unfinished => {
+                "a regression failed".to_string()
+            }
             true => escape_line(&self.rows[0].summary),
             false => totals.describe(),
         };
@@ -272,7 +275,9 @@ impl<'a> Build<'a> {
                 .shard
                 .map(|it| format!("; shard {} of {}", it.index(), it.count())),
         );
-        let is_stated = (is_whole || word == "SKIP") && exit != Exit::Interrupted;
+        let is_stated = (is_whole || word == "SKIP")
+            && exit != Exit::Interrupted
+            && totals.count(TestVerdict::Unfinished) == 0;
         summary.extend(gap.filter(|_| !is_stated).map(|it| format!("; {it}")));
         text += &format!("{word}  {}: {summary}\n", files.label());
         self.sweep.context.incomplete = gap.map(|it| if is_stated { summary } else { it.into() });
