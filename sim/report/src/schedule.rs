@@ -1,11 +1,18 @@
 //! Describes the holds of a run by their source lines.
 
-use squall_history::stacks::{DumpReason, Stack, StackDump};
+use squall_history::stacks::{DumpReason, Frame, Stack, StackDump};
 use std::collections::BTreeSet;
 
 /// Returns the position of the innermost frame that belongs to the program itself.
 fn position(stack: &Stack) -> Option<String> {
-    let frame = stack.frames.get(stack.focus)?;
+    // The project's files have been made relative. Those of the C library start with a dot.
+    let is_in_project = |it: &&Frame| {
+        it.file
+            .as_ref()
+            .is_some_and(|file| !file.starts_with(['/', '.']))
+    };
+    let callers = stack.frames.get(stack.focus..)?;
+    let frame = callers.iter().find(is_in_project).or(callers.first())?;
     Some(
         match (frame.file.as_ref().zip(frame.line), &frame.function) {
             (Some((file, line)), _) => format!("{file}:{line}"),

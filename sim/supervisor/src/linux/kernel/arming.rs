@@ -59,6 +59,15 @@ impl Sites {
     }
 }
 
+/// Returns whether the executable at `path` forks only to run scripts or other programs.
+fn is_launcher(path: &str) -> bool {
+    const NAMES: [&str; 10] = [
+        "bash", "cmake", "ctest", "dash", "gmake", "make", "ninja", "sh", "timeout", "xargs",
+    ];
+    let (dir, name) = path.rsplit_once('/').unwrap_or_default();
+    ["/usr/bin", "/bin"].contains(&dir) || NAMES.contains(&name) || interpreter_of(name).is_some()
+}
+
 impl Kernel {
     /// Returns the process whose memory the current one uses, which is its parent after `vfork`.
     pub(crate) fn memory_owner(&self) -> u32 {
@@ -69,16 +78,24 @@ impl Kernel {
         parent.map_or(self.pid, |thread| thread.pid)
     }
 
+    /// Returns whether the thread `id` only starts the current process's tests, and waits for them.
+    pub(super) fn is_runner(&self, id: u32) -> bool {
+        id == self.pid && self.own_sites().breakpoints.is_libtest()
+    }
+
+    fn own_sites(&self) -> &Sites {
+        &self.processes[&self.pid].sites
+    }
+
     /// Returns whether the current process belongs to the service, and can race with another thread
     /// of the same executable. The forks of a shell or another tool that starts a test do not count.
     pub(super) fn can_race(&self) -> bool {
         let own = &self.processes[&self.pid];
         let is_tool = self.commands.is_program_a_test
             && !own.sites.has_named_places
-            && ["/usr/bin/", "/bin/"]
-                .iter()
-                .any(|it| own.executable.starts_with(it));
-        let mut peers = self.threads.iter().filter(|it| {
+            && is_launcher(&own.executable);
+        let threads = self.threads.iter().filter(|it| !self.is_runner(it.id));
+        let mut peers = threads.filter(|it| {
             it.pid == self.pid || !is_tool && self.processes[&it.pid].executable == own.executable
         });
         own.command.is_none() && !self.commands.is_program_a_command && peers.nth(1).is_some()
@@ -174,7 +191,7 @@ impl Kernel {
         if self.preemption.number == 0 && !is_test || self.memory_owner() != self.pid {
             return Ok(());
         }
-        let (can_race, sites) = (self.can_race(), &self.processes[&self.pid].sites);
+        let (mut can_race, sites) = (self.can_race(), self.own_sites());
         let stage = sites.stage;
         // Mapping memory in the thread would discard its signals.
         if !sites.is_complete
@@ -183,6 +200,7 @@ impl Kernel {
             && !self.thread().traced.expects_signal()
         {
             self.enter_stage(stage, true)?;
+            can_race = self.can_race();
         }
         let due = self.due_stage(can_race);
         if due != stage {

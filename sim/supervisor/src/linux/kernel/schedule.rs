@@ -2,7 +2,7 @@
 
 use super::{holds::Request, preemption::Policy, sampling::SiteId, state::Kernel};
 use crate::linux::tracee::{Location, SiteKind, Use};
-use squall_history::internal::Hold;
+use squall_history::internal::{EXIT_PLACE, Hold};
 use std::collections::BTreeMap;
 
 /// The most arrivals at a place that are held, for one thread or goroutine and for all. Each costs
@@ -73,7 +73,8 @@ impl Kernel {
         arrival: &Arrival,
         locate: impl FnOnce(&Kernel) -> Location,
     ) -> Interest {
-        if !self.can_race() {
+        let is_alone = !self.can_race() || self.is_runner(self.threads[self.current].id);
+        if is_alone && arrival.name != EXIT_PLACE {
             return Interest::Rest;
         }
         let (schedule, lengths) = match (&mut self.preemption.policy, &self.preemption.fault) {

@@ -173,6 +173,10 @@ impl Breakpoints {
             .unwrap_or(address)
     }
 
+    pub(crate) fn is_libtest(&self) -> bool {
+        self.images.iter().any(|it| it.table.is_libtest)
+    }
+
     /// Returns the site at which Go switches between goroutines, if this is a Go program.
     pub(crate) fn go_switch(&self) -> Option<u64> {
         self.images

@@ -3,7 +3,7 @@
 //! A name is a function and a number, as in `main.put#3`, and so survives changes to other functions.
 //! The numbers run on through functions that have the same name.
 
-use super::{names::Origin, stall_sites::SiteTable};
+use super::{origin::Origin, stall_sites::SiteTable};
 use std::{collections::BTreeMap, ops::Range};
 
 /// The most bytes of a function's name.
@@ -30,7 +30,7 @@ impl Labels {
         let (mut all, mut by_name) = (Vec::<Label>::new(), BTreeMap::<_, Vec<usize>>::new());
         for (index, function) in table.functions.iter().enumerate() {
             let mut name = function.name_in(file).replace(char::is_control, " ");
-            let origin = function.origin(&name, file);
+            let origin = table.dependencies.origin(&name, function.is_go, file);
             name.truncate(name.floor_char_boundary(NAME_MAX));
             let start = all.last().map_or(0, |it| it.sites.end);
             let count = table.sites[start..].partition_point(|it| it.function as usize == index);

@@ -3,12 +3,12 @@
 use super::symbols::Function;
 
 /// The roots of Go's standard packages that servers commonly run, and of their usual frameworks.
-const GO_LIBRARIES: &str = "bufio bytes compress container context crypto encoding errors fmt \
+pub(super) const GO_LIBRARIES: &str = "bufio bytes compress container context crypto encoding errors fmt \
     golang google hash internal io log maps math mime net os path reflect regexp runtime slices sort \
     strconv strings sync syscall text time type unicode vendor";
 
 /// The namespaces of the standard libraries and common frameworks of C++ and Rust.
-const NATIVE_LIBRARIES: &str = "__gnu_cxx absl alloc antithesis_sdk boost bytes core h2 hashbrown \
+pub(super) const NATIVE_LIBRARIES: &str = "__gnu_cxx absl alloc antithesis_sdk boost bytes core h2 hashbrown \
     http hyper mio parking_lot parking_lot_core std tcmalloc tokio tracing_core";
 
 /// The shared libraries whose instructions are left alone. Their callers identify a place better.
@@ -30,21 +30,6 @@ const RUNTIME_FUNCTIONS: &str = "_Exit _exit _int_free _int_malloc _start abort 
 const INTERPRETERS: &str = "beam bun deno dotnet guile java julia libpython lua luajit mono node \
     nodejs perl php pypy python ruby tclsh";
 
-/// The beginnings of the names of the functions in test runners and sanitizers.
-const RUNNERS: &str = "Catch:: __asan __sanitizer __tsan doctest:: flag. getopts:: os/signal. test:: \
-    testing. testing/ testing::";
-
-/// The parts of the names of library functions into which compilers inline a program's closures.
-const INVOKERS: &str = "::call_mut ::call_once ::_M_invoke ::_M_run __rust_begin_short_backtrace";
-
-/// The party to which a function belongs.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Origin {
-    Own,
-    Library,
-    Runner,
-}
-
 /// Returns the name of the interpreter that the file at `path` contains, if any.
 pub(crate) fn interpreter_of(path: &str) -> Option<&'static str> {
     let name = path.rsplit('/').next()?;
@@ -55,7 +40,7 @@ pub(crate) fn interpreter_of(path: &str) -> Option<&'static str> {
     found.map(|it| it.trim_start_matches("lib"))
 }
 
-fn lists(list: &str, name: &str, separators: &[char]) -> bool {
+pub(super) fn lists(list: &str, name: &str, separators: &[char]) -> bool {
     let root = name.split(separators).next();
     list.split(' ').any(|it| Some(it) == root)
 }
@@ -180,35 +165,6 @@ impl Function {
     /// Returns whether the function is written in Rust or C++.
     pub(crate) fn is_mangled(&self) -> bool {
         self.starts_with(&["_Z", "_R"])
-    }
-
-    /// Classifies a function of a test program. `name` is its name, and `file` that of its file.
-    pub(super) fn origin(&self, name: &str, file: &str) -> Origin {
-        let name = name.trim_start_matches(['<', '&']);
-        // A test binary is named after its package, which may itself be a common library.
-        let package = match self.is_go {
-            true => name
-                .rsplit('/')
-                .next()
-                .and_then(|it| it.split(['.', '_']).next()),
-            false => name.split(':').next(),
-        };
-        let is_library = match self.is_go {
-            true => lists(GO_LIBRARIES, name, &['.', '/', ':']),
-            false => {
-                lists(NATIVE_LIBRARIES, name, &[':'])
-                    && !INVOKERS.split(' ').any(|it| name.contains(it))
-            }
-        };
-        if package == file.split(['.', '-']).next() {
-            Origin::Own
-        } else if RUNNERS.split(' ').any(|it| name.starts_with(it)) {
-            Origin::Runner
-        } else if is_library {
-            Origin::Library
-        } else {
-            Origin::Own
-        }
     }
 
     /// Returns the function's name, or else its position in `file`.

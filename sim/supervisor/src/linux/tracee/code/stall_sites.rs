@@ -8,6 +8,7 @@ use super::{
     loops::{Loop, loops},
     names::Purpose,
     operand::{Operand, Use, is_shared_access},
+    origin::Dependencies,
     sites::checks_itself,
     symbols::{Function, Slot},
 };
@@ -54,6 +55,9 @@ pub(crate) struct SiteTable {
     /// The index of the site of the kind [`SiteKind::Switch`].
     pub(crate) switch: Option<u32>,
     pub(crate) loops: Vec<Loop>,
+    /// True for Rust's test harness, whose main thread only waits for those of the tests.
+    pub(crate) is_libtest: bool,
+    pub(super) dependencies: Dependencies,
     labels: OnceBox<Labels>,
     /// For each segment of code, the offset at which it ends, and its address minus its offset.
     segments: Vec<(u64, u64)>,
@@ -64,7 +68,10 @@ impl SiteTable {
         static CACHE: FileCache<Arc<SiteTable>> = FileCache::new();
         CACHE.get(file, |bytes| {
             let file = CodeFile::parse(bytes).filter(|it| !checks_itself(it));
-            Arc::new(file.as_ref().map(scan).unwrap_or_default())
+            Arc::new(
+                file.map(|it| scan(&it, Dependencies::of(bytes)))
+                    .unwrap_or_default(),
+            )
         })
     }
 
@@ -110,7 +117,7 @@ struct Scan<'a> {
     sites: Vec<Site>,
 }
 
-fn scan(file: &CodeFile) -> SiteTable {
+fn scan(file: &CodeFile, dependencies: Dependencies) -> SiteTable {
     let functions = file.functions();
     let mut scan = Scan {
         slots: file.slots(),
@@ -154,6 +161,10 @@ fn scan(file: &CodeFile) -> SiteTable {
             .map(|it| it as u32),
         sites: scan.sites,
         loops: scan.loops,
+        is_libtest: functions
+            .iter()
+            .any(|it| it.symbol.contains("4test16test_main_static")),
+        dependencies,
         labels: OnceBox::new(),
         segments: segments.collect(),
         functions,
