@@ -20,6 +20,15 @@ pub fn crash_cause(summary: &str) -> String {
     of_summary(summary)
 }
 
+/// Returns whether `scenario` runs one test of the program that `squall test` runs as `whole`.
+fn has_test(whole: &str, scenario: &str) -> bool {
+    let is_hash = |it: &str| it.len() == 10 && it.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let program = ["-schedules", "-undisturbed"]
+        .iter()
+        .find_map(|it| whole.strip_suffix(it));
+    matches!(Vec::from_iter(scenario.rsplitn(3, '-'))[..], [hash, _, name] if is_hash(hash) && program == Some(name))
+}
+
 impl RunResult {
     /// Returns whether the run has failures, all of which are known.
     pub fn is_known(&self, known: &KnownFailures) -> bool {
@@ -131,7 +140,9 @@ impl KnownFailure {
     pub(crate) fn names(&self, scenario: &str, fingerprint: &str) -> bool {
         (self.bug.is_some() || !self.fingerprints.is_empty())
             && allows(&self.fingerprints, |known| covers(known, fingerprint))
-            && allows(&self.scenarios, |name| name == scenario)
+            && allows(&self.scenarios, |name| {
+                name == scenario || has_test(name, scenario)
+            })
     }
 
     /// Like [`KnownFailure::names`], but the entry's bug must also show itself in this way.
