@@ -10,4 +10,6 @@ pub use crate::trial::{
     CLOCK_RESTORED, COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze, Stop, Trial,
     frozen_periods,
 };
-pub use crate::unavailable_calls::{unavailable_call, unavailable_calls};
+pub use crate::unavailable_calls::{
+    missing_file, missing_files, unavailable_call, unavailable_calls,
+};

@@ -169,6 +169,9 @@ pub enum ProcessEvent<'a> {
     ErrorLine(&'a str),
     /// The process named this absolute path in a system call.
     LookedUp(&'a str),
+    /// A test has not found this path outside its project.
+    #[doc(hidden)]
+    NotVisible(&'a str),
     /// The process tried to bind a TCP socket without `SO_REUSEADDR`.
     ExclusiveBind {
         /// The requested port.

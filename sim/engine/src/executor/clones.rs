@@ -10,6 +10,7 @@ mod parent;
 mod template;
 
 pub(crate) use checkpoint::Checkpoint;
+pub(crate) use parent::within;
 
 use crate::budget::note_idle_programs;
 use parent::Failure;

@@ -147,6 +147,8 @@ pub(crate) struct Launcher<'a> {
     pub(crate) causes: Ledger,
     pub(crate) on_event: OnEvent<'a>,
     /// The directory for the histories that are compared.
+    /// The part of a request's cutoff that is meant for the start of a worker and its template.
+    pub(crate) startup: Duration,
     dir: PathBuf,
     /// The fingerprints of the failures that have been confirmed from scratch.
     confirmed: Mutex<BTreeSet<Option<String>>>,
@@ -160,6 +162,7 @@ impl<'a> Launcher<'a> {
             known,
             causes: Ledger::default(),
             on_event: &|_| {},
+            startup: Duration::ZERO,
             dir: dir.to_path_buf(),
             confirmed: Mutex::default(),
             launched: AtomicU64::new(0),
@@ -220,6 +223,9 @@ impl<'a> Launcher<'a> {
         }
         let mut first = self.execute(&first_try, recheck.then_some(&files[0]), false)?;
         self.causes.count_run(&first.record);
+        if first.is_cut_off {
+            return Ok(first);
+        }
         let context = (&self.executor, &self.known);
         let may_test = self.causes.may_test(&first.record, &self.known);
         let plan = may_test.then(|| request.task.load(self.executor.systems()).ok());
@@ -273,6 +279,7 @@ impl<'a> Launcher<'a> {
             false => Isolation::Pooled { may_share },
         };
         let cutoff = request.cutoff.filter(|_| !is_repeated);
+        task.clone_limit = cutoff.and_then(|it| it.checked_sub(self.startup));
         self.executor
             .call_within(task, isolation, cutoff)
             .or_else(|error| {

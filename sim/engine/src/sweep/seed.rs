@@ -74,6 +74,8 @@ pub(crate) struct SeedTask {
     pub(crate) fail_fast: bool,
     /// If true, a failed run is searched thoroughly for violations behind known ones.
     pub(super) has_known_failures: bool,
+    /// The real time after which a clone is cut off.
+    pub(super) clone_limit: Option<std::time::Duration>,
     /// The file to write the history to, for comparison with a second run.
     pub(super) history: Option<OsString>,
     /// The [appearances](Ledger::appearance) with which a failed run is probably a repeat, and is not saved.
@@ -136,6 +138,7 @@ impl SeedTask {
             save: Save::Nowhere,
             fail_fast: false,
             has_known_failures: false,
+            clone_limit: None,
             history: None,
             saved_enough: vec![],
             may_clone: true,
@@ -285,9 +288,23 @@ impl Task for SeedTask {
         let (loaded, plan) = self.load(systems)?;
         let stop_at = self.fail_fast.then(|| StopAt::first_violation(&plan));
         let clone = || run_in_clone(&plan, Default::default(), stop_at.clone(), systems);
-        let cloned = (self.may_clone && !self.returns_output)
-            .then(clone)
-            .flatten();
+        let clone = || {
+            (self.may_clone && !self.returns_output)
+                .then(clone)
+                .flatten()
+        };
+        let Some(cloned) = crate::executor::clones::within(self.clone_limit, clone) else {
+            let (seed, reason) = (
+                plan.seed.as_deref().unwrap_or_default(),
+                "the run was cut off".to_string(),
+            );
+            let record = RunResult::without_verdict(&plan.name, seed, RunStatus::TimedOut, reason);
+            return Ok(SeedRun {
+                is_cut_off: true,
+                is_cloned: true,
+                ..record.into()
+            });
+        };
         let (is_cloned, recording) = (cloned.is_some(), Recording::new(&plan, systems)?);
         let checked = match cloned.map_or_else(|| recording.run_until(&plan, stop_at, systems), Ok)
         {

@@ -3,7 +3,7 @@
 use crate::run::Recording;
 use serde::{Deserialize, Serialize};
 use squall_history::Entry;
-use squall_run::internal::unavailable_calls;
+use squall_run::internal::{missing_files, unavailable_calls};
 use squall_scenario::internal::{Places, held_places};
 use std::collections::BTreeSet;
 
@@ -16,6 +16,8 @@ pub(crate) struct TestFacts {
     pub(crate) held: BTreeSet<String>,
     /// The calls that failed because the simulation does not provide them.
     pub(crate) unavailable: BTreeSet<String>,
+    /// The files that a failed test has not found, although this computer has them.
+    pub(crate) hidden: Vec<String>,
     /// The lines of standard output, if they were requested and are complete.
     pub(crate) output: Vec<String>,
 }
@@ -32,6 +34,10 @@ impl TestFacts {
             places,
             held: held_places(history),
             unavailable: unavailable_calls(history),
+            hidden: missing_files(history)
+                .into_iter()
+                .filter(|it| std::path::Path::new(it).is_file())
+                .collect(),
             output: lines.into_iter().map(|it| it.text).collect(),
         }
     }

@@ -61,7 +61,7 @@ impl Totals {
             "the program ran no tests. Check the arguments that select them"
         } else if self.is_idle() {
             "no test has a second thread, so there is nothing to explore. To test power losses, add --check"
-        } else if self.has_unexplored_runtime {
+        } else if self.has_unexplored_runtime && self.count(TestVerdict::Pass) == 0 {
             "the threads of this language cannot be explored"
         } else if self.count(TestVerdict::Unknown) * EXPLORED_PER_UNKNOWN
             > self.count(TestVerdict::Pass)

@@ -162,6 +162,7 @@ impl<'a> Search<'a> {
     /// Runs the tests, always the one that has cost the least, until each has used its allowance.
     pub(super) fn take_turn(&mut self, turn: Turn) -> Result<(), Error> {
         self.tests.program.activate();
+        self.sweep.launcher.startup = Duration::from_millis(self.tests.startup_ms * 2);
         let percent = self.sweep.recheck_percent();
         let (launcher, log, undisturbed) =
             (&self.sweep.launcher, &mut self.sweep.log, &self.undisturbed);
@@ -274,7 +275,12 @@ impl Tests<'_> {
     /// Returns the index of each test that has work, and the milliseconds that it is charged with.
     pub(super) fn charges(&self) -> impl Iterator<Item = (usize, u64)> {
         let open = self.units.iter().enumerate().filter(|it| it.1.has_work());
-        open.map(|(index, it)| (index, it.spent_ms * divisor(self.program.files)))
+        let (files, terms) = (self.program.files, self.terms);
+        let left_ms = terms
+            .deadline
+            .filter(|_| !files.detects_races)
+            .map_or(0, |_| terms.remaining_ms());
+        open.map(move |(index, it)| (index, it.charge_ms(left_ms) * divisor(files)))
     }
 
     fn next(&mut self, turn: Turn) -> Option<(usize, Work, Option<Duration>)> {
@@ -288,7 +294,10 @@ impl Tests<'_> {
         let work = match unit.stage {
             Stage::Profile(number) => Work::Profile(unit.scope.clone(), number),
             Stage::Schedules | Stage::Ended(..) => {
-                let is_first = !std::mem::replace(&mut self.has_rechecked, true);
+                let may_recheck = may_recheck
+                    && (self.terms.options.recheck_percent.is_some()
+                        || unit.longest_ms * RECHECK_RATIO * 2 < self.terms.remaining_ms());
+                let is_first = may_recheck && !std::mem::replace(&mut self.has_rechecked, true);
                 Work::Schedule {
                     scenario: unit.scenario.clone()?,
                     schedule: unit.next_schedule()?,
@@ -325,6 +334,9 @@ impl Tests<'_> {
             self.recheck_ms += took_ms;
         }
         let unit = &mut self.units[index];
+        if !run.is_cut_off {
+            unit.shortest_ms = unit.shortest_ms.min(took_ms);
+        }
         (unit.spent_ms, unit.longest_ms) = (unit.spent_ms + took_ms, unit.longest_ms.max(took_ms));
         match done {
             Done::Profile(number, finding) => self.profiled(index, (number, finding), run, log)?,
@@ -337,10 +349,16 @@ impl Tests<'_> {
             total: log.sweep.runs() + left,
             failures: self.units.iter().filter(|it| it.failure.is_some()).count(),
         });
+        let listed = || self.units.iter().filter(|it| it.scope != Scope::Together);
+        let build = if self.program.files.detects_races {
+            " with -race"
+        } else {
+            ""
+        };
         (self.terms.on_event)(SweepEvent::TestProgress {
-            program: &self.program.files.label(),
-            started: self.units.iter().filter(|it| it.spent_ms > 0).count(),
-            tests: self.units.len(),
+            program: &(self.program.files.label() + build),
+            started: listed().filter(|it| it.spent_ms > 0).count(),
+            tests: listed().count(),
             schedules: self.units.iter().map(|it| it.schedules).sum(),
         });
         Ok(())
@@ -385,8 +403,7 @@ impl Tests<'_> {
                     "{count} of {UNDISTURBED_RUNS} runs failed even without stalls or crashes"
                 );
                 if count == UNDISTURBED_RUNS && !files.detects_races {
-                    summary +=
-                        ". If the command passes outside Squall, it may need --env or --mount";
+                    summary += ". If it passes outside Squall, it has a frequent race, or needs --env or --mount";
                 }
                 if self.record(index, run.record, (0, summary), log)? {
                     self.units[index].end(TestVerdict::Fail, "");

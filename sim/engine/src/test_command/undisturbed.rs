@@ -135,6 +135,10 @@ impl Undisturbed<'_> {
             return unusable("it fails in that build, but without a data race");
         } else if *scope == Scope::Together && has(IncidentKind::HungTest) {
             return unusable("the tests take longer than --simulated-timeout");
+        } else if let Some(path) = run.test.hidden.first().filter(|_| *scope != Scope::Program) {
+            return unusable(&format!(
+                "it fails after looking for {path}, which is outside the project. Add --mount"
+            ));
         } else if !missing.is_empty() {
             return unusable(&format!(
                 "it fails after calls that Squall does not provide: {}",

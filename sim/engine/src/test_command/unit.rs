@@ -13,6 +13,10 @@ use std::{
 /// The fewest schedules that justify a pass, unless the user asked for fewer.
 const SCHEDULES_MIN: usize = 10;
 
+/// The factor by which a test gets more time while it lacks those, if it needs at most one such part
+/// of the remaining budget.
+const CATCH_UP: u64 = 4;
+
 const NO_STALLS: &str = "no thread was stalled, probably because the command has only \
     one. To test power losses, add --check";
 
@@ -78,6 +82,8 @@ pub(super) struct Unit {
     pub(super) running: u64,
     pub(super) spent_ms: u64,
     pub(super) longest_ms: u64,
+    /// The time of the shortest run that was not cut off.
+    pub(super) shortest_ms: u64,
     pub(super) schedules: usize,
     pub(super) known_failures: usize,
     pub(super) held: BTreeSet<String>,
@@ -97,10 +103,22 @@ impl Unit {
             running: 0,
             spent_ms: 0,
             longest_ms: 0,
+            shortest_ms: u64::MAX,
             schedules: 0,
             known_failures: 0,
             held: BTreeSet::new(),
             failure: None,
+        }
+    }
+
+    /// Returns the time that the test is charged with, when `left_ms` of the budget remain.
+    pub(super) fn charge_ms(&self, left_ms: u64) -> u64 {
+        let lacking = SCHEDULES_MIN.saturating_sub(self.schedules) as u64;
+        let is_within_reach =
+            (1..left_ms / CATCH_UP).contains(&self.shortest_ms.saturating_mul(lacking));
+        match is_within_reach && self.scope != Scope::Together && self.unfinished.is_empty() {
+            true => self.spent_ms.div_ceil(CATCH_UP),
+            false => self.spent_ms,
         }
     }
 

@@ -20,7 +20,7 @@ use squall_history::{
     stacks::DumpReason,
 };
 use squall_machine::{Process, StackLog, Volume};
-use squall_run::{NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED};
+use squall_run::{NodeContext, SimEnv, TEST_EMPTY, TEST_PASSED, internal::missing_file};
 use squall_scenario::format_duration;
 use squall_supervisor::{
     CommandRunner, Exit, OutputStream, ProcessEvent, Program, RunOptions,
@@ -40,6 +40,8 @@ const LINES_KEPT: usize = 5_000;
 const LINES_SHOWN: usize = 40;
 /// The most characters that a report shows of one line.
 const LINE_MAX: usize = 400;
+/// The number of the last missing files that a failure records.
+const MISSING_MAX: usize = 16;
 /// The exit code of pytest if it selects no test.
 const PYTEST_EMPTY: i32 = 5;
 /// The time after the exit within which a fault can still fire.
@@ -270,7 +272,15 @@ impl TestRun<'_> {
             options.unavailable.clone(),
         );
         let (shared, mut observer) = (transcript.clone(), options.observer.take());
+        let foreign = Arc::<Mutex<VecDeque<String>>>::default();
+        let looked_up = foreign.clone();
         options.observer = Some(Box::new(move |pid, event| {
+            if let ProcessEvent::NotVisible(path) = event {
+                let mut paths = looked_up.lock().expect("this mutex is never poisoned");
+                paths.retain(|it| it != path);
+                paths.push_front(path.to_string());
+                paths.truncate(MISSING_MAX);
+            }
             if lock(&shared).observe(pid, event) {
                 observer.iter_mut().for_each(|it| it(pid, event));
             }
@@ -318,6 +328,11 @@ impl TestRun<'_> {
                 error_incident(IncidentKind::HungTest, identity, transcript.excerpt())
             }
         };
+        for path in &*foreign.lock().expect("this mutex is never poisoned") {
+            self.node
+                .reporter
+                .report(missing_file(&transcript.secrets.hide(path)));
+        }
         // A test that reports a failure only under faults has coped with the same calls before.
         let is_relevant =
             matches!(exit, Some(Exit::Signal(_))) || !self.node.lifecycle.has_had_faults();

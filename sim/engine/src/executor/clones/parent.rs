@@ -1,10 +1,11 @@
 //! The original process's side of a run in a clone.
 
 use super::child::Message;
-use crate::history;
+use crate::{clock::unix_ms, history};
 use rustix::process::{Pid, Signal, kill_process};
 use squall_run::{ContinueFn, Pack, Run};
 use std::{
+    cell::Cell,
     fmt,
     io::{BufRead, BufReader, ErrorKind, Write},
     os::unix::net::UnixStream,
@@ -14,6 +15,18 @@ use std::{
 /// The interval at which a clone that sends nothing is checked for a deadlock.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
+thread_local! {
+    /// The real time after which this thread kills its clone. It is taken when that happens.
+    static LIMIT: Cell<Option<Duration>> = const { Cell::new(None) };
+}
+
+/// Calls `run`, and kills its clone after `limit`, which spares the template. Returns `None` in that case.
+pub(crate) fn within<T>(limit: Option<Duration>, run: impl FnOnce() -> T) -> Option<T> {
+    LIMIT.set(limit);
+    let result = run();
+    (LIMIT.take() == limit).then_some(result)
+}
+
 /// The reason why a clone gave no run.
 #[derive(Clone)]
 pub(super) enum Failure {
@@ -21,6 +34,8 @@ pub(super) enum Failure {
     Setup,
     /// This clone was aborted, or died.
     Unfinished,
+    /// This clone has reached the limit of [`within`].
+    CutOff,
     /// No clone can work, for this reason.
     Impossible(String),
 }
@@ -32,7 +47,8 @@ pub(super) fn impossible(reason: impl fmt::Display) -> Failure {
 /// Returns this process's end of a connection, and the clone's.
 pub(super) fn socket_pair() -> Result<(UnixStream, UnixStream), Failure> {
     let (own_end, socket) = UnixStream::pair().map_err(impossible)?;
-    (own_end.set_read_timeout(Some(CHECK_INTERVAL))).map_err(impossible)?;
+    let interval = CHECK_INTERVAL / if LIMIT.get().is_some() { 10 } else { 1 };
+    (own_end.set_read_timeout(Some(interval))).map_err(impossible)?;
     Ok((own_end, socket))
 }
 
@@ -59,7 +75,7 @@ fn read_run(
     let mut reader = BufReader::new(socket);
     let decode = |lines: &str| history::decode(lines, pack).map_err(impossible);
     loop {
-        match receive(pid, &mut reader).ok_or(Failure::Unfinished)? {
+        match receive(pid, &mut reader)? {
             Message::Entries(lines) => {
                 let entries = decode(&lines)?;
                 let proceed = should_continue.as_mut().is_none_or(|check| check(&entries));
@@ -96,18 +112,26 @@ fn read_run(
     }
 }
 
-/// Reads the next message of the clone `pid`, or returns `None` if the clone ends without one.
-fn receive(pid: u32, reader: &mut impl BufRead) -> Option<Message> {
-    let mut line = Vec::new();
+/// Reads the next message of the clone `pid`.
+fn receive(pid: u32, reader: &mut impl BufRead) -> Result<Message, Failure> {
+    let (mut line, start, mut failure) = (Vec::new(), unix_ms(), Failure::Unfinished);
     while let Err(error) = reader.read_until(b'\n', &mut line) {
         if error.kind() != ErrorKind::WouldBlock {
-            return None;
+            return Err(failure);
         }
-        if is_deadlocked(pid) {
-            _ = kill_process(Pid::from_raw(pid.try_into().ok()?)?, Signal::KILL);
+        let waited = Duration::from_millis(unix_ms().saturating_sub(start));
+        let is_late = LIMIT.get().is_some_and(|limit| waited >= limit);
+        if is_late {
+            LIMIT.set(None);
+            failure = Failure::CutOff;
+        }
+        if (is_late || is_deadlocked(pid))
+            && let Some(pid) = Pid::from_raw(pid as i32)
+        {
+            _ = kill_process(pid, Signal::KILL);
         }
     }
-    serde_json::from_slice(&line).ok()
+    serde_json::from_slice(&line).map_err(|_| failure)
 }
 
 /// Returns whether a clone waits for a lock. Another thread must have held it during the fork, and

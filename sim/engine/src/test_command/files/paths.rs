@@ -20,7 +20,15 @@ pub(super) fn project_root(dir: &Path) -> &Path {
     let repository = dir.ancestors().find(|it| it.join(".git").exists());
     repository
         .or_else(|| dir.ancestors().filter(is_module).last())
+        .or_else(|| around_current_dir(dir))
         .unwrap_or(dir)
+}
+
+/// Returns the project of a test that its runner starts in `dir`, if that is not the current directory.
+fn around_current_dir(dir: &Path) -> Option<&Path> {
+    let current = std::env::current_dir().ok().filter(|it| it != dir)?;
+    let is_root = |it: &&Path| **it == current || it.join("CMakeLists.txt").exists();
+    dir.ancestors().filter(is_root).last()
 }
 
 /// Returns the part of `path` below `root`, if there is one.

@@ -145,7 +145,29 @@ pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result
     if needs_dir && status_of(k, &location).is_ok_and(|status| !status.is_dir()) {
         return Err(Errno::ENOTDIR);
     }
+    if k.commands.is_program_a_test
+        && is_foreign(&done, &location)
+        && status_of(k, &location).is_err()
+    {
+        k.output.observe(k.pid(), ProcessEvent::NotVisible(&done));
+    }
     Ok(location)
+}
+
+/// Returns whether `path` is outside a test's project, and outside the system's directories, in which
+/// programs look for many optional files.
+fn is_foreign(path: &str, location: &Location) -> bool {
+    const USUAL: [&str; 11] = [
+        "bin", "data", "dev", "etc", "lib", "lib64", "proc", "run", "sys", "usr", "var",
+    ];
+    let is_in_project =
+        matches!(location, Location::Writable(_, inner) if !inner.starts_with(".squall/"));
+    !is_in_project
+        && path
+            .split('/')
+            .nth(1)
+            .is_some_and(|it| !USUAL.contains(&it))
+        && !path.ends_with(".pyc")
 }
 
 fn report_lookup(k: &mut Kernel, path: &str) {
