@@ -212,8 +212,10 @@ impl Scheduler {
             if self.watchdog.found_endless_turn && self.kernel.threads.len() > 1 {
                 self.watchdog.note_possible_busy_wait(turn);
             }
-            if !matches!(trap?, Trap::Breakpoint(_) | Trap::Edge)
-                || !self.kernel.thread().is_runnable()
+            if !matches!(
+                trap?,
+                Trap::Breakpoint(_) | Trap::Edge | Trap::SliceEnded(_)
+            ) || !self.kernel.thread().is_runnable()
             {
                 break;
             }
@@ -530,7 +532,7 @@ impl Scheduler {
                 clock.spend(INSTRUCTION_NANOS);
                 thread.traced.finish_random(instruction, entropy.bits())?;
             }
-            Trap::HandlerReturned | Trap::SliceEnded => {}
+            Trap::HandlerReturned | Trap::SliceEnded(_) => {}
             Trap::Breakpoint(address) => self.kernel.pass_breakpoint(address)?,
             Trap::Edge => self.kernel.pass_edge()?,
             Trap::Spinning if has_stall => self.kernel.wait_out_stalls(),

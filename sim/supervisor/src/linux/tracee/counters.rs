@@ -27,6 +27,9 @@ const COST: usize = 23;
 const TRAP: u64 = 43;
 const MOVED: u64 = 57;
 
+/// The largest value of [`Word::Slice`]. A stub tests only the next higher byte.
+pub(super) const SLICE_LIMIT: u64 = 0xff_ffff;
+
 /// Returns the start of every stub.
 fn counting_code() -> Vec<u8> {
     let [saved, slice] =
@@ -169,16 +172,16 @@ impl Counters {
     }
 
     /// Returns a thread that has trapped or faulted in a stub to its loop, as if it had not entered
-    /// the stub. Returns true if its slice has ended.
+    /// the stub. Returns the cost of a pass if its slice has ended.
     pub(super) fn leave_stub(
         &self,
         tracee: &Tracee,
         thread: &mut TracedThread,
-    ) -> Result<bool, End> {
+    ) -> Result<Option<u8>, End> {
         let regs = &mut thread.regs;
         let found = self.stub_at(regs.rip);
         let Some((it, offset)) = found.filter(|it| [TRAP + 1, MOVED].contains(&it.1)) else {
-            return Ok(false);
+            return Ok(None);
         };
         if offset != MOVED {
             (regs.rcx, regs.rax) = (
@@ -188,6 +191,6 @@ impl Counters {
         }
         regs.rsp += if it.is_call() { 8 } else { 0 };
         thread.continue_at(it.address.wrapping_add(self.bias))?;
-        Ok(offset != MOVED)
+        Ok((offset != MOVED).then_some(it.nanos))
     }
 }

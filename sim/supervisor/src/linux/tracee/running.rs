@@ -54,8 +54,8 @@ pub(crate) enum Trap {
     Breakpoint(u64),
     /// The thread is in the coverage callback of an armed edge.
     Edge,
-    /// The thread has used up its time slice.
-    SliceEnded,
+    /// The thread has used up its time slice, in a loop whose pass costs these nanoseconds.
+    SliceEnded(u8),
 }
 
 /// A debugger, which can stop a thread within its turn.
@@ -233,9 +233,11 @@ impl Tracee {
                     let info =
                         trace::signal_info(thread.tid).map_err(End::failed("read a signal"))?;
                     for counters in breakpoints.iter().flat_map(|it| it.counters()) {
-                        if info.code > 0 && counters.leave_stub(self, thread)? {
+                        if info.code > 0
+                            && let Some(nanos) = counters.leave_stub(self, thread)?
+                        {
                             self.trap_signal().restore(thread, &self.pages)?;
-                            return Ok(Trap::SliceEnded);
+                            return Ok(Trap::SliceEnded(nanos));
                         }
                     }
                     if (number, info.code) == (libc::SIGTRAP, libc::SI_KERNEL) {

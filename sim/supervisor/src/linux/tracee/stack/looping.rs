@@ -6,13 +6,17 @@
 use super::unwind::{Backtrace, Code, Unwinder};
 use crate::linux::{
     end::End,
-    sys::trace::{Event, Resume},
+    sys::{
+        pages::Word,
+        trace::{Event, Resume},
+    },
     tracee::{
+        counters::SLICE_LIMIT,
         process::Tracee,
         thread::{TracedThread, next_event_or_tick},
     },
 };
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::atomic::Ordering::Relaxed, time::Duration};
 
 const INT3: u8 = 0xcc;
 
@@ -53,6 +57,8 @@ impl Tracee {
             }
         }
         let deadline = self.cpu_time(thread.tid).ok_or_else(End::killed)? + time;
+        // The trap of a counter ends the search too.
+        self.pages.word(Word::Slice).store(SLICE_LIMIT, Relaxed);
         let mut returned = 0;
         let has_ended = loop {
             match self.compute_until(thread, deadline)? {
