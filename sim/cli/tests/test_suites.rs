@@ -12,6 +12,7 @@ fn twice(work: impl Fn() + Sync) { thread::scope(|it| { it.spawn(&work); it.spaw
 #[test] fn a_endless() { loop { _ = std::fs::metadata("."); thread::sleep(std::time::Duration::from_micros(1)) } }
 #[test] fn a_sets() { IS_SET.store(true, SeqCst) }
 #[test] fn broken() { panic!("always") }
+#[test] fn needs_file() { std::fs::read(env!("OUTSIDE")).unwrap(); }
 #[test] fn needs_order() { assert!(IS_SET.load(SeqCst)) }
 #[test] #[ignore] fn ok_ignored() {}
 #[test] fn ok_single() {}
@@ -90,9 +91,13 @@ fn with_failure(dir: &TempDir, row: &Value, command: &str, code: i32) -> String 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn each_rust_test_has_its_own_result() {
+    let outside = tempfile::NamedTempFile::new().unwrap();
     let dir = project(
         &[("suite.rs", RUST_TESTS)],
-        "rustc --edition 2021 --test suite.rs",
+        &format!(
+            "OUTSIDE={} rustc --edition 2021 --test suite.rs",
+            outside.path().display()
+        ),
     );
     let found = rows(&dir, "--count 12 -- ./suite ok_", 0);
     assert_eq!(
@@ -111,6 +116,14 @@ fn each_rust_test_has_its_own_result() {
     let line = "--count 12 -- ./suite --test-threads 1 sets broken order ok_t";
     let expected = "a_sets=single-threaded broken=fail needs_order=unknown ok_threads=pass";
     assert_eq!(results(&rows(&dir, line, 1)), expected);
+
+    let found = rows(&dir, "-- ./suite needs_file", 4);
+    assert!(
+        found[0]["summary"]
+            .to_string()
+            .contains("outside the project"),
+        "{found:?}"
+    );
 
     let line = "-- ./suite endless racy";
     let found = rows(&dir, line, 1);

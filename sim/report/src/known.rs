@@ -392,3 +392,15 @@ fn symptoms(result: &RunResult) -> Vec<RunFinding> {
     }
     all
 }
+
+#[cfg(test)]
+mod tests {
+    use super::has_test;
+
+    #[test]
+    fn the_scenario_of_a_program_covers_only_its_own_tests() {
+        let test = "cache-1a2b3c-TestPut-0123456789";
+        assert!(has_test("cache-1a2b3c-schedules", test));
+        assert!(!has_test("cache-schedules", test) && !has_test("cache-1a2b3c-crashes", test));
+    }
+}

@@ -305,6 +305,15 @@ impl Task for SeedTask {
                 ..record.into()
             });
         };
+        // Recording is a large part of a test's cost. As with a clone, a failure is repeated for it.
+        let is_light =
+            plan.runs_test() && self.may_clone && !self.returns_output && self.history.is_none();
+        let light = || {
+            Recording::default()
+                .run_until(&plan, stop_at.clone(), systems)
+                .ok()
+        };
+        let cloned = cloned.or_else(|| is_light.then(light)?);
         let (is_cloned, recording) = (cloned.is_some(), Recording::new(&plan, systems)?);
         let checked = match cloned.map_or_else(|| recording.run_until(&plan, stop_at, systems), Ok)
         {

@@ -49,7 +49,7 @@ pub(crate) struct Args {
     seeds: Seeds,
     #[command(flatten)]
     search: Search,
-    /// Set a variable, or pass on its current value; can be repeated. No others are inherited
+    /// Set a variable, or pass on its current value; can be repeated. Tests also get those that their code names
     #[arg(long, value_name = "NAME[=VALUE]", value_parser = parse_variable)]
     env: Vec<(String, String)>,
     /// Make this path outside the project readable; can be repeated
