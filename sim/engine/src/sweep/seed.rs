@@ -90,7 +90,7 @@ pub(crate) struct SeedTask {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct SeedRun {
     pub(crate) record: RunResult,
-    /// True if the run used a clone. It has then written no file.
+    /// True if the run used a clone, or was a test's and recorded nothing. It has then written no file.
     pub(super) is_cloned: bool,
     /// The details of a run that has a verdict, but did not simply pass.
     pub(crate) notice: Option<Notice>,
