@@ -72,7 +72,7 @@ fn the_exit_code_decides_and_the_runner_supplies_the_title() {
     let project = Project::new(":");
     for (output, exit, code, text) in [
         ("--- FAIL: A (0s)|FAIL|--- PASS: A (0s)|PASS", 0, 0, ""),
-        ("--- FAIL: A (0s)|FAIL", 0, 4, "runner's exit code"),
+        ("--- FAIL: A (0s)|FAIL", 0, 1, "but reported a failed test"),
         (
             "--- FAIL: A (0s)|    a.go:1: wrong|    a.go:2: stopped|FAIL",
             1,
@@ -170,7 +170,9 @@ fn only_goroutines_that_wait_for_each_other_are_a_deadlock() {
 #[test]
 #[ignore = "exhaustive; CI runs it"]
 fn a_panic_counts_only_if_it_is_a_bug_that_nothing_receives() {
-    let project = Project::new("rustc --edition 2021 -g --test $SOURCES/panics.rs");
+    let project = Project::new(
+        "cp $SOURCES/panics.rs.in panics.rs && rustc --edition 2021 -g --test panics.rs",
+    );
     project.expect_test(&["./panics", "detached"], 1, "at panics.rs:7");
     for test in ["joined", "scoped", "deliberate"] {
         project.expect_test(&["./panics", test], 0, "");

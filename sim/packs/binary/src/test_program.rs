@@ -50,9 +50,6 @@ const LINGER: Duration = Duration::from_millis(1);
 /// The further time that a program gets if its exit is delayed to examine it.
 const EXAMINATION_MAX: Duration = Duration::from_secs(10);
 
-const HIDDEN_FAILURE: &str = "the program exited with code 0, although its test runner reported a \
-    failure. Pass on the runner's exit code";
-
 const NO_OUTPUT: &str = "the check reads $SQUALL_OUTPUT, but the program printed nothing to \
     standard output. Print and flush a line after each commit";
 
@@ -121,18 +118,6 @@ impl Transcript {
         let failed = Vec::from_iter(failed.map(|it| self.secrets.hide(&it.id)));
         let failed = Vec::from_iter(failed.iter().map(|it| &**it));
         title(&failed, self.lines.make_contiguous()).map(|it| it.to_string())
-    }
-
-    /// Returns an incident if a script may have dropped the exit code of a failed runner.
-    fn hidden_failure(&self) -> Option<Incident> {
-        let incident = || {
-            Incident::new(
-                IncidentKind::Unfinished,
-                HIDDEN_FAILURE.to_string(),
-                self.excerpt(),
-            )
-        };
-        self.counts.ends_with_failure().then(incident)
     }
 
     /// Returns an incident if the program's exit code may stem from a Go test that skipped everything.
@@ -304,12 +289,14 @@ impl TestRun<'_> {
         let mut transcript = lock(&transcript);
         let is_empty = transcript.ran_no_tests();
         let mut incident = match exit {
-            Some(Exit::Code(code)) if code == 0 || (code == PYTEST_EMPTY && is_empty) => {
+            // A script may have dropped the exit code of a failed runner.
+            Some(Exit::Code(code))
+                if !transcript.counts.ends_with_failure()
+                    && (code == 0 || (code == PYTEST_EMPTY && is_empty)) =>
+            {
                 let has_runner = transcript.counts.ran_some_test();
                 let death = transcript.threads.take_failure(has_runner);
-                let failure = death
-                    .or_else(|| transcript.hidden_failure())
-                    .filter(|_| !self.was_disturbed());
+                let failure = death.filter(|_| !self.was_disturbed());
                 if let Some(incident) = failure.or_else(|| transcript.hidden_skips()) {
                     self.monitor.record(incident);
                 }
@@ -367,7 +354,10 @@ impl TestRun<'_> {
         let function = self.monitor.take_failing_function(true);
         let function = function.filter(|_| matches!(exit, Exit::Signal(_)));
         let mut output = transcript.excerpt();
-        output.push(format!("[{exit}]"));
+        output.push(match exit {
+            Exit::Code(0) => format!("[{exit}, but reported a failed test]"),
+            _ => format!("[{exit}]"),
+        });
         // Stored fingerprints have the summary, even where the runner's result gives a better title.
         let summary = summarize(transcript.lines.make_contiguous()).map(|it| it.to_string());
         let [identity, title] = [summary, transcript.title(exit)]
