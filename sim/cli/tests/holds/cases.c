@@ -50,7 +50,7 @@ static void late(void) {
 #endif
 }
 
-static void work(void) { long n = 0; while (!stop) n += 3; printf("counted %ld\n", n); }
+static void work(void) { long n = 0; while (!stop) n += 3; fprintf(stderr, "counted %ld\n", n); }
 static void finish(void) { usleep(2000), stop = 1; }
 static void prompt(void) { for (int i = 0; i < 50; i++) tickets = i; first = 1; }
 static void impatient(void) { usleep(1000), assert(first); }

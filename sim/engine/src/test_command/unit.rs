@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-/// The fewest schedules that justify a pass, unless the user asked for fewer.
+/// The fewest schedules that justify a pass, unless the user requested fewer.
 const SCHEDULES_MIN: usize = 10;
 
 /// The factor by which a test gets more time while it lacks those, if it needs at most one such part
@@ -211,6 +211,9 @@ impl Unit {
                 format!("{schedules}; {NO_STALLS}"),
             ),
             (.., Some(it)) => unfinished(format!("{done}, but seed {} did not end", it.seed)),
+            _ if self.has_work() && self.schedules == 0 => {
+                unfinished("no schedule ran".to_string())
+            }
             _ if self.has_work() && self.schedules < SCHEDULES_MIN => {
                 unfinished(format!("only {done}"))
             }

@@ -1228,7 +1228,8 @@ fn role_corpus() -> String {
         (&[], "faults: [{ at: 1s, preempt: 3 }]".to_string()),
         (
             &[],
-            "faults: [{ at: 1s, preempt: { target: n1, for: 1s, at: [], stall: 0s } }]".to_string(),
+            "faults: [{ at: 1s, preempt: { target: n1, for: 1s, at: [], stall: 0s, hold: [] } }]"
+                .to_string(),
         ),
         (
             &[],
