@@ -180,7 +180,11 @@ impl Kernel {
                 .has_generated_code
                 .then_some("a virtual machine");
             let runtime = interpreter.or(machine).filter(|_| !sites.has_named_places);
-            profiler.note_process(runtime, sites.has_spawned);
+            let has_threads = self
+                .threads
+                .iter()
+                .any(|it| it.pid == self.pid && it.id != it.pid);
+            profiler.note_process(runtime, has_threads && !sites.has_spawned);
         }
         Ok(())
     }

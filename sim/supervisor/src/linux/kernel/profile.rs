@@ -32,10 +32,10 @@ pub(super) struct Profiler {
 }
 
 impl Profiler {
-    /// Notes a process that has several threads. Go always has, so its goroutines must show that
-    /// they overlap.
-    pub(super) fn note_process(&mut self, unexplored_runtime: Option<&str>, has_goroutines: bool) {
-        self.profile.is_concurrent |= !has_goroutines;
+    /// Notes a process that can race. Unless it has started threads, its places must show that it
+    /// does: a fork may only execute another program, and a goroutine may run alone.
+    pub(super) fn note_process(&mut self, unexplored_runtime: Option<&str>, has_threads: bool) {
+        self.profile.is_concurrent |= has_threads;
         if let Some(name) = unexplored_runtime {
             self.profile.unexplored_runtime = Some(name.to_string());
         }
