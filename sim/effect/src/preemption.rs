@@ -44,9 +44,7 @@ pub struct Preemption {
     pub stall: Span,
     /// A regular expression that limits the stalls to the functions whose names contain a match.
     pub functions: Option<String>,
-    /// The places that replace `at` and `functions`. An empty list requests a profile.
-    #[doc(hidden)]
-    pub holds: Option<Vec<Hold>>,
+    holds: Option<Vec<Hold>>,
 }
 
 impl Preemption {
@@ -58,6 +56,18 @@ impl Preemption {
             functions: None,
             holds: None,
         }
+    }
+
+    /// Returns the places that replace `at` and `functions`. An empty list requests a profile.
+    #[doc(hidden)]
+    pub fn holds(&self) -> Option<&[Hold]> {
+        self.holds.as_deref()
+    }
+
+    /// Sets those places.
+    #[doc(hidden)]
+    pub fn set_holds(&mut self, holds: Option<Vec<Hold>>) {
+        self.holds = holds;
     }
 }
 

@@ -12,7 +12,13 @@ pub struct ActivePreemption {
     pub until: SimTime,
     /// The receiver of each stall. It is called while the machine is unlocked.
     pub on_stall: Box<dyn Fn(Stall) + Send + Sync>,
-    /// Likewise for the profile of each program that ends, if the policy requests one.
+    pub(crate) on_profile: Box<dyn Fn(PlaceProfile) + Send + Sync>,
+}
+
+impl ActivePreemption {
+    /// Passes on the profile of a program that ends. The machine must be unlocked.
     #[doc(hidden)]
-    pub on_profile: Box<dyn Fn(PlaceProfile) + Send + Sync>,
+    pub fn report_profile(&self, profile: PlaceProfile) {
+        (self.on_profile)(profile)
+    }
 }

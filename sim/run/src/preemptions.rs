@@ -70,7 +70,7 @@ impl PreemptedNode {
     pub(crate) fn finish(&self, context: &RunContext) {
         let PreemptedNode { node, policy, .. } = self;
         let (text, result) = match self.stalls.load(Relaxed) {
-            0 if policy.holds.as_ref().is_some_and(Vec::is_empty) => return,
+            0 if policy.holds() == Some(&[]) => return,
             0 => (
                 format!(
                     "no thread of {node} was stalled: it has only one, or none arrived {policy}"

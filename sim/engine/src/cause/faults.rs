@@ -238,7 +238,7 @@ impl Inquiry {
 
     /// Removes and simplifies the holds that faults list, for as long as the failure remains.
     fn shorten_schedules(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
-        let holds = |it: &ScheduledFault| it.fault.planned()?.preemption()?.holds;
+        let holds = |it: &ScheduledFault| it.fault.planned()?.preemption()?.holds().map(<[_]>::len);
         let simpler = |it: &ScheduledFault, index: usize| {
             holds(it).and_then(|_| it.fault.leaner().into_iter().nth(index))
         };

@@ -262,7 +262,7 @@ impl PlannedEffects for PlannedPreempt {
     fn preemption(&self) -> Option<Preemption> {
         let mut policy = Preemption::new(self.at.0.clone(), self.stall.0);
         policy.functions = self.functions.clone().map(|pattern| pattern.0);
-        policy.holds = (self.hold.as_ref()).map(|all| all.0.iter().map(Hold::from).collect());
+        policy.set_holds((self.hold.as_ref()).map(|all| all.0.iter().map(Hold::from).collect()));
         Some(policy)
     }
 }

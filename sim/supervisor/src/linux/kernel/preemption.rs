@@ -72,7 +72,7 @@ impl Preemption {
     pub(crate) fn report_profile(&mut self) {
         let policy = std::mem::replace(&mut self.policy, Policy::None);
         if let (Some(fault), Policy::Profiled(profiler)) = (&self.fault, policy) {
-            (fault.on_profile)(profiler.finish());
+            fault.report_profile(profiler.finish());
         }
     }
 
@@ -86,9 +86,7 @@ impl Preemption {
         self.report_profile();
         (self.number, self.sampler.repaid_at, self.sampler.is_eager) =
             (self.number + 1, now, is_test);
-        let policy = active
-            .as_ref()
-            .map(|it| (&it.policy, it.policy.holds.as_deref()));
+        let policy = active.as_ref().map(|it| (&it.policy, it.policy.holds()));
         (self.policy, self.selection) = match policy {
             None => (Policy::None, Selection::Nothing),
             Some((_, Some([]))) => (Policy::Profiled(Box::default()), Selection::Places),
