@@ -30,6 +30,7 @@ mod renamed;
 mod roles;
 mod scenario;
 mod schedule;
+mod selected_test;
 mod setup;
 mod short_runs;
 mod snapshots;

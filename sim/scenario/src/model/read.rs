@@ -322,7 +322,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
     setup::check(d, &scenario, tree);
     super::warm_up::check(d, &scenario, tree);
     super::no_workload::check(d, &scenario, tree);
-    super::test_name::check(d, &scenario, tree);
+    super::selected_test::check(d, &scenario, tree);
     super::crash_states::check(d, &scenario, tree);
     check_zones(d, &scenario, tree);
     super::short_runs::check(d, &scenario, swarm_place, &fault_places);

@@ -3,61 +3,13 @@
 use super::{
     preemption::Policy,
     sampling::{Rota, SiteId},
-    stalls::ALIVE,
+    sites::{ALIVE, Sites, Stage},
     state::Kernel,
 };
 use crate::linux::{
     end::End,
-    tracee::{Breakpoints, Selection, Tracee, interpreter_of},
+    tracee::{Breakpoints, Selection, interpreter_of},
 };
-
-/// The part of a fault's sites that a process has.
-#[derive(Clone, Copy, Default, PartialEq, Eq)]
-enum Stage {
-    #[default]
-    Nothing,
-    /// A Go test has not yet started a goroutine of its own.
-    AwaitsSpawn,
-    /// The process has all sites of the fault with this number.
-    Armed(u64),
-}
-
-/// The sites of one process.
-#[derive(Clone, Default)]
-pub(crate) struct Sites {
-    pub(crate) breakpoints: Breakpoints,
-    /// False if the process may have mapped code that has no breakpoints yet.
-    pub(crate) is_complete: bool,
-    stage: Stage,
-    pub(super) has_spawned: bool,
-    /// True if an interpreter in the process reports its own places.
-    pub(super) has_named_places: bool,
-    /// True if the process ends its own time slices, so that its loops need no counters.
-    pub(super) has_own_slices: bool,
-    pub(super) rota: Rota,
-    /// The sites to arm when another thread or goroutine runs.
-    resting: Vec<u64>,
-    /// The sites to arm when a thread is held.
-    pub(super) idle_rivals: Vec<u64>,
-    /// The thread that ran last, unless it has switched to another goroutine.
-    pub(super) last_thread: Option<u32>,
-}
-
-impl Sites {
-    pub(super) fn is_armed_for(&self, fault: u64) -> bool {
-        self.stage == Stage::Armed(fault)
-    }
-
-    /// Has the site at `address` armed again for the next thread or goroutine.
-    pub(super) fn rest(&mut self, tracee: &Tracee, address: u64) -> Result<(), End> {
-        if self.resting.is_empty() {
-            self.breakpoints
-                .arm(tracee, self.breakpoints.go_switch().as_slice())?;
-        }
-        self.resting.push(address);
-        Ok(())
-    }
-}
 
 /// Returns whether the executable at `path` forks only to run scripts or other programs.
 fn is_launcher(path: &str) -> bool {

@@ -5,24 +5,12 @@ use super::state::Kernel;
 use crate::linux::tracee::{Sample, Unwinder, resolve};
 use squall_history::{Stall, stacks::DumpReason};
 use squall_machine::StackLog;
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, Mutex},
-};
+use std::sync::{Arc, Mutex};
 
 /// The number of holds at one place whose stacks are captured.
 const CAPTURES_MAX: u32 = 3;
 
 const INTACT: &str = "this mutex is never poisoned";
-
-#[derive(Default)]
-pub(super) struct HeldStacks {
-    counts: BTreeMap<String, u32>,
-    /// The captures that still lack their second stack, by the held thread.
-    open: BTreeMap<u32, Arc<Mutex<Vec<Sample>>>>,
-    /// The thread that ran last.
-    pub(super) last_thread: u32,
-}
 
 impl Kernel {
     fn sample_thread(&self, index: usize, state: &str) -> Sample {

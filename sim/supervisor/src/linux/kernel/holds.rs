@@ -6,9 +6,9 @@
 use super::{
     clock::Deadline,
     sampling::SiteId,
-    stalls::ALIVE,
+    sites::ALIVE,
     state::Kernel,
-    thread::{OnSignal, Thread, Wait},
+    thread::{Held, OnSignal, Thread, Wait},
     timing::MOMENT,
 };
 use crate::linux::tracee::{Location, Use};
@@ -38,17 +38,6 @@ pub(super) struct Request {
     pub(super) wait: u64,
     pub(super) access: Option<(u64, Use)>,
     pub(super) listed: Option<Hold>,
-}
-
-/// The hold on one thread.
-pub(crate) struct Held {
-    site: SiteId,
-    pub(super) listed: Option<Hold>,
-    start: u64,
-    patient_until: u64,
-    end: u64,
-    /// The address and the value that the thread's instruction has loaded, but not yet stored.
-    loaded: Option<(u64, Vec<u8>)>,
 }
 
 impl Thread {

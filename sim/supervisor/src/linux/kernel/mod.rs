@@ -3,6 +3,7 @@
 mod actions;
 mod aio;
 mod arming;
+mod arrivals;
 mod clock;
 mod commands;
 mod completions;
@@ -32,6 +33,7 @@ mod segments;
 mod settings;
 mod sharing;
 mod signals;
+mod sites;
 mod slices;
 mod stalls;
 mod start;
@@ -44,6 +46,7 @@ mod timers;
 mod timing;
 mod triggers;
 mod vitals;
+mod work;
 
 pub(crate) use actions::Action;
 pub(crate) use aio::{IO_REQUESTS_MAX, IoContext, IoEvent, IoRequest, Progress, Ring};

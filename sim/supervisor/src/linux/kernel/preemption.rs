@@ -1,18 +1,23 @@
 //! The state of a program's `preempt` fault.
 
 use super::{
-    held_stacks::HeldStacks,
     profile::Profiler,
     sampling::{Sampler, SiteId},
     schedule::Schedule,
     sharing::SharedData,
 };
-use crate::linux::{end::End, tracee::Selection};
+use crate::linux::{
+    end::End,
+    tracee::{Sample, Selection},
+};
 use regex_lite::Regex;
 use squall_effect::StallPoint;
 use squall_history::SeededStream;
 use squall_machine::{ActivePreemption, Process};
-use std::{collections::BTreeMap, sync::Arc};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex},
+};
 
 /// The way in which a fault chooses the arrivals to hold.
 pub(super) enum Policy {
@@ -23,6 +28,16 @@ pub(super) enum Policy {
     Listed(Schedule),
     /// The arrivals are only recorded.
     Profiled(Box<Profiler>),
+}
+
+/// The stacks of holds that have been captured for reports.
+#[derive(Default)]
+pub(super) struct HeldStacks {
+    pub(super) counts: BTreeMap<String, u32>,
+    /// The captures that still lack their second stack, by the held thread.
+    pub(super) open: BTreeMap<u32, Arc<Mutex<Vec<Sample>>>>,
+    /// The thread that ran last.
+    pub(super) last_thread: u32,
 }
 
 pub(crate) struct Preemption {

@@ -1,8 +1,7 @@
 //! A live process of the program.
 
 use super::{
-    actions::Signals, arming::Sites, delayed_exit::DelayedExit, edge_names::EdgeNames,
-    timers::Timer,
+    actions::Signals, delayed_exit::DelayedExit, edge_names::EdgeNames, sites::Sites, timers::Timer,
 };
 use crate::{
     linux::{

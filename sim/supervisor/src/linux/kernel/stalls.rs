@@ -5,6 +5,7 @@ use super::{
     preemption::Policy,
     sampling::SiteId,
     schedule::{Arrival, Interest},
+    sites::ALIVE,
     state::Kernel,
 };
 use crate::linux::{
@@ -20,7 +21,6 @@ const GO_TIME_SLICE: u64 = 30_000_000;
 /// The alignment in bytes that the stacks of all threads and goroutines share.
 const STACK_ALIGNMENT: u64 = 2048;
 
-pub(super) const ALIVE: &str = "the process must be alive";
 const KNOWN: &str = "a breakpoint must have a site";
 
 impl Kernel {

@@ -1,8 +1,8 @@
 //! A thread of the program, its system call in progress, and what it waits for.
 
 use super::{
-    clock::Deadline, holds::Held, settings::Settings, signals::Pending, slices::Work,
-    vitals::Vitals,
+    clock::Deadline, sampling::SiteId, settings::Settings, signals::Pending, vitals::Vitals,
+    work::Work,
 };
 use crate::linux::{
     abi::Ptr,
@@ -12,7 +12,7 @@ use crate::linux::{
 };
 use futures_util::future::BoxFuture;
 use linux_raw_sys::general::robust_list_head;
-use squall_history::{calls::NodeCall, stacks::ThreadState};
+use squall_history::{calls::NodeCall, internal::Hold, stacks::ThreadState};
 use squall_machine::Lingering;
 use std::{io, ops::Range, time::Duration};
 
@@ -114,6 +114,17 @@ pub(crate) struct Call {
     pub(super) announced: Option<NodeCall>,
     /// True if the handler has stopped so that a fault can fire.
     pub(super) is_held: bool,
+}
+
+/// The hold on one thread.
+pub(crate) struct Held {
+    pub(super) site: SiteId,
+    pub(super) listed: Option<Hold>,
+    pub(super) start: u64,
+    pub(super) patient_until: u64,
+    pub(super) end: u64,
+    /// The address and the value that the thread's instruction has loaded, but not yet stored.
+    pub(super) loaded: Option<(u64, Vec<u8>)>,
 }
 
 pub(crate) struct Thread {

@@ -3,7 +3,10 @@
 //! A name is a function and a number, as in `main.put#3`, and so survives changes to other functions.
 //! The numbers run on through functions that have the same name.
 
-use super::{origin::Origin, stall_sites::SiteTable};
+use super::{
+    origin::{Dependencies, Origin},
+    symbols::Function,
+};
 use std::{collections::BTreeMap, ops::Range};
 
 /// The most bytes of a function's name.
@@ -25,15 +28,20 @@ pub(crate) struct Labels {
 }
 
 impl Labels {
-    /// `file` is the file's name.
-    pub(super) fn new(table: &SiteTable, file: &str) -> Labels {
+    /// `owners` has the index of each site's function, and `file` is the file's name.
+    pub(super) fn new(
+        functions: &[Function],
+        owners: &[u32],
+        dependencies: &Dependencies,
+        file: &str,
+    ) -> Labels {
         let (mut all, mut by_name) = (Vec::<Label>::new(), BTreeMap::<_, Vec<usize>>::new());
-        for (index, function) in table.functions.iter().enumerate() {
+        for (index, function) in functions.iter().enumerate() {
             let mut name = function.name_in(file).replace(char::is_control, " ");
-            let origin = table.dependencies.origin(&name, function.is_go, file);
+            let origin = dependencies.origin(&name, function.is_go, file);
             name.truncate(name.floor_char_boundary(NAME_MAX));
             let start = all.last().map_or(0, |it| it.sites.end);
-            let count = table.sites[start..].partition_point(|it| it.function as usize == index);
+            let count = owners[start..].partition_point(|it| *it as usize == index);
             let twins = by_name.entry(name.clone()).or_default();
             let first = twins
                 .last()

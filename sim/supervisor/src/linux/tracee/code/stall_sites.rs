@@ -77,8 +77,15 @@ impl SiteTable {
 
     /// Returns the names of the sites. `file` is the name of the table's file.
     pub(crate) fn labels(&self, file: &str) -> &Labels {
-        self.labels
-            .get_or_init(|| Box::new(Labels::new(self, file)))
+        self.labels.get_or_init(|| {
+            let owners = Vec::from_iter(self.sites.iter().map(|it| it.function));
+            Box::new(Labels::new(
+                &self.functions,
+                &owners,
+                &self.dependencies,
+                file,
+            ))
+        })
     }
 
     /// Returns the address of the page of code at `offset` in the file.
