@@ -32,7 +32,7 @@ const STDERR_BYTES: usize = 8 << 10;
 /// The maximum number of runs that one process executes.
 const RUNS_PER_PROCESS: u32 = 50;
 
-/// The same for a test program, whose runs are short, and which a new process must disassemble again.
+/// The limit for a test program, whose runs are short, and which a new process must disassemble again.
 const TEST_RUNS_PER_PROCESS: u32 = 1_000;
 
 /// The maximum resident memory, in bytes, of a process that is reused for another run.

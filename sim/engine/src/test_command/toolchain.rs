@@ -43,7 +43,7 @@ pub(super) struct Program {
     pub(super) env: BTreeMap<String, String>,
     /// A temporary copy of a binary that no longer exists.
     pub(super) copy: Option<PathBuf>,
-    /// The same Go test, built with `-race`.
+    /// This Go test, built with `-race`.
     pub(super) race: Option<Box<Program>>,
     /// The name of each test that has arguments of its own, and those arguments.
     pub(super) cases: Vec<(String, Vec<String>)>,

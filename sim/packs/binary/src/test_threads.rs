@@ -32,7 +32,7 @@ static PYTEST_WARNING: LazyLock<Regex> =
 enum Cause {
     /// A failed assertion, or an error of the language.
     Bug,
-    /// The same in a detached Rust thread of this process. A scope or a pool may pass the panic on.
+    /// Such a failure in a detached Rust thread of this process. A scope or a pool may pass the panic on.
     Panic(u32),
     /// Any other exception outside a pool.
     Exception,

@@ -52,7 +52,7 @@ impl Kernel {
         fault.map_or(0, |it| it.policy.stall.max.as_nanos().min(1 << 50) as u64)
     }
 
-    /// Returns whether a thread can run, or will after a delay that is no wait for another thread.
+    /// Returns whether a thread can run, or will after a delay that does not depend on another thread.
     fn is_active(&self, thread: &Thread) -> bool {
         let is_brief = |wait: Wait| match (wait.on_signal, wait.deadline) {
             _ if thread.stall.is_some() => false,
