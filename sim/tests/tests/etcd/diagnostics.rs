@@ -1453,9 +1453,9 @@ fn corpus_covers_every_diagnostic_message() {
     missing.retain(|m| !m.ends_with("`any` or"));
     // These need a system with fewer features. sim/scenario/src/reachability.rs tests them.
     missing.retain(|m| !m.contains("this system does not support `"));
-    // These need binaries, or a stored measurement. The tests of crash points cover the states.
     // The tests of `squall test` cover this key.
-    missing.retain(|m| !m.starts_with("test_name.rs"));
+    missing.retain(|m| !m.starts_with("selected_test.rs"));
+    // These need binaries, or a stored measurement. The tests of crash points cover the states.
     missing.retain(|m| !m.starts_with("crash_points.rs") && !m.starts_with("crash_states.rs"));
     // The YAML parser reports an incomplete document before the tree can.
     missing.retain(|m| !m.contains("a value is missing here"));
