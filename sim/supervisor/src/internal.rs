@@ -1,5 +1,6 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
+pub use crate::container::{Container, User, VolumeKind, VolumeMount};
 pub use crate::platform::check_platform;
 pub use crate::secrets::Secrets;
 pub use crate::traffic::{Exchange, Reply};
@@ -13,4 +14,14 @@ pub fn is_current(image: &crate::host::Image) -> bool {
 /// Has each Go process that exits with 0 examined for deadlocks. It may still change files then.
 pub fn find_deadlocks_at_exit(options: &mut crate::RunOptions) {
     options.finds_deadlocks = true;
+}
+
+/// Returns the root, the user and the volumes of `program`.
+pub fn container(program: &crate::Program) -> &Container {
+    &program.container
+}
+
+/// Like [`container`], for changing them.
+pub fn container_mut(program: &mut crate::Program) -> &mut Container {
+    &mut program.container
 }

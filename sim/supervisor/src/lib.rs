@@ -39,6 +39,7 @@
 
 mod blame;
 mod command;
+mod container;
 mod fingerprint;
 pub mod host;
 #[doc(hidden)]

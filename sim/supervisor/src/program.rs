@@ -1,5 +1,6 @@
 //! The description of a program to run, and of how it ended.
 
+use crate::container::Container;
 use crate::traffic::{Outage, Traffic};
 use squall_machine::DiskGuarantees;
 use std::{
@@ -65,6 +66,7 @@ pub struct Program {
     pub project: Option<Project>,
     /// The names of the variables whose values must not be recorded.
     pub(crate) secret_names: Vec<String>,
+    pub(crate) container: Container,
 }
 
 impl Program {
@@ -84,6 +86,7 @@ impl Program {
             host_aliases: Vec::new(),
             project: None,
             secret_names: Vec::new(),
+            container: Container::default(),
         }
     }
 }
