@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | `sys` | All `unsafe` code |
 //! | `abi` | The types of the arguments of system calls |
+//! | `credentials` | Users, groups and capabilities |
 //! | `tracee` | The real process: start, traps, memory and death |
 //! | `objects` | Descriptors, sockets, pipes and `epoll` |
 //! | `fs` | Paths, read-only files, locks and mappings |
@@ -18,6 +19,7 @@
 
 mod abi;
 mod calls;
+mod credentials;
 pub mod debugger;
 mod end;
 mod endless;

@@ -1,6 +1,7 @@
 //! Checks whether this computer can supervise programs.
 
 use super::{
+    credentials::Credentials,
     end::End,
     sys::{faulting::can_intercept_cpuid, pages::PAGE},
     tracee::{Backing, Launch, host_limits},
@@ -30,6 +31,7 @@ fn try_supervision() -> Result<(), End> {
         args: vec![c"squall".into()],
         ignored_signals: 0,
         env: Vec::new(),
+        credentials: Credentials::default(),
         random: [0; 16],
         open_loader: &|name| File::open(name),
         will_run: false,

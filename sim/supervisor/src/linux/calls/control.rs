@@ -3,10 +3,10 @@
 use super::{sockets::socket_of, transfer::Request};
 use crate::linux::{
     abi::{Ptr, pack},
+    credentials::{Sender, permit},
     kernel::{Kernel, Reply, unsupported},
     objects::{Header, Incoming},
     sys::plain::Plain,
-    tracee::USER_ID,
 };
 use libc::{IPPROTO_IP, IPPROTO_IPV6, SOL_SOCKET};
 use nix::errno::Errno;
@@ -19,11 +19,11 @@ const CONTROL_MAX: u64 = 20 << 10;
 const FILES_MAX: usize = 253;
 
 /// Returns a `ucred` structure for a process.
-pub(super) fn credentials(pid: u32) -> Vec<u8> {
+pub(super) fn credentials(sender: Sender) -> Vec<u8> {
     pack!(libc::ucred {
-        pid: pid as i32,
-        uid: USER_ID,
-        gid: USER_ID
+        pid: sender.pid as i32,
+        uid: sender.user,
+        gid: sender.group
     })
     .0
 }
@@ -64,8 +64,14 @@ pub(super) fn read_control(
                     files.push(k.net.pass_file(id));
                 }
             }
-            (SOL_SOCKET, libc::SCM_CREDENTIALS) if is_unix && data != credentials(k.pid()) => {
-                return Err(Errno::EPERM.into());
+            (SOL_SOCKET, libc::SCM_CREDENTIALS) if is_unix => {
+                if data.len() != size_of::<libc::ucred>() {
+                    return Err(Errno::EINVAL.into());
+                }
+                let [pid, user, group] = <[u32; 3]>::from_prefix(data);
+                let sender = Sender { pid, user, group };
+                permit(pid == k.pid() && k.credentials().may_send_as(sender))?;
+                request.sender = Some(sender);
             }
             (SOL_SOCKET, libc::SCM_RIGHTS | libc::SCM_CREDENTIALS) => {}
             // A node has one address of each family to send from.
@@ -194,11 +200,11 @@ pub(super) fn control_for(
     if let Some(header) = message.header {
         control.add_packet_details(header, |level, name| options.is_on(level, name));
     }
-    if let Some(pid) = message
+    if let Some(sender) = message
         .sender
         .filter(|_| options.is_on(SOL_SOCKET, libc::SO_PASSCRED))
     {
-        control.add(SOL_SOCKET, libc::SCM_CREDENTIALS, &credentials(pid));
+        control.add(SOL_SOCKET, libc::SCM_CREDENTIALS, &credentials(sender));
     }
     let mut fds = Vec::new();
     for file in message.files.iter().take(control.data_space() / 4) {

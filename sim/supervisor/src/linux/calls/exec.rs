@@ -187,12 +187,14 @@ fn replace_program(
         k.fs.outside.hook_python(&image.path, &mut env);
     }
     k.fs.outside.sdk_paths.add(&env);
+    let credentials = k.credentials().after_exec(None, None);
     let launch = Launch {
         name: &image.path,
         executable: &image.file,
         args,
         env,
         ignored_signals: k.own_process().signals.ignored(),
+        credentials: credentials.clone(),
         random: k.random_bytes(16).as_chunks().0[0],
         open_loader: &|name| {
             k.process.log_code(name);
@@ -206,7 +208,8 @@ fn replace_program(
         observer(pid, ProcessEvent::Executed { path, file });
     }
     traced.set_signal_mask(k.thread().traced.signal_mask()?)?;
-    let mut main = Thread::new(k.pid(), k.pid(), traced, k.thread().settings);
+    k.set_credentials(credentials);
+    let mut main = Thread::new(k.pid(), k.pid(), traced, k.thread().settings.clone());
     for index in 0..k.threads.len() {
         if k.threads[index].pid == k.pid() {
             k.hand_over_signals(index, u64::MAX);

@@ -4,6 +4,7 @@ use super::{descriptors::close_descriptor, robust, time::write_usage};
 use crate::{
     linux::{
         abi::{Flags, Ptr, Symbolic},
+        credentials::Sender,
         end::End,
         kernel::{Change, INIT, Kernel, Member, OnSignal, Reply, Signal, Wait},
         sys::trace::SignalInfo,
@@ -31,6 +32,7 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     let (function, has_panicked) = k.examine_exit(exit);
     let outage = (exit != Exit::Code(0)).then(|| k.recent_outage());
     let ends_program = k.processes_of(None) == [pid]
+        || (is_main && k.init.is_in_container())
         || (is_main && (k.commands.is_program_a_command || k.commands.is_program_a_test))
         || (is_main && exit != Exit::Code(0) && !k.is_stopping);
     k.end_messages(exit, ends_program);
@@ -55,7 +57,9 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     }
     k.own_member().finished_busy += k.own_process().busy;
     k.processes.remove(&pid);
-    hand_over_children(k, pid)?;
+    // Squall kills a command's orphans, which the program must not take for crashes of its children.
+    let reaper = command.map_or(INIT, |_| k.init.operator().pid);
+    hand_over_children(k, pid, reaper)?;
     if is_main {
         for (pid, process) in &mut k.processes {
             process.is_main |= k.family[pid].parent == INIT && process.command.is_none();
@@ -67,8 +71,8 @@ pub(crate) fn end_process(k: &mut Kernel, pid: u32, exit: Exit) -> Result<(), En
     k.report_change(pid, Change::Exited(exit))
 }
 
-/// Gives the children of the process `pid`, which has exited, to their new parent.
-fn hand_over_children(k: &mut Kernel, pid: u32) -> Result<(), End> {
+/// Gives the children of the process `pid`, which has exited, to a subreaper or else to `reaper`.
+fn hand_over_children(k: &mut Kernel, pid: u32, reaper: u32) -> Result<(), End> {
     let parent_of = |pid: &u32| Some(k.family.get(pid)?.parent);
     let heir = std::iter::successors(parent_of(&pid), parent_of)
         .find(|ancestor| {
@@ -76,7 +80,7 @@ fn hand_over_children(k: &mut Kernel, pid: u32) -> Result<(), End> {
                 .get(ancestor)
                 .is_some_and(|process| process.is_subreaper)
         })
-        .unwrap_or(INIT);
+        .unwrap_or(reaper);
     let mut orphans = Vec::new();
     for (child, member) in k
         .family
@@ -98,7 +102,7 @@ fn hand_over_children(k: &mut Kernel, pid: u32) -> Result<(), End> {
                 k.send_signal(
                     child,
                     None,
-                    Signal::from_process(number, libc::SI_USER, pid),
+                    Signal::from_process(number, libc::SI_USER, k.sender()),
                 )?;
             }
             _ => {}
@@ -117,7 +121,7 @@ enum Children {
 
 /// A change that a parent has collected.
 struct Report {
-    pid: u32,
+    child: Sender,
     change: Change,
     /// The CPU time of the child and its reaped descendants, in nanoseconds.
     busy: u64,
@@ -142,7 +146,7 @@ fn collect(k: &mut Kernel, children: Children, options: i32) -> Reply<Option<Rep
             Change::Continued => libc::WCONTINUED,
         };
         (options & option != 0).then_some(Report {
-            pid: *pid,
+            child: k.credentials_of(*pid).sender(*pid),
             change,
             busy,
         })
@@ -152,15 +156,15 @@ fn collect(k: &mut Kernel, children: Children, options: i32) -> Reply<Option<Rep
         None => return Err(Wait::io(None, OnSignal::Restart).into()),
         Some(_) if options & libc::WNOWAIT != 0 => {}
         Some(Report {
-            pid,
+            child,
             change: Change::Exited(_),
             busy,
         }) => {
-            k.family.remove(pid);
+            k.family.remove(&child.pid);
             k.own_member().finished_busy += busy;
         }
-        Some(Report { pid, .. }) => {
-            _ = k.family.entry(*pid).and_modify(|child| child.change = None)
+        Some(Report { child, .. }) => {
+            _ = k.family.entry(child.pid).and_modify(|it| it.change = None)
         }
     }
     Ok(found)
@@ -190,7 +194,7 @@ pub(super) fn wait4(
     if !usage.is_null() {
         write_usage(k, usage, report.busy)?;
     }
-    Ok(report.pid.into())
+    Ok(report.child.pid.into())
 }
 
 pub(super) fn waitid(
@@ -221,7 +225,7 @@ pub(super) fn waitid(
     if !info.is_null() {
         let signal = report
             .as_ref()
-            .map(|report| report.change.signal(report.pid, report.busy));
+            .map(|report| report.change.signal(report.child, report.busy));
         let bytes = signal.unwrap_or(Signal::new(0, 0)).packed().0;
         k.memory().write(info, &bytes[..INFO_LEN])?;
     }

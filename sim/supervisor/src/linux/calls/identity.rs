@@ -1,23 +1,14 @@
-//! Facts about the computer and the user, resource limits, and randomness.
+//! Facts about the computer, resource limits, and randomness.
 
 use crate::linux::{
     abi::{Flags, Ptr, pack},
+    credentials::permit,
     fs::{KERNEL_RELEASE, MEMORY_SIZE},
     kernel::{Kernel, NANOS_PER_SECOND, Reply, UserProcess, unavailable, unsupported},
     tracee::USER_ID,
 };
 use libc::rlimit;
 use nix::errno::Errno;
-
-/// The versions of the structures of `capget` and `capset`, oldest first.
-const CAPABILITY_VERSIONS: [u32; 3] = [0x1998_0330, 0x2007_1026, 0x2008_0522];
-
-pub(super) fn getresuid(k: &mut Kernel, real: Ptr<u32>, used: Ptr<u32>, saved: Ptr<u32>) -> Reply {
-    for address in [real, used, saved] {
-        k.memory().set(address, USER_ID)?;
-    }
-    Ok(0)
-}
 
 /// Accepts only the user or group that the program already has. -1 leaves an id unchanged.
 pub(super) fn set_ids(ids: &[u32]) -> Reply {
@@ -27,51 +18,18 @@ pub(super) fn set_ids(ids: &[u32]) -> Reply {
     }
 }
 
-/// Returns the size in bytes of the sets of capabilities in a version.
-fn sets_len(version: u32) -> usize {
-    let count = 1 + usize::from(version != CAPABILITY_VERSIONS[0]);
-    count * size_of::<linux_raw_sys::general::__user_cap_data_struct>()
-}
-
-/// Reports that the process has no capabilities.
-pub(super) fn capget(k: &mut Kernel, header: Ptr<u32>, sets: Ptr) -> Reply {
-    let version = k.memory().get(header)?;
-    if !CAPABILITY_VERSIONS.contains(&version) {
-        // Libraries find the kernel's version in this way.
-        k.memory().set(header, CAPABILITY_VERSIONS[2])?;
-        return if sets.is_null() {
-            Ok(0)
-        } else {
-            Err(Errno::EINVAL.into())
-        };
-    }
-    if !sets.is_null() {
-        k.memory().write(sets, &vec![0; sets_len(version)])?;
-    }
-    Ok(0)
-}
-
-/// Accepts only the empty sets of capabilities, which the process already has.
-pub(super) fn capset(k: &mut Kernel, header: Ptr<u32>, sets: Ptr) -> Reply {
-    let sets = k.memory().read(sets, sets_len(k.memory().get(header)?))?;
-    match sets.iter().all(|byte| *byte == 0) {
-        true => Ok(0),
-        false => Err(Errno::EPERM.into()),
-    }
-}
-
 pub(super) fn uname(k: &mut Kernel, out: Ptr) -> Reply {
     const FIELD_LEN: usize = 65;
     let fields = [
         "Linux",
-        &k.process.host_name(),
+        &k.host_name,
         KERNEL_RELEASE,
         "#1",
         "x86_64",
         "(none)",
     ];
     let padded = fields
-        .map(|field| format!("{field:\0<FIELD_LEN$}"))
+        .map(|field| format!("{field:\0<FIELD_LEN$.64}"))
         .concat();
     k.memory().write(out, padded.as_bytes())?;
     Ok(0)
@@ -118,6 +76,7 @@ pub(super) fn prlimit(
     if !k.processes.contains_key(&pid) {
         return Err(Errno::ESRCH.into());
     }
+    permit(k.may_inspect(pid))?;
     let new = k.memory().get_optional(new)?;
     let process = k.processes.get_mut(&pid).ok_or(Errno::ESRCH)?;
     let [soft, hard] = change_limit(process, resource, new)?;

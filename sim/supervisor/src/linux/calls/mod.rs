@@ -3,6 +3,7 @@
 mod addresses;
 mod aio;
 mod argument;
+mod capabilities;
 mod control;
 mod copies;
 mod copy_range;
@@ -48,6 +49,7 @@ mod time;
 mod timerfd;
 mod timers;
 mod transfer;
+mod users;
 
 pub(super) use describe::{CompletedCall, name};
 pub(super) use exit::end_process;

@@ -2,11 +2,12 @@
 //! not repeat.
 
 use crate::linux::{
+    credentials::{Capabilities, Ids},
     fs::MEMORY_SIZE,
     kernel::{Kernel, Settings, TICK},
     objects::errno_of,
     sys::pages::PAGE,
-    tracee::{Memory, Region, USER_ID},
+    tracee::{Memory, Region},
 };
 use nix::errno::Errno;
 use std::io;
@@ -166,7 +167,7 @@ pub(super) fn statm() -> String {
 }
 
 pub(super) fn stat(k: &Kernel, task: Task) -> String {
-    let (member, settings) = (k.family[&task.pid], task.settings(k));
+    let (member, settings) = (&k.family[&task.pid], task.settings(k));
     // The indexes are the numbers of the fields in proc(5).
     let mut fields = [0i64; 53];
     fields[4..7].copy_from_slice(&[member.parent, member.group, member.session].map(i64::from));
@@ -203,15 +204,33 @@ fn cpu_list(mask: u64) -> String {
 }
 
 pub(super) fn status(k: &Kernel, task: Task) -> String {
-    let Settings { name, affinity, .. } = task.settings(k);
+    let Settings {
+        name,
+        affinity,
+        credentials,
+        ..
+    } = task.settings(k);
     let (pid, id, state, cpus) = (task.pid, task.id(), task.state(k), cpu_list(affinity));
     let (parent, threads) = (k.family[&pid].parent, k.threads_in(pid).count().max(1));
-    let ids = format!("\t{USER_ID}").repeat(4);
+    let ids = |it: Ids| format!("{}\t{}\t{}\t{}", it.real, it.effective, it.saved, it.file);
+    let [user, group] = [credentials.user, credentials.group].map(ids);
+    let groups = Vec::from_iter(credentials.groups().iter().map(u32::to_string)).join(" ");
+    let Capabilities {
+        effective,
+        permitted,
+        inheritable,
+        bounding,
+        ambient,
+    } = credentials.capabilities;
+    let no_new_privileges = u8::from(credentials.has_no_new_privileges);
     let (size, resident) = (VIRTUAL_SIZE >> 10, RESIDENT_SIZE >> 10);
     format!(
         "Name:\t{name}\nState:\t{state}\nTgid:\t{pid}\nPid:\t{id}\nPPid:\t{parent}\n\
-         TracerPid:\t0\nUid:{ids}\nGid:{ids}\nVmPeak:\t{size} kB\nVmSize:\t{size} kB\n\
+         TracerPid:\t0\nUid:\t{user}\nGid:\t{group}\nGroups:\t{groups} \n\
+         VmPeak:\t{size} kB\nVmSize:\t{size} kB\n\
          VmHWM:\t{resident} kB\nVmRSS:\t{resident} kB\nVmSwap:\t0 kB\nThreads:\t{threads}\n\
+         CapInh:\t{inheritable:016x}\nCapPrm:\t{permitted:016x}\nCapEff:\t{effective:016x}\n\
+         CapBnd:\t{bounding:016x}\nCapAmb:\t{ambient:016x}\nNoNewPrivs:\t{no_new_privileges}\n\
          Cpus_allowed_list:\t{cpus}\nvoluntary_ctxt_switches:\t0\nnonvoluntary_ctxt_switches:\t0\n"
     )
 }

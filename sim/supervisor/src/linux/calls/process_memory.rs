@@ -2,6 +2,7 @@
 
 use crate::linux::{
     abi::{Flags, Ptr},
+    credentials::permit,
     kernel::{INIT, Kernel, Reply},
     tracee::{Buffers, Memory},
 };
@@ -45,10 +46,12 @@ fn transfer(k: &Kernel, pid: i32, lists: [List; 2], flags: Flags, is_read: bool)
     let thread = match pid as u32 {
         _ if remote.len() == 0 => return Ok(0),
         0 => None,
-        INIT => return Err(Errno::EPERM.into()),
+        INIT if !k.processes.contains_key(&INIT) => return Err(Errno::EPERM.into()),
         id => k.thread_index(id),
     };
-    let other = &k.processes[&k.threads[thread.ok_or(Errno::ESRCH)?].pid];
+    let pid = k.threads[thread.ok_or(Errno::ESRCH)?].pid;
+    permit(k.may_inspect(pid))?;
+    let other = &k.processes[&pid];
     let (local, remote) = ((k.memory(), local), (&other.tracee.memory, remote));
     copy(match is_read {
         true => [remote, local],

@@ -2,11 +2,12 @@
 
 use crate::linux::{
     abi::Ptr,
-    kernel::{Kernel, Member, OnSignal, Reply, Wait, unavailable, unsupported},
+    kernel::{INIT, Kernel, Member, OnSignal, Reply, Wait, unavailable, unsupported},
 };
 use nix::errno::Errno;
 
-/// The most processes that a program may have at once, including zombies.
+/// The most processes that a program may have at once, including zombies. Those of process 1 do
+/// not count, because many programs that run in containers never reap the orphans that they adopt.
 const PROCESSES_MAX: usize = 256;
 
 pub(super) const VFORK: i32 = libc::CLONE_VM | libc::CLONE_VFORK;
@@ -75,7 +76,9 @@ fn create(k: &mut Kernel, args: CloneArgs) -> Reply<u32> {
     if flags & !(optional | IDS) != libc::SIGCHLD {
         return Err(unsupported(format!("processes with the flags {flags:#x}")));
     }
-    if k.family.len() >= PROCESSES_MAX {
+    let counted =
+        (k.family.iter()).filter(|(pid, it)| it.parent != INIT || k.processes.contains_key(*pid));
+    if counted.count() >= PROCESSES_MAX {
         return Err(Errno::EAGAIN.into());
     }
     // A child must not escape a signal that has already been sent to its whole group.
@@ -107,7 +110,7 @@ fn create(k: &mut Kernel, args: CloneArgs) -> Reply<u32> {
 /// Returns the id and relations of the process `pid`, where 0 means the current one.
 fn member(k: &Kernel, pid: i32) -> Result<(u32, Member), Errno> {
     let pid = if pid == 0 { k.pid() } else { pid as u32 };
-    Ok((pid, *k.family.get(&pid).ok_or(Errno::ESRCH)?))
+    Ok((pid, k.family.get(&pid).ok_or(Errno::ESRCH)?.clone()))
 }
 
 pub(super) fn getpgid(k: &mut Kernel, pid: i32) -> Reply {

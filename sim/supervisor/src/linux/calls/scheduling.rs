@@ -4,7 +4,6 @@ use super::time::write_duration;
 use crate::linux::{
     abi::{Ptr, pack},
     kernel::{Kernel, Reply, Settings, TICK, unavailable},
-    tracee::USER_ID,
 };
 use libc::{
     SCHED_BATCH, SCHED_DEADLINE, SCHED_FIFO, SCHED_IDLE, SCHED_OTHER, SCHED_RESET_ON_FORK,
@@ -143,13 +142,16 @@ pub(super) fn getcpu(k: &mut Kernel, cpu: Ptr<u32>, node: Ptr<u32>) -> Reply {
 /// Returns the indexes of one thread, or of those of a process group or user. There is at least one.
 fn select(k: &mut Kernel, kind: u32, id: u32) -> Result<Vec<usize>, Errno> {
     let group = if id == 0 { k.own_member().group } else { id };
+    let user = if id == 0 { k.sender().user } else { id };
     let all = 0..k.threads.len();
     let found: Vec<usize> = match kind as _ {
         libc::PRIO_PROCESS => k.thread_index(id).into_iter().collect(),
         libc::PRIO_PGRP => all
             .filter(|index| k.family[&k.threads[*index].pid].group == group)
             .collect(),
-        libc::PRIO_USER => all.filter(|_| [0, USER_ID].contains(&id)).collect(),
+        libc::PRIO_USER => all
+            .filter(|index| k.threads[*index].settings.credentials.user.real == user)
+            .collect(),
         _ => return Err(Errno::EINVAL),
     };
     Some(found).filter(|it| !it.is_empty()).ok_or(Errno::ESRCH)

@@ -6,7 +6,7 @@ use crate::linux::{
     fs::MEMORY_SIZE,
     kernel::{Kernel, Reply, Segment, unsupported},
     sys::pages::PAGE,
-    tracee::{Backing, Region, USER_ID},
+    tracee::{Backing, Region},
 };
 use nix::errno::Errno;
 
@@ -23,7 +23,7 @@ fn prune(k: &mut Kernel) -> Result<Vec<Region>, End> {
 }
 
 pub(super) fn shmget(k: &mut Kernel, key: i32, len: u64, flags: Flags) -> Reply {
-    let flags = flags.0;
+    let (flags, caller) = (flags.0, k.credentials());
     let has = |wanted: i32| flags & wanted == wanted;
     prune(k)?;
     let is_named = key != libc::IPC_PRIVATE;
@@ -31,13 +31,15 @@ pub(super) fn shmget(k: &mut Kernel, key: i32, len: u64, flags: Flags) -> Reply 
     let errno = match segments.find(|(_, segment)| is_named && segment.key == key) {
         Some(_) if has(libc::IPC_CREAT | libc::IPC_EXCL) => Errno::EEXIST,
         Some((_, segment)) if len > segment.len => Errno::EINVAL,
+        Some((_, segment)) if !segment.allows(&caller, flags as u32) => Errno::EACCES,
         Some((id, _)) => return Ok((*id).into()),
         None if is_named && !has(libc::IPC_CREAT) => Errno::ENOENT,
         None if len == 0 => Errno::EINVAL,
         None if len > MEMORY_SIZE || has(libc::SHM_HUGETLB) => Errno::ENOMEM,
         None if k.segments.by_id.len() >= SEGMENTS_MAX => Errno::ENOSPC,
         None => {
-            let segment = Segment::new(key, flags as u32 & 0o777, len, k.pid())
+            let creator = caller.effective_sender(k.pid());
+            let segment = Segment::new(key, flags as u32 & 0o777, len, creator)
                 .map_err(End::failed("create shared memory"))?;
             k.segments.last_id += 1;
             k.segments.by_id.insert(k.segments.last_id, segment);
@@ -62,6 +64,9 @@ pub(super) fn shmat(k: &mut Kernel, id: i32, start: Ptr, flags: Flags) -> Reply 
         _ => libc::MAP_FIXED_NOREPLACE,
     };
     let is_writable = !has(libc::SHM_RDONLY);
+    if !segment.allows(&k.credentials(), if is_writable { 0o6 } else { 0o4 }) {
+        return Err(Errno::EACCES.into());
+    }
     let access = libc::PROT_READ | if is_writable { libc::PROT_WRITE } else { 0 };
     let args = [
         address,
@@ -94,9 +99,13 @@ pub(super) fn shmdt(k: &mut Kernel, start: Ptr) -> Reply {
 }
 
 pub(super) fn shmctl(k: &mut Kernel, id: i32, command: i32, out: Ptr<libc::shmid_ds>) -> Reply {
-    let regions = prune(k)?;
+    let (regions, caller) = (prune(k)?, k.credentials());
     let segment = k.segments.by_id.get_mut(&id).ok_or(Errno::EINVAL)?;
     match command {
+        libc::IPC_RMID if caller.user.effective != segment.creator.user => {
+            return Err(Errno::EPERM.into());
+        }
+        libc::IPC_STAT if !segment.allows(&caller, 0o4) => return Err(Errno::EACCES.into()),
         libc::IPC_RMID => (segment.key, segment.is_removed) = (libc::IPC_PRIVATE, true),
         libc::IPC_STAT => {
             let attachments = regions
@@ -105,14 +114,14 @@ pub(super) fn shmctl(k: &mut Kernel, id: i32, command: i32, out: Ptr<libc::shmid
             let status = pack!(libc::shmid_ds {
                 shm_perm: pack!(libc::ipc_perm {
                     __key: segment.key,
-                    uid: USER_ID,
-                    gid: USER_ID,
-                    cuid: USER_ID,
-                    cgid: USER_ID,
+                    uid: segment.creator.user,
+                    gid: segment.creator.group,
+                    cuid: segment.creator.user,
+                    cgid: segment.creator.group,
                     mode: segment.mode as u16
                 }),
                 shm_segsz: segment.len as usize,
-                shm_cpid: segment.creator as i32,
+                shm_cpid: segment.creator.pid as i32,
                 shm_nattch: attachments.count() as u64
             });
             k.memory().set(out, status)?;

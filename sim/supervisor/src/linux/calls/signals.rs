@@ -3,7 +3,8 @@
 use super::time::timeout_at;
 use crate::linux::{
     abi::{Ptr, Signum},
-    kernel::{Action, INIT, Kernel, OnSignal, Reply, Signal, Wait, signal_bit},
+    credentials::permit,
+    kernel::{Action, INIT, Init, Kernel, OnSignal, Reply, Signal, Wait, signal_bit},
     sys::trace::SignalInfo,
 };
 use linux_raw_sys::general::kernel_sigaction;
@@ -99,24 +100,52 @@ pub(super) fn kill(k: &mut Kernel, target: i32, number: Signum) -> Reply {
     // The id of any thread also identifies its process.
     let named = k.threads.iter().find(|thread| thread.id as i32 == target);
     let named = named.map_or(target as u32, |thread| thread.pid);
-    let targets = match target {
+    let mut targets = match target {
+        1.. if named == INIT && !k.family.contains_key(&INIT) => return signal_init(k, number),
         1.. => k.processes_named(named as i32),
         0 => k.processes_named(-(own_group as i32)),
-        -1 => k.family.keys().copied().filter(|pid| *pid != own).collect(),
+        -1 => Vec::from_iter(
+            k.family
+                .keys()
+                .copied()
+                .filter(|pid| ![own, INIT].contains(pid)),
+        ),
         group => k.processes_named(group),
     };
     if targets.is_empty() {
-        return Err(if named == INIT {
-            Errno::EPERM
-        } else {
-            Errno::ESRCH
-        }
-        .into());
+        return Err(Errno::ESRCH.into());
     }
+    targets.retain(|pid| may_signal(k, *pid, None, number));
+    permit(target == -1 || !targets.is_empty())?;
     if let Some(number) = number {
         for pid in targets {
-            k.send_signal(pid, None, Signal::from_process(number, libc::SI_USER, own))?;
+            k.send_signal(
+                pid,
+                None,
+                Signal::from_process(number, libc::SI_USER, k.sender()),
+            )?;
         }
+    }
+    Ok(0)
+}
+
+/// Returns whether the current thread may signal the process `pid`, or one of its threads.
+fn may_signal(k: &Kernel, pid: u32, thread: Option<u32>, number: Option<i32>) -> bool {
+    pid == k.pid()
+        || (k.credentials()).may_signal(&k.credentials_of(thread.unwrap_or(pid)))
+        || (number == Some(libc::SIGCONT) && k.family[&pid].session == k.family[&k.pid()].session)
+}
+
+/// Sends a signal to an init process that is not part of the program.
+fn signal_init(k: &mut Kernel, number: Option<i32>) -> Reply {
+    const NOT_FORWARDED: [i32; 3] = [libc::SIGKILL, libc::SIGSTOP, libc::SIGCHLD];
+    let Init::Forwarder(init) = &k.init else {
+        return Err(Errno::EPERM.into());
+    };
+    permit(k.credentials().may_signal(init))?;
+    if let Some(number) = number.filter(|it| !NOT_FORWARDED.contains(it)) {
+        let signal = Signal::from_process(number, libc::SI_USER, init.sender(INIT));
+        k.send_signal(k.init.first_and_parent().0, None, signal)?;
     }
     Ok(0)
 }
@@ -134,13 +163,14 @@ fn send_to(k: &mut Kernel, pid: i32, thread: Option<i32>, signal: Signal) -> Rep
     };
     match number {
         _ if !exists => Err(Errno::ESRCH.into()),
+        _ if !may_signal(k, pid, thread, number) => Err(Errno::EPERM.into()),
         Some(_) if !k.send_signal(pid, thread, signal)? => Err(Errno::EAGAIN.into()),
         _ => Ok(0),
     }
 }
 
 pub(super) fn tgkill(k: &mut Kernel, pid: i32, id: i32, number: Signum) -> Reply {
-    let signal = Signal::from_process(number.0, libc::SI_TKILL, k.pid());
+    let signal = Signal::from_process(number.0, libc::SI_TKILL, k.sender());
     send_to(k, pid, Some(id), signal)
 }
 

@@ -3,7 +3,6 @@
 use crate::linux::{
     kernel::Kernel,
     objects::{Address, Socket},
-    tracee::USER_ID,
 };
 use squall_machine::{TcpInfo, TcpState};
 use std::{
@@ -23,6 +22,7 @@ struct Row {
     queues: [usize; 2],
     /// The inode number, or 0 if no descriptor refers to the socket.
     inode: u64,
+    owner: u32,
 }
 
 /// Formats an address in hexadecimal, as 32-bit words in the host's byte order.
@@ -53,17 +53,18 @@ fn table(rows: impl Iterator<Item = Row>, is_ipv6: bool, [headings, values]: [&s
     for (index, row) in rows.enumerate() {
         let [local, peer] = [Some(row.local), row.peer].map(|address| hex(address, is_ipv6));
         let (state, [sent, received], inode) = (row.state as u8, row.queues, row.inode);
+        let owner = row.owner;
         text += &format!(
             "{index:4}: {local} {peer} {state:02X} {sent:08X}:{received:08X} 00:00000000 00000000 \
-             {USER_ID:5}        0 {inode} 1 0000000000000000 {values}\n"
+             {owner:5}        0 {inode} 1 0000000000000000 {values}\n"
         );
     }
     text.into()
 }
 
 pub(super) fn tcp(k: &mut Kernel, is_ipv6: bool) -> Vec<u8> {
-    let mut all: Vec<(u64, TcpInfo)> = (k.files.sockets())
-        .filter_map(|(inode, socket)| Some((inode, socket.transport.tcp_info()?)))
+    let mut all: Vec<((u64, u32), TcpInfo)> = (k.files.sockets())
+        .filter_map(|(inode, socket)| Some(((inode, socket.owner), socket.transport.tcp_info()?)))
         .filter(|(_, info)| info.state != TcpState::Closed)
         .collect();
     let ends = |info: &TcpInfo| (info.local, info.peer);
@@ -72,11 +73,12 @@ pub(super) fn tcp(k: &mut Kernel, is_ipv6: bool) -> Vec<u8> {
     all.extend(
         others
             .filter(|info| !open.contains(&ends(info)))
-            .map(|info| (0, info)),
+            .map(|info| ((0, 0), info)),
     );
     all.retain(|(_, info)| info.options.is_ipv6 == is_ipv6);
     all.sort_by_key(|(_, info)| info.state != TcpState::Listen);
-    let rows = all.into_iter().map(|(inode, info)| Row {
+    let rows = all.into_iter().map(|((inode, owner), info)| Row {
+        owner,
         local: info.local,
         peer: info.peer,
         state: info.state,
@@ -86,13 +88,15 @@ pub(super) fn tcp(k: &mut Kernel, is_ipv6: bool) -> Vec<u8> {
     table(rows, is_ipv6, ["", "20 0 0 10 -1"])
 }
 
-fn udp_row((inode, Socket { transport, .. }): (u64, &mut Socket)) -> Option<Row> {
+fn udp_row((inode, socket): (u64, &mut Socket)) -> Option<Row> {
+    let (owner, transport) = (socket.owner, &mut socket.transport);
     let ip = |address| match address {
         Address::Ip(ip) if ip.port() != 0 => Some(ip),
         _ => None,
     };
     let peer = transport.peer_address().ok().and_then(ip);
     Some(Row {
+        owner,
         local: ip(transport.local_address())?,
         peer,
         state: peer.map_or(TcpState::Closed, |_| TcpState::Established),

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::linux::{
     abi::{Domain, FdFlags, Ptr, SocketKind, Symbolic},
+    credentials::Sender,
     kernel::{Kernel, NANOS_PER_SECOND, OnSignal, Reply, Stop, Wait, unavailable},
     objects::{Address, Object, Socket, SocketType, UnixName, flags::RDHUP},
 };
@@ -56,6 +57,11 @@ pub(super) fn would_block(k: &mut Kernel, fd: i32, option: i32, errno: Errno) ->
     }
 }
 
+/// Returns the current process as the peer of its Unix socket sees it.
+fn caller(k: &Kernel) -> Sender {
+    k.credentials().effective_sender(k.pid())
+}
+
 fn socket_type(domain: Domain, kind: SocketKind, protocol: i32) -> SocketType {
     SocketType {
         domain: domain.0,
@@ -70,8 +76,10 @@ fn open_socket(k: &mut Kernel, socket: Socket, flags: i32) -> Reply {
 }
 
 pub(super) fn socket(k: &mut Kernel, domain: Domain, kind: SocketKind, protocol: i32) -> Reply {
-    let edges = k.new_edges();
-    let socket = k.net.socket(socket_type(domain, kind, protocol), edges);
+    let (edges, owner) = (k.new_edges(), k.credentials().file_user());
+    let socket = k
+        .net
+        .socket(socket_type(domain, kind, protocol), edges, owner);
     let lacking = |errno| unavailable(errno, format!("{domain}, {kind}, {protocol}"));
     let mut socket = socket.map_err(lacking)?;
     if let Some(traffic) = k.traffic_for_socket() {
@@ -91,7 +99,7 @@ pub(super) fn socketpair(
         socket_type(domain, kind, protocol),
         [k.new_edges(), k.new_edges()],
     );
-    let ends = k.net.pair(wanted, edges, k.pid())?;
+    let ends = k.net.pair(wanted, edges, caller(k))?;
     let first = k.fds().lowest_free(0)?;
     let fds = [first, k.fds().lowest_free(first as usize + 1)?];
     k.memory().set(out, fds)?;
@@ -135,8 +143,8 @@ pub(super) fn bind(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32) ->
 }
 
 pub(super) fn listen(k: &mut Kernel, fd: i32, backlog: u32) -> Reply {
-    let (backlog, pid) = ((backlog as usize).min(BACKLOG), k.pid());
-    socket_of(k, fd)?.transport.listen(backlog, pid)?;
+    let (backlog, caller) = ((backlog as usize).min(BACKLOG), caller(k));
+    socket_of(k, fd)?.transport.listen(backlog, caller)?;
     Ok(0)
 }
 
@@ -168,6 +176,7 @@ pub(super) fn accept4(
     let socket = Socket {
         socket_type,
         transport,
+        owner: k.credentials().file_user(),
     };
     let accepted = open_socket(k, socket, flags.0)?;
     let id = k.file_id(accepted as i32)?;
@@ -180,14 +189,14 @@ pub(super) fn connect(k: &mut Kernel, fd: i32, address: Ptr<sockaddr>, len: i32)
         libc::AF_UNIX => read_destination(k, address, len)?,
         _ => read_address(k, address, len)?,
     };
-    let (pid, has_waited) = (k.pid(), k.call().has_waited);
+    let (caller, has_waited) = (caller(k), k.call().has_waited);
     if k.commands.is_program_a_test && !has_waited && k.net.is_elsewhere(&address) {
         let mut counts = k.commands.current_unavailable().counts();
         *counts
             .entry("connect(another host or DNS)".into())
             .or_default() += 1;
     }
-    let errno = match socket_of(k, fd)?.transport.connect(address, pid) {
+    let errno = match socket_of(k, fd)?.transport.connect(address, caller) {
         Ok(()) => return Ok(0),
         // The backlog of a Unix socket is full.
         Err(Errno::EAGAIN) => Errno::EAGAIN,

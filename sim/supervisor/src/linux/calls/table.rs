@@ -3,16 +3,19 @@
 use super::{
     aio,
     argument::Show,
-    copy_range, descriptors, epoll, exec, exit, files, futex,
+    capabilities, copy_range, descriptors, epoll, exec, exit, files, futex,
     handler::{Handler, IntoHandler},
     identity, inotify, locks, memory, messages, metadata, names, open, poll, process_memory,
     processes, scheduling, sdk, segments, signal_fd, signals, socket_options, sockets, threads,
-    time, timerfd, timers, transfer,
+    time, timerfd, timers, transfer, users,
 };
 use crate::linux::{
     abi::{AtFlags, ClockId, Dir, FdFlags, Flags, Ptr},
+    credentials::{
+        IdChange,
+        IdKind::{Group, User},
+    },
     kernel::{Kernel, Reply, unavailable, unsupported},
-    tracee::USER_ID,
 };
 
 use nix::errno::Errno;
@@ -157,17 +160,28 @@ fn classify(call: Sysno) -> Class {
         S::timer_getoverrun => simulated(timers::timer_getoverrun),
         S::timer_delete => simulated(timers::timer_delete),
 
+        // Users and capabilities.
+        S::getuid => simulated(|k: K| Ok(k.credentials().user.real.into())),
+        S::getgid => simulated(|k: K| Ok(k.credentials().group.real.into())),
+        S::geteuid => simulated(|k: K| Ok(k.credentials().user.effective.into())),
+        S::getegid => simulated(|k: K| Ok(k.credentials().group.effective.into())),
+        S::getresuid => simulated(|k: K, r, e, s| users::get(k, User, [r, e, s])),
+        S::getresgid => simulated(|k: K, r, e, s| users::get(k, Group, [r, e, s])),
+        S::setuid => simulated(|k: K, id| users::set(k, User, IdChange::All(id))),
+        S::setgid => simulated(|k: K, id| users::set(k, Group, IdChange::All(id))),
+        S::setreuid => simulated(|k: K, r, e| users::set(k, User, IdChange::Two(r, e))),
+        S::setregid => simulated(|k: K, r, e| users::set(k, Group, IdChange::Two(r, e))),
+        S::setresuid => simulated(|k: K, r, e, s| users::set(k, User, IdChange::Three(r, e, s))),
+        S::setresgid => simulated(|k: K, r, e, s| users::set(k, Group, IdChange::Three(r, e, s))),
+        S::setfsuid => simulated(|k: K, id| users::set_file_id(k, User, id)),
+        S::setfsgid => simulated(|k: K, id| users::set_file_id(k, Group, id)),
+        S::getgroups => simulated(users::getgroups),
+        S::setgroups => simulated(users::setgroups),
+        S::chroot => simulated(users::chroot),
+        S::capget => simulated(capabilities::capget),
+        S::capset => simulated(capabilities::capset),
+
         // Identity and limits.
-        S::getuid | S::geteuid | S::getgid | S::getegid => simulated(|_: K| Ok(USER_ID.into())),
-        // These return the previous id, whether or not they succeed.
-        S::setfsuid | S::setfsgid => Constant(USER_ID),
-        S::getgroups => Constant(0),
-        S::getresuid | S::getresgid => simulated(identity::getresuid),
-        S::setuid | S::setgid => simulated(|_: K, id| identity::set_ids(&[id])),
-        S::setreuid | S::setregid => simulated(|_: K, real, used| identity::set_ids(&[real, used])),
-        S::setresuid | S::setresgid => simulated(|_: K, real, used, saved| {
-            identity::set_ids(&[real, used, saved])
-        }),
         S::personality => simulated(identity::personality),
         S::uname => simulated(identity::uname),
         S::sysinfo => simulated(identity::sysinfo),
@@ -175,8 +189,6 @@ fn classify(call: Sysno) -> Class {
         S::prlimit64 => simulated(identity::prlimit),
         S::getrlimit => simulated(|k: K, id, old| identity::prlimit(k, 0, id, Ptr::NULL, old)),
         S::setrlimit => simulated(|k: K, id, new| identity::prlimit(k, 0, id, new, Ptr::NULL)),
-        S::capget => simulated(identity::capget),
-        S::capset => simulated(identity::capset),
 
         // Descriptors.
         S::close => simulated(descriptors::close),
@@ -359,11 +371,11 @@ fn classify(call: Sysno) -> Class {
         // This is the error for descriptors that cannot be spliced.
         S::splice | S::tee | S::vmsplice => Unavailable(Errno::EINVAL),
 
-        // Calls that need privileges.
-        S::acct | S::bpf | S::chroot | S::clock_settime
+        // Calls that need privileges which even root lacks in a container.
+        S::acct | S::bpf | S::clock_settime
         | S::delete_module | S::finit_module | S::init_module | S::ioperm | S::iopl | S::kexec_load
         | S::mount | S::pivot_root | S::reboot | S::setdomainname
-        | S::setgroups | S::sethostname | S::setns | S::settimeofday | S::swapoff
+        | S::sethostname | S::setns | S::settimeofday | S::swapoff
         | S::swapon | S::umount2 | S::fanotify_init | S::unshare | S::syslog | S::vhangup
         | S::fanotify_mark | S::kexec_file_load | S::open_tree | S::move_mount | S::fsopen
         | S::fsconfig | S::fsmount | S::fspick | S::mount_setattr => Unavailable(Errno::EPERM),

@@ -1,6 +1,6 @@
 //! The creation, settings and exit of threads. The program sees only simulated thread ids.
 
-use super::{futex, processes, robust};
+use super::{capabilities, futex, processes, robust};
 use crate::{
     linux::{
         abi::{Flags, Ptr},
@@ -175,12 +175,9 @@ pub(super) fn prctl(k: &mut Kernel, option: i32, value: u64) -> Reply {
             k.memory().set(Ptr::new(value), setting)?;
             Ok(0)
         }
-        // Timers have their own slack, nothing can gain privileges, and no core is ever dumped.
-        libc::PR_SET_TIMERSLACK
-        | libc::PR_SET_NO_NEW_PRIVS
-        | libc::PR_SET_KEEPCAPS
-        | libc::PR_SET_DUMPABLE => Ok(0),
-        _ => Err(unavailable(Errno::EINVAL, option)),
+        // Timers have their own slack, and no core is ever dumped.
+        libc::PR_SET_TIMERSLACK | libc::PR_SET_DUMPABLE => Ok(0),
+        _ => capabilities::prctl(k, option),
     }
 }
 

@@ -9,6 +9,7 @@ use super::{
 };
 use crate::linux::{
     abi::{Flags, Ptr},
+    credentials::Sender,
     fs::SDK_FILE,
     kernel::{Kernel, Reply, Stop, unavailable},
     objects::{Address, DataFile, Device, Incoming, Object, Outgoing, PassedFile, flags::ERR},
@@ -45,6 +46,8 @@ pub(super) struct Request {
     /// The hop limit and the traffic class of a datagram, if they are not the socket's.
     pub(super) hops: Option<u8>,
     pub(super) class: Option<u8>,
+    /// The credentials that a control message gives.
+    pub(super) sender: Option<Sender>,
 }
 
 impl Request {
@@ -60,6 +63,7 @@ impl Request {
             files: Vec::new(),
             hops: None,
             class: None,
+            sender: None,
         }
     }
 
@@ -432,7 +436,7 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
         files: &request.files,
         hops: request.hops,
         class: request.class,
-        sender: k.pid(),
+        sender: request.sender.unwrap_or_else(|| k.sender()),
         has_more: request.has_flag(libc::MSG_MORE),
     };
     let id = k.file_id(request.fd)?;

@@ -54,8 +54,10 @@ const CONSTANT_FILES: &[(&str, &str)] = &[
     ),
     ("/proc/swaps", "Filename\tType\tSize\tUsed\tPriority\n"),
     ("/proc/sys/fs/file-max", "1048576\n"),
+    ("/proc/sys/kernel/cap_last_cap", "40\n"),
     ("/proc/sys/kernel/pid_max", "4194304\n"),
     ("/proc/sys/net/ipv4/ip_local_port_range", "32768\t60999\n"),
+    ("/proc/sys/net/ipv4/ip_unprivileged_port_start", "0\n"),
     ("/proc/sys/vm/max_map_count", "1048576\n"),
     ("/proc/sys/vm/overcommit_memory", "1\n"),
     (

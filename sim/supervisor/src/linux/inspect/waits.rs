@@ -178,7 +178,10 @@ fn describe_socket(socket: &mut Socket, process: &Process) -> String {
         None if socket.transport.is_listening() => "listener",
         None => "socket",
     };
-    match (peer.unwrap_or(local), socket.transport.peer_process()) {
+    match (
+        peer.unwrap_or(local),
+        socket.transport.peer_process().map(|peer| peer.pid),
+    ) {
         (Address::Ip(it), _) => match process
             .hosts()
             .iter()

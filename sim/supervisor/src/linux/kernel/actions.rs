@@ -47,6 +47,8 @@ pub(crate) struct Signals {
     pub(crate) overruns: BTreeMap<i32, i32>,
     /// The set of signals that other processes or faults have ever sent.
     pub(crate) from_others: u64,
+    /// The set of signals whose default action does not apply, because the process has the id 1.
+    pub(super) harmless: u64,
 }
 
 impl Signals {
@@ -56,6 +58,7 @@ impl Signals {
             pending: Pending::default(),
             overruns: BTreeMap::new(),
             from_others: 0,
+            harmless: 0,
         }
     }
 
@@ -83,6 +86,16 @@ impl Signals {
         }
     }
 
+    fn is_fatal(&self, number: i32) -> bool {
+        self.actions[number as usize].terminates(number) && self.harmless & signal_bit(number) == 0
+    }
+
+    /// Returns whether the signal has no effect unless it is blocked.
+    pub(super) fn ignores(&self, number: i32) -> bool {
+        let action = self.actions[number as usize];
+        action.ignores(number) || (action.terminates(number) && !self.is_fatal(number))
+    }
+
     /// Returns the lowest signal that would end the process if `thread` ran now.
     pub(super) fn fatal_signal(&self, thread: &Thread) -> Result<Option<i32>, End> {
         let pending = thread.pending_signals.set() | self.pending.set();
@@ -90,10 +103,7 @@ impl Signals {
             return Ok(None);
         }
         let unblocked = pending & !thread.traced.signal_mask()?;
-        Ok((1..=64).find(|number| {
-            unblocked & signal_bit(*number) != 0
-                && self.actions[*number as usize].terminates(*number)
-        }))
+        Ok((1..=64).find(|number| unblocked & signal_bit(*number) != 0 && self.is_fatal(*number)))
     }
 
     /// Removes and returns the lowest signal in `set` that is pending for `thread`.
@@ -125,7 +135,7 @@ impl Signals {
         while let Some(signal) = self.take(thread, !(mask | thread.blocked_by_handlers)) {
             let (number, action) = (signal.number, self.actions[signal.number as usize]);
             match action.handler as usize {
-                _ if action.terminates(number) => return Err(End::Exited(Exit::Signal(number))),
+                _ if self.is_fatal(number) => return Err(End::Exited(Exit::Signal(number))),
                 // This includes stop signals: a process stops when one is sent, or not at all.
                 libc::SIG_DFL | libc::SIG_IGN => {}
                 _ => {

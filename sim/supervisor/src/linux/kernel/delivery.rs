@@ -2,7 +2,8 @@
 
 use super::{
     actions::Action,
-    family::{Change, INIT},
+    family::Change,
+    init::{INIT, OUTSIDE},
     signals::{STOP_SIGNALS, Signal, signal_bit},
     state::Kernel,
     thread::Thread,
@@ -34,7 +35,7 @@ impl Kernel {
 
     /// Sends a signal to the current thread, as the result of its own system call.
     pub(crate) fn raise(&mut self, number: i32) {
-        let signal = Signal::from_process(number, libc::SI_USER, self.pid);
+        let signal = Signal::from_process(number, libc::SI_USER, self.sender());
         self.thread().pending_signals.add(signal);
     }
 
@@ -115,12 +116,16 @@ impl Kernel {
         mut signal: Signal,
     ) -> Result<bool, End> {
         signal.is_for_process = target.is_none();
-        if !self.control_process(pid, signal.number)? {
+        if !self.control_process(pid, signal)? {
             return Ok(true);
         }
         let has_sender = matches!(signal.code, libc::SI_USER | libc::SI_TKILL | libc::SI_QUEUE);
         if has_sender && signal.fields.source as u32 == pid && pid == self.pid {
             self.note_own_signal(signal.number);
+            if signal.number == libc::SIGABRT {
+                // On Linux, `abort` in process 1 falls back to a `SIGSEGV`, which hides the cause.
+                self.own_process().signals.harmless &= !signal_bit(libc::SIGABRT);
+            }
         }
         let is_target = |thread: &&mut Thread| target.is_none_or(|id| id == thread.id);
         let thread = threads_of(&mut self.threads, pid).find(is_target);
@@ -133,9 +138,7 @@ impl Kernel {
         let is_blocked = thread.traced.signal_mask()? & signal_bit(signal.number) != 0;
         if is_blocked {
             self.signal_board.note_signal();
-        } else if target.is_none()
-            && process.signals.actions[signal.number as usize].ignores(signal.number)
-        {
+        } else if target.is_none() && process.signals.ignores(signal.number) {
             return Ok(true);
         }
         if target.is_some() || !is_blocked {
@@ -148,10 +151,14 @@ impl Kernel {
 
     /// Sends a fault's signal to every process and continues the stopped ones, as systemd does by
     /// default. A server therefore gets it even if the script that started it does not forward it.
+    /// In a container, only the first process gets it.
     pub(crate) fn request_stop(&mut self, number: i32) -> Result<(), End> {
         self.is_stopping = true;
+        let signal = Signal::from_process(number, libc::SI_USER, self.init.operator());
         for pid in Vec::from_iter(self.processes.keys().copied()) {
-            self.send_signal(pid, None, Signal::from_process(number, libc::SI_USER, INIT))?;
+            if !self.init.is_in_container() || pid == self.init.first_and_parent().0 {
+                self.send_signal(pid, None, signal)?;
+            }
             self.set_stopped(pid, Change::Continued)?;
         }
         Ok(())
@@ -200,14 +207,17 @@ impl Kernel {
         Ok(next)
     }
 
-    /// Kills, stops or continues a process, if `number` does that. Returns whether the signal must
+    /// Kills, stops or continues a process, if `signal` does that. Returns whether the signal must
     /// also be made pending.
-    fn control_process(&mut self, pid: u32, number: i32) -> Result<bool, End> {
+    fn control_process(&mut self, pid: u32, signal: Signal) -> Result<bool, End> {
         let Some(process) = self.processes.get(&pid) else {
             return Ok(false);
         };
+        let number = signal.number;
+        let is_fault = signal.code == libc::SI_USER && signal.fields.source as u32 == OUTSIDE;
         let has_default_action = process.signals.actions[number as usize].handler == 0;
         match number {
+            libc::SIGKILL | libc::SIGSTOP if pid == INIT && !is_fault => return Ok(false),
             libc::SIGKILL => {
                 self.killed.push_back(pid);
                 return Ok(false);
@@ -236,7 +246,7 @@ impl Kernel {
     /// Returns whether no process could act as the shell of the group that `pid` is in. Only
     /// `SIGSTOP` stops such a group.
     fn is_group_orphaned(&self, pid: u32) -> bool {
-        let own = self.family[&pid];
+        let own = &self.family[&pid];
         let members = self
             .family
             .values()
@@ -260,12 +270,13 @@ impl Kernel {
     /// Records a change of the process `pid` for its parent, and sends `SIGCHLD`. A process that has
     /// exited is reaped at once if its parent does not collect results.
     pub(crate) fn report_change(&mut self, pid: u32, change: Change) -> Result<(), End> {
+        let child = self.credentials_of(pid).sender(pid);
         let member = self
             .family
             .get_mut(&pid)
             .expect("the process has not been reaped");
         member.change = Some(change);
-        let (parent, signal) = (member.parent, change.signal(pid, member.finished_busy));
+        let (parent, signal) = (member.parent, change.signal(child, member.finished_busy));
         let action = self
             .processes
             .get(&parent)

@@ -1,10 +1,7 @@
 //! The relations between processes: parents, groups, sessions, and the results that parents collect.
 
 use super::{clock::TICK, settings::Settings, signals::Signal};
-use crate::program::Exit;
-
-/// The parent of the first process and of orphans. It is not simulated, and reaps them at once.
-pub(crate) const INIT: u32 = 1;
+use crate::{linux::credentials::Sender, program::Exit};
 
 /// A change of a process's state that its parent can wait for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,23 +23,23 @@ impl Change {
         }) as u32
     }
 
-    /// Returns the `SIGCHLD` for this change of the process `pid`, which has computed for `busy`
+    /// Returns the `SIGCHLD` for this change of `child`, which has computed for `busy`
     /// nanoseconds.
-    pub(crate) fn signal(self, pid: u32, busy: u64) -> Signal {
+    pub(crate) fn signal(self, child: Sender, busy: u64) -> Signal {
         let (code, status) = match self {
             Change::Exited(Exit::Code(code)) => (libc::CLD_EXITED, code),
             Change::Exited(Exit::Signal(signal)) => (libc::CLD_KILLED, signal),
             Change::Stopped(signal) => (libc::CLD_STOPPED, signal),
             Change::Continued => (libc::CLD_CONTINUED, libc::SIGCONT),
         };
-        let mut signal = Signal::from_process(libc::SIGCHLD, code, pid);
+        let mut signal = Signal::from_process(libc::SIGCHLD, code, child);
         (signal.fields.value, signal.fields.times) = (status as u64, [busy / TICK, 0]);
         signal
     }
 }
 
 /// A process from its creation until it is reaped.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub(crate) struct Member {
     pub(crate) parent: u32,
     pub(crate) group: u32,

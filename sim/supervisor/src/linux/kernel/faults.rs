@@ -1,6 +1,6 @@
 //! Faults on one process of the program.
 
-use super::{family::INIT, signals::Signal, state::Kernel};
+use super::{signals::Signal, state::Kernel};
 use crate::{linux::end::End, program::ProcessEvent};
 use squall_machine::ProcessEntry;
 
@@ -28,7 +28,11 @@ impl Kernel {
         if let Some(observer) = &mut self.output.observer {
             observer(pid, ProcessEvent::Signalled(number));
         }
-        self.send_signal(pid, None, Signal::from_process(number, libc::SI_USER, INIT))?;
+        self.send_signal(
+            pid,
+            None,
+            Signal::from_process(number, libc::SI_USER, self.init.operator()),
+        )?;
         self.wakeups.task.wake();
         Ok(true)
     }

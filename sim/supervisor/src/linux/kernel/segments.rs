@@ -1,6 +1,9 @@
 //! The System V shared memory segments of a program. They last until the program ends.
 
-use crate::linux::tracee::Region;
+use crate::linux::{
+    credentials::{Credentials, Sender},
+    tracee::Region,
+};
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use std::{collections::BTreeMap, fs::File, io, os::unix::fs::MetadataExt};
 
@@ -12,7 +15,7 @@ pub(crate) struct Segment {
     pub(crate) mode: u32,
     /// The size in bytes.
     pub(crate) len: u64,
-    pub(crate) creator: u32,
+    pub(crate) creator: Sender,
     /// True if the segment ends when it is no longer attached.
     pub(crate) is_removed: bool,
     pub(crate) memory: File,
@@ -20,7 +23,7 @@ pub(crate) struct Segment {
 }
 
 impl Segment {
-    pub(crate) fn new(key: i32, mode: u32, len: u64, creator: u32) -> io::Result<Segment> {
+    pub(crate) fn new(key: i32, mode: u32, len: u64, creator: Sender) -> io::Result<Segment> {
         let memory = File::from(memfd_create(MEMFD_NAME, MFdFlags::MFD_CLOEXEC)?);
         memory.set_len(len)?;
         let inode = memory.metadata()?.ino();
@@ -33,6 +36,16 @@ impl Segment {
             memory,
             inode,
         })
+    }
+
+    /// Returns whether `caller` has the permissions that any digit of the mode `wanted` names.
+    pub(crate) fn allows(&self, caller: &Credentials, wanted: u32) -> bool {
+        let granted = match caller.user.effective == self.creator.user {
+            true => self.mode >> 6,
+            false if caller.is_in_group(self.creator.group) => self.mode >> 3,
+            false => self.mode,
+        };
+        (wanted >> 6 | wanted >> 3 | wanted) & !granted & 0o7 == 0
     }
 
     /// Returns whether `region` is the start of an attachment of this segment.

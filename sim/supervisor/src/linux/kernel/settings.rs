@@ -1,6 +1,7 @@
 //! The settings that a thread inherits from its creator. None of them affects the scheduler, which
 //! may choose any order.
 
+use crate::linux::credentials::Credentials;
 use std::fmt;
 
 /// The name of a thread, padded with at least one zero byte.
@@ -31,8 +32,9 @@ impl fmt::Display for ThreadName {
     }
 }
 
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Settings {
+    pub(crate) credentials: Credentials,
     pub(crate) name: ThreadName,
     /// The scheduling policy, which may include `SCHED_RESET_ON_FORK`.
     pub(crate) policy: i32,
@@ -43,8 +45,9 @@ pub(crate) struct Settings {
 }
 
 impl Settings {
-    pub(super) fn first(program: &str, cpus: u32) -> Settings {
+    pub(super) fn first(program: &str, cpus: u32, credentials: Credentials) -> Settings {
         Settings {
+            credentials,
             name: ThreadName::of_program(program),
             affinity: u64::MAX >> (64 - cpus),
             ..Settings::default()
@@ -52,15 +55,16 @@ impl Settings {
     }
 
     /// Returns the policy without its flag.
-    pub(crate) fn class(self) -> i32 {
+    pub(crate) fn class(&self) -> i32 {
         self.policy & !libc::SCHED_RESET_ON_FORK
     }
 
     /// Returns the settings of a new thread or process.
-    pub(crate) fn inherit(mut self) -> Settings {
+    pub(crate) fn inherit(&self) -> Settings {
+        let mut new = self.clone();
         if self.policy != self.class() {
-            (self.policy, self.nice) = (self.class(), self.nice.max(0));
+            (new.policy, new.nice) = (self.class(), self.nice.max(0));
         }
-        self
+        new
     }
 }

@@ -5,8 +5,9 @@
 
 use crate::linux::{
     abi::{Packed, pack},
+    credentials::Sender,
     sys::trace::{SignalFields, SignalInfo},
-    tracee::{FIRST_REALTIME_SIGNAL, USER_ID},
+    tracee::FIRST_REALTIME_SIGNAL,
 };
 
 /// The most signals that can be queued for a process or a thread.
@@ -42,9 +43,10 @@ impl Signal {
         }
     }
 
-    pub(crate) fn from_process(number: i32, code: i32, pid: u32) -> Signal {
+    pub(crate) fn from_process(number: i32, code: i32, sender: Sender) -> Signal {
         let mut signal = Signal::new(number, code);
-        (signal.fields.source, signal.fields.user_or_overrun) = (pid as i32, USER_ID as i32);
+        (signal.fields.source, signal.fields.user_or_overrun) =
+            (sender.pid as i32, sender.user as i32);
         signal
     }
 

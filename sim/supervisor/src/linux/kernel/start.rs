@@ -3,7 +3,8 @@
 use super::{
     clock::Clock,
     commands::{Command, Commands},
-    family::{INIT, Member},
+    family::Member,
+    init::{INIT, Init},
     input::Input,
     output::Output,
     preemption::Preemption,
@@ -18,6 +19,7 @@ use super::{
 use crate::{
     host,
     linux::{
+        credentials::Credentials,
         end::End,
         fs::{FileSystem, Locks, Outside},
         objects::{
@@ -95,6 +97,7 @@ fn launch(
         args: args.collect::<Result<_, _>>()?,
         env,
         ignored_signals: 0,
+        credentials: Credentials::of(&program.container.user),
         random,
         open_loader: &|name| layout.open_loader(name),
         will_run: true,
@@ -147,15 +150,21 @@ impl Kernel {
         }
         let workdir = program.project.as_ref().map_or("", |it| &it.workdir);
         let data_dir = Directory::Writable(Arc::new(disk.open_dir(workdir).map_err(failed)?));
-        let settings = Settings::first(&executable, program.cpus);
-        let first = UserProcess::first(tracee, executable, data_dir);
+        let credentials = Credentials::of(&program.container.user);
+        let settings = Settings::first(&executable, program.cpus, credentials);
+        let mut first = UserProcess::first(tracee, executable, data_dir);
+        let init = Init::of(&program.container);
+        let (pid, parent) = init.first_and_parent();
+        first.signals.harmless = if pid == INIT { u64::MAX } else { 0 };
         let mut kernel = Kernel {
-            processes: BTreeMap::from([(PROCESS_ID, first)]),
-            family: BTreeMap::from([(PROCESS_ID, Member::new(INIT, PROCESS_ID, PROCESS_ID))]),
+            processes: BTreeMap::from([(pid, first)]),
+            family: BTreeMap::from([(pid, Member::new(parent, pid, pid))]),
+            init,
+            host_name: (program.container.host_name.clone()).unwrap_or_else(|| process.host_name()),
             killed: VecDeque::new(),
             is_stopping: false,
-            pid: PROCESS_ID,
-            threads: vec![Thread::new(PROCESS_ID, PROCESS_ID, main, settings)],
+            pid,
+            threads: vec![Thread::new(pid, pid, main, settings)],
             current: 0,
             last_thread_id: PROCESS_ID,
             cpus: program.cpus,
@@ -226,11 +235,13 @@ impl Kernel {
         let random = self.random_bytes(16).as_chunks().0[0];
         let (tracee, main, executable) = launch(program, &mut outside, random, false)?;
         self.last_thread_id += 1;
-        let (pid, settings) = (self.last_thread_id, Settings::first(&executable, self.cpus));
+        let (pid, parent) = (self.last_thread_id, self.init.operator().pid);
+        let credentials = Credentials::of(&program.container.user);
+        let settings = Settings::first(&executable, self.cpus, credentials);
         let mut first = UserProcess::first(tracee, executable, Directory::Writable(data_dir));
         (first.is_main, first.command) = (false, Some(pid));
         self.processes.insert(pid, first);
-        self.family.insert(pid, Member::new(INIT, pid, pid));
+        self.family.insert(pid, Member::new(parent, pid, pid));
         self.threads.push(Thread::new(pid, pid, main, settings));
         let command = Command {
             outside,

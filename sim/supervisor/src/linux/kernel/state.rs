@@ -5,6 +5,7 @@ use super::{
     clock::{Clock, Deadline},
     commands::Commands,
     family::Member,
+    init::Init,
     input::Input,
     output::Output,
     preemption::Preemption,
@@ -44,6 +45,9 @@ pub(crate) struct Kernel {
     pub(crate) processes: BTreeMap<u32, UserProcess>,
     /// The live processes and the zombies by id.
     pub(crate) family: BTreeMap<u32, Member>,
+    pub(crate) init: Init,
+    /// The name that `uname` reports.
+    pub(crate) host_name: String,
     /// The processes that have been sent `SIGKILL`. They end before any thread runs.
     pub(crate) killed: VecDeque<u32>,
     /// True once a fault has requested that the program stop.

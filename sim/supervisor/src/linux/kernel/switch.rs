@@ -1,14 +1,18 @@
 //! The current process, its children and its threads.
 
 use super::{
-    family::{Change, INIT, Member},
+    family::{Change, Member},
+    init::{INIT, Init},
     process::UserProcess,
     settings::Settings,
     state::Kernel,
     thread::Thread,
 };
 use crate::{
-    linux::tracee::{TracedThread, Tracee},
+    linux::{
+        credentials::{Credentials, Sender},
+        tracee::{TracedThread, Tracee},
+    },
     program::Exit,
 };
 use std::collections::BTreeSet;
@@ -52,10 +56,50 @@ impl Kernel {
     /// Returns the settings of the thread or zombie `id`, where 0 means the current thread.
     pub(crate) fn settings_of(&self, id: u32) -> Option<Settings> {
         match self.thread_index(id) {
-            Some(index) => Some(self.threads[index].settings),
-            None if id == INIT => Some(Settings::first("init", self.cpus)),
-            None => Some(self.family.get(&id)?.settings),
+            Some(index) => Some(self.threads[index].settings.clone()),
+            None if id == INIT => {
+                let credentials = match &self.init {
+                    Init::Forwarder(credentials) => credentials.clone(),
+                    Init::Manager | Init::Program => Credentials::default(),
+                };
+                Some(Settings::first("init", self.cpus, credentials))
+            }
+            None => Some(self.family.get(&id)?.settings.clone()),
         }
+    }
+
+    /// Returns the credentials of the current thread, or of the current process if none of its
+    /// threads runs.
+    pub(crate) fn credentials(&self) -> Credentials {
+        match self.threads.get(self.current) {
+            Some(thread) if thread.pid == self.pid => thread.settings.credentials.clone(),
+            _ => self.credentials_of(self.pid),
+        }
+    }
+
+    /// Returns the credentials of the thread or zombie `id`.
+    pub(crate) fn credentials_of(&self, id: u32) -> Credentials {
+        self.settings_of(id).unwrap_or_default().credentials
+    }
+
+    /// Replaces the current thread's credentials. Acting as another user or group cancels the
+    /// signal for the parent's death.
+    pub(crate) fn set_credentials(&mut self, new: Credentials) {
+        let acting = |it: &Credentials| [it.user, it.group].map(|ids| (ids.effective, ids.file));
+        if acting(&new) != acting(&self.credentials()) {
+            self.own_process().parent_death_signal = 0;
+        }
+        self.thread().settings.credentials = new;
+    }
+
+    /// Returns the origin of the current thread's signals and messages.
+    pub(crate) fn sender(&self) -> Sender {
+        self.credentials().sender(self.pid)
+    }
+
+    /// Returns whether the current thread may access the memory and limits of the process `pid`.
+    pub(crate) fn may_inspect(&self, pid: u32) -> bool {
+        pid == self.pid || self.credentials().may_inspect(&self.credentials_of(pid))
     }
 
     /// Makes the live process `pid` the current one.
@@ -111,7 +155,7 @@ impl Kernel {
     /// Adds a fork of the current process, and returns its id.
     pub(crate) fn add_child(&mut self, tracee: Tracee, main: TracedThread) -> u32 {
         self.last_thread_id += 1;
-        let (pid, Member { group, session, .. }) = (self.last_thread_id, *self.own_member());
+        let (pid, &Member { group, session, .. }) = (self.last_thread_id, &self.family[&self.pid]);
         let parent = self.own_process();
         let (executable, working_dir) = (parent.executable.clone(), parent.working_dir.clone());
         let child = UserProcess {

@@ -11,6 +11,7 @@ use super::{
     vdso,
 };
 use crate::linux::{
+    credentials::Credentials,
     end::End,
     sys::{
         pages::{SharedPages, Word},
@@ -63,6 +64,8 @@ pub(crate) struct Launch<'a> {
     pub(crate) env: Vec<CString>,
     /// The signals that the program starts out ignoring. Bit 0 is signal 1.
     pub(crate) ignored_signals: u64,
+    /// The simulated ids, for the auxiliary vector.
+    pub(crate) credentials: Credentials,
     /// The bytes from which the C library and language runtimes seed themselves.
     pub(crate) random: [u8; 16],
     /// Opens the dynamic loader that the executable names.
@@ -159,6 +162,7 @@ impl Launch<'_> {
             args: &self.args,
             env: &env,
             random: self.random,
+            credentials: &self.credentials,
         };
         let loader = Loader {
             tracee: &tracee,

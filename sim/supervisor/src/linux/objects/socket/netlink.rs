@@ -9,6 +9,7 @@ use super::{
 };
 use crate::linux::{
     abi::pack,
+    credentials::Sender,
     objects::events::{
         Edges,
         flags::{IN, OUT, when},
@@ -220,7 +221,7 @@ impl Transport for NetlinkSocket {
         Ok(())
     }
 
-    fn connect(&mut self, address: Address, _: u32) -> Result<(), Errno> {
+    fn connect(&mut self, address: Address, _: Sender) -> Result<(), Errno> {
         match address {
             Address::Netlink(0) | Address::Unspecified => Ok(()),
             _ => Err(Errno::EPERM),

@@ -12,6 +12,7 @@ use super::{
     unix::UnixSocket,
     unix_table::SharedTable,
 };
+use crate::linux::credentials::Sender;
 use crate::linux::objects::events::Edges;
 use nix::errno::Errno;
 use squall_machine::{Process, SimNet, TcpInfo};
@@ -68,6 +69,7 @@ impl Network {
         &mut self,
         mut socket_type: SocketType,
         edges: Edges,
+        owner: u32,
     ) -> Result<Socket, Errno> {
         use libc::{AF_INET, AF_INET6, AF_NETLINK, AF_UNIX};
         use libc::{SOCK_DGRAM, SOCK_RAW, SOCK_SEQPACKET, SOCK_STREAM};
@@ -106,22 +108,24 @@ impl Network {
         Ok(Socket {
             socket_type,
             transport,
+            owner,
         })
     }
 
-    /// Creates two connected Unix sockets for the process `pid`.
+    /// Creates two connected Unix sockets for `caller`.
     pub(crate) fn pair(
         &self,
         socket_type: SocketType,
         edges: [Edges; 2],
-        pid: u32,
+        caller: Sender,
     ) -> Result<[Socket; 2], Errno> {
         match (socket_type.domain, socket_type.kind) {
             (libc::AF_UNIX, libc::SOCK_STREAM | libc::SOCK_DGRAM | libc::SOCK_SEQPACKET) => {
-                let ends = UnixSocket::pair(&self.unix, socket_type.kind, edges, pid);
+                let ends = UnixSocket::pair(&self.unix, socket_type.kind, edges, caller);
                 Ok(ends.map(|end| Socket {
                     socket_type,
                     transport: Box::new(end),
+                    owner: caller.user,
                 }))
             }
             _ => Err(Errno::EOPNOTSUPP),

@@ -7,6 +7,7 @@ use super::{
     tcp_ports::{AcceptQueue, Reservation, TcpPorts},
     transport::{Incoming, Outgoing, Transport},
 };
+use crate::linux::credentials::Sender;
 use crate::linux::objects::{
     errors::errno_of,
     events::{
@@ -257,7 +258,7 @@ impl Transport for TcpSocket {
         Ok(())
     }
 
-    fn connect(&mut self, address: Address, _: u32) -> Result<(), Errno> {
+    fn connect(&mut self, address: Address, _: Sender) -> Result<(), Errno> {
         self.advance();
         match self.state {
             _ if address == Address::Unspecified => {
@@ -284,7 +285,7 @@ impl Transport for TcpSocket {
         }
     }
 
-    fn listen(&mut self, backlog: usize, _: u32) -> Result<(), Errno> {
+    fn listen(&mut self, backlog: usize, _: Sender) -> Result<(), Errno> {
         if matches!((&self.state, &self.bound), (State::Unconnected, None)) {
             let address = self.local_address();
             let binding = self.options.binding(self.family, &address)?;

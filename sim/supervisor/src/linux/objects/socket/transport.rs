@@ -1,6 +1,7 @@
 //! A socket, and the operations that each protocol implements for it.
 
 use super::{address::Address, options::Options};
+use crate::linux::credentials::Sender;
 use crate::linux::objects::events::Edges;
 use crate::traffic::Traffic;
 use nix::errno::Errno;
@@ -29,8 +30,8 @@ pub(crate) struct Outgoing<'m> {
     pub(crate) bytes: &'m [u8],
     pub(crate) to: Option<&'m Address>,
     pub(crate) files: &'m [Arc<PassedFile>],
-    /// The id of the sending process.
-    pub(crate) sender: u32,
+    /// The sending process.
+    pub(crate) sender: Sender,
     /// True if the call has `MSG_MORE`.
     pub(crate) has_more: bool,
     /// The hop limit and the traffic class of a datagram, if they are not the socket's.
@@ -53,8 +54,8 @@ pub(crate) struct Incoming {
     pub(crate) from: Option<Address>,
     pub(crate) header: Option<Header>,
     pub(crate) files: Vec<Arc<PassedFile>>,
-    /// The id of the process that sent to a Unix socket.
-    pub(crate) sender: Option<u32>,
+    /// The process that sent to a Unix socket.
+    pub(crate) sender: Option<Sender>,
 }
 
 /// The arguments of the `socket` call, with the default protocol filled in.
@@ -82,9 +83,9 @@ pub(crate) trait Transport: Send {
     fn bind(&mut self, address: Address, pid: u32) -> Result<(), Errno>;
 
     /// Connects, or starts to and fails with `EINPROGRESS`, or reports on the attempt in progress.
-    fn connect(&mut self, address: Address, pid: u32) -> Result<(), Errno>;
+    fn connect(&mut self, address: Address, caller: Sender) -> Result<(), Errno>;
 
-    fn listen(&mut self, _backlog: usize, _pid: u32) -> Result<(), Errno> {
+    fn listen(&mut self, _backlog: usize, _caller: Sender) -> Result<(), Errno> {
         Err(Errno::EOPNOTSUPP)
     }
 
@@ -106,8 +107,8 @@ pub(crate) trait Transport: Send {
         (self.local_address(), self.peer_address().ok())
     }
 
-    /// Returns the id of the process at the other end of a Unix socket.
-    fn peer_process(&self) -> Option<u32> {
+    /// Returns the process at the other end of a Unix socket.
+    fn peer_process(&self) -> Option<Sender> {
         None
     }
 
@@ -153,6 +154,8 @@ pub(crate) trait Transport: Send {
 pub(crate) struct Socket {
     pub(crate) socket_type: SocketType,
     pub(crate) transport: Box<dyn Transport>,
+    /// The user who created or accepted the socket.
+    pub(crate) owner: u32,
 }
 
 impl Socket {

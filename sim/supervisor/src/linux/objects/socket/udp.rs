@@ -7,6 +7,7 @@ use super::{
     options::Options,
     transport::{Header, Incoming, Outgoing, Transport},
 };
+use crate::linux::credentials::Sender;
 use crate::linux::objects::{
     errors::errno_of,
     events::{
@@ -180,7 +181,7 @@ impl Transport for UdpSocket {
         Ok(())
     }
 
-    fn connect(&mut self, address: Address, _: u32) -> Result<(), Errno> {
+    fn connect(&mut self, address: Address, _: Sender) -> Result<(), Errno> {
         let peer = match address {
             Address::Unspecified => None,
             _ => Some(self.remote(&address)?),

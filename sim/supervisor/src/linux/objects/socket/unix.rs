@@ -6,6 +6,7 @@ use super::{
     transport::{Incoming, Outgoing, Transport},
     unix_table::{Backlog, SharedTable},
 };
+use crate::linux::credentials::Sender;
 use crate::linux::objects::events::{
     Edges,
     flags::{ERR, HUP, IN, OUT, RDHUP, when},
@@ -44,11 +45,11 @@ impl UnixSocket {
         table: &SharedTable,
         kind: i32,
         edges: [Edges; 2],
-        pid: u32,
+        caller: Sender,
     ) -> [UnixSocket; 2] {
         let [first, second] = edges.map(|edges| UnixSocket::new(table, kind, edges));
-        table.lock().link(first.id, second.id, Some(pid));
-        table.lock().link(second.id, first.id, Some(pid));
+        table.lock().link(first.id, second.id, Some(caller));
+        table.lock().link(second.id, first.id, Some(caller));
         [first, second]
     }
 
@@ -57,7 +58,7 @@ impl UnixSocket {
     }
 
     /// Adds a connection to the backlog of the socket `listener`.
-    fn connect_to_listener(&self, listener: u64, pid: u32) -> Result<(), Errno> {
+    fn connect_to_listener(&self, listener: u64, caller: Sender) -> Result<(), Errno> {
         let mut table = self.table.lock();
         let is_shut_down = table.get(listener).is_read_closed;
         let server_process = match &table.get(listener).backlog {
@@ -73,7 +74,7 @@ impl UnixSocket {
         }
         let server = table.create(self.kind, self.edges.sibling());
         table.get(server).name = table.get(listener).name.clone();
-        table.link(server, self.id, Some(pid));
+        table.link(server, self.id, Some(caller));
         table.link(self.id, server, Some(server_process));
         let listener = table.get(listener);
         (listener.backlog.iter_mut()).for_each(|backlog| backlog.waiting.push_back(server));
@@ -126,18 +127,18 @@ impl Transport for UnixSocket {
         Ok(())
     }
 
-    fn connect(&mut self, address: Address, pid: u32) -> Result<(), Errno> {
+    fn connect(&mut self, address: Address, caller: Sender) -> Result<(), Errno> {
         if address == Address::Unspecified && !self.has_connections() {
             return self.table.lock().redirect(self.id, None);
         }
         let target = self.table.lock().find(name_in(&address)?, self.kind)?;
         if self.has_connections() {
-            return self.connect_to_listener(target, pid);
+            return self.connect_to_listener(target, caller);
         }
         self.table.lock().redirect(self.id, Some(target))
     }
 
-    fn listen(&mut self, limit: usize, process: u32) -> Result<(), Errno> {
+    fn listen(&mut self, limit: usize, process: Sender) -> Result<(), Errno> {
         let mut table = self.table.lock();
         let this = table.get(self.id);
         if !self.has_connections() {
@@ -204,7 +205,7 @@ impl Transport for UnixSocket {
         }
     }
 
-    fn peer_process(&self) -> Option<u32> {
+    fn peer_process(&self) -> Option<Sender> {
         self.table.lock().get(self.id).peer.as_ref()?.process
     }
 

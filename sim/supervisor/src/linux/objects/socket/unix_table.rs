@@ -4,6 +4,7 @@ use super::{
     address::{Address, UnixName},
     transport::{Incoming, Outgoing},
 };
+use crate::linux::credentials::Sender;
 use crate::linux::objects::events::Edges;
 use nix::errno::Errno;
 use std::{
@@ -22,7 +23,7 @@ pub(super) struct Peer {
     pub(super) id: u64,
     pub(super) name: UnixName,
     /// The process that connected, listened or created the pair.
-    pub(super) process: Option<u32>,
+    pub(super) process: Option<Sender>,
 }
 
 /// The connections that wait for `accept`.
@@ -30,7 +31,7 @@ pub(super) struct Backlog {
     pub(super) waiting: VecDeque<u64>,
     pub(super) limit: usize,
     /// The process that called `listen`.
-    pub(super) process: u32,
+    pub(super) process: Sender,
 }
 
 pub(super) struct Endpoint {
@@ -193,7 +194,7 @@ impl UnixTable {
     }
 
     /// Makes the socket `to`, which belongs to `process`, the peer of the socket `from`.
-    pub(super) fn link(&mut self, from: u64, to: u64, process: Option<u32>) {
+    pub(super) fn link(&mut self, from: u64, to: u64, process: Option<Sender>) {
         let name = self.get(to).name.clone();
         self.get(from).peer = Some(Peer {
             id: to,

@@ -2,8 +2,9 @@
 
 use super::elf_file::ElfFile;
 use crate::linux::{
+    credentials::Credentials,
     sys::pages::{CODE_ADDRESS, PAGE},
-    tracee::{USER_ID, address_space::USABLE, cpuid::PORTABLE_FEATURES},
+    tracee::{address_space::USABLE, cpuid::PORTABLE_FEATURES},
 };
 use std::ffi::CString;
 
@@ -23,6 +24,7 @@ pub(crate) struct Arguments<'a> {
     pub(crate) args: &'a [CString],
     pub(crate) env: &'a [CString],
     pub(crate) random: [u8; 16],
+    pub(crate) credentials: &'a Credentials,
 }
 
 pub(super) struct Stack {
@@ -52,7 +54,7 @@ impl Stack {
         stack.strings = [stack.pointer, env_start, env_start, name];
         stack.align_for(0);
         let data = [name, stack.push(b"x86_64\0"), stack.push(&arguments.random)];
-        let vector = auxiliary_vector(executable, biases, data);
+        let vector = auxiliary_vector(executable, biases, data, arguments.credentials);
         let lists = [vec![arguments.args.len() as u64], args, env].concat();
         stack.align_for(vector.len() + lists.len());
         stack.auxiliary_vector = (stack.push_words(&vector), 8 * vector.len() as u64);
@@ -105,8 +107,10 @@ fn auxiliary_vector(
     executable: &ElfFile,
     [bias, interpreter_bias]: [u64; 2],
     [name, platform, random]: [u64; 3],
+    Credentials { user, group, .. }: &Credentials,
 ) -> Vec<u64> {
     let header = &executable.header;
+    let is_secure = user.real != user.effective || group.real != group.effective;
     let entries = [
         [libc::AT_SYSINFO_EHDR, CODE_ADDRESS],
         [libc::AT_MINSIGSTKSZ, SIGNAL_STACK_MIN],
@@ -122,11 +126,11 @@ fn auxiliary_vector(
         [libc::AT_BASE, interpreter_bias],
         [libc::AT_FLAGS, 0],
         [libc::AT_ENTRY, header.e_entry.wrapping_add(bias)],
-        [libc::AT_UID, USER_ID.into()],
-        [libc::AT_EUID, USER_ID.into()],
-        [libc::AT_GID, USER_ID.into()],
-        [libc::AT_EGID, USER_ID.into()],
-        [libc::AT_SECURE, 0],
+        [libc::AT_UID, user.real.into()],
+        [libc::AT_EUID, user.effective.into()],
+        [libc::AT_GID, group.real.into()],
+        [libc::AT_EGID, group.effective.into()],
+        [libc::AT_SECURE, is_secure.into()],
         [libc::AT_RANDOM, random],
         [libc::AT_HWCAP2, 0],
         [libc::AT_EXECFN, name],
