@@ -4,9 +4,9 @@
 source "$(dirname "$0")/../lib.sh"
 
 build_debug
-# The benchmarks have other YAML files, and their own stages run their scenarios.
+# The benchmarks and the Compose example have other YAML files, and their own stages run their scenarios.
 shopt -s extglob
-target/debug/squall lint scenarios systems/!(benchmark|real-bugs|*.json|*.md) systems/benchmark/*/system.yaml
+target/debug/squall lint scenarios systems/!(benchmark|real-bugs|tickets|*.json|*.md) systems/benchmark/*/system.yaml
 target/debug/squall lint scenarios/binaries --system systems/etcd-upgrade.yaml
 target/debug/squall schema --system-file | diff - systems/schema.json
 target/debug/squall schema | diff - scenarios/schema.json

@@ -14,7 +14,7 @@ const EXAMPLES: &[&str] = &[
 ];
 
 /// The extensions of the files to bundle.
-const EXTENSIONS: &[&str] = &["yaml", "edn", "py", "sh", "txt"];
+const EXTENSIONS: &[&str] = &["yaml", "edn", "py", "sh", "txt", "conf", "patch"];
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");
@@ -43,6 +43,7 @@ fn bundle(root: &Path, folders: &[&str], table_name: &str) -> io::Result<()> {
             let extension = path.extension().unwrap_or_default();
             if EXTENSIONS.iter().any(|known| extension == *known)
                 || path == root.join("schema.json")
+                || path.ends_with("tickets/.env")
             {
                 files.push(path);
             }
