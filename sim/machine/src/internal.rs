@@ -3,6 +3,10 @@
 pub mod platform;
 
 pub use crate::{
+    disk::{
+        Adoption, AnyOrigin, FIRST_ADOPTED_ID, LayerLookup, ROOT_LAYER, Store, VOLUMES_DIR,
+        adopted_id, is_in_root_layer,
+    },
     net::{CutOff, CutOffKind},
     pause::Pauses,
 };

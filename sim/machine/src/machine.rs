@@ -85,6 +85,8 @@ pub(crate) struct State {
     pub(crate) queue: Queue,
     pub(crate) timers: Timers,
     pub(crate) hosts: Vec<Host>,
+    /// The file system that all hosts share, once one has used it.
+    pub(crate) shared: Option<Box<DiskState>>,
     pub(crate) net: Network,
     /// The records of triggered failpoints that [`Machine::take_hits`] has not yet returned.
     pub(crate) hits: Vec<FailpointHit>,
@@ -176,6 +178,7 @@ impl Machine {
         let tap = watcher.tap();
         let net = Network::new(seed, nics, config.link.clone(), tap.clone());
         let state = State {
+            shared: None,
             queue: Queue::default(),
             timers: Timers::default(),
             hosts,

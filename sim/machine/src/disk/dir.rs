@@ -4,7 +4,7 @@ use super::{
     DiskState, SyncTarget,
     handle::{BlockingSync, SimDisk, call_on, on_disk, reported_sync},
     tree::Node,
-    volume::Volume,
+    volume::{Store, Volume},
 };
 use crate::process::Process;
 use squall_env::LocalInstant;
@@ -17,13 +17,19 @@ use std::{io, sync::Arc};
 /// An open directory. It stays valid when the directory is renamed.
 pub struct SimDir {
     pub(super) process: Arc<Process>,
-    pub(super) volume: Volume,
+    pub(super) volume: Store,
     pub(super) id: u64,
 }
 
 impl SimDir {
     /// Returns the file system that holds the directory.
     pub fn volume(&self) -> Volume {
+        self.volume.volume()
+    }
+
+    /// Returns the store that holds the directory.
+    #[doc(hidden)]
+    pub fn store(&self) -> Store {
         self.volume
     }
 
@@ -45,7 +51,7 @@ impl SimDir {
     /// # Errors
     /// If a fault makes the sync fail.
     pub async fn sync(&self) -> io::Result<()> {
-        if self.volume == Volume::Memory {
+        if self.volume != Store::Disk {
             return Ok(());
         }
         reported_sync(&self.process, Node::Dir(self.id), None, |disk| {
@@ -77,15 +83,19 @@ impl SimDisk {
     /// # Errors
     /// `NotFound` if the directory does not exist.
     pub fn read_dir_unsorted(&self, dir: &str) -> io::Result<Vec<String>> {
+        Ok(self.in_hash_order(self.read_dir(dir)?.into_iter().map(|(name, _)| name)))
+    }
+
+    pub(super) fn in_hash_order(&self, names: impl IntoIterator<Item = String>) -> Vec<String> {
         let (seed, host) = (
             self.process.machine().config().world_seed,
             self.process.host,
         );
-        let mut names = Vec::from_iter(self.read_dir(dir)?.into_iter().map(|(name, _)| name));
+        let mut names = Vec::from_iter(names);
         names.sort_by_cached_key(|name| {
             stream(seed, &format!("directory order {host} {name}")).bits()
         });
-        Ok(names)
+        names
     }
 
     /// Opens the directory at `path`.
@@ -94,8 +104,8 @@ impl SimDisk {
     /// `NotFound` if the path does not exist, or `NotADirectory` if it is not a directory.
     pub fn open_dir(&self, path: &str) -> io::Result<SimDir> {
         let id = on_disk(&self.process, |_, state, host| {
-            state.hosts[host]
-                .volume(self.volume)
+            state
+                .store(host, self.volume)
                 .names
                 .current
                 .dir(&self.path(path))
@@ -115,8 +125,8 @@ impl SimDisk {
     /// `NotADirectory` if its parent is not a directory.
     pub fn mkdir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            state.hosts[host]
-                .volume(self.volume)
+            state
+                .store(host, self.volume)
                 .names
                 .create_dir(&self.path(path))
         })
@@ -129,8 +139,8 @@ impl SimDisk {
     /// `NotFound`, `NotADirectory` or `DirectoryNotEmpty`.
     pub fn rmdir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            state.hosts[host]
-                .volume(self.volume)
+            state
+                .store(host, self.volume)
                 .names
                 .remove(&self.path(path), true)
                 .map(drop)

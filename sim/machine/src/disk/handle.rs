@@ -2,8 +2,12 @@
 //! effect.
 
 use super::{
-    DiskState, SyncTarget, WHOLE_FILE, inode::Metadata, sync_errors::ErrorCursor, tree::Node,
-    volume::Volume,
+    DiskState, ROOT_LAYER, SyncTarget, VOLUMES_DIR, WHOLE_FILE,
+    inode::Metadata,
+    is_in_root_layer,
+    sync_errors::ErrorCursor,
+    tree::Node,
+    volume::{Store, Volume},
 };
 use crate::{host::Host, machine::State, process::Process, tap::DeviceEvent};
 use squall_effect::{DiskAccess, Errno};
@@ -26,7 +30,7 @@ use std::{
 #[derive(Clone)]
 pub struct SimDisk {
     pub(super) process: Arc<Process>,
-    pub(super) volume: Volume,
+    pub(super) volume: Store,
     /// The directory that paths are relative to, with a trailing slash. It is empty for the disk's
     /// root.
     root: Arc<str>,
@@ -35,7 +39,7 @@ pub struct SimDisk {
 /// An open file of a process.
 pub struct SimFile {
     pub(super) process: Arc<Process>,
-    pub(super) volume: Volume,
+    pub(super) volume: Store,
     pub(super) inode: u64,
     errors: ErrorCursor,
 }
@@ -48,7 +52,7 @@ impl SimDisk {
     pub fn current() -> SimDisk {
         SimDisk {
             process: Process::current(),
-            volume: Volume::Disk,
+            volume: Store::Disk,
             root: "".into(),
         }
     }
@@ -57,13 +61,22 @@ impl SimDisk {
     pub fn try_current() -> Option<SimDisk> {
         Process::try_current().map(|process| SimDisk {
             process,
-            volume: Volume::Disk,
+            volume: Store::Disk,
             root: "".into(),
         })
     }
 
     /// Returns the root of one of this host's file systems.
     pub fn volume(&self, volume: Volume) -> SimDisk {
+        self.store(match volume {
+            Volume::Disk => Store::Disk,
+            Volume::Memory => Store::Memory,
+        })
+    }
+
+    /// Like [`SimDisk::volume`], for any store.
+    #[doc(hidden)]
+    pub fn store(&self, volume: Store) -> SimDisk {
         SimDisk {
             process: self.process.clone(),
             volume,
@@ -89,8 +102,8 @@ impl SimDisk {
     pub fn lookup(&self, path: &str) -> io::Result<Option<u64>> {
         let path = &*self.path(path);
         on_disk(&self.process, |now, state, host| {
-            let Some(inode) = state.hosts[host]
-                .volume(self.volume)
+            let Some(inode) = state
+                .store(host, self.volume)
                 .names
                 .current
                 .get(path)?
@@ -100,7 +113,7 @@ impl SimDisk {
             };
             note_read(state, now, host, self.volume);
             Ok(Some(
-                state.hosts[host].volume(self.volume).inode(inode).len() as u64,
+                state.store(host, self.volume).inode(inode).len() as u64
             ))
         })
     }
@@ -114,9 +127,10 @@ impl SimDisk {
         let dir = &*self.path(dir);
         on_disk(&self.process, |now, state, host| {
             note_read(state, now, host, self.volume);
-            let tree = &state.hosts[host].volume(self.volume).names.current;
+            let tree = &state.store(host, self.volume).names.current;
             Ok(tree
                 .children(tree.dir(dir)?)
+                .filter(|(name, _)| !dir.is_empty() || ![ROOT_LAYER, VOLUMES_DIR].contains(name))
                 .map(|(name, node)| (name.to_string(), node.inode().is_none()))
                 .collect())
         })
@@ -126,7 +140,7 @@ impl SimDisk {
 impl SimFile {
     pub(super) fn open(
         process: &Arc<Process>,
-        volume: Volume,
+        volume: Store,
         disk: &mut DiskState,
         inode: u64,
     ) -> SimFile {
@@ -152,7 +166,7 @@ impl SimFile {
     ) -> io::Result<T> {
         on_disk(&self.process, |_, state, host| {
             check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
-            change(state.hosts[host].volume(self.volume))
+            change(state.store(host, self.volume))
         })
     }
 
@@ -166,13 +180,13 @@ impl SimFile {
             return Ok(0);
         }
         on_disk(&self.process, |_, state, host| {
-            let host = &mut state.hosts[host];
             let admitted =
-                host.volume(self.volume)
+                state
+                    .store(host, self.volume)
                     .admit_write(self.inode, offset as usize, data.len());
-            host.saw_injected_error |= admitted != Ok(data.len());
+            state.hosts[host].saw_injected_error |= admitted != Ok(data.len());
             let len = admitted.map_err(|errno| io::Error::from_raw_os_error(errno.number()))?;
-            let (disk, offset) = (host.volume(self.volume), offset as usize);
+            let (disk, offset) = (state.store(host, self.volume), offset as usize);
             let len = disk.allocate_some(self.inode, offset..offset + len)?;
             disk.write(self.inode, offset, &data[..len]);
             Ok(len)
@@ -188,7 +202,7 @@ impl SimFile {
     }
 
     pub(super) async fn sync(&self, bytes: Range<u64>, metadata: Metadata) -> io::Result<()> {
-        if self.volume == Volume::Memory {
+        if self.volume != Store::Disk {
             return Ok(());
         }
         let bytes = bytes.start as usize..bytes.end.max(bytes.start) as usize;
@@ -259,12 +273,12 @@ pub struct BlockingSync {
 impl BlockingSync {
     pub(super) fn start(
         process: &Arc<Process>,
-        volume: Volume,
+        volume: Store,
         node: Node,
         errors: Option<ErrorCursor>,
         target: impl FnOnce(&mut DiskState) -> SyncTarget,
     ) -> io::Result<BlockingSync> {
-        if volume == Volume::Memory {
+        if volume != Store::Disk {
             return Err(io::ErrorKind::Unsupported.into());
         }
         let call = sync_call(process, node);
@@ -327,8 +341,8 @@ impl Drop for SimFile {
     fn drop(&mut self) {
         let (_, mut state) = self.process.machine().lock();
         // A power loss may have removed the file while this handle was open.
-        if let Some(inode) = state.hosts[self.process.host]
-            .volume(self.volume)
+        if let Some(inode) = state
+            .store(self.process.host, self.volume)
             .inodes
             .get_mut(&self.inode)
         {
@@ -383,15 +397,18 @@ impl Future for SyncFuture<'_> {
 }
 
 /// Reports a read of `volume`, if that is the disk.
-fn note_read(state: &State, now: SimTime, host: usize, volume: Volume) {
-    if volume == Volume::Disk {
+fn note_read(state: &State, now: SimTime, host: usize, volume: Store) {
+    if volume == Store::Disk {
         state.note_disk_read(now, host);
     }
 }
 
 /// Returns an error if a fault makes this access fail.
-fn check_fault(host: &mut Host, volume: Volume, access: DiskAccess) -> io::Result<()> {
-    let injected = host.volume(volume).injected_error(access);
+fn check_fault(host: &mut Host, volume: Store, access: DiskAccess) -> io::Result<()> {
+    if volume != Store::Disk {
+        return Ok(());
+    }
+    let injected = host.disk.injected_error(access);
     report(host, injected.map(|(_, errno)| errno))
 }
 
@@ -403,26 +420,26 @@ fn report(host: &mut Host, errno: Option<Errno>) -> io::Result<()> {
     })
 }
 
-/// Describes a call on `node`, unless it has no name on the disk.
+/// Describes a call on `node`, unless it has no name on the disk, or is in the root's layer.
 pub(super) fn call_on(
     process: &Process,
-    volume: Volume,
+    volume: Store,
     node: Node,
     call: FileCall,
 ) -> Option<NodeCall> {
-    if volume != Volume::Disk {
+    if volume != Store::Disk {
         return None;
     }
     let (_, state) = process.machine().lock();
     let path = state.hosts[process.host].disk.names.current.path_of(node)?;
-    Some(NodeCall::file(call, &[&path]))
+    (!is_in_root_layer(&path)).then(|| NodeCall::file(call, &[&path]))
 }
 
 /// Describes a sync of `node`, if its handle must report it.
 fn sync_call(process: &Process, node: Node) -> Option<NodeCall> {
     process
         .handles_report_calls()
-        .then(|| call_on(process, Volume::Disk, node, FileCall::Sync))?
+        .then(|| call_on(process, Store::Disk, node, FileCall::Sync))?
 }
 
 /// Syncs `node`, and reports the call if it is observed.
@@ -471,7 +488,7 @@ impl Disk for SimDisk {
     async fn open(&self, path: &str, mode: OpenMode) -> io::Result<SimFile> {
         let path = &*self.path(path);
         on_disk(&self.process, |_, state, host| {
-            let disk = state.hosts[host].volume(self.volume);
+            let disk = state.store(host, self.volume);
             let inode = match (disk.names.current.get(path), mode) {
                 (Ok(_), OpenMode::New) => Err(io::Error::new(
                     io::ErrorKind::AlreadyExists,
@@ -491,8 +508,8 @@ impl Disk for SimDisk {
 
     async fn create_dir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            state.hosts[host]
-                .volume(self.volume)
+            state
+                .store(host, self.volume)
                 .names
                 .create_dir_durably(&self.path(path))
         })
@@ -500,7 +517,7 @@ impl Disk for SimDisk {
 
     async fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.hosts[host].volume(self.volume);
+            let disk = state.store(host, self.volume);
             let replaced = disk.names.rename(&self.path(from), &self.path(to))?;
             if let Ok(Node::File(inode)) = disk.names.current.get(&self.path(to)) {
                 let rename = disk.names.changes;
@@ -521,7 +538,7 @@ impl Disk for SimDisk {
 
     async fn remove(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.hosts[host].volume(self.volume);
+            let disk = state.store(host, self.volume);
             let removed = disk.names.remove(&self.path(path), false)?;
             disk.journal_attributes(removed);
             free_space_of(disk, removed);
@@ -540,13 +557,13 @@ impl Disk for SimDisk {
 
     async fn sync_dir(&self, dir: &str) -> io::Result<()> {
         let dir = on_disk(&self.process, |_, state, host| {
-            state.hosts[host]
-                .volume(self.volume)
+            state
+                .store(host, self.volume)
                 .names
                 .current
                 .dir(&self.path(dir))
         })?;
-        if self.volume == Volume::Memory {
+        if self.volume != Store::Disk {
             return Ok(());
         }
         reported_sync(&self.process, Node::Dir(dir), None, |disk| {
@@ -574,7 +591,7 @@ impl File for SimFile {
         on_disk(&self.process, |now, state, host| {
             note_read(state, now, host, self.volume);
             check_fault(&mut state.hosts[host], self.volume, DiskAccess::Read)?;
-            let disk = state.hosts[host].volume(self.volume);
+            let disk = state.store(host, self.volume);
             Ok(disk.inode(self.inode).read(offset as usize, len))
         })
     }
@@ -626,10 +643,7 @@ impl File for SimFile {
 
     async fn len(&self) -> io::Result<u64> {
         on_disk(&self.process, |_, state, host| {
-            Ok(state.hosts[host]
-                .volume(self.volume)
-                .inode(self.inode)
-                .len() as u64)
+            Ok(state.store(host, self.volume).inode(self.inode).len() as u64)
         })
     }
 }

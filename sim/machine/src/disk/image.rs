@@ -1,6 +1,6 @@
 //! Copies of a host's files, for inspection outside the simulation.
 
-use super::{DiskState, FileAttributes, LossChooser, tree::Node};
+use super::{DiskState, FileAttributes, LossChooser, is_in_root_layer, tree::Node};
 use squall_effect::PowerLoss;
 use squall_history::SimTime;
 use std::collections::BTreeMap;
@@ -63,13 +63,18 @@ impl DiskState {
                 contents,
             }
         };
-        let is_filled =
-            |(_, node): &(String, Node)| !matches!(self.origins.get(node), Some(Some(_)));
-        tree.paths()
-            .into_iter()
-            .filter(is_filled)
-            .map(copy)
-            .collect()
+        let mut paths = tree.paths();
+        paths.retain(|_, node| {
+            self.missing_len(*node).is_none() && !matches!(self.origins.get(node), Some(Some(_)))
+        });
+        // Opening a directory is enough to adopt it.
+        if !paths
+            .iter()
+            .any(|(path, node)| is_in_root_layer(path) && node.inode().is_some())
+        {
+            paths.retain(|path, _| !is_in_root_layer(path));
+        }
+        paths.into_iter().map(copy).collect()
     }
 
     /// Copies the files that a power loss at the time `now` would leave, if `chooser` made its choices.
@@ -84,6 +89,7 @@ impl DiskState {
             guarantees: self.guarantees,
             attributes: self.attributes.clone(),
             link_targets: self.link_targets.clone(),
+            adopted: self.adopted.clone(),
             origins: self.origins.clone(),
             ..DiskState::new(
                 self.profile.clone(),

@@ -22,6 +22,7 @@ mod handle;
 mod image;
 mod injected_errors;
 mod inode;
+mod layers;
 mod loss_report;
 mod names;
 mod placeholders;
@@ -37,8 +38,9 @@ pub use dir::SimDir;
 pub use handle::{BlockingSync, SimDisk, SimFile};
 pub use image::{FileContents, FileImage, FileView};
 pub(crate) use inode::LossChooser;
+pub use layers::{Adoption, AnyOrigin, FIRST_ADOPTED_ID, LayerLookup, adopted_id};
 pub use posix::FileStatus;
-pub use volume::Volume;
+pub use volume::{Store, Volume};
 pub(crate) use what_if::SaferDisks;
 
 use crate::queue::{Key, Queue, TimerEvent};
@@ -69,6 +71,19 @@ const WHOLE_FILE: Range<usize> = 0..usize::MAX;
 
 /// The time between two writebacks, like Linux's `dirty_writeback_centisecs`.
 const WRITEBACK_INTERVAL: Duration = Duration::from_secs(5);
+
+/// The hidden directory of a disk that holds the changes to a node's root. These are mostly logs and
+/// temporary files, so no fault is aimed at them.
+pub const ROOT_LAYER: &str = ".squall-root";
+
+/// The hidden directory that holds further volumes, if the disk's root is itself mounted.
+pub const VOLUMES_DIR: &str = ".squall-volumes";
+
+/// Returns whether a path on a disk is in [`ROOT_LAYER`].
+pub fn is_in_root_layer(path: &str) -> bool {
+    path.strip_prefix(ROOT_LAYER)
+        .is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
 
 /// Guarantees that a disk gives beyond those of POSIX. The default is none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -162,6 +177,16 @@ struct Blocking {
     undo: Vec<(u64, Undo)>,
 }
 
+/// The state of a file or directory that comes from elsewhere. See [`layers`].
+#[derive(Clone)]
+struct Adopted {
+    origin: AnyOrigin,
+    /// The length of a file whose contents have not been copied yet.
+    missing_len: Option<u64>,
+    /// The names in a directory for which its origin no longer counts.
+    taken: BTreeSet<String>,
+}
+
 /// A host's disk, and the page cache in front of it.
 pub(crate) struct DiskState {
     pub(crate) profile: DiskProfile,
@@ -197,6 +222,10 @@ pub(crate) struct DiskState {
     link_targets: BTreeMap<Node, String>,
     /// The origin of each placeholder, or `None` once it has been filled.
     origins: BTreeMap<Node, Option<String>>,
+    adopted: BTreeMap<Node, Adopted>,
+    /// The ids of the users and the groups of files.
+    owners: BTreeMap<Node, [u32; 2]>,
+    default_owner: [u32; 2],
     blocking: VecDeque<Blocking>,
     next_inode: u64,
     free_at: SimTime,
@@ -245,6 +274,9 @@ impl DiskState {
             access_times: BTreeMap::new(),
             link_targets: BTreeMap::new(),
             origins: BTreeMap::new(),
+            adopted: BTreeMap::new(),
+            owners: BTreeMap::new(),
+            default_owner: [0; 2],
             blocking: VecDeque::new(),
             next_inode: 1,
             free_at: SimTime(0),
@@ -280,12 +312,21 @@ impl DiskState {
         let at_risk = self.dirty.iter().filter(is_at_risk);
         at_risk
             .filter_map(|id| self.names.current.path_of(Node::File(*id)))
+            .filter(|path| !is_in_root_layer(path))
             .collect()
     }
 
-    /// Returns whether the disk has no files.
+    /// Returns whether the disk has no files outside the root's layer.
     pub(crate) fn is_empty(&self) -> bool {
-        self.names.current.files().is_empty()
+        self.names
+            .current
+            .files()
+            .iter()
+            .all(|(path, _)| is_in_root_layer(path))
+    }
+
+    fn missing_len(&self, node: Node) -> Option<u64> {
+        self.adopted.get(&node)?.missing_len
     }
 
     fn inode(&mut self, id: u64) -> &mut Inode {
@@ -543,6 +584,7 @@ impl DiskState {
         self.attributes.remove(&Node::File(id));
         self.change_times.remove(&Node::File(id));
         self.access_times.remove(&Node::File(id));
+        self.owners.remove(&Node::File(id));
         self.link_targets.remove(&Node::File(id));
     }
 
@@ -561,6 +603,7 @@ impl DiskState {
         let mut candidates = self.names.current.files();
         candidates.retain(|(name, inode)| {
             files.as_ref().is_none_or(|f| matches_pattern(name, f))
+                && !is_in_root_layer(name)
                 && !self.inodes[inode].data().is_empty()
         });
         if candidates.is_empty() {
@@ -598,6 +641,8 @@ impl DiskState {
         self.dirty.clear();
         self.link_targets.clear();
         self.origins.clear();
+        self.adopted.clear();
+        self.owners.clear();
         self.wiped = true;
     }
 }

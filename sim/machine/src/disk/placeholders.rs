@@ -1,7 +1,9 @@
 //! Files and directories that are on a disk from the start, but get their contents at their first
 //! use. Neither step makes any other change durable.
+//!
+//! This is released API. Squall itself uses `layers`.
 
-use super::{WHOLE_FILE, handle::SimDisk, inode::Inode, tree::Node};
+use super::{handle::SimDisk, inode::Inode, tree::Node};
 use squall_history::stream;
 use std::io;
 
@@ -57,13 +59,6 @@ impl SimDisk {
     /// # Errors
     /// If `path` is not a file.
     pub fn fill_placeholder(&self, path: &str, contents: &[u8]) -> io::Result<()> {
-        self.with_state(|disk| {
-            let id = disk.names.current.get(&self.path(path))?.inode();
-            let (now, inode) = (disk.now, disk.inode(id.ok_or(io::ErrorKind::IsADirectory)?));
-            inode.write(now, 0, contents);
-            let coverage = inode.begin_sync(WHOLE_FILE);
-            inode.complete_sync(coverage);
-            Ok(())
-        })
+        self.fill(self.status(path)?.id, contents)
     }
 }

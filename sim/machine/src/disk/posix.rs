@@ -7,7 +7,7 @@ use super::{
     handle::{SimDisk, SimFile, on_disk, sync},
     inode::Metadata,
     tree::Node,
-    volume::Volume,
+    volume::{Store, Volume},
 };
 use squall_env::WallTime;
 use squall_history::FileChange;
@@ -38,6 +38,22 @@ pub struct FileStatus {
     pub accessed: Option<WallTime>,
     /// The number of bytes that take disk space, which excludes holes.
     pub allocated: u64,
+    store: Store,
+    owner: [u32; 2],
+}
+
+impl FileStatus {
+    /// Returns the store that holds the file.
+    #[doc(hidden)]
+    pub fn store(&self) -> Store {
+        self.store
+    }
+
+    /// Returns the ids of the file's user and group.
+    #[doc(hidden)]
+    pub fn owner(&self) -> [u32; 2] {
+        self.owner
+    }
 }
 
 fn id_of(node: Node) -> u64 {
@@ -47,7 +63,7 @@ fn id_of(node: Node) -> u64 {
     }
 }
 
-fn node_of(id: u64) -> Node {
+pub(super) fn node_of(id: u64) -> Node {
     if id.is_multiple_of(2) {
         Node::File(id / 2)
     } else {
@@ -63,20 +79,29 @@ impl DiskState {
         }
     }
 
-    fn status(&self, volume: Volume, node: Node) -> FileStatus {
+    pub(super) fn status(&self, volume: Store, node: Node) -> FileStatus {
         let tree = &self.names.current;
         let (len, allocated, links) = match node {
+            Node::File(_) if let Some(len) = self.missing_len(node) => {
+                (len as usize, len as usize, tree.links(node))
+            }
             Node::File(inode) => {
                 let file = &self.inodes[&inode];
                 (file.len(), file.allocated(), tree.links(node))
             }
             // As on overlayfs, a copied directory does not count its subdirectories.
-            Node::Dir(_) if self.origins.contains_key(&node) => (0, 0, 1),
+            Node::Dir(_)
+                if self.adopted.contains_key(&node) || self.origins.contains_key(&node) =>
+            {
+                (0, 0, 1)
+            }
             Node::Dir(dir) => (0, 0, 2 + tree.subdirs(dir)),
         };
         FileStatus {
             id: id_of(node),
-            volume,
+            volume: volume.volume(),
+            store: volume,
+            owner: *self.owners.get(&node).unwrap_or(&self.default_owner),
             is_dir: node.inode().is_none(),
             len: len as u64,
             links: links as u64,
@@ -94,7 +119,7 @@ impl SimDisk {
         act: impl FnOnce(&mut DiskState) -> io::Result<T>,
     ) -> io::Result<T> {
         on_disk(&self.process, |_, state, host| {
-            act(state.hosts[host].volume(self.volume))
+            act(state.store(host, self.volume))
         })
     }
 
@@ -301,7 +326,7 @@ impl SimDir {
     /// `NotFound` if the directory has been removed.
     pub fn current_path(&self) -> io::Result<String> {
         on_disk(&self.process, |_, state, host| {
-            let tree = &state.hosts[host].volume(self.volume).names.current;
+            let tree = &state.store(host, self.volume).names.current;
             Ok(tree
                 .path_of(Node::Dir(self.id))
                 .ok_or(io::ErrorKind::NotFound)?)
@@ -314,8 +339,8 @@ impl SimDir {
     /// If the process is dead.
     pub fn status(&self) -> io::Result<FileStatus> {
         on_disk(&self.process, |_, state, host| {
-            Ok(state.hosts[host]
-                .volume(self.volume)
+            Ok(state
+                .store(host, self.volume)
                 .status(self.volume, Node::Dir(self.id)))
         })
     }
@@ -328,8 +353,8 @@ impl SimFile {
     /// If the process is dead.
     pub fn status(&self) -> io::Result<FileStatus> {
         on_disk(&self.process, |_, state, host| {
-            Ok(state.hosts[host]
-                .volume(self.volume)
+            Ok(state
+                .store(host, self.volume)
                 .status(self.volume, Node::File(self.inode)))
         })
     }
@@ -389,7 +414,7 @@ impl SimFile {
     #[doc(hidden)]
     pub fn start_writeback(&self) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.hosts[host].volume(self.volume);
+            let disk = state.store(host, self.volume);
             disk.inode(self.inode).start_writeback();
             Ok(())
         })
@@ -414,10 +439,7 @@ impl SimFile {
     #[doc(hidden)]
     pub fn note_stores(&self, attributes: FileAttributes) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let (disk, node) = (
-                state.hosts[host].volume(self.volume),
-                Node::File(self.inode),
-            );
+            let (disk, node) = (state.store(host, self.volume), Node::File(self.inode));
             disk.attributes.insert(node, attributes);
             disk.change_times.insert(node, attributes.modified);
             Ok(())
@@ -430,7 +452,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn reopen(&self) -> io::Result<SimFile> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.hosts[host].volume(self.volume);
+            let disk = state.store(host, self.volume);
             Ok(SimFile::open(&self.process, self.volume, disk, self.inode))
         })
     }
@@ -442,7 +464,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn with_cache<T>(&self, read: impl FnOnce(&[u8], u64) -> T) -> io::Result<T> {
         on_disk(&self.process, |_, state, host| {
-            let inode = state.hosts[host].volume(self.volume).inode(self.inode);
+            let inode = state.store(host, self.volume).inode(self.inode);
             Ok(read(inode.data(), inode.len() as u64))
         })
     }
@@ -454,7 +476,7 @@ impl SimFile {
     /// If the process is dead.
     pub fn write_to_cache(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            let disk = state.hosts[host].volume(self.volume);
+            let disk = state.store(host, self.volume);
             disk.write_as(FileChange::Store, self.inode, offset as usize, bytes);
             Ok(())
         })

@@ -1,7 +1,7 @@
-//! The two file systems of a host: its disk, and one in memory.
+//! The file systems of a host: its disk, one in memory, and one that all hosts share.
 
 use super::{DiskProfile, DiskState, names::Names};
-use crate::host::Host;
+use crate::machine::State;
 use squall_history::stream;
 use std::time::Duration;
 
@@ -15,9 +15,31 @@ pub enum Volume {
     Memory,
 }
 
+/// A place that holds files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Store {
+    /// The host's [`Volume::Disk`].
+    Disk,
+    /// The host's [`Volume::Memory`].
+    Memory,
+    /// A file system that all hosts share. Its changes are durable at once, and no fault affects it.
+    Shared,
+}
+
+impl Store {
+    /// Returns the most similar kind of the released API.
+    pub(super) fn volume(self) -> Volume {
+        match self {
+            Store::Disk => Volume::Disk,
+            Store::Memory | Store::Shared => Volume::Memory,
+        }
+    }
+}
+
 /// The number from which files and directories in memory are numbered, so that their ids differ from
 /// those on the disk.
 const FIRST_MEMORY_ID: u64 = 1 << 28;
+const FIRST_SHARED_ID: u64 = 1 << 29;
 
 impl DiskState {
     /// Creates the state of [`Volume::Memory`], which never draws a random number.
@@ -33,6 +55,15 @@ impl DiskState {
         state
     }
 
+    #[cold]
+    fn shared() -> Box<DiskState> {
+        Box::new(DiskState {
+            next_inode: FIRST_SHARED_ID,
+            names: Names::numbered_after(FIRST_SHARED_ID),
+            ..DiskState::in_memory()
+        })
+    }
+
     /// Removes all files from [`Volume::Memory`].
     pub(crate) fn clear_memory(&mut self) {
         self.wipe();
@@ -41,20 +72,21 @@ impl DiskState {
 
     /// Frees the removed files of `volume`, if it is in memory. On a disk, they remain until their
     /// removal is durable.
-    pub(super) fn after_removal(&mut self, volume: Volume) {
-        if volume == Volume::Memory {
+    pub(super) fn after_removal(&mut self, volume: Store) {
+        if volume != Store::Disk {
             self.names.commit_journal(self.names.changes);
             self.drop_unreachable_inodes();
         }
     }
 }
 
-impl Host {
+impl State {
     #[inline]
-    pub(super) fn volume(&mut self, volume: Volume) -> &mut DiskState {
-        match volume {
-            Volume::Disk => &mut self.disk,
-            Volume::Memory => &mut self.memory,
+    pub(super) fn store(&mut self, host: usize, store: Store) -> &mut DiskState {
+        match store {
+            Store::Disk => &mut self.hosts[host].disk,
+            Store::Memory => &mut self.hosts[host].memory,
+            Store::Shared => self.shared.get_or_insert_with(DiskState::shared),
         }
     }
 }
