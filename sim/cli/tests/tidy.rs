@@ -43,6 +43,7 @@ const LAYERS: &[(&str, i32)] = &[
     ("squall-wire", 1),
     ("squall-allocator", 0),
     ("squall-history", 0),
+    ("squall-image", 0),
     ("squall-init", 0),
     ("squall-input", -1),
     ("squall-linear", 0),

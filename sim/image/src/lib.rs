@@ -1,5 +1,28 @@
 //! Reads container images into a cache. Nothing in this crate is part of the API.
+//!
+//! [`Store::fetch`] finds an image, unpacks it if necessary, and returns its directory in the cache.
+//! [`Image::at`] opens that directory. See `docs/internals/images.md` for the design.
 
-/// An unpacked image.
-#[derive(Debug, PartialEq, Eq)]
-pub struct Image {}
+mod cache;
+mod catalog;
+mod compression;
+mod config;
+mod digest;
+mod entries;
+mod image;
+mod index;
+mod limits;
+mod reference;
+mod source;
+mod store;
+#[cfg(test)]
+mod tests;
+mod tools;
+mod tree;
+mod unpack;
+
+pub use config::{Config, Health};
+pub use image::{HostAccess, Image, split_cached_path};
+pub use index::Node;
+pub use reference::is_path;
+pub use store::Store;

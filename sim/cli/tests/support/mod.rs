@@ -3,6 +3,8 @@
 #![allow(dead_code, reason = "each test module uses only some of the helpers")]
 
 pub mod source;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub mod test_image;
 
 use squall_run::{Pack, service};
 use squall_scenario::{Diagnostics, Scenario, Vocabulary};

@@ -25,6 +25,7 @@ mod exception;
 mod executable;
 mod exit;
 mod file;
+mod images;
 mod incidents;
 mod inputs;
 #[doc(hidden)]

@@ -102,6 +102,9 @@ pub struct Image {
     pub(super) opened: BTreeSet<String>,
     /// The error number for each path that could not be opened or listed.
     pub(super) unreadable: BTreeMap<String, i32>,
+    /// The directory of each unpacked container image, by its reference.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) containers: BTreeMap<String, PathBuf>,
 }
 
 impl Image {

@@ -4,6 +4,7 @@
 //! an [`Image`] of what they observe. After [`replace`], they observe nothing but such an image, and
 //! a request that it does not cover aborts the run. Both changes last until this process exits.
 
+pub(crate) mod containers;
 mod image;
 mod recorder;
 mod replica;

@@ -31,6 +31,10 @@ impl Recorder {
         self.lock().clone()
     }
 
+    pub(super) fn add_container(&self, key: &str, dir: &Path) {
+        self.lock().containers.insert(key.into(), dir.into());
+    }
+
     fn lock(&self) -> MutexGuard<'_, Image> {
         self.image.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -44,6 +44,10 @@ impl Replica {
         Ok(Replica { image, root })
     }
 
+    pub(super) fn container(&self, key: &str) -> Option<PathBuf> {
+        self.image.containers.get(key).cloned()
+    }
+
     fn copy_of(&self, path: &str) -> Option<PathBuf> {
         self.image.file(path).map(|_| self.root.join(&path[1..]))
     }
