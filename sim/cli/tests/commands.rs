@@ -18,6 +18,8 @@ mod clones;
 mod command_workloads;
 mod compat;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod container_life;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod dead_threads;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod debugger;

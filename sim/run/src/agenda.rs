@@ -87,6 +87,16 @@ impl Agenda {
         }
     }
 
+    /// Returns the occurrence of a fault and the node, if the first action is a due kill.
+    pub(crate) fn due_kill(&self, now: SimTime) -> Option<(Firing, NodeId)> {
+        match self.actions.first_key_value()? {
+            ((at, _), Action::FollowUp(by, _, Effect::Kill { node, .. })) if *at <= now => {
+                Some((*by, *node))
+            }
+            _ => None,
+        }
+    }
+
     /// Returns whether a fault that has started, other than a change of load, has further effects.
     pub(crate) fn has_follow_ups(&self) -> bool {
         self.actions.values().any(|action| {

@@ -42,7 +42,8 @@ impl CommandFailure {
     }
 
     /// Returns the reason and the last line of output.
-    pub(crate) fn summary(&self) -> String {
+    #[doc(hidden)]
+    pub fn summary(&self) -> String {
         match self.output.last() {
             Some(line) => format!("{} after printing: {line}", self.reason),
             None => self.reason.clone(),

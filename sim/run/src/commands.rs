@@ -128,12 +128,15 @@ impl Commands<'_> {
     }
 
     fn is_ready(self, node: NodeId) -> bool {
-        self.has_started(node) && !self.membership.is_starting(node)
+        let has_completed = self.membership.state(node).has_completed;
+        has_completed || (self.has_started(node) && !self.membership.is_starting(node))
     }
 
     /// Returns the `nodes` that match `on`.
     fn select(self, on: Placement, mut nodes: Vec<NodeId>) -> Vec<NodeId> {
         let plan = &self.context.plan;
+        let jobs = plan.jobs(plan.nodes());
+        nodes.retain(|it| !jobs.contains(it));
         match on {
             Placement::One => nodes.truncate(1),
             Placement::Leader => nodes.retain(|it| Some(*it) == self.context.recorder.leader()),
@@ -374,8 +377,14 @@ impl Commands<'_> {
         broken.sort_by_key(|node| {
             let state = self.membership.state(*node);
             let exits = (state.isolated_failed_starts == 0, state.failed_starts == 0);
+            let is_waiting = state.launches.is_none();
             drop(state);
-            (!self.stays_down(*node), exits, !nodes.contains(node))
+            (
+                !self.stays_down(*node),
+                exits,
+                is_waiting,
+                !nodes.contains(node),
+            )
         });
         let reasons = Vec::from_iter(broken.iter().map(|it| self.describe_unready(*it)));
         let reasons = reasons.join(" | Also not ready: ");

@@ -100,9 +100,11 @@ impl Damage {
     }
 
     /// Returns whether a fault may damage this node's disk: either the undamaged voters would still
-    /// form a quorum, or the plan allows data loss.
+    /// form a quorum, the node is a cache, or the plan allows data loss.
     pub(crate) fn may_destroy(&self, node: NodeId) -> bool {
-        self.context.plan.allow_data_loss
+        let plan = &self.context.plan;
+        plan.allow_data_loss
+            || plan.caches(plan.nodes()).contains(&node)
             || self.with_budget(node, |it, limit| it.allows_damage(node.0.into(), limit))
     }
 

@@ -12,6 +12,7 @@ use crate::{
     call_triggers::{CallTriggers, HeldCall},
     command_clients::STOP_FAULTS,
     freezer::END_FAULTS,
+    grace_periods::GracePeriods,
     interpreter::Interpreter,
     lasting_faults::LastingFaults,
     overlap::{FaultHolds, Firing, stopped_party},
@@ -46,6 +47,7 @@ pub(crate) struct Faults<'r> {
     /// key.
     bound: BTreeMap<String, Vec<Party>>,
     holds: FaultHolds,
+    graces: GracePeriods,
     lasting: LastingFaults,
     processes: ProcessFaults,
     gate: ProgressGate<'r>,
@@ -67,6 +69,7 @@ impl<'r> Faults<'r> {
             unseen: UnseenRestarts::new(context),
             bound: BTreeMap::new(),
             holds: FaultHolds::default(),
+            graces: GracePeriods::default(),
             lasting: LastingFaults::default(),
             processes: ProcessFaults::default(),
             gate: ProgressGate::new(interpreter),
@@ -158,6 +161,15 @@ impl<'r> Faults<'r> {
                     return false;
                 }
                 Some(Admission::Fire) | None => {}
+            }
+            if let Some(kill) = self.agenda.due_kill(context.now())
+                && let Some(delay) = self.graces.delay(self.interpreter, kill)
+            {
+                // Later faults expect the node to have restarted.
+                context.suspend_schedule(delay);
+                self.agenda.suspend(delay);
+                self.agenda.postpone(kill.0, delay);
+                continue;
             }
             match self.agenda.pop_due(context.now()) {
                 Some(Action::Fire(fault, subject)) => self.fire(&fault, subject),
@@ -383,6 +395,9 @@ impl<'r> Faults<'r> {
         if !self.holds.should_apply(firing, &effect, incarnation) {
             return;
         }
+        if let Effect::Stop { node, .. } = effect {
+            self.graces.begin(self.interpreter, firing, node);
+        }
         if let Some(result) = self.interpreter.perform(fault, effect.clone()) {
             self.holds
                 .record(firing, &effect, result, incarnation, boots);
@@ -498,7 +513,7 @@ impl<'r> Faults<'r> {
         if context.plan.repeats_early_faults() {
             self.fired.push((context.now(), fault.clone(), subject));
         }
-        let effects = fault.fault.effects(&view);
+        let mut effects = fault.fault.effects(&view);
         if let Some(name) = &fault.bind {
             // If the target resolves to nothing, the name keeps its previous binding.
             let target_party = fault.fault.resolve_target(&view);
@@ -547,6 +562,8 @@ impl<'r> Faults<'r> {
             self.interpreter
                 .quorum
                 .disturb_until(now + fault.fault.max_duration());
+        } else {
+            GracePeriods::shorten(self.interpreter, &mut effects);
         }
         let (at_once, later): (Vec<_>, Vec<_>) =
             effects.into_iter().partition(|(after, _)| after.is_zero());
@@ -578,8 +595,10 @@ impl<'r> Faults<'r> {
 
     fn view(&self, subject: Option<Party>) -> ClusterView {
         let context = &self.interpreter.context;
+        let mut nodes = self.interpreter.membership.started();
+        nodes.retain(|it| !self.interpreter.membership.state(*it).has_completed);
         ClusterView {
-            nodes: self.interpreter.membership.started(),
+            nodes,
             clients: (1..=context.plan.clients()).map(ClientId).collect(),
             leader: context.recorder.leader(),
             subject,

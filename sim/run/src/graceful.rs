@@ -33,6 +33,8 @@ struct Terms {
     delivery: Option<Duration>,
     /// The shortest grace period in which a node can be expected to finish its requests.
     grace: Duration,
+    /// The grace periods of the nodes that have their own.
+    own_graces: BTreeMap<NodeId, Duration>,
     /// The time for which a fault or a restart affects requests after it has ended.
     aftermath: Duration,
 }
@@ -76,6 +78,10 @@ pub(crate) fn record_restarts(context: &RunContext, membership: &Membership) {
         delivery: is_bounded
             .then(|| (network.latency.0.max + between_zones.unwrap_or_default()) * 3),
         grace: plan.client_options.timeout,
+        own_graces: nodes
+            .iter()
+            .filter_map(|id| Some((*id, membership.state(*id).stop_grace?)))
+            .collect(),
         aftermath: plan.liveness.within,
     };
     for notice in context.recorder.inspect(|history| terms.assess(history)) {
@@ -135,6 +141,7 @@ impl Terms {
         let own = restarts
             .iter()
             .rfind(|it| it.node == node && it.fault == effect.fault.id);
+        let grace = self.own_graces.get(&node).unwrap_or(&self.grace);
         match effect.change {
             Change::Stop { .. } if self.guaranteed.contains(&node) => {
                 let is_alone = restarts.last().is_none_or(|it| it.is_back);
@@ -147,7 +154,7 @@ impl Terms {
                 }));
                 is_alone
             }
-            Change::Kill => own.is_some_and(|it| at.since(it.signalled) >= self.grace),
+            Change::Kill => own.is_some_and(|it| at.since(it.signalled) >= *grace),
             Change::Boot => own.is_some(),
             _ => false,
         }

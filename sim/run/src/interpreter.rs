@@ -7,7 +7,7 @@ use crate::{
 };
 use squall_effect::{
     Admin, ClockChange, DiskChange, Effect, Exemption, FailpointAction, Http2Change, Party,
-    PowerLoss,
+    PowerLoss, Signal,
 };
 use squall_history::{
     EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
@@ -197,6 +197,13 @@ impl Interpreter {
         }
     }
 
+    /// Returns the name of the signal that the node's program gets for `signal`.
+    fn signal_name(&self, node: NodeId, signal: Signal) -> String {
+        let own = self.membership.state(node).stop_signal.clone();
+        own.filter(|_| signal == Signal::Terminate)
+            .unwrap_or_else(|| signal.to_string())
+    }
+
     fn on_process(&self, fault: &FaultRef, effect: Effect) -> Outcome {
         use EffectResult::{Armed, NoTarget, NotHit, Started, Stopped};
         let machine = &self.context.machine;
@@ -204,13 +211,14 @@ impl Interpreter {
             Effect::Kill { node, power_loss } => {
                 let change =
                     power_loss.map_or(Change::Kill, |unsynced| Change::PowerLoss { unsynced });
+                self.membership.state(node).is_data_suspect |= power_loss.is_some();
                 let ran = machine.end(machine.node(node), power_loss);
                 (on(node), change, if_done(ran, Started))
             }
             Effect::Stop { node, signal } => (
                 on(node),
                 Change::Stop {
-                    signal: signal.to_string(),
+                    signal: self.signal_name(node, signal),
                 },
                 if_done(machine.signal(machine.node(node), signal), Started),
             ),

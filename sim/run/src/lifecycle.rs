@@ -7,6 +7,7 @@ use squall_history::{
 };
 use squall_machine::Process;
 use std::{
+    collections::BTreeMap,
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
@@ -51,6 +52,18 @@ pub(crate) struct NodeState {
     pub(crate) test_end: Option<bool>,
     /// The standard output of a test program.
     pub(crate) test_output: String,
+    /// The number of the program's starts since a cache was last emptied, if it has ever started.
+    pub(crate) launches: Option<u32>,
+    /// True once the node's job has succeeded.
+    pub(crate) has_completed: bool,
+    /// True if a cache must be emptied at its next boot.
+    pub(crate) is_data_suspect: bool,
+    /// The digest of the image of the last boot.
+    pub(crate) image: Option<String>,
+    /// The name of the signal that replaces SIGTERM.
+    pub(crate) stop_signal: Option<String>,
+    /// The grace period that replaces those of faults.
+    pub(crate) stop_grace: Option<Duration>,
     requested_restarts: u32,
     /// True while a fault makes the disk return errors or, for a binary, makes it full.
     is_failing: bool,
@@ -101,6 +114,8 @@ pub struct Lifecycle {
     pub(crate) context: Arc<RunContext>,
     pub(crate) node: NodeId,
     pub(crate) state: SharedState,
+    /// The states of all nodes.
+    pub(crate) states: Arc<BTreeMap<NodeId, SharedState>>,
     pub(crate) restarts: Arc<RestartQueue>,
 }
 

@@ -63,7 +63,7 @@ pub(crate) struct Membership {
     /// The nodes whose removal has been requested.
     leaving: Mutex<BTreeSet<NodeId>>,
     hooks: BTreeMap<NodeId, Arc<Mutex<NodeHooks>>>,
-    states: BTreeMap<NodeId, SharedState>,
+    states: Arc<BTreeMap<NodeId, SharedState>>,
     restarts: Arc<RestartQueue>,
     /// A token of which each running action, and a setup during faults, holds a clone.
     pub(crate) commands: Arc<()>,
@@ -92,7 +92,7 @@ impl Membership {
             joined: AtomicU32::new(0),
             leaving: Mutex::default(),
             hooks,
-            states,
+            states: Arc::new(states),
             restarts: Arc::default(),
             commands: Arc::default(),
         }
@@ -170,6 +170,7 @@ impl Membership {
                     context: self.context.clone(),
                     node: id,
                     state: self.states[&id].clone(),
+                    states: self.states.clone(),
                     restarts: self.restarts.clone(),
                 },
                 hooks,

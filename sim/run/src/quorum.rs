@@ -337,8 +337,19 @@ impl QuorumMonitor {
     }
 }
 
-/// Returns a largest subset of `nodes` in which every pair is connected.
+/// Returns a largest subset of `nodes` in which every pair is connected. In a large cluster with many
+/// cuts, the subset may be smaller, which only weakens what the run requires.
 fn largest_clique(nodes: &[NodeId], connected: &dyn Fn(NodeId, NodeId) -> bool) -> Vec<NodeId> {
+    let mut branches = 4_096;
+    search_clique(nodes, connected, &mut branches)
+}
+
+/// Tries to leave out a node at most `branches` times.
+fn search_clique(
+    nodes: &[NodeId],
+    connected: &dyn Fn(NodeId, NodeId) -> bool,
+    branches: &mut u32,
+) -> Vec<NodeId> {
     let Some((last, others)) = nodes.split_last() else {
         return vec![];
     };
@@ -347,12 +358,17 @@ fn largest_clique(nodes: &[NodeId], connected: &dyn Fn(NodeId, NodeId) -> bool) 
         .copied()
         .filter(|other| connected(*last, *other))
         .collect();
-    let mut with_last = largest_clique(&neighbours, connected);
+    let mut with_last = search_clique(&neighbours, connected, branches);
     with_last.push(*last);
-    if neighbours.len() == others.len() {
+    if neighbours.len() == others.len() || *branches == 0 {
         return with_last;
     }
-    std::cmp::max_by_key(largest_clique(others, connected), with_last, Vec::len)
+    *branches -= 1;
+    std::cmp::max_by_key(
+        search_clique(others, connected, branches),
+        with_last,
+        Vec::len,
+    )
 }
 
 #[cfg(test)]

@@ -111,7 +111,8 @@ impl Topology {
     }
 
     fn link(&self, from: NodeId, to: NodeId) -> Option<(Role, Role)> {
-        self.role(from).zip(self.role(to)).filter(|_| from != to)
+        let service = |node| self.role(node).filter(|it| !self.roles[*it].is_job);
+        service(from).zip(service(to)).filter(|_| from != to)
     }
 
     fn sent(&self, from: Role, to: Role) -> u64 {

@@ -22,6 +22,8 @@ pub struct Container {
     pub has_init: bool,
     /// The name that the node reports as its own, instead of one such as `n1`.
     pub host_name: Option<String>,
+    /// The signal that the program gets instead of a fault's SIGTERM.
+    pub stop_signal: Option<i32>,
 }
 
 /// A user with its groups.

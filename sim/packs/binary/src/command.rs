@@ -2,8 +2,8 @@
 
 use crate::{
     file::Command,
+    launch::Launch,
     output::shorten,
-    programs::Launch,
     startup::{note_line, notes},
     template::{Template, Values},
     transcript::Transcript,

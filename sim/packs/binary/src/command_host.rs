@@ -4,7 +4,8 @@ use crate::{
     command::Invocation,
     file::{ClientCommand, Document, SystemFile, Topology, with_params},
     incidents::{Host, Monitor},
-    programs::{Launch, client_command_program},
+    launch::Launch,
+    programs::client_command_program,
     protocol::nodes_variable,
     transcript::Transcript,
 };
@@ -19,7 +20,7 @@ use squall_scenario::{
     BinarySystem,
     faults::{Family, REGISTRY},
 };
-use squall_supervisor::{CommandRunner, Program, RunOptions, Traffic};
+use squall_supervisor::{CommandRunner, Program, RunOptions, Traffic, internal::container_mut};
 use std::{
     collections::BTreeMap,
     net::IpAddr,
@@ -81,7 +82,11 @@ impl CommandPrograms {
         if all.is_empty() {
             return Ok(None);
         }
-        let shell = client_command_program(file, "/bin/sh", &[], &[])?;
+        let mut shell = client_command_program(file, "/bin/sh", &[], &[])?;
+        if shell.has_image() {
+            // The image's user may be unable to write to `/run`.
+            container_mut(&mut shell.program).user.id = 0;
+        }
         Ok(Some(CommandPrograms { shell, all }))
     }
 

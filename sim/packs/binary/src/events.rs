@@ -21,6 +21,18 @@ pub(crate) const NODE_EXITED: Event = Event::custom(&EventKind {
     about: "a node's program exited by itself, and the system file's `restart` starts it again",
 });
 
+pub(crate) const JOB_COMPLETED: Event = Event::custom(&EventKind {
+    name: "job-completed",
+    subject: Some(EventSubject::Node),
+    about: "the program of a job exited with 0",
+});
+
+pub(crate) const CACHE_EMPTIED: Event = Event::custom(&EventKind {
+    name: "cache-emptied",
+    subject: Some(EventSubject::Node),
+    about: "a node of a cache lost its data, after a power loss or because it could not start",
+});
+
 /// The events that every system file has.
 pub(crate) const ALL: [Event; 3] = [NODE_READY, NODE_UPGRADED, NODE_EXITED];
 

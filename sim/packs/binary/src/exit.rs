@@ -19,6 +19,8 @@ pub(crate) struct Circumstances {
     pub(crate) is_joining: bool,
     /// True if this is the first process of an initial node, and it has not been ready yet.
     pub(crate) is_first_start: bool,
+    /// True if the program exited with 0.
+    pub(crate) is_success: bool,
     /// The system file's restart policy, unless restarts have not helped the node to start.
     pub(crate) restart: Option<Restart>,
 }
@@ -49,6 +51,7 @@ pub(crate) fn conclude(cause: &Cause, node: Circumstances) -> Conclusion {
     let is_crash = !matches!(cause, Cause::Error(_));
     let is_restarted = match node.restart {
         Some(Restart::Always) => true,
+        Some(Restart::OnFailure) => !node.is_success,
         Some(Restart::OnExit) => !is_crash,
         Some(Restart::Never) | None => false,
     };

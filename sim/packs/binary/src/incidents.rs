@@ -23,7 +23,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
         Arc, Mutex, MutexGuard,
-        atomic::{AtomicU16, Ordering},
+        atomic::{AtomicBool, AtomicU16, Ordering},
     },
     time::Duration,
 };
@@ -44,6 +44,8 @@ pub(crate) struct Monitor {
     expected: Vec<ExpectedFailure>,
     /// Set once the node is ready, or the client has had a successful operation.
     pub(crate) ready: Readiness,
+    /// Set while a cache starts from data that a fault may have torn.
+    pub(crate) is_loading_cache: AtomicBool,
     /// Notified when a program sends the setup message.
     pub(crate) setup_complete: Notify,
     recorded: Mutex<Vec<Incident>>,
@@ -92,6 +94,7 @@ impl Monitor {
             host,
             expected: expected.to_vec(),
             ready: Readiness::default(),
+            is_loading_cache: AtomicBool::new(false),
             setup_complete: Notify::new(),
             recorded: Mutex::default(),
             disruption: Mutex::default(),
@@ -347,7 +350,12 @@ impl Monitor {
         let is_excused = self.excuses_death(&thread.error, is_done);
         let mut incident = thread.into_incident();
         incident.is_expected = is_excused;
-        if !is_main && !matches!(self.host, Host::Node(_, Restart::Always)) {
+        if !is_main
+            && !matches!(
+                self.host,
+                Host::Node(_, Restart::Always | Restart::OnFailure)
+            )
+        {
             return self.record(incident);
         }
         // If the process is about to exit, the rules for exits apply instead.
@@ -373,6 +381,7 @@ impl Monitor {
         // A sanitizer or a wrapper script exits with an error after the actual failure.
         let is_consequence = crash.nature == Nature::ErrorExit && self.has_failed();
         let is_expected = is_consequence
+            || self.is_loading_cache.load(Ordering::Relaxed)
             || self.has_disk_failed()
             || self.may_follow_outage(self.nature(&crash), end.outage());
         let mut identity = crash.identity;
@@ -388,7 +397,10 @@ impl Monitor {
         incident
             .output
             .extend(unavailable_note(end.unavailable).map(note_line));
-        if !matches!(self.host, Host::Node(_, Restart::Always)) {
+        if !matches!(
+            self.host,
+            Host::Node(_, Restart::Always | Restart::OnFailure)
+        ) {
             return self.record(incident);
         }
         // The policy covers a crash that a wrapper script passes on. This task then ends with the node.

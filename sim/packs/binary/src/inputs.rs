@@ -35,9 +35,7 @@ impl HostInputs for Inputs {
         let client = document.client.iter();
         let client = client.flat_map(|it| client_program(file, &it.binary, &it.mounts));
         let (client, commands) = (Vec::from_iter(client), CommandPrograms::find(file));
-        let of_nodes = roles
-            .iter()
-            .flat_map(|it| it.commands.values().chain(&it.upgrade).chain([&it.first]));
+        let of_nodes = roles.iter().flat_map(|it| it.launches());
         let of_commands = commands.iter().flatten().flat_map(|it| it.programs());
         let all = of_nodes.chain(&client).map(|it| &it.program);
         format!("{:?}", Vec::from_iter(all.chain(of_commands)))

@@ -13,9 +13,11 @@
 //! # Ok::<(), squall_binary::Error>(())
 //! ```
 
+mod accounts;
 mod command;
 mod command_host;
 mod compat;
+mod container;
 mod crash;
 mod dead_thread;
 mod disruption;
@@ -25,14 +27,17 @@ mod exception;
 mod executable;
 mod exit;
 mod file;
+mod health;
 mod images;
 mod incidents;
 mod inputs;
 #[doc(hidden)]
 pub mod internal;
 mod interpreter;
+mod launch;
 mod needs;
 mod node;
+mod node_disk;
 mod nodes;
 mod outage;
 mod output;
@@ -43,6 +48,7 @@ mod python_installation;
 mod root_cause;
 mod sanitizer;
 mod sdk;
+mod start_order;
 mod startup;
 mod stuck;
 mod template;

@@ -79,7 +79,9 @@ impl HostNeeds {
             &overrides.role_binaries,
         );
         let upgrade = (
-            kind.upgrade.as_ref().map(|upgrade| &upgrade.binary),
+            kind.upgrade
+                .as_ref()
+                .and_then(|upgrade| upgrade.binary.as_ref()),
             overrides
                 .upgrade_binary
                 .as_ref()

@@ -2,14 +2,18 @@
 
 use crate::{
     command::Invocation,
-    events::{self, NODE_EXITED, NODE_READY, NODE_UPGRADED},
+    events::{self, CACHE_EMPTIED, JOB_COMPLETED, NODE_EXITED, NODE_READY, NODE_UPGRADED},
     exit::{Circumstances, Conclusion, conclude},
-    file::{Boot, Command, Document, NodeKind, Pattern, Restart, Topology, with_params},
+    file::{
+        Boot, Command, Document, NodeKind, Pattern, Restart, StopSignal, Topology, with_params,
+    },
+    health::HealthCheck,
     incidents::{Host, Monitor},
+    node_disk::set_up_disk,
     output::{Cause, OutputSummary, generalize, observations},
     programs::RolePrograms,
+    start_order::{await_dependencies, dependent_role},
     startup,
-    template::Values,
     test_program::{TestRun, with_output_variable},
     test_selection::{select, with_selection},
 };
@@ -20,15 +24,16 @@ use squall_history::{
 };
 use squall_machine::{AbortKind, Process};
 use squall_run::{
-    BoxFuture, CommandFailure, Lifecycle, NodeContext, Reporter, SimDisk, SimEnv,
+    BoxFuture, CommandFailure, Lifecycle, NodeContext, Reporter, SimEnv,
     protocol::{Member, Ports, Protocol, Readiness},
 };
 use squall_scenario::CommandSpec;
-use squall_supervisor::{CommandRunner, Exit, Program, RunOptions, UnavailableCalls};
+use squall_supervisor::{
+    CommandRunner, Exit, Program, RunOptions, UnavailableCalls, internal::container,
+};
 use std::{
-    io,
     net::SocketAddr,
-    sync::{Arc, Mutex, MutexGuard},
+    sync::{Arc, Mutex, MutexGuard, atomic::Ordering::Relaxed},
     time::Duration,
 };
 
@@ -43,6 +48,9 @@ const EARLY_EXIT: Duration = Duration::from_secs(2);
 
 /// The interval between attempts to connect to a node that is starting.
 const CONNECT_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The grace period of a container that specifies none.
+const CONTAINER_GRACE: Duration = Duration::from_secs(10);
 
 /// Everything that is needed to boot the nodes of one system file.
 pub(crate) struct Launcher {
@@ -62,6 +70,8 @@ struct Progress {
     reporter: Reporter,
     is_upgraded: bool,
     ready: Readiness,
+    /// For a node with a health check, set once a line has matched `ready`.
+    has_matched: Option<Readiness>,
     monitor: Arc<Monitor>,
     output: Arc<Mutex<OutputSummary>>,
 }
@@ -112,7 +122,10 @@ impl Progress {
         let is_match = |ready: &Pattern| ready.0.is_match(line);
         if !self.is_ready() && kind.ready.as_ref().is_some_and(is_match) {
             self.lifecycle.set_recovered();
-            self.set_ready();
+            match &self.has_matched {
+                Some(flag) => flag.set(),
+                None => self.set_ready(),
+            }
         }
     }
 
@@ -120,11 +133,65 @@ impl Progress {
     fn set_starting(&self, kind: &NodeKind) {
         let symptom = match kind.ready {
             Some(_) => "no line of its output matched `ready`".to_string(),
+            None if kind.is_job => "it is a job, and has not exited with 0".to_string(),
             None => format!(
                 "it never responded on port {} (`ports.client`) of `{{ip}}`",
                 kind.ports.client()
             ),
         };
+        self.set_symptom(kind, symptom);
+    }
+
+    /// Runs the health check until it passes. `dependent` is a role that waits for that.
+    async fn await_health(
+        self,
+        (check, command): (HealthCheck, Invocation),
+        runner: CommandRunner,
+        kind: NodeKind,
+        dependent: Option<String>,
+    ) {
+        let (started, is_first) = (SimEnv::now(), !self.lifecycle.was_ever_ready());
+        if let (Some(_), Some(flag)) = (&kind.ready, &self.has_matched) {
+            flag.wait().await;
+        }
+        self.set_symptom(&kind, "its first health check has not ended".to_string());
+        let mut failures = 0;
+        loop {
+            SimEnv::sleep(check.pause(SimEnv::now().since(started), is_first)).await;
+            failures += u32::from(SimEnv::now().since(started) >= check.start_period);
+            let Err(failure) = command.clone().run(&runner).await else {
+                return self.set_ready();
+            };
+            let symptom = format!("its health check {}", failure.summary());
+            if let Some(role) = &dependent
+                && is_first
+                && failures >= check.retries
+                && !self.lifecycle.has_had_faults()
+            {
+                let (program, excerpt) = (describe(&kind), self.output().excerpt());
+                let reason = format!(
+                    "`{role}` cannot start, because {program} is unhealthy (`retries` is \
+                     {failures}): {symptom}. {excerpt}"
+                );
+                _ = abort(&reason).await;
+            }
+            self.set_symptom(&kind, symptom);
+        }
+    }
+
+    /// Treats every exit as a rejection of the cache's data, until the node has been ready for a while.
+    fn begin_loading_cache(&self) {
+        let monitor = self.monitor.clone();
+        monitor.is_loading_cache.store(true, Relaxed);
+        drop(SimEnv::spawn(async move {
+            monitor.ready.wait().await;
+            // A server may listen before it reads its files.
+            SimEnv::sleep(EARLY_EXIT).await;
+            monitor.is_loading_cache.store(false, Relaxed);
+        }));
+    }
+
+    fn set_symptom(&self, kind: &NodeKind, symptom: String) {
         let (program, output) = (describe(kind), self.output.clone());
         let unavailable = self.unavailable.clone();
         self.lifecycle.set_starting(move || {
@@ -138,6 +205,7 @@ impl Progress {
 /// Returns the subject of a message about the program of `kind`.
 fn describe(kind: &NodeKind) -> String {
     match &kind.role {
+        Some(role) if kind.is_job => format!("the job `{role}`"),
         Some(role) => format!("the program of the role `{role}`"),
         None => "the program".to_string(),
     }
@@ -170,6 +238,14 @@ impl Launcher {
             .upgrade
             .as_ref()
             .filter(|_| lifecycle.is_upgraded());
+        let version = upgrade.unwrap_or(&programs.first);
+        let launch = version.main.with_cpus(node.cpus());
+        let container = container(&launch.program);
+        let grace = kind.container.stop.as_ref().and_then(|it| it.grace);
+        lifecycle.set_stop(
+            container.stop_signal.map(|it| StopSignal(it).to_string()),
+            grace.or(launch.has_image().then_some(CONTAINER_GRACE)),
+        );
         let host = Host::Node(lifecycle.clone(), kind.restart);
         let monitor = Monitor::of_node(host, &self.document);
         let progress = Progress {
@@ -177,17 +253,21 @@ impl Launcher {
             reporter: node.reporter.clone(),
             is_upgraded: upgrade.is_some(),
             ready: monitor.ready.clone(),
+            has_matched: version.health.as_ref().map(|_| Readiness::default()),
             monitor,
             output: Arc::default(),
             unavailable: UnavailableCalls::default(),
         };
         progress.set_starting(kind);
-        match self.protocol {
+        match self.protocol.filter(|_| !kind.is_job) {
             Some(protocol) => protocol.attach(&node, ports, progress.ready.clone()),
             // There is no state to compare, so the run need not wait for the nodes to converge.
             None => node.on_probe(Vec::new),
         }
 
+        if lifecycle.has_completed() {
+            return stay_completed(lifecycle).await;
+        }
         if !node.joins && lifecycle.is_first_boot() {
             lifecycle.set_starting(|| {
                 "the run ended before `stagger` let this node start. Lower `stagger` in the system \
@@ -195,8 +275,9 @@ impl Launcher {
                     .to_string()
             });
             SimEnv::sleep(self.document.stagger.saturating_mul(node.id.0 - 1)).await;
-            progress.set_starting(kind);
         }
+        await_dependencies(kind, &topology, lifecycle).await;
+        progress.set_starting(kind);
         let Some(members) = self.join(&node, ports).await else {
             return Ok(());
         };
@@ -209,24 +290,26 @@ impl Launcher {
             topology.node_values(&own, &kind.peers, &boot),
             node.params(),
         );
-        let preparation = kind
-            .prepare
-            .as_ref()
-            .filter(|_| lifecycle.begin_preparing());
-        if let Err(error) = install_files(kind, &values, &node.disk) {
+        if kind.is_cache && lifecycle.discard_suspect_data() {
+            node.reporter
+                .report(events::observation(CACHE_EMPTIED.name()));
+        }
+        let is_new = (kind.prepare.is_some() || launch.has_image()) && lifecycle.begin_preparing();
+        let preparation = kind.prepare.as_ref().filter(|_| is_new);
+        if preparation.is_none() {
+            lifecycle.set_prepared();
+        }
+        if let Err(error) = set_up_disk(&node, (kind, container), &values, is_new) {
             return abort(&format!("cannot write the system file's `files`: {error}")).await;
         }
-        let launch = upgrade.unwrap_or(&programs.first).with_cpus(node.cpus());
         let (args, env) = kind.command(progress.is_upgraded);
         let mut program = launch.with(args, env, &values);
         let invoke = |label: String, command: &Command| {
-            Invocation::new(
-                label,
-                command,
-                &programs.commands[&command.program()].with_cpus(node.cpus()),
-                env,
-                &values,
-            )
+            let launch = version.commands.get(&command.program());
+            let launch = launch.ok_or_else(|| {
+                CommandFailure::new("needs the image of another role".to_string())
+            })?;
+            Invocation::new(label, command, &launch.with_cpus(node.cpus()), env, &values)
         };
         if let Some(command) = preparation {
             let prepared = prepare(
@@ -276,9 +359,32 @@ impl Launcher {
         if self.document.setup.is_some() || self.document.commands().next().is_some() {
             let commands = self.document.commands();
             let all = commands.map(|(spec, it)| (spec.clone(), invoke(spec.to_string(), it)));
-            accept_commands(&node, all.collect(), CommandRunner::beside(&mut options));
+            let runner = CommandRunner::beside(&mut options);
+            if let Some((check, launch)) = &version.health {
+                let (label, launch) = (
+                    "the health check".to_string(),
+                    launch.with_cpus(node.cpus()),
+                );
+                let command = Invocation::new(label, &check.command, &launch, env, &values);
+                let command =
+                    command.expect("placeholders are checked when the system file is parsed");
+                let (health, dependent) =
+                    ((check.clone(), command), dependent_role(&self.kinds, kind));
+                drop(SimEnv::spawn(progress.clone().await_health(
+                    health,
+                    runner.clone(),
+                    kind.clone(),
+                    dependent,
+                )));
+            }
+            if !kind.is_job {
+                accept_commands(&node, all.collect(), runner);
+            }
         }
-        if kind.ready.is_none() {
+        if lifecycle.note_launch() > 0 && kind.is_cache && lifecycle.has_had_faults() {
+            progress.begin_loading_cache();
+        }
+        if kind.ready.is_none() && version.health.is_none() && !kind.is_job {
             let (serving, progress) = (self.until_serving(kind, &node, ports), progress.clone());
             // Without a protocol, a node need not listen. One that does may still be about to.
             let (monitor, may_not_listen) =
@@ -304,6 +410,27 @@ impl Launcher {
             .filter(|_| !lifecycle.has_joined() && !lifecycle.is_first_boot())
             .inspect(|process| _ = process.take_contacts());
         let exit = squall_supervisor::run_with(program.clone(), options, on_output).await;
+        if !lifecycle.was_signalled() {
+            if kind.is_job && matches!(exit, Exit::Code(0)) {
+                node.reporter
+                    .report(events::observation(JOB_COMPLETED.name()));
+                return stay_completed(lifecycle).await;
+            }
+            let rejects_data = progress.monitor.is_loading_cache.load(Relaxed)
+                || (kind.is_cache && lifecycle.is_disk_damaged());
+            if rejects_data {
+                lifecycle.distrust_data();
+            }
+            // Like a setup step, a job is repeated if a fault may explain its failure.
+            if rejects_data
+                || (kind.is_job
+                    && !self.is_calm(lifecycle)
+                    && !matches!(progress.output().cause(exit), Cause::Panic(_)))
+            {
+                lifecycle.restart_soon();
+                return Ok(());
+            }
+        }
         // Without the guarantee, even a successful exit may cut a response short.
         let graceful = self.document.guarantees.to_guarantees().graceful_restarts;
         if matches!(exit, Exit::Code(0))
@@ -317,7 +444,9 @@ impl Launcher {
             let is_isolated = retrying.is_some_and(|process| process.take_contacts().is_empty());
             lifecycle.note_failed_start(is_early && is_isolated);
         }
-        let hint = || startup::hidden_path(&program, &launch.dir, &node.disk);
+        let hint = || {
+            startup::hidden_path(&program, &launch.dir, &node.disk).filter(|_| !launch.has_image())
+        };
         finish(&progress, kind, &program, node.joins, exit, is_early, hint).await
     }
 
@@ -365,6 +494,12 @@ fn until_listening(node: &NodeContext, port: u16) -> BoxFuture<'static, ()> {
             SimEnv::sleep(CONNECT_INTERVAL).await;
         }
     })
+}
+
+/// Leaves the host of a finished job idle.
+async fn stay_completed(lifecycle: &Lifecycle) -> Result<(), String> {
+    lifecycle.set_completed();
+    std::future::pending().await
 }
 
 /// Runs the node's `prepare` command, and syncs its files.
@@ -421,19 +556,6 @@ fn accept_commands(
     });
 }
 
-/// Writes the system file's `files` if the disk is new.
-fn install_files(kind: &NodeKind, values: &Values, disk: &SimDisk) -> io::Result<()> {
-    if kind.files.is_empty() || !disk.read_dir("")?.is_empty() {
-        return Ok(());
-    }
-    kind.files
-        .iter()
-        .try_for_each(|(path, file)| match path.strip_suffix('/') {
-            Some(dir) => disk.install_dir(dir),
-            None => disk.install_file(path, &file.expand(values)),
-        })
-}
-
 /// Records the program's exit. An error is a fatal exit, which the `no-panic` checker accepts only
 /// after a disk fault. `hint` may explain why the program could not start. `is_early` is true if the
 /// program ran only briefly, although there were no faults.
@@ -460,6 +582,7 @@ async fn finish(
         lost_process: progress.monitor.disruption().has_occurred,
         is_joining: joins && !lifecycle.has_joined(),
         is_first_start: (never_started && lifecycle.is_first_boot()) || has_timed_out,
+        is_success: matches!(exit, Exit::Code(0)),
         restart: Some(kind.restart).filter(|_| !has_timed_out),
     };
     let conclusion = conclude(&cause, circumstances);
@@ -522,10 +645,12 @@ async fn finish(
                 .or_else(hint)
                 .unwrap_or_else(|| check.to_string());
             let program = describe(kind);
-            abort(&format!(
-                "{program} {exit} before it was ready. {hint} {excerpt}"
-            ))
-            .await
+            let problem = if kind.is_job {
+                "instead of succeeding"
+            } else {
+                "before it was ready"
+            };
+            abort(&format!("{program} {exit} {problem}. {hint} {excerpt}")).await
         }
         Conclusion::Panic => {
             Process::crash(announce(notes()));

@@ -4,9 +4,10 @@ use crate::{
     command_host::{self, CommandPrograms},
     error::Error,
     events,
-    file::{Document, NODES_MAX, NodeKind, Restart, SystemFile, Topology, insert_waits},
+    file::{Document, NodeKind, Restart, SystemFile, Topology, insert_waits},
     node::Launcher,
-    programs::{Overrides, node_programs},
+    programs::{Overrides, RolePrograms, node_programs},
+    start_order,
     test_selection::starts_early,
 };
 use squall_history::{Dependency, DependencyKind, Event, NodeId};
@@ -14,7 +15,7 @@ use squall_run::{
     BoxFuture, Capabilities, CommandHost, CommandHostContext, NodeContext, Nodes, Profile,
     protocol::Protocol,
 };
-use squall_scenario::{BinarySystem, NodeRole, faults::Requirement};
+use squall_scenario::{BinarySystem, NodeRole, faults::Requirement, internal::NODES_MAX};
 use squall_supervisor::{Forked, Snapshot};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 
@@ -60,12 +61,24 @@ impl BinaryNodes {
         if kinds.iter().any(|kind| kind.restart != Restart::Never) {
             events.push(events::NODE_EXITED);
         }
+        if kinds.iter().any(|kind| kind.is_job) {
+            events.push(events::JOB_COMPLETED);
+        }
+        if kinds.iter().any(|kind| kind.is_cache) {
+            events.push(events::CACHE_EMPTIED);
+        }
         for (name, _) in kinds.iter().flat_map(|kind| &kind.events) {
             if events.iter().all(|known| known.name() != name) {
                 events.push(events::declare(name));
             }
         }
         let mut limits = limits(&file.document, &kinds, service, protocol.is_some());
+        let found = programs.as_deref().unwrap_or_default();
+        limits.setup_wait = file
+            .document
+            .setup
+            .is_some()
+            .then(|| setup_wait(&file.document, &kinds, found));
         limits.param_overrides = file.param_overrides;
         let builtin = events
             .iter()
@@ -158,16 +171,28 @@ impl Nodes for BinaryNodes {
                 None => String::new(),
             };
             if let Some(upgrade) = &programs.upgrade {
-                all.extend(upgrade.dependencies(&format!("{role}upgrade "), kind.command(true).0));
+                all.extend(
+                    upgrade
+                        .main
+                        .dependencies(&format!("{role}upgrade "), kind.command(true).0),
+                );
             }
-            all.extend(programs.first.dependencies(&role, kind.command(false).0));
+            if let Some((check, launch)) = &programs.first.health {
+                all.extend(launch.dependencies(&format!("{role}health "), check.command.args()));
+            }
+            all.extend(
+                programs
+                    .first
+                    .main
+                    .dependencies(&role, kind.command(false).0),
+            );
         }
         all
     }
 
     fn file_hashes(&self, path: &str) -> Vec<String> {
         let roles = self.launcher.programs.iter().flatten();
-        let all = roles.flat_map(|it| it.commands.values().chain(&it.upgrade).chain([&it.first]));
+        let all = roles.flat_map(RolePrograms::launches);
         let commands = self.commands.iter().flat_map(CommandPrograms::programs);
         squall_supervisor::file_hashes(all.map(|it| &it.program).chain(commands), path)
     }
@@ -214,7 +239,7 @@ fn command_dependencies(launcher: &Launcher) -> Vec<Dependency> {
         .zip(launcher.programs.iter().flatten())
     {
         for command in launcher.document.commands_of(kind) {
-            let launch = &programs.commands[&command.program()];
+            let launch = &programs.first.commands[&command.program()];
             let (_, args) = distinct
                 .entry(command.program())
                 .or_insert((launch, Vec::new()));
@@ -227,14 +252,19 @@ fn command_dependencies(launcher: &Launcher) -> Vec<Dependency> {
 }
 
 /// Returns the longest time that a node may need to become ready for the first time.
-fn setup_wait(document: &Document, kinds: &[NodeKind]) -> Duration {
+fn setup_wait(document: &Document, kinds: &[NodeKind], programs: &[RolePrograms]) -> Duration {
     let prepare = kinds
         .iter()
         .flat_map(|kind| &kind.prepare)
         .map(|it| it.timeout);
     let own =
         START_TIME + prepare.max().unwrap_or_default() + document.failover.unwrap_or_default();
-    own.saturating_add(document.stagger.saturating_mul(NODES_MAX - 1))
+    let of_role = |index: usize| {
+        let health = programs.get(index).and_then(|it| it.first.health.as_ref());
+        own + health.map_or(Duration::ZERO, |(check, _)| check.allowance())
+    };
+    let total = start_order::total_time(kinds, &Vec::from_iter((0..kinds.len()).map(of_role)));
+    total.saturating_add(document.stagger.saturating_mul(NODES_MAX - 1))
 }
 
 /// Returns the roles, and the faults and settings that scenarios can use with the system file.
@@ -247,7 +277,12 @@ fn limits(
     let mut limits = BinarySystem::new(&document.name.0, service);
     let roles = kinds.iter().filter_map(|kind| {
         let role = NodeRole::new(kind.role.as_ref()?, kind.count, kind.serves_clients);
-        Some(role.with_program(kind.binary.as_ref().map_or("", |it| &it.0)))
+        let (image, binary) = kind.source(false);
+        let program = Vec::from_iter(image.into_iter().chain(binary).map(|it| &*it.0)).join(" ");
+        Some(
+            role.with_program(&program)
+                .with_purpose(kind.is_job, kind.is_cache),
+        )
     });
     limits.roles = roles.collect();
     limits.allows_no_workload = !document.has_protocol();
@@ -260,10 +295,6 @@ fn limits(
         insert_waits(&items.0, &mut limits.commands);
     }
     limits.expects_setup_message = document.templates.is_some();
-    limits.setup_wait = document
-        .setup
-        .is_some()
-        .then(|| setup_wait(document, kinds));
     limits.is_match = |pattern, text| match regex_lite::Regex::new(pattern) {
         Ok(regex) => Ok(regex.is_match(text)),
         Err(error) => Err(error.to_string()),

@@ -44,6 +44,13 @@ impl Template {
         }
     }
 
+    /// Returns text in which braces have no meaning.
+    pub(crate) fn literal(text: &str) -> Template {
+        let mut template = Template::empty(text);
+        template.push(text);
+        template
+    }
+
     fn push(&mut self, text: &str) {
         match self.pieces.last_mut() {
             Some(Piece::Text(last)) => last.push_str(text),

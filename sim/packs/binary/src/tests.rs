@@ -102,9 +102,9 @@ fn errors_in_a_system_file_have_a_location() {
         ("files: { a: { from: absent } }", "cannot copy absent"),
         ("files: { a: { from: /dev/zero } }", "not a regular file"),
         ("nodes: { first: {} }", "reserved for the first node"),
-        ("nodes: { a.b: {} }", "not a valid name for a role"),
+        ("nodes: { a/b: {} }", "not a valid name for a role"),
         ("nodes: { a: {}, b: {} }", "only one role can omit `count`"),
-        ("nodes: { a: { count: 9 }, b: {} }", "at most 9 nodes"),
+        ("nodes: { a: { count: 64 }, b: {} }", "at most 64 nodes"),
         (
             "nodes: { a: { clients: false } }",
             "every role has `clients: false`",

@@ -81,6 +81,7 @@ fn request(id: u64, from: u64, to: u64, code: Option<&str>) -> Timed {
 fn dropped(parts: &[Timed]) -> Vec<usize> {
     let nodes = |ids: &[u32]| ids.iter().copied().map(NodeId).collect();
     let terms = Terms {
+        own_graces: BTreeMap::new(),
         guaranteed: nodes(&[1, 2, 3]),
         contacts: nodes(&[1]),
         irreplaceable: nodes(&[1, 4]),

@@ -119,7 +119,8 @@ fn replica_sets(interpreter: &Interpreter) -> Option<Vec<Vec<NodeId>>> {
             set.retain(|id| voters.contains(id));
         }
     }
-    sets.retain(|set| set.len() > 1);
+    let jobs = plan.jobs(plan.nodes());
+    sets.retain(|set| set.len() > 1 && !jobs.contains(&set[0]));
     Some(sets)
 }
 

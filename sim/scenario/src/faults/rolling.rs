@@ -103,8 +103,8 @@ impl Value for Order {
 
     fn planned(&self) -> Option<PlannedOrder> {
         match self {
-            Order::Ascending => Some(PlannedOrder::Ascending(NODES_MAX)),
-            Order::LeaderLast => Some(PlannedOrder::LeaderLast(NODES_MAX)),
+            Order::Ascending => Some(PlannedOrder::Ascending(ASSUMED_NODES)),
+            Order::LeaderLast => Some(PlannedOrder::LeaderLast(ASSUMED_NODES)),
             Order::These(ids) => Some(PlannedOrder::These(ids.clone())),
             Order::Random => None,
         }
@@ -169,9 +169,9 @@ impl Kind for RollingRestart {
     }
 }
 
-/// The maximum initial number of nodes in a cluster. A rolling restart assumes this many nodes if
-/// the cluster's size is unknown, as when a saved plan is read.
-const NODES_MAX: u32 = 9;
+/// The number of nodes from which a rolling restart estimates its duration if the cluster's size is
+/// unknown, as when a saved plan is read. It does not limit the restarts.
+const ASSUMED_NODES: u32 = 9;
 
 impl PlannedEffects for PlannedRollingRestart {
     fn effects(&self, view: &ClusterView) -> Vec<(Duration, Effect)> {

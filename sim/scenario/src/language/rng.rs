@@ -1,7 +1,7 @@
 //! Random number streams for planning, each derived from the seed and a text label.
 
 use crate::effect::RunSize;
-use squall_history::{SeededStream, stream};
+use squall_history::{NodeId, SeededStream, stream};
 
 /// The source of random choices for one part of a scenario. Each argument gets its own random
 /// stream, so changing one argument does not affect the values drawn for the others.
@@ -12,12 +12,19 @@ pub struct PlanRng {
     /// The numbers of nodes and clients in the run that is being planned, and whether its data is
     /// sharded.
     pub size: RunSize,
+    /// The nodes that a random target selects only if there are too few others.
+    pub(crate) idle: Vec<NodeId>,
 }
 
 impl PlanRng {
     /// Creates the source of random choices for the part of a scenario that `label` identifies.
     pub fn new(seed: u64, label: String, size: RunSize) -> PlanRng {
-        PlanRng { seed, label, size }
+        PlanRng {
+            seed,
+            label,
+            size,
+            idle: Vec::new(),
+        }
     }
 
     /// Returns a derived source of random choices for the argument `key`.
@@ -25,6 +32,7 @@ impl PlanRng {
     pub fn at(&self, key: &str) -> PlanRng {
         PlanRng {
             label: format!("{} {key}", self.label),
+            idle: self.idle.clone(),
             ..*self
         }
     }

@@ -138,7 +138,9 @@ impl Value for Sticky {
                     .strip_prefix('n')
                     .and_then(|id| id.parse().ok())
                     .map(NodeId)
-                    .filter(|id| (1..=9).contains(&id.0) && id.to_string() == text)
+                    .filter(|id| {
+                        (1..=super::limits::NODES_MAX).contains(&id.0) && id.to_string() == text
+                    })
                     .map(Sticky::To),
             }
         })
@@ -156,6 +158,6 @@ impl Value for Sticky {
     }
 
     fn schema(_vocabulary: &Vocabulary) -> Json {
-        schema::pattern("^([nN][1-9]|[eE][aA][cC][hH])$")
+        schema::pattern("^([nN][1-9][0-9]?|[eE][aA][cC][hH])$")
     }
 }

@@ -1,5 +1,6 @@
 //! The `cluster` section: size, consensus settings, network and disks.
 
+use super::limits::NODES_MAX;
 use crate::{
     Capabilities, Decoder, Vocabulary,
     effect::Party,
@@ -212,7 +213,7 @@ default_from_empty_mapping!(Cluster, Network, Disk);
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Nodes(pub Vec<u32>);
 
-type Count = Number<1, 9>;
+type Count = Number<1, { NODES_MAX as u64 }>;
 
 impl Value for Nodes {
     as_written!();
@@ -229,10 +230,10 @@ impl Value for Nodes {
         }
         decoder.scalar(
             node,
-            "a number of nodes from 1 to 9, a range such as 3..7, or a list",
+            "a number of nodes from 1 to 64, a range such as 3..7, or a list",
             |text| {
                 let (low, high) = parse_integer_range(text)?;
-                (low >= 1 && high <= 9).then(|| Nodes((low..=high).collect()))
+                (low >= 1 && high <= NODES_MAX).then(|| Nodes((low..=high).collect()))
             },
         )
     }
@@ -245,7 +246,7 @@ impl Value for Nodes {
     }
 
     fn form() -> String {
-        "1 to 9, a range such as 3..7, or a list".to_string()
+        "1 to 64, a range such as 3..7, or a list".to_string()
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {

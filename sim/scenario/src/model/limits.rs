@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+/// The maximum initial number of nodes.
+pub const NODES_MAX: u32 = 64;
+
 /// The maximum number of clients. Each one needs a simulated host.
 pub(crate) const CLIENTS_MAX: u32 = 200;
 

@@ -59,6 +59,7 @@ pub(crate) use dependency::{Dependency, REQUESTS_MAX, RoleName};
 pub(crate) use document::{parts, scenario_schema};
 pub(crate) use fault_checks::RunBounds;
 pub(crate) use growth::{Growth, prune_zones};
+pub use limits::NODES_MAX;
 pub(crate) use limits::{DURATION_MAX, FAULTS_MAX};
 pub use never::Never;
 pub use places::{Places, held_places};

@@ -80,6 +80,31 @@ impl Scenario {
         assign_roles(roles, size)
     }
 
+    /// Returns the nodes that run a job in a cluster of `size` nodes.
+    #[doc(hidden)]
+    pub fn jobs(&self, size: u32) -> Vec<NodeId> {
+        let roles = self.roles(size).into_iter();
+        roles.filter(|it| it.0.is_job).flat_map(|it| it.1).collect()
+    }
+
+    /// Returns the jobs that have completed before the first fault.
+    pub(crate) fn finished_jobs(&self, size: u32) -> Vec<NodeId> {
+        match self.has_setup_phase() {
+            true => self.jobs(size),
+            false => Vec::new(),
+        }
+    }
+
+    /// Returns the nodes that may lose their data in a cluster of `size` nodes.
+    #[doc(hidden)]
+    pub fn caches(&self, size: u32) -> Vec<NodeId> {
+        let roles = self.roles(size).into_iter();
+        roles
+            .filter(|it| it.0.is_cache)
+            .flat_map(|it| it.1)
+            .collect()
+    }
+
     /// Returns the calls between services. There are some only in a calibrated stack.
     pub(crate) fn dependencies(&self) -> &[Dependency] {
         self.calibration().map_or(&[], |it| &it.dependencies)

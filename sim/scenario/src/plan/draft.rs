@@ -111,7 +111,9 @@ impl<'s> Draft<'s> {
             clients: self.plan.clients(),
             sharded: is_sharded(&self.plan),
         };
-        PlanRng::new(self.seed, label, size)
+        let mut rng = PlanRng::new(self.seed, label, size);
+        rng.idle = self.plan.finished_jobs(self.nodes);
+        rng
     }
 
     /// Returns the number of faults that can still be added.

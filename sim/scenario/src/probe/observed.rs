@@ -3,7 +3,7 @@
 use super::{
     assertions::{Reached, summarize},
     stack::Stack,
-    temporary::{pattern_of, scratch_files},
+    temporary::{is_disposable, pattern_of, scratch_files},
 };
 use crate::{Plan, Scenario, model::Places, topology::Topology};
 use serde::{Deserialize, Serialize};
@@ -91,7 +91,7 @@ pub(super) struct Change {
     pub(super) node: NodeId,
     pub(super) site: (FileCall, String),
     pub(super) in_recovery: bool,
-    /// True if the file was only in use for a moment.
+    /// True if the file was only in use for a moment, or holds no data.
     #[serde(default)]
     pub(super) is_scratch: bool,
 }
@@ -230,7 +230,8 @@ impl Observed {
             node: record.node,
             site: (record.call, pattern_of(&record.path)),
             in_recovery: record.in_recovery,
-            is_scratch: scratch.contains(&(record.node, &*record.path)),
+            is_scratch: is_disposable(&record.path)
+                || scratch.contains(&(record.node, &*record.path)),
         }));
     }
 

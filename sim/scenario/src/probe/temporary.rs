@@ -27,6 +27,15 @@ pub(super) fn pattern_of(path: &str) -> String {
     Vec::from_iter(path.split('/').map(of_name)).join("/")
 }
 
+/// Returns whether `path` is in a volume whose standard mount point marks it as one for logs or
+/// temporary files. A file's own name shows nothing, because databases also have logs.
+pub(super) fn is_disposable(path: &str) -> bool {
+    let path = path.strip_prefix(".squall-volumes/").unwrap_or(path);
+    ["var/log/", "var/tmp/", "var/run/"]
+        .iter()
+        .any(|dir| path.starts_with(dir))
+}
+
 /// Returns the files whose name was used once, and removed at once without a sync.
 pub(super) fn scratch_files(records: &[CallRecord]) -> BTreeSet<(NodeId, &str)> {
     let mut files: BTreeMap<_, Vec<&CallRecord>> = BTreeMap::new();

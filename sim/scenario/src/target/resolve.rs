@@ -118,9 +118,15 @@ impl Target {
 
     /// Resolves the target's random choice. Roles such as the leader are left for the run to
     /// resolve.
-    pub(super) fn choose(&self, rng: &mut SeededStream, size: RunSize) -> PlannedTarget {
+    pub(super) fn choose(
+        &self,
+        rng: &mut SeededStream,
+        size: RunSize,
+        idle: &[NodeId],
+    ) -> PlannedTarget {
         let nodes = size.nodes;
-        let majority = nodes / 2 + 1;
+        let active = nodes.saturating_sub(idle.len() as u32).max(1);
+        let majority = active / 2 + 1;
         let count = match self {
             Target::Chosen(chosen) => return chosen.clone(),
             Target::Role(role) => {
@@ -128,9 +134,9 @@ impl Target {
                 return PlannedTarget::Named(chosen.map(Party::Node).collect());
             }
             Target::One => 1,
-            Target::Minority => nodes - majority,
+            Target::Minority => (active - majority).max(u32::from(!idle.is_empty())),
             Target::Majority => majority,
-            Target::MinorityThird => (nodes / 3).max(1),
+            Target::MinorityThird => (active / 3).max(1),
             Target::Some(n) => (*n).min(nodes),
             Target::All => nodes,
             Target::OneFollower => {
@@ -152,6 +158,7 @@ impl Target {
         };
         let mut ids: Vec<Party> = (1..=nodes).map(|id| Party::Node(NodeId(id))).collect();
         rng.shuffle(&mut ids);
+        ids.sort_by_key(|it| matches!(it, Party::Node(id) if idle.contains(id)));
         ids.truncate(count as usize);
         ids.sort_unstable();
         PlannedTarget::Named(ids)

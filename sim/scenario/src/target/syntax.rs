@@ -264,7 +264,7 @@ impl Value for Target {
     }
 
     fn plan(&self, rng: &PlanRng) -> PlannedTarget {
-        self.choose(&mut rng.stream(), rng.size)
+        self.choose(&mut rng.stream(), rng.size, &rng.idle)
     }
 
     fn planned(&self) -> Option<PlannedTarget> {

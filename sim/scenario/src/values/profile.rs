@@ -21,7 +21,7 @@ const WORDS: [(&str, Tolerance); 2] = [
     ("all-but-one", Tolerance::AllButOne),
 ];
 
-type Count = Number<0, 9>;
+type Count = Number<0, 64>;
 
 impl Value for Tolerance {
     as_written!();
@@ -41,7 +41,7 @@ impl Value for Tolerance {
     }
 
     fn form() -> String {
-        "`minority`, `all-but-one` or a number of nodes from 0 to 9".to_string()
+        "`minority`, `all-but-one` or a number of nodes from 0 to 64".to_string()
     }
 
     fn schema(vocabulary: &Vocabulary) -> Json {

@@ -14,6 +14,10 @@ pub struct NodeRole {
     pub serves_clients: bool,
     /// The path of the program, if it is known.
     program: Option<String>,
+    /// True if the program runs once, to completion.
+    pub(crate) is_job: bool,
+    /// True if the nodes may lose their data.
+    pub(crate) is_cache: bool,
 }
 
 impl NodeRole {
@@ -24,6 +28,8 @@ impl NodeRole {
             count,
             serves_clients,
             program: None,
+            is_job: false,
+            is_cache: false,
         }
     }
 
@@ -32,6 +38,16 @@ impl NodeRole {
     pub fn with_program(mut self, path: &str) -> NodeRole {
         self.program = Some(path.to_string());
         self
+    }
+
+    /// Sets whether the role is a job, and whether it is a cache.
+    #[doc(hidden)]
+    pub fn with_purpose(self, is_job: bool, is_cache: bool) -> NodeRole {
+        NodeRole {
+            is_job,
+            is_cache,
+            ..self
+        }
     }
 
     pub(crate) fn shares_program(&self, other: &NodeRole) -> bool {

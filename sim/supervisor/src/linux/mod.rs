@@ -136,6 +136,7 @@ async fn supervise(
         Ok(kernel) => Scheduler::new(kernel, options.unavailable),
         Err(end) => return end,
     };
+    scheduler.stop_signal = program.container.stop_signal;
     scheduler.kernel.commands.test_selection = options.test_selection;
     scheduler.kernel.commands.requests = options.commands;
     scheduler.kernel.commands.is_program_a_command = options.is_command;

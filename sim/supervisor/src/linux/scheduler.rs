@@ -48,6 +48,8 @@ pub(super) struct Scheduler {
     /// The timer that wakes the task, and its monotonic deadline.
     timer: Option<(u64, SimSleep)>,
     listeners: [SignalListener; HOST_SIGNALS.len()],
+    /// The signal that replaces a fault's SIGTERM.
+    pub(super) stop_signal: Option<i32>,
     /// The events of `listeners`, and their count at the last check.
     signal_edges: (Edges, Option<u64>),
     pub(super) watchdog: Watchdog,
@@ -80,6 +82,7 @@ impl Scheduler {
             busy_waits: BusyWaits::current(),
             allowance: DELAY_ALLOWANCE,
             listeners: HOST_SIGNALS.map(SignalListener::new),
+            stop_signal: None,
             signal_edges: (kernel.new_edges(), None),
             watchdog: Watchdog::new(kernel.process.watchdog_limit()),
             call_line: kernel.process.logs_system_calls().then(String::new),
@@ -257,7 +260,8 @@ impl Scheduler {
         for (signal, listener) in HOST_SIGNALS.into_iter().zip(&mut self.listeners) {
             while listener.poll_recv(cx).is_ready() {
                 kernel.timing.note_stop_request();
-                kernel.request_stop(signal)?;
+                let own = self.stop_signal.filter(|_| signal == libc::SIGTERM);
+                kernel.request_stop(own.unwrap_or(signal))?;
             }
         }
         Ok(())

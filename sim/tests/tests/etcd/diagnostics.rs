@@ -400,7 +400,7 @@ const CASES: &[(&str, &str)] = &[
     ("cluster: {", "cluster: [1] #"),
     ("nodes: 3", "nodes: 0"),
     ("nodes: 3", "nodes: 5..3"),
-    ("nodes: 3", "nodes: [3, 12]"),
+    ("nodes: 3", "nodes: [3, 65]"),
     ("nodes: 3", "nodes: 3, pre_vote: maybe"),
     ("nodes: 3", "nodes: 3, shards: 0"),
     ("nodes: 3", "nodes: 3, pre_vot: true"),

@@ -36,7 +36,7 @@ pub(crate) struct Args {
     #[arg(long, help_heading = BINARY, requires = "binary", value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
     /// The number of nodes [default: 1]
-    #[arg(long, value_name = "N", help_heading = BINARY, requires = "binary", value_parser = clap::value_parser!(u32).range(1..=9))]
+    #[arg(long, value_name = "N", help_heading = BINARY, requires = "binary", value_parser = clap::value_parser!(u32).range(1..=64))]
     nodes: Option<u32>,
     /// The program's arguments, which can have placeholders such as {name} and {peers}
     #[arg(last = true, help_heading = BINARY, requires = "binary")]

@@ -16,6 +16,8 @@ arguments! {
         /// the program or script: a name to search for in `PATH`, or a path with a `/`, relative to
         /// this file
         binary: HostPath,
+        /// the image in which the program runs
+        image: Option<HostPath>,
         /// the workloads that the program implements, each optionally with its operations
         workloads: List<Implemented>,
         /// the program's arguments

@@ -19,6 +19,8 @@ arguments! {
         @flat command: Command,
         /// whether an exit counts even if the command met an outage
         strict: bool = false,
+        /// the image in which the command runs, which must be the same for all commands
+        image: Option<HostPath>,
         /// the command's surroundings
         @flat options: CommandOptions,
     }

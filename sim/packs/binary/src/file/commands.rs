@@ -5,6 +5,7 @@ use crate::template::Template;
 use squall_history::NodeId;
 use squall_scenario::{
     Decoder, Placement, Precondition,
+    internal::NODES_MAX,
     language::{Check, Value, arguments, as_text, schema},
     yaml::{Diagnostic, Node, SourceLocation, suggest},
 };
@@ -64,7 +65,7 @@ pub(super) fn check_timeout(timeout: Duration, check: &mut Check<'_>) {
 }
 
 impl Command {
-    fn words(&self) -> &[Template] {
+    pub(crate) fn words(&self) -> &[Template] {
         self.run
             .as_ref()
             .or(self.until.as_ref())
@@ -111,7 +112,7 @@ pub(crate) struct On(String, SourceLocation);
 impl Value for On {
     as_text!(
         "a node, a role, `one`, `all` or `leader`",
-        schema::pattern("^[A-Za-z0-9_-]{1,80}$")
+        schema::pattern("^[A-Za-z0-9_.-]{1,253}$")
     );
 
     fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
@@ -123,6 +124,16 @@ impl Value for On {
 }
 
 impl PlacedCommand {
+    /// Returns the error for an `on` that names a job.
+    pub(super) fn job_error(&self) -> Option<Diagnostic> {
+        let On(text, place) = self.on.as_ref()?;
+        let error = Diagnostic::new(
+            *place,
+            format!("`{text}` is a job, so no command can run on it"),
+        );
+        Some(error.help("name a role that keeps running"))
+    }
+
     /// Interprets `on` for a system with these roles. A role hides a keyword of the same name.
     pub(super) fn placement(
         &self,
@@ -135,6 +146,10 @@ impl PlacedCommand {
         if let Some(role) = roles.iter().position(|role| role == text) {
             return Ok(Placement::Role(role));
         }
+        let mut nodes = (1..=NODES_MAX).map(NodeId);
+        if let Some(node) = nodes.find(|it| it.to_string().eq_ignore_ascii_case(text)) {
+            return Ok(Placement::Node(node));
+        }
         let error = |message: &str, help: String| Err(Diagnostic::new(*place, message).help(help));
         match text.to_ascii_lowercase().as_bytes() {
             b"one" => Ok(Placement::One),
@@ -144,7 +159,6 @@ impl PlacedCommand {
                 "only an action can run on an inferred leader",
                 "add `leadership`, or name a node or a role".into(),
             ),
-            [b'n', digit @ b'1'..=b'9'] => Ok(Placement::Node(NodeId((digit - b'0').into()))),
             _ => error(
                 "there is no such node or role",
                 suggest(text, &[roles, &["one", "all", "leader", "n1"]].concat()),

@@ -4,6 +4,8 @@ use super::{
     client::{ClientProgram, check_sections},
     client_commands::{ClientCommand, TemplateOptions},
     commands::{Command, CommandName, PlacedCommand},
+    container::ContainerKeys,
+    container_checks::check_containers,
     expected::ExpectedFailure,
     files::{DataFile, DataPath},
     guarantees::{GuaranteesSection, Outline, check_guarantees},
@@ -16,7 +18,9 @@ use super::{
     setup::SetupItem,
     test_program::{TestProgram, reject_server_keys},
     test_templates::Templates,
-    values::{Date, EventName, HostPath, List, Map, MountPoint, Name, Pattern, Text, VariableName},
+    values::{
+        Date, EventName, HostPath, List, Map, Name, NodeMountPoint, Pattern, Text, VariableName,
+    },
     workloads::WorkloadOptions,
 };
 use crate::template::Template;
@@ -24,11 +28,12 @@ use serde_yaml::Value as Yaml;
 use sha2::{Digest, Sha256};
 use squall_generic::WorkloadSpec;
 use squall_scenario::{
-    AllowedParams, CommandPhase, CommandSpec, Framing, Number, Profile, Tolerance,
+    AllowedParams, CommandPhase, CommandSpec, Framing, Number, Placement, Profile, Tolerance,
+    internal::NODES_MAX,
     language::{Check, Value, arguments, canonical, default_arguments},
     yaml::Diagnostic,
 };
-use std::time::Duration;
+use std::{iter::repeat_n, time::Duration};
 
 arguments! {
     /// The top-level mapping of a system file.
@@ -40,18 +45,20 @@ arguments! {
         /// a one-sentence description
         about: Option<Text>,
         /// the program: a name to search for in `PATH`, or a path with a `/`, relative to this file.
-        /// Required unless every role has its own
+        /// With `image`, it is in the image, and replaces its entry point and command
         binary: Option<HostPath>,
-        /// the program's arguments
-        args: List<Template>,
+        /// the program's arguments, which replace an image's command
+        args: Option<List<Template>>,
+        /// the image, user, names and volumes
+        @flat container: ContainerKeys,
         /// the program's environment variables. None are inherited
         env: Map<VariableName, Template>,
         /// the files that a node finds in `/data` at its first boot, by path. A path that ends
-        /// with `/` is an empty directory
+        /// with `/` is an empty directory. With `image`, paths are absolute
         files: Map<DataPath, DataFile>,
         /// makes the program a test, which runs once on one node and must exit with 0
-test: Option<TestProgram>,
-/// the allowed values of each `{param.NAME}`, with the default first
+        test: Option<TestProgram>,
+        /// the allowed values of each `{param.NAME}`, with the default first
         params: Map<ParamName, Choices>,
         /// the command that each node runs before it starts with a new or wiped disk
         prepare: Option<Command>,
@@ -118,7 +125,7 @@ test: Option<TestProgram>,
         events: Map<EventName, Pattern>,
         /// further paths that the program can read, each with its path on the host, relative to
         /// this file
-        mounts: Map<MountPoint, HostPath>,
+        mounts: Map<NodeMountPoint, HostPath>,
         /// the number of CPUs that the program sees
         cpus: Number<1, 64> = Number(1),
         /// the CPU that the program sees
@@ -143,9 +150,6 @@ arguments! {
     }
 }
 
-/// The largest number of nodes in a cluster.
-pub(crate) const NODES_MAX: u32 = 9;
-
 fn check_workload_options(document: &Document, check: &mut Check<'_>) {
     for workload in WorkloadSpec::all() {
         if document.workload_options.of(workload).is_some()
@@ -160,6 +164,8 @@ fn check_workload_options(document: &Document, check: &mut Check<'_>) {
 fn check(document: &Document, check: &mut Check<'_>) {
     check_sections(document.protocol, check);
     check_event_names(document, check);
+    check_containers(&document.kinds(), check);
+    check_command_images(document, check);
     check_workload_options(document, check);
     let outline = Outline {
         has_protocol: document.has_protocol(),
@@ -196,14 +202,14 @@ fn check(document: &Document, check: &mut Check<'_>) {
         let help = "remove it, or use `{election_timeout_ms}` in `args`, `env` or `files`";
         error(key, format!("`{key}` has no effect here"), help);
     }
-    if let Some(kind) = kinds.iter().find(|kind| kind.binary.is_none()) {
+    if let Some(kind) = kinds.iter().find(|kind| kind.source(false) == (None, None)) {
         let (message, help) = match &kind.role {
             Some(role) => (
-                format!("the role `{role}` needs the key `binary`"),
+                format!("the role `{role}` needs the key `binary` or `image`"),
                 "give it in the role, or at the top level for all roles",
             ),
             None => (
-                "a system file needs the key `binary`".to_string(),
+                "a system file needs the key `binary` or `image`".to_string(),
                 "name the program that the nodes run",
             ),
         };
@@ -220,7 +226,7 @@ fn check(document: &Document, check: &mut Check<'_>) {
         error("nodes", message, "lower the `count` of a role");
     }
     if !kinds.iter().any(|kind| kind.serves_clients) {
-        let message = "every role has `clients: false`".to_string();
+        let message = "every role has `clients: false`, or is a job".to_string();
         error("nodes", message, "let clients contact at least one role");
     }
     let ports = |kind: &NodeKind| (kind.ports.client(), kind.ports.peer());
@@ -228,6 +234,15 @@ fn check(document: &Document, check: &mut Check<'_>) {
         let protocol = document.protocol.name();
         let message = format!("with `protocol: {protocol}`, all roles must have the same ports");
         error("nodes", message, "give `ports` only at the top level");
+    }
+}
+
+fn check_command_images(document: &Document, check: &mut Check<'_>) {
+    let mut images = Vec::from_iter(document.commands.0.iter().map(|it| it.1.image.as_ref()));
+    images.extend(document.templates.as_ref().map(|_| None));
+    if images.iter().any(|it| *it != images[0]) {
+        let message = "all commands and templates share a host, so their `image` must be the same";
+        check.error("commands", message).help = Some("give it in all of them, or in none".into());
     }
 }
 
@@ -291,7 +306,7 @@ impl Document {
             listens: true,
             binary: self.binary.clone(),
             inherits_binary: true,
-            args: self.args.0.clone(),
+            args: self.args.clone().map(|args| args.0),
             env: self.env.0.clone(),
             files: self.files.0.clone(),
             prepare: self.prepare.clone(),
@@ -308,6 +323,10 @@ impl Document {
             cpus: self.cpus.to_u32(),
             cpu_model: self.cpu_model,
             disk: self.disk.clone(),
+            container: self.container.clone(),
+            depends_on: Vec::new(),
+            is_job: false,
+            is_cache: false,
         };
         if self.nodes.0.is_empty() {
             return vec![default];
@@ -359,8 +378,37 @@ impl Document {
             // An inferred leader may be wrong, which only a fault can afford.
             let has_leader = self.reports_leader() || phase == CommandPhase::Action;
             let on = placed.placement(&roles, has_leader)?;
+            if self.role_at(on).is_some_and(|it| it.1.job)
+                && let Some(error) = placed.job_error()
+            {
+                return Err(error);
+            }
             Ok((CommandSpec::new(phase, name, on), &placed.command))
         })
+    }
+
+    /// Returns the role that `on` selects in a cluster of any size, if there is one.
+    fn role_at(&self, on: Placement) -> Option<&(String, Role)> {
+        let counted = self.nodes.0.iter();
+        let counted = counted.map_while(|it| Some(repeat_n(it, it.1.count?.0 as usize)));
+        match on {
+            Placement::Role(index) => self.nodes.0.get(index),
+            Placement::Node(node) => counted.flatten().nth(node.0 as usize - 1),
+            _ => None,
+        }
+    }
+
+    /// Returns whether the nodes have a start-up for which a scenario must wait.
+    pub(super) fn implies_setup(&self) -> bool {
+        let needs_it = |kind: &NodeKind| {
+            let has_check = kind.container.health.iter().any(|it| it.0.is_some());
+            has_check
+                || kind.container.image.is_some()
+                || kind.is_job
+                || !kind.depends_on.is_empty()
+        };
+        // Commands expect a service that is ready.
+        !self.client_commands().is_empty() || self.kinds().iter().any(needs_it)
     }
 
     pub(crate) fn reports_leader(&self) -> bool {
@@ -377,7 +425,14 @@ impl Document {
         &'d self,
         kind: &'d NodeKind,
     ) -> impl Iterator<Item = &'d Command> {
-        self.commands().map(|it| it.1).chain(&kind.prepare)
+        // The host need not have the programs of another role's image.
+        let is_foreign = |(name, role): &(String, Role)| {
+            role.container.image.is_some() && kind.role.as_ref() != Some(name)
+        };
+        let own = self
+            .commands()
+            .filter(move |it| !self.role_at(it.0.on).is_some_and(is_foreign));
+        own.map(|it| it.1).chain(&kind.prepare)
     }
 
     /// Returns a SHA-256 hash of the values that affect a run. Comments, `about`, `install` and
@@ -390,26 +445,49 @@ impl Document {
             test.project.0.clear();
             test.python = None;
         }
+        let has_common_image = self.container.image.is_some();
+        if self.kinds().iter().all(|it| it.container.image.is_none()) {
+            document.args.take_if(|args| args.0.is_empty());
+        }
         let roles = document.nodes.0.iter_mut();
-        let roles = roles.map(|(_, role)| (&mut role.binary, &mut role.upgrade, &mut role.mounts));
+        let roles = roles.map(|(_, role)| {
+            (
+                &mut role.binary,
+                &mut role.upgrade,
+                &mut role.mounts,
+                &mut role.container,
+            )
+        });
         let top = (
             &mut document.binary,
             &mut document.upgrade,
             &mut document.mounts,
+            &mut document.container,
         );
-        for (binary, upgrade, mounts) in roles.chain([top]) {
+        for (binary, upgrade, mounts, container) in roles.chain([top]) {
+            let is_on_host = !has_common_image && container.image.is_none();
             let mounts = mounts.0.iter_mut().map(|(_, source)| source);
-            let upgrade = upgrade.iter_mut().map(|upgrade| &mut upgrade.binary);
+            let upgrade = upgrade.iter_mut().flat_map(|upgrade| match is_on_host {
+                true => &mut upgrade.binary,
+                false => &mut upgrade.image,
+            });
             mounts
                 .chain(upgrade)
-                .chain(binary)
+                .chain(binary.as_mut().filter(|_| is_on_host))
+                .chain(container.host_paths())
                 .for_each(|path| path.0.clear());
         }
         if let Some(client) = &mut document.client {
             let mounts = client.mounts.0.iter_mut().map(|(_, source)| source);
-            let paths = mounts.chain([&mut client.binary]);
+            let paths = mounts.chain([client.image.as_mut().unwrap_or(&mut client.binary)]);
             paths.for_each(|path| path.0.clear());
         }
+        let images = document
+            .commands
+            .0
+            .iter_mut()
+            .flat_map(|it| &mut it.1.image);
+        images.for_each(|path| path.0.clear());
         let options = document.commands.0.iter_mut().map(|it| &mut it.1.options);
         let mounts = options
             .chain([&mut document.template_options.options])

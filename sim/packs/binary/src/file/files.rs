@@ -25,8 +25,9 @@ impl KeyRule for DataPath {
     fn violation(key: &str) -> Option<String> {
         let is_plain = |part: &str| !["", ".", ".."].contains(&part) && !part.contains('\0');
         let path = key.strip_suffix('/').unwrap_or(key);
-        let message = "the path of a file must be relative to `/data`, without `.` or `..`, such \
-                       as `conf/app.conf`; use `mounts` for a read-only file elsewhere";
+        let path = path.strip_prefix('/').unwrap_or(path);
+        let message = "the path of a file must be relative to `/data`, or absolute with an image, \
+                       and without `.` or `..`, such as `conf/app.conf`";
         (!path.split('/').all(is_plain)).then(|| message.to_string())
     }
 }

@@ -3,12 +3,15 @@
 mod client;
 mod client_commands;
 mod commands;
+mod container;
+mod container_checks;
 mod default_ports;
 mod document;
 mod expected;
 mod files;
 mod guarantees;
 mod http;
+mod lifecycle;
 mod nodes;
 mod params;
 mod ports;
@@ -25,10 +28,12 @@ mod workloads;
 
 pub(crate) use client_commands::ClientCommand;
 pub(crate) use commands::Command;
+pub(crate) use container::{ContainerKeys, Volume};
 pub use default_ports::default_port_warning;
-pub(crate) use document::{Document, NODES_MAX};
+pub(crate) use document::Document;
 pub(crate) use expected::ExpectedFailure;
 pub(crate) use http::{Escape, Extractor, Fields, Http, Meaning, RequestTemplate};
+pub(crate) use lifecycle::{Condition, Health, HealthKeys, StopSignal};
 pub(crate) use nodes::NodeKind;
 pub(crate) use params::with_params;
 pub(crate) use sections::{CpuModelName, Restart};
@@ -125,7 +130,7 @@ impl SystemFile {
     /// Returns whether YAML text is meant to be a system file rather than a scenario.
     pub fn is_system_file(source: &str) -> bool {
         let has = |key| squall_scenario::has_top_level_key(source, key);
-        (has("binary") || has("protocol") || (has("nodes") && !has("workloads")))
+        (has("binary") || has("image") || has("protocol") || (has("nodes") && !has("workloads")))
             && !has("duration")
     }
 

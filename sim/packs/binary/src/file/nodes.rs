@@ -2,16 +2,18 @@
 
 use super::{
     commands::Command,
+    container::ContainerKeys,
     files::{DataFile, DataPath},
+    lifecycle::Awaited,
     ports::Ports,
     sections::{CpuModelName, Disk, Peers, Restart, Roles, Upgrade},
     values::{
-        EventName, HostPath, IDENTIFIER_HELP, KeyRule, List, Map, MountPoint, Pattern,
-        VariableName, is_identifier,
+        EventName, HostPath, KeyRule, List, Map, NodeMountPoint, Pattern, SERVICE_NAME_HELP,
+        VariableName, is_service_name,
     },
 };
 use crate::template::Template;
-use squall_scenario::{Number, Tolerance, language::arguments};
+use squall_scenario::{Number, Tolerance, internal::NODES_MAX, language::arguments};
 
 /// The keys of `nodes`.
 #[derive(Clone, Debug, PartialEq)]
@@ -24,8 +26,20 @@ impl KeyRule for RoleName {
         if key == "first" {
             return Some("`first` is reserved for the first node: choose another name".to_string());
         }
-        (!is_identifier(key))
-            .then(|| format!("this is not a valid name for a role: {IDENTIFIER_HELP}"))
+        (!is_service_name(key))
+            .then(|| format!("this is not a valid name for a role: {SERVICE_NAME_HELP}"))
+    }
+}
+
+/// The keys of `depends_on`, which are checked once all roles are known.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct AwaitedRole;
+
+impl KeyRule for AwaitedRole {
+    const WHAT: &str = "`depends_on`";
+
+    fn violation(key: &str) -> Option<String> {
+        RoleName::violation(key)
     }
 }
 
@@ -34,7 +48,7 @@ arguments! {
     /// them.
     pub(crate) struct Role, "a role" {
         /// the number of nodes. One role may omit it, and gets the rest of `cluster.nodes`
-        count: Option<Number<1, 9>>,
+        count: Option<Number<1, { NODES_MAX as u64 }>>,
         /// whether clients send their requests to these nodes
         clients: bool = true,
         /// the number of these nodes that may fail permanently
@@ -66,13 +80,35 @@ arguments! {
         /// further events
         events: Map<EventName, Pattern>,
         /// further paths that the program can read
-        mounts: Map<MountPoint, HostPath>,
+        mounts: Map<NodeMountPoint, HostPath>,
         /// the number of CPUs that the program sees
         cpus: Option<Number<1, 64>>,
         /// the CPU that the program sees
         cpu_model: Option<CpuModelName>,
         /// the guarantees of a node's disk beyond those of POSIX
         disk: Option<Disk>,
+        /// the image, user, names and volumes
+        @flat container: ContainerKeys,
+        /// the roles for which these nodes wait before their first start
+        depends_on: Map<AwaitedRole, Awaited>,
+        /// whether the program runs once, and must exit with 0
+        job: bool = false,
+        /// whether these nodes may lose their data, which they do at every power loss
+        cache: bool = false,
+    }
+    check |role, check| {
+        for (key, is_set) in [
+            ("clients", role.clients && check.is_given("clients")),
+            ("ready", role.ready.is_some()),
+            ("health", role.container.health.iter().any(|it| it.0.is_some())),
+            ("upgrade", role.upgrade.is_some()),
+            ("cache", role.cache),
+        ] {
+            if role.job && is_set {
+                let message = format!("`{key}` has no effect on a job");
+                check.error(key, message).help = Some("remove it".to_string());
+            }
+        }
     }
 }
 
@@ -85,11 +121,11 @@ pub(crate) struct NodeKind {
     pub(crate) serves_clients: bool,
     /// False if the nodes are not expected to listen on their client port.
     pub(crate) listens: bool,
-    /// The program, which only an invalid document lacks.
+    /// The program, unless it is that of the image.
     pub(crate) binary: Option<HostPath>,
-    /// True if `binary` is the top-level one.
+    /// True if the image, or else `binary`, is the top-level one.
     pub(crate) inherits_binary: bool,
-    pub(crate) args: Vec<Template>,
+    pub(crate) args: Option<Vec<Template>>,
     pub(crate) env: Vec<(String, Template)>,
     pub(crate) files: Vec<(String, DataFile)>,
     pub(crate) prepare: Option<Command>,
@@ -107,6 +143,10 @@ pub(crate) struct NodeKind {
     pub(crate) cpus: u32,
     pub(crate) cpu_model: CpuModelName,
     pub(crate) disk: Disk,
+    pub(crate) container: ContainerKeys,
+    pub(crate) depends_on: Vec<(String, Awaited)>,
+    pub(crate) is_job: bool,
+    pub(crate) is_cache: bool,
 }
 
 /// Adds `entries` to `map`, in place of those with the same key.
@@ -120,32 +160,58 @@ impl NodeKind {
     /// Applies the keys of a role to the top-level description.
     pub(super) fn with_role(self, name: &str, role: &Role) -> NodeKind {
         let role = role.clone();
-        let inherits_binary = role.binary.is_none();
+        let inherits_image = role.container.image.is_none();
+        let inherits_binary =
+            inherits_image && (role.binary.is_none() || self.container.image.is_some());
+        // A role with its own program in the common image follows an upgrade of only that image.
+        let fits = |it: &Upgrade| inherits_binary && (role.binary.is_none() || it.binary.is_none());
+        let upgrade = self.upgrade.filter(fits);
         NodeKind {
             role: Some(name.to_string()),
             count: role.count.map(Number::to_u32),
-            serves_clients: role.clients,
+            serves_clients: role.clients && !role.job,
             listens: role.clients || role.ports.gives("client"),
-            binary: role.binary.or(self.binary),
+            binary: role.binary.or(self.binary.filter(|_| inherits_image)),
             inherits_binary,
-            args: role.args.map_or(self.args, |args| args.0),
+            args: role.args.map(|args| args.0).or(self.args),
             env: merged(self.env, &role.env.0),
             files: merged(self.files, &role.files.0),
             prepare: role.prepare.or(self.prepare),
             inherits_upgrade: role.upgrade.is_none(),
-            upgrade: role.upgrade.or(self.upgrade.filter(|_| inherits_binary)),
+            upgrade: role.upgrade.or(upgrade),
             ports: self.ports.merged(&role.ports),
             peers: role.peers.unwrap_or(self.peers),
-            ready: role.ready.or(self.ready),
+            ready: role.ready.or(self.ready).filter(|_| !role.job),
             roles: role.roles.or(self.roles),
             fatal: role.fatal.map_or(self.fatal, |fatal| fatal.0),
-            restart: role.restart.unwrap_or(self.restart),
+            restart: role.restart.unwrap_or(if role.job {
+                Restart::Never
+            } else {
+                self.restart
+            }),
             events: merged(self.events, &role.events.0),
             mounts: merged(self.mounts, &role.mounts.0),
             cpus: role.cpus.map_or(self.cpus, Number::to_u32),
             cpu_model: role.cpu_model.unwrap_or(self.cpu_model),
             disk: role.disk.unwrap_or(self.disk),
+            container: role.container.or(self.container),
+            depends_on: role.depends_on.0,
+            is_job: role.job,
+            is_cache: role.cache,
         }
+    }
+
+    /// Returns the image and the binary that the nodes run at first, or after an upgrade.
+    pub(crate) fn source(&self, upgraded: bool) -> (Option<&HostPath>, Option<&HostPath>) {
+        let upgrade = self.upgrade.as_ref().filter(|_| upgraded);
+        (
+            upgrade
+                .and_then(|it| it.image.as_ref())
+                .or(self.container.image.as_ref()),
+            upgrade
+                .and_then(|it| it.binary.as_ref())
+                .or(self.binary.as_ref()),
+        )
     }
 
     /// Returns the arguments and the environment of the first binary, or of the one to upgrade to.
@@ -154,15 +220,19 @@ impl NodeKind {
         let args = upgrade.and_then(|upgrade| upgrade.args.as_ref());
         let env = upgrade.and_then(|upgrade| upgrade.env.as_ref());
         (
-            args.map_or(&self.args, |args| &args.0),
+            args.map_or(self.args.as_deref().unwrap_or_default(), |args| &args.0),
             env.map_or(&self.env, |env| &env.0),
         )
     }
 
-    /// Returns the arguments and the values of variables of [`command`](Self::command).
+    /// Returns the arguments and the values of variables of [`command`](Self::command), and the words
+    /// of the health check.
     pub(crate) fn command_templates(&self, upgraded: bool) -> impl Iterator<Item = &Template> {
         let (args, env) = self.command(upgraded);
-        args.iter().chain(env.iter().map(|(_, value)| value))
+        let health = self.container.health.iter().flat_map(|it| it.words());
+        args.iter()
+            .chain(env.iter().map(|(_, value)| value))
+            .chain(health)
     }
 
     /// Returns whether the first binary, or the one to upgrade to, receives a placeholder's value.

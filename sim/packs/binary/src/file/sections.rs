@@ -11,11 +11,18 @@ arguments! {
     /// The program that nodes are upgraded to.
     pub(crate) struct Upgrade, "`upgrade`" {
         /// the program, in the same form as the first `binary`
-        binary: HostPath,
+        binary: Option<HostPath>,
+        /// the image. A node keeps its volumes, and loses its other changes
+        image: Option<HostPath>,
         /// its arguments. If omitted, those of the first binary
         args: Option<List<Template>>,
         /// its environment variables. If omitted, those of the first binary
         env: Option<Map<VariableName, Template>>,
+    }
+    check |upgrade, check| {
+        if upgrade.binary.is_none() && upgrade.image.is_none() {
+            check.error("binary", "`upgrade` needs the key `binary` or `image`");
+        }
     }
 }
 
@@ -73,6 +80,8 @@ words! {
         OnExit = "on-exit",
         /// Any exit, even a crash.
         Always = "always",
+        /// Any exit but one with the code 0.
+        OnFailure = "on-failure",
     }
 }
 

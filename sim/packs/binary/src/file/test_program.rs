@@ -95,6 +95,9 @@ pub(super) fn reject_server_keys(check: &mut Check<'_>) {
         "fatal",
         "stagger",
         "guarantees",
+        "image",
+        "workdir",
+        "health",
     ] {
         if check.is_given(key) {
             check

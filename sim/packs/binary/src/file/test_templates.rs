@@ -87,6 +87,7 @@ impl Templates {
             (
                 name,
                 ClientCommand {
+                    image: None,
                     phase: *phase,
                     command,
                     strict: settings.strict,

@@ -1,6 +1,8 @@
 //! The nodes of a run with their roles and addresses, and the placeholders that describe them.
 
-use super::{document::Document, nodes::NodeKind, ports::Ports, sections::Peers};
+use super::{
+    document::Document, nodes::NodeKind, ports::Ports, sections::Peers, values::is_host_name,
+};
 use crate::template::Values;
 use squall_history::NodeId;
 use squall_machine::Process;
@@ -24,6 +26,8 @@ pub(crate) struct NodeInfo {
     pub(crate) kind: usize,
     /// The node's position among those of its role, from 0.
     role_index: u32,
+    /// The names from `hostname` and `aliases`.
+    aliases: Vec<String>,
     pub(crate) ip: IpAddr,
     pub(crate) ports: Ports,
     /// True if clients may send requests to the node.
@@ -59,11 +63,6 @@ impl NodeInfo {
         set(&mut values, "peer_port", member.peer_port);
         values
     }
-}
-
-fn is_host_name(name: &str) -> bool {
-    let number = name.strip_prefix(['n', 'c', 'N', 'C']);
-    name.eq_ignore_ascii_case("localhost") || number.is_some_and(|it| it.parse::<u32>().is_ok())
 }
 
 fn set(values: &mut Values, name: &str, value: impl ToString) {
@@ -102,6 +101,7 @@ impl Topology {
             role: kind.role.clone(),
             kind: position,
             role_index,
+            aliases: kind.container.names().cloned().collect(),
             ip,
             ports: kind.ports.clone(),
             serves_clients: kind.serves_clients,
@@ -140,11 +140,18 @@ impl Topology {
         Topology::new(kinds, (0..size).map(|_| Ipv4Addr::UNSPECIFIED.into()))
     }
 
-    /// Returns the role and the address of each node, unless the role is named like a host.
-    pub(crate) fn role_addresses(&self) -> Vec<(String, IpAddr)> {
-        let nodes = self.nodes.iter();
-        let all = nodes.filter_map(|node| Some((node.role.clone()?, node.ip)));
-        all.filter(|(role, _)| !is_host_name(role)).collect()
+    /// Returns each further name of each node, with its address.
+    pub(crate) fn aliases(&self) -> Vec<(String, IpAddr)> {
+        let mut all = Vec::new();
+        for node in &self.nodes {
+            for name in node.role.iter().chain(&node.aliases) {
+                let entry = (name.clone(), node.ip);
+                if !is_host_name(name) && !all.contains(&entry) {
+                    all.push(entry);
+                }
+            }
+        }
+        all
     }
 
     pub(crate) fn node(&self, id: NodeId) -> &NodeInfo {

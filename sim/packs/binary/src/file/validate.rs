@@ -1,6 +1,7 @@
 //! The checks of a system file that need the whole document, such as those of placeholders.
 
 use super::{
+    container_checks::check_start_order,
     document::Document,
     http::params_in,
     nodes::NodeKind,
@@ -31,11 +32,11 @@ pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
             .as_mut()
             .and_then(|it| it.load(dir).err()),
     );
-    if !document.client_commands().is_empty() {
-        // Commands expect a service that is ready.
+    if document.implies_setup() {
         document.setup.get_or_insert(List(Vec::new()));
     }
     let kinds = document.kinds();
+    errors.extend(check_start_order(&kinds));
     let topology = Topology::smallest(&kinds);
     let mut of_any_node = Values::new();
     of_any_node.extend(topology.nodes.iter().flat_map(|node| node.values()));
@@ -85,7 +86,7 @@ fn command_args<'d>(
         Placement::Role(role) => role == node.kind,
         Placement::Node(id) => id == node.id || kind.role.is_none(),
         Placement::Leader => kind.roles.is_some() || !document.reports_leader(),
-        _ => true,
+        _ => !kind.is_job,
     });
     own.map(|it| it.1)
         .chain(&kind.prepare)
@@ -186,7 +187,17 @@ fn check_files(kind: &NodeKind, values: &Values) -> Vec<Diagnostic> {
         }
         let is_empty = file.template().is_some_and(|text| text.source().is_empty());
         let as_dir = format!("{path}/");
-        if path.ends_with('/') && !is_empty {
+        if path.starts_with('/') != kind.container.image.is_some() {
+            let (rule, help) = match kind.container.image {
+                Some(_) => ("absolute in an image", "start it with `/`"),
+                None => (
+                    "relative to `/data`",
+                    "use `mounts` or `volumes` for a file elsewhere",
+                ),
+            };
+            let message = format!("the path `{path}` must be {rule}");
+            errors.push(Diagnostic::new(file.place, message).help(help));
+        } else if path.ends_with('/') && !is_empty {
             let error = Diagnostic::new(file.place, format!("`{path}` is a directory"));
             errors.push(error.help("write `''` as its value, or remove the final `/`"));
         } else if kind

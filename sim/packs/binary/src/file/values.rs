@@ -74,6 +74,9 @@ scalar_values! {
     Text: json!({ "type": "string" });
     HostPath: json!({ "type": "string", "minLength": 1 });
     Template: json!({ "type": ["string", "number", "boolean"] });
+    HostName: schema::pattern("^[A-Za-z0-9_][A-Za-z0-9_.-]{0,252}$");
+    UserName: json!({ "type": ["string", "integer"] });
+    NodePath: schema::pattern("^/");
     Date: json!({ "type": "string" });
     Pattern: json!({ "type": "string", "minLength": 1 });
     RolePattern: json!({ "type": "string", "minLength": 1 });
@@ -105,6 +108,90 @@ impl Scalar for Name {
         match is_name(text) {
             true => Ok(Name(text.to_string())),
             false => Err(("this is not a valid name".into(), NAME_HELP.into())),
+        }
+    }
+
+    fn text(&self) -> &str {
+        &self.0
+    }
+}
+
+/// Returns whether `text` can be the name of a service in DNS.
+pub(super) fn is_service_name(text: &str) -> bool {
+    text.len() <= 253 && !text.starts_with('-') && text.split('.').all(is_name)
+}
+
+pub(super) const SERVICE_NAME_HELP: &str =
+    "use ASCII letters, digits and `_`, with `-` or `.` between them";
+
+/// Returns whether a simulated host has this name by itself.
+pub(super) fn is_host_name(name: &str) -> bool {
+    let number = name.strip_prefix(['n', 'c', 'N', 'C']);
+    name.eq_ignore_ascii_case("localhost") || number.is_some_and(|it| it.parse::<u32>().is_ok())
+}
+
+/// A further name of a node.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct HostName(pub(crate) String);
+
+impl Scalar for HostName {
+    const FORM: &str = "a host name";
+
+    fn parse(text: &str) -> Result<Self, (String, String)> {
+        if !is_service_name(text) {
+            Err((
+                "this is not a valid host name".into(),
+                SERVICE_NAME_HELP.into(),
+            ))
+        } else if is_host_name(text) {
+            Err((
+                format!("the host name `{text}` is reserved"),
+                "choose another name".into(),
+            ))
+        } else {
+            Ok(HostName(text.to_string()))
+        }
+    }
+
+    fn text(&self) -> &str {
+        &self.0
+    }
+}
+
+/// A user, a group or both, by name or number.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct UserName(pub(crate) String);
+
+impl Scalar for UserName {
+    const FORM: &str = "a name or a number";
+
+    fn parse(text: &str) -> Result<Self, (String, String)> {
+        if text.is_empty() || text.contains(char::is_whitespace) || text.matches(':').count() > 1 {
+            let help = "for example `postgres`, `999` or `999:999`";
+            return Err(("this is not a valid user or group".into(), help.into()));
+        }
+        Ok(UserName(text.to_string()))
+    }
+
+    fn text(&self) -> &str {
+        &self.0
+    }
+}
+
+/// An absolute path in a node.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct NodePath(pub(crate) String);
+
+impl Scalar for NodePath {
+    const FORM: &str = "an absolute path";
+
+    fn parse(text: &str) -> Result<Self, (String, String)> {
+        match text.starts_with('/') {
+            true => Ok(NodePath(text.to_string())),
+            false => Err((
+                "this path must be absolute".into(),
+                "start it with `/`".into(),
+            )),
         }
     }
 
@@ -295,7 +382,28 @@ impl KeyRule for VariableName {
     }
 }
 
-/// The keys of `mounts`.
+/// Returns whether `path` is below the root, and has no `.`, `..` or redundant `/`.
+pub(super) fn is_absolute(path: &str) -> bool {
+    let is_plain = |part: &str| !["", ".", ".."].contains(&part) && !part.contains('\0');
+    path.strip_prefix('/')
+        .is_some_and(|rest| rest.split('/').all(is_plain))
+}
+
+/// The keys of a node's `mounts`, which may be in an image.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct NodeMountPoint;
+
+impl KeyRule for NodeMountPoint {
+    const WHAT: &str = "`mounts`";
+
+    fn violation(key: &str) -> Option<String> {
+        let message = "a mount point must be an absolute path without `.`, `..` or a final \
+                       `/`, such as `/etc/service`";
+        (!is_absolute(key)).then(|| message.to_string())
+    }
+}
+
+/// The keys of `mounts` for a program whose disk is `/data`.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct MountPoint;
 
@@ -303,14 +411,8 @@ impl KeyRule for MountPoint {
     const WHAT: &str = "`mounts`";
 
     fn violation(key: &str) -> Option<String> {
-        let is_plain = |part: &str| !["", ".", ".."].contains(&part) && !part.contains('\0');
-        if !key
-            .strip_prefix('/')
-            .is_some_and(|rest| rest.split('/').all(is_plain))
-        {
-            let message = "a mount point must be an absolute path without `.`, `..` or a final \
-                           `/`, such as `/etc/service`";
-            return Some(message.to_string());
+        if !is_absolute(key) {
+            return NodeMountPoint::violation(key);
         }
         let data = squall_supervisor::DATA_DIR;
         let is_on_disk = std::path::Path::new(key).starts_with(data);

@@ -11,7 +11,8 @@ use super::{
 };
 use crate::{
     file::{Document, Http, SystemFile, Topology},
-    programs::{Launch, client_program},
+    launch::Launch,
+    programs::client_program,
 };
 use serde_yaml::Mapping;
 use squall_env::{Env, real::TokioEnv};
@@ -171,7 +172,7 @@ impl Transport for GenericTransport {
     fn client_with_params(&self, context: ClientContext, params: &Params) -> Box<dyn Client> {
         if let Some(http) = &self.http {
             let topology = Topology::current(&self.file.document);
-            let net = Network::Simulated(context.net.clone(), topology.role_addresses());
+            let net = Network::Simulated(context.net.clone(), topology.aliases());
             let client = HttpClient::new(http.clone(), net, context.ordinal, params);
             return self.router::<SimEnv>((&context).into(), topology, client);
         }

@@ -153,7 +153,11 @@ fn an_override_replaces_the_binary_of_the_roles_that_it_names() {
             None => overrides.binary = Some(dir.join("new")),
         }
         let programs = node_programs(&file, &file.document.kinds(), &overrides)?.into_iter();
-        Ok::<Vec<_>, String>(programs.map(|role| role.first.program.executable).collect())
+        Ok::<Vec<_>, String>(
+            programs
+                .map(|role| role.first.main.program.executable)
+                .collect(),
+        )
     };
     assert_eq!(binaries(None).unwrap(), [dir.join("new"), dir.join("own")]);
     assert_eq!(

@@ -17,7 +17,17 @@ impl Timeline<'_> {
 
     /// Returns the target for the leader. In a system without one, the first node takes its place.
     pub(super) fn leader(&self) -> Target {
-        self.if_leader_known(Target::LEADER, Target::node(1))
+        self.if_leader_known(Target::LEADER, self.nth_node(0))
+    }
+
+    /// Returns the node at `index`, in an order in which finished jobs come last.
+    fn nth_node(&self, index: u32) -> Target {
+        let (jobs, mut all) = (
+            self.plan.finished_jobs(self.nodes),
+            Vec::from_iter(1..=self.nodes),
+        );
+        all.sort_by_key(|id| jobs.iter().any(|it| it.0 == *id));
+        Target::node(all[index as usize])
     }
 
     pub(super) fn if_leader_known(&self, target: Target, otherwise: Target) -> Target {
@@ -30,7 +40,7 @@ impl Timeline<'_> {
     /// Returns a target for each of the other nodes, in random order.
     pub(super) fn followers(&mut self) -> Vec<Target> {
         let follower = |number| Target::Chosen(PlannedTarget::Follower(number));
-        let target = |number| self.if_leader_known(follower(number), Target::node(number + 1));
+        let target = |number| self.if_leader_known(follower(number), self.nth_node(number));
         let mut all: Vec<Target> = (1..self.nodes).map(target).collect();
         self.rng.shuffle(&mut all);
         all
@@ -38,7 +48,9 @@ impl Timeline<'_> {
 
     /// Returns the target for the leader or, equally often, for another node.
     pub(super) fn any_node(&mut self) -> Target {
-        let follower = self.followers().pop().filter(|_| self.one_in(2));
+        let (jobs, mut others) = (self.plan.finished_jobs(self.nodes), self.followers());
+        others.retain(|other| jobs.iter().all(|it| Target::node(it.0) != *other));
+        let follower = others.pop().filter(|_| self.one_in(2));
         follower.unwrap_or_else(|| self.leader())
     }
 
@@ -46,7 +58,9 @@ impl Timeline<'_> {
     pub(super) fn coordinator(&mut self) -> Target {
         let binary = self.plan.profile.binary.as_ref();
         let roles = binary.map_or(&[][..], |it| &it.roles);
-        let indexes = Vec::from_iter((0..roles.len()).filter(|i| !roles[*i].serves_clients));
+        let indexes = Vec::from_iter(
+            (0..roles.len()).filter(|i| !roles[*i].serves_clients && !roles[*i].is_job),
+        );
         match indexes.is_empty() {
             true => self.followers().remove(0),
             false => Target::Role(RoleTarget::all(roles, self.pick(&indexes))),

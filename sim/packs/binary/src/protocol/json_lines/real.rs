@@ -29,6 +29,9 @@ pub(in crate::protocol) fn command(
 ) -> Result<Command, String> {
     let client = file.document.client.as_ref();
     let client = client.ok_or("the system file has no `protocol`, so it has no clients")?;
+    if client.image.is_some() {
+        return Err("a client with an `image` runs only in a simulation".to_string());
+    }
     let dir = file
         .dir
         .join(".")

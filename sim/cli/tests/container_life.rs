@@ -1,0 +1,313 @@
+//! Tests of a container's life: its configuration, start order, health, jobs, caches and stops.
+
+use crate::support::{expect_exit, files_below, squall, test_image::TestImage, text};
+use serde_json::json;
+use std::{fs, os::unix::fs::PermissionsExt};
+use tempfile::TempDir;
+
+const INVALID: i32 = 1;
+const ABORTED: i32 = 6;
+const MALFORMED: i32 = 65;
+
+const PASSES: &str = "checks: { ok: { run: [sh, -c, ':'] } }";
+
+struct Project(TempDir);
+
+impl Project {
+    fn new(system: &str) -> Project {
+        let project = Project(tempfile::tempdir().unwrap());
+        project.write("system.yaml", &format!("format: 1\nname: life\n{system}\n"));
+        project
+    }
+
+    fn write(&self, name: &str, contents: &str) {
+        let path = self.0.path().join(name);
+        fs::write(&path, contents).unwrap();
+        fs::set_permissions(path, fs::Permissions::from_mode(0o755)).unwrap();
+    }
+
+    fn image(self, name: &str, image: &TestImage) -> Project {
+        image.write(&self.0.path().join(name), "life:1");
+        self
+    }
+
+    /// Runs a scenario with these keys. Returns the command's output, and then the saved logs.
+    #[track_caller]
+    fn run(&self, keys: &str, flags: &[&str], code: i32) -> String {
+        let reports = self.0.path().join("reports");
+        _ = fs::remove_dir_all(&reports);
+        fs::create_dir(&reports).unwrap();
+        self.write(
+            "s.yaml",
+            &format!("format: 1\nname: s\nworkloads: []\nduration: 6s\n{keys}\n"),
+        );
+        let args = [&["run", "s.yaml", "--system=system.yaml", "--save"], flags].concat();
+        let output = squall(self.0.path(), &args);
+        let logs = files_below(&reports).into_iter();
+        let logs = logs.filter(|it| it.extension().is_some_and(|it| it == "log"));
+        let logs = String::from_iter(logs.map(|it| fs::read_to_string(it).unwrap()));
+        expect_exit(&output, code) + &text(&output.stderr) + &logs
+    }
+}
+
+#[track_caller]
+fn assert_has(output: &str, parts: &[&str]) {
+    let output = Vec::from_iter(output.split_whitespace()).join(" ");
+    for part in parts {
+        assert!(output.contains(part), "no `{part}` in:\n{output}");
+    }
+}
+
+#[test]
+fn sixty_four_nodes_have_names_and_aliases() {
+    let project = Project::new(
+        r#"binary: sleep
+args: [1000]
+nodes: { web: { count: 63 }, 2nd_mail.worker: { count: 1, aliases: [smtp], hostname: mx } }
+setup: []
+checks:
+  names: { on: n12, run: [getent, ahostsv4, 2nd_mail.worker, smtp, mx] }
+  own: { on: 2nd_mail.worker, run: [sh, -c, 'echo "{name} is $(uname -n)"'] }"#,
+    );
+    let faults = "faults: [{ at: 1s, kill: { target: 2nd_mail.worker, restart_after: 1s } }]";
+    assert_has(
+        &project.run(faults, &[], 0),
+        &["10.0.0.64 STREAM", "n64 is mx"],
+    );
+}
+
+#[test]
+fn roles_start_in_order_and_a_job_runs_once() {
+    let project = Project::new(
+        r#"binary: sh
+volumes: { /shared: { shared: notes } }
+nodes:
+  migrate: { count: 1, job: true, depends_on: { db: healthy }, args: [-c, 'sleep 2; echo job >> /shared/log'] }
+  web: { count: 1, depends_on: { migrate: completed }, args: [-c, 'echo web >> /shared/log; sleep 999'] }
+  db:
+    count: 1
+    args: [-c, 'sleep 4; echo db >> /shared/log; : > /tmp/up; sleep 999']
+    health: { run: [test, -e, /tmp/up], interval: 3s }
+checks: { log: { on: all, run: [sh, -c, 'echo order $(cat /shared/log).'] } }"#,
+    );
+    let output = project.run(
+        "faults: [{ at: 1s, kill: { target: all, restart_after: 1s } }]",
+        &[],
+        0,
+    );
+    assert_has(&output, &["order db job web web db."]);
+}
+
+#[test]
+fn a_failed_job_or_health_check_is_named() {
+    for (role, condition, parts) in [
+        (
+            "job: true, args: [-c, 'echo no schema; exit 3']",
+            "completed",
+            ["the job `db` exited with code 3", "no schema"],
+        ),
+        (
+            "health: { run: [sh, -c, 'echo no socket; exit 1'], retries: 2 }",
+            "healthy",
+            ["`db` is unhealthy (`retries` is 2)", "no socket"],
+        ),
+        (
+            "job: true",
+            "completed",
+            [
+                "n2: the job `db` never",
+                "`web` is waiting for `db` to complete",
+            ],
+        ),
+    ] {
+        let project = Project::new(&format!(
+            "binary: sh\nargs: [-c, sleep 999]\n{PASSES}\nnodes:\n  \
+             web: {{ count: 1, depends_on: {{ db: {condition} }} }}\n  db: {{ count: 1, {role} }}"
+        ));
+        assert_has(&project.run("", &[], ABORTED), &parts);
+    }
+}
+
+#[test]
+fn on_failure_repeats_a_job_until_it_succeeds() {
+    let project = Project::new(&format!(
+        "binary: sh\n{PASSES}\nnodes:\n  web: {{ count: 1, args: [-c, sleep 999] }}\n  \
+         job: {{ count: 1, job: true, restart: on-failure, \
+         args: [-c, 'printf x >> n; test $(cat n) = xxxxxx && echo sixth'] }}"
+    ));
+    assert_has(&project.run("", &[], 0), &["sixth"]);
+}
+
+#[test]
+fn a_cache_may_reject_its_files_but_depending_on_them_fails() {
+    let system = |cache: bool, script: &str, rest: &str| {
+        Project::new(&format!(
+            "binary: sh\nnodes: {{ kv: {{ count: 1, cache: {cache}, \
+             args: [-c, '{script}; sleep 999'] }} }}\n{rest}"
+        ))
+    };
+    let kill = |power: bool| {
+        format!(
+            "faults: [{{ at: 2s, kill: {{ target: n1, power_loss: {power}, restart_after: 1s }} }}]"
+        )
+    };
+    let refuses = "test -e torn && exit 1; : > torn";
+    system(false, refuses, PASSES).run(&kill(false), &[], INVALID);
+    system(true, refuses, PASSES).run(&kill(false), &[], 0);
+    let needs = "setup: [{ run: [touch, key] }]\nchecks: { kept: { run: [test, -e, key] } }";
+    system(true, ":", needs).run(&kill(false), &[], 0);
+    system(true, ":", needs).run(&kill(true), &[], INVALID);
+    system(false, ":", needs).run(&kill(true), &[], 0);
+}
+
+#[test]
+fn a_stop_uses_the_signal_and_the_grace_period_of_the_container() {
+    let server = "#!/bin/sh\ntrap 'sleep 1; echo closing; sleep 7; echo drained; exit' USR1\nsleep 999 & wait";
+    let image = TestImage::new().file("/server", 0o755, server);
+    let image = image
+        .config("Cmd", json!(["/server"]))
+        .config("StopSignal", json!("SIGUSR1"));
+    for (keys, expected) in [
+        ("", [true, true]),
+        ("stop: { grace: 5s }", [true, false]),
+        ("stop: { grace: 500ms }", [false, false]),
+        ("stop: { signal: int }", [false, false]),
+        // The wrapper forwards no signal.
+        ("args: [sh, -c, '/server; exit']", [false, false]),
+    ] {
+        let system = format!("image: a.tar\nnodes: {{ web: {{ count: 1 }} }}\n{PASSES}\n{keys}");
+        let project = Project::new(&system).image("a.tar", &image);
+        let output = project.run(
+            "faults: [{ at: 1s, stop: { target: n1, restart_after: 0s } }]",
+            &[],
+            0,
+        );
+        assert_eq!(
+            ["closing", "drained"].map(|it| output.contains(it)),
+            expected,
+            "{keys}: {output}"
+        );
+    }
+}
+
+#[test]
+fn keys_override_the_configuration_of_an_image() {
+    let show =
+        "#!/bin/sh\necho \"$HOSTNAME: $* $(id -u)/$(id -G) $HOME $PWD $PATH $A.\"; sleep 999";
+    let image = TestImage::new()
+        .tools(&["id"])
+        .file("/srv/show", 0o755, show)
+        .file(
+            "/etc/group",
+            0o644,
+            "app:x:999:\nmail:x:8:other,app\ndisk:x:6:\n",
+        )
+        .config("Entrypoint", json!(["./show", "entry"]))
+        .config("Cmd", json!(["{cmd}"]))
+        .config("Env", json!(["A=image"]))
+        .config("User", json!("app"))
+        .config("WorkingDir", json!("/srv/"))
+        .config(
+            "Healthcheck",
+            json!({ "Test": ["CMD-SHELL", "echo probed ${HOSTNAME}"] }),
+        );
+    let project = Project::new(
+        "image: ./a.tar
+nodes:
+  a: { count: 1 }
+  b: { count: 1, args: ['{role}'], user: 'app:disk', env: { A: own, PATH: /bin }, health: none }
+  c: { count: 1, binary: /srv/show, user: 77, groups: [mail], workdir: /new, hostname: sea }
+commands: { client: { image: ./a.tar, phase: after, run: [./check] } }
+checks: { script: { on: a, run: [./check] } }",
+    )
+    .image(
+        "a.tar",
+        &image.tools(&["chmod", "mkfifo"]).dir("/run", 0o755),
+    );
+    project.write(
+        "check",
+        "#!/bin/sh\ntest -x show && echo \"checked as $(id -u)\"",
+    );
+    let output = project.run("", &[], 0);
+    assert_has(
+        &output,
+        &[
+            "n1: entry {cmd} 999/999 8 /home/app /srv /usr/local/sbin:",
+            ":/sbin:/bin image.",
+            "n2: entry b 999/6 /home/app /srv /bin own.",
+            "sea: 77/0 8 / /new ",
+            "checked as 999",
+            "probed n1",
+        ],
+    );
+    assert!(!output.contains("probed n2"), "{output}");
+}
+
+#[test]
+fn an_upgrade_keeps_only_volumes_and_files() {
+    let start = "cat /etc/version >> /etc/seen; cat /etc/version >> /store/seen; sleep 999";
+    let image = |version: &str| {
+        TestImage::new()
+            .file("/etc/version", 0o644, version)
+            .dir("/store", 0o750)
+            .owner("/store", 999, 999)
+            .tools(&["stat"])
+            .config("Cmd", json!(["sh", "-c", start]))
+            .config("Volumes", json!({ "/store": {} }))
+    };
+    let project = Project::new(
+        "image: 1.tar
+upgrade: { image: 2.tar }
+nodes: { db: { count: 1 } }
+files: { /etc/seen: '{name}:', /store/seen: 'volume:' }
+prepare: { run: [sh, -c, 'printf p >> /store/seen'] }
+checks: { show: { run: [sh, -c, 'echo $(cat /etc/seen) $(cat /store/seen) $(stat -c %u:%a /etc /store /etc/seen)'] } }",
+    ).image("1.tar", &image("1")).image("2.tar", &image("2"));
+    let restart = |upgrade: bool| {
+        format!("faults: [{{ at: 1s, rolling-restart: {{ upgrade: {upgrade} }} }}]")
+    };
+    assert_has(
+        &project.run(&restart(true), &[], 0),
+        &["n1:2 volume:p12 0:755 999:750 0:644"],
+    );
+    assert_has(
+        &project.run(&restart(false), &["--node-binary=2.tar"], 0),
+        &["n1:22 volume:p22"],
+    );
+}
+
+#[test]
+fn contradictory_keys_are_rejected() {
+    for (keys, message) in [
+        ("depends_on: { wbe: started }", "there is no role `wbe`"),
+        ("depends_on: { web: completed }", "it is not a job"),
+        (
+            "depends_on: { web: started }",
+            "`db` waits for itself through `web`",
+        ),
+        ("job: true, restart: always", "repeat the job forever"),
+        ("job: true, ready: done", "`ready` has no effect on a job"),
+        ("init: true", "`init` needs an image"),
+        ("health: { interval: 1s }", "needs the key `run`"),
+        (
+            "health: { run: [a], interval: 0s }",
+            "must be from 1ms to 1h",
+        ),
+        ("stop: { signal: SIGNAL }", "a signal such as SIGINT"),
+        ("aliases: [n1]", "`n1` is reserved"),
+        ("volumes: { data: disk }", "must be an absolute path"),
+        (
+            "image: a.tar, files: { a: b }",
+            "must be absolute in an image",
+        ),
+        ("count: 64", "at most 64 nodes"),
+    ] {
+        let project = Project::new(&format!(
+            "binary: sh\nnodes: {{ web: {{ count: 1, depends_on: {{ db: started }} }}, db: {{ {keys} }} }}"
+        ));
+        assert_has(
+            &project.run("", &[], MALFORMED),
+            &[message, "system.yaml:4:"],
+        );
+    }
+}

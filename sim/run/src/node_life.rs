@@ -1,0 +1,78 @@
+//! The parts of a node's [`Lifecycle`] that containers need: start order, jobs, caches and stops.
+
+use crate::lifecycle::Lifecycle;
+use squall_history::NodeId;
+use std::time::Duration;
+
+#[doc(hidden)]
+impl Lifecycle {
+    /// Returns the handle of another node.
+    pub fn of_node(&self, node: NodeId) -> Lifecycle {
+        let state = self.states[&node].clone();
+        Lifecycle {
+            node,
+            state,
+            ..self.clone()
+        }
+    }
+
+    /// Reports that the node's program starts. Returns the number of its earlier starts on this disk.
+    pub fn note_launch(&self) -> u32 {
+        let mut state = self.state.lock();
+        let earlier = state.launches.unwrap_or(0);
+        state.launches = Some(earlier + 1);
+        earlier
+    }
+
+    /// Returns whether the node's program has ever started.
+    pub fn has_launched(&self) -> bool {
+        self.state.lock().launches.is_some()
+    }
+
+    /// Returns whether any process of the node has been ready.
+    pub fn was_ever_ready(&self) -> bool {
+        self.state.lock().was_ever_ready
+    }
+
+    /// Reports that the node's job has succeeded. The node then counts as ready, and is no target of
+    /// faults. Its simulated process must stay idle, because a node that exits counts as failed.
+    pub fn set_completed(&self) {
+        self.state.lock().has_completed = true;
+        self.set_ready();
+    }
+
+    /// Returns whether the node's job has succeeded.
+    pub fn has_completed(&self) -> bool {
+        self.state.lock().has_completed
+    }
+
+    /// Declares the signal that the program gets instead of SIGTERM, and its own grace period.
+    pub fn set_stop(&self, signal: Option<String>, grace: Option<Duration>) {
+        let mut state = self.state.lock();
+        (state.stop_signal, state.stop_grace) = (signal, grace);
+    }
+
+    /// Records the digest of the node's image, and returns whether its last boot had another.
+    pub fn replace_image(&self, digest: &str) -> bool {
+        let earlier = self.state.lock().image.replace(digest.to_string());
+        earlier.is_some_and(|it| it != digest)
+    }
+
+    /// Reports that the program cannot use its data.
+    pub fn distrust_data(&self) {
+        self.state.lock().is_data_suspect = true;
+    }
+
+    /// Empties the disk, and returns true, after a power loss or [`Self::distrust_data`].
+    pub fn discard_suspect_data(&self) -> bool {
+        if !std::mem::take(&mut self.state.lock().is_data_suspect) {
+            return false;
+        }
+        let machine = &self.context.machine;
+        machine.clear_disk(machine.node(self.node));
+        self.context.recorder.forget_damage(self.node);
+        let mut state = self.state.lock();
+        (state.is_prepared, state.launches) = (false, state.launches.and(Some(0)));
+        true
+    }
+}
