@@ -30,6 +30,7 @@ const LAYERS: &[(&str, i32)] = &[
     ("squall-client", 4),
     ("squall-etcd-model", 4),
     ("squall-server", 4),
+    ("squall-compose", 3),
     ("squall-host", 3),
     ("squall-supervisor", 3),
     ("squall-run", 3),

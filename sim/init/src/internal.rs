@@ -1,3 +1,4 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
+pub use crate::binary::compose::{ComposeDraft, ComposeSystem, path_from};
 pub use crate::project_file::{PROJECT_FILE, ProjectFile, ProjectFileError};

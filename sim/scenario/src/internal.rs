@@ -23,6 +23,12 @@ pub use crate::model::{Places, held_places};
 pub use crate::plan::outline::{Outline, Outliner, has_feedback};
 pub use crate::probe::places::{profile_plan, set_places};
 pub use crate::topology::Topology;
+pub use crate::yaml::tree::{Resolver, parse_documents, split_tag};
+
+/// Returns whether `node` is empty, or an unquoted `~` or `null`.
+pub fn is_null(node: &crate::yaml::Node) -> bool {
+    node.is_null()
+}
 
 /// Returns the changes that an experiment has made to the power losses of `plan`.
 pub fn what_if(plan: &Plan) -> &WhatIf {

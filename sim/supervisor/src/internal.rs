@@ -2,6 +2,7 @@
 
 pub use crate::container::{Container, User, VolumeKind, VolumeMount};
 pub use crate::host::containers::{locate_image, open_image};
+pub use crate::host::withheld::withhold;
 pub use crate::platform::check_platform;
 pub use crate::secrets::Secrets;
 pub use crate::traffic::{Exchange, Reply};
@@ -10,6 +11,11 @@ pub use crate::traffic::{Exchange, Reply};
 /// files.
 pub fn is_current(image: &crate::host::Image) -> bool {
     image.is_current(crate::layout::is_reports)
+}
+
+/// Makes each of these TCP ports of localhost lead to another host, for `program` and its commands.
+pub fn forward_ports(program: &mut crate::Program, ports: Vec<(u16, std::net::SocketAddr)>) {
+    program.forwarded_ports = ports;
 }
 
 /// Has each Go process that exits with 0 examined for deadlocks. It may still change files then.

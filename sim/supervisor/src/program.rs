@@ -66,6 +66,10 @@ pub struct Program {
     pub project: Option<Project>,
     /// The names of the variables whose values must not be recorded.
     pub(crate) secret_names: Vec<String>,
+    /// Further texts that must not be recorded, each after its name.
+    pub(crate) secret_texts: Vec<(String, String)>,
+    /// The TCP ports of localhost that lead to other hosts.
+    pub(crate) forwarded_ports: Vec<(u16, std::net::SocketAddr)>,
     pub(crate) container: Container,
 }
 
@@ -86,6 +90,8 @@ impl Program {
             host_aliases: Vec::new(),
             project: None,
             secret_names: Vec::new(),
+            secret_texts: Vec::new(),
+            forwarded_ports: Vec::new(),
             container: Container::default(),
         }
     }

@@ -227,14 +227,14 @@ fn is_one_of(program: &Path, names: &[&str]) -> bool {
 
 /// Returns the absolute form of `path`. A link in its last component is kept, because some programs
 /// behave according to their name.
-fn resolve_parent(path: &Path) -> Result<PathBuf, Error> {
+pub(super) fn resolve_parent(path: &Path) -> Result<PathBuf, Error> {
     let parent = resolve(path.parent().unwrap_or(path))?;
     Ok(parent.join(path.file_name().unwrap_or_default()))
 }
 
 /// Returns the path from the directory `from` to `to`, both of which are absolute. It is relative
 /// unless they have only the root in common, and it always contains a `/`.
-fn relative(from: &Path, to: &Path) -> PathBuf {
+pub(super) fn relative(from: &Path, to: &Path) -> PathBuf {
     let pairs = from.components().zip(to.components());
     let shared = pairs.take_while(|(a, b)| a == b).count();
     let up = match from.components().count() - shared {

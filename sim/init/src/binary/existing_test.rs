@@ -6,12 +6,28 @@ use std::path::Path;
 
 const TEMPLATE: &str = include_str!("../../template/binary/commands.yaml");
 
+/// The way in which a test reaches the service.
+#[derive(Clone, Copy)]
+pub(super) enum Address<'a> {
+    /// The first node's address replaces localhost.
+    FirstNode,
+    /// Published ports work on localhost. This has the main service's host and port, if it has one.
+    Published(Option<&'a (String, u16)>),
+}
+
 /// Returns the section that runs `line`, which works in `working_dir`, for a system file in `root`.
-pub(super) fn section(root: &Path, working_dir: &Path, line: &str) -> Result<String, Error> {
+pub(super) fn section(
+    root: &Path,
+    working_dir: &Path,
+    line: &str,
+    address: Address<'_>,
+) -> Result<String, Error> {
     let words = split(line).map_err(|problem| Error::InvalidTest(problem.to_string()))?;
-    let remote = |word: &str| {
-        word.replace("localhost", "{first.ip}")
-            .replace("127.0.0.1", "{first.ip}")
+    let remote = |word: &str| match address {
+        Address::Published(_) => word.to_string(),
+        Address::FirstNode => word
+            .replace("localhost", "{first.ip}")
+            .replace("127.0.0.1", "{first.ip}"),
     };
     let env = Vec::from_iter(words.iter().map_while(|it| assignment(it)));
     let Some((program, args)) = words[env.len()..].split_first() else {
@@ -43,10 +59,15 @@ pub(super) fn section(root: &Path, working_dir: &Path, line: &str) -> Result<Str
     if in_pytest && !has_path {
         run.push(quote(&command.expose(working_dir)?));
     }
-    let address = [
-        ("SERVICE_HOST", "{first.ip}"),
-        ("SERVICE_PORT", "{client_port}"),
-    ];
+    let (service, localhost) = match address {
+        Address::FirstNode => (
+            Some(["{first.ip}", "{client_port}"].map(String::from)),
+            "localhost or ",
+        ),
+        Address::Published(it) => (it.map(|(host, port)| [host.clone(), port.to_string()]), ""),
+    };
+    let service = service.iter().flatten().map(String::as_str);
+    let address = Vec::from_iter(["SERVICE_HOST", "SERVICE_PORT"].into_iter().zip(service));
     let env = if env.is_empty() { &address[..] } else { &env };
     let env = Vec::from_iter(
         env.iter()
@@ -60,7 +81,9 @@ pub(super) fn section(root: &Path, working_dir: &Path, line: &str) -> Result<Str
         run.join(", "),
         env.join(", ")
     );
-    Ok(TEMPLATE.replace("@KEYS@", &keys))
+    Ok(TEMPLATE
+        .replace("@LOCALHOST@", localhost)
+        .replace("@KEYS@", &keys))
 }
 
 fn assignment(word: &str) -> Option<(&str, &str)> {

@@ -2,7 +2,9 @@
 //! scenarios.
 
 mod command;
+pub(crate) mod compose;
 mod existing_test;
+mod scenarios;
 #[cfg(test)]
 mod tests;
 
@@ -11,9 +13,10 @@ use crate::{
     write_files,
 };
 use command::Command;
+use existing_test::Address;
 use std::path::{Path, PathBuf};
 
-const FILES: [(&str, &str); 5] = [
+const FILES: [(&str, &str); 3] = [
     (
         PROJECT_FILE,
         include_str!("../../template/binary/project.toml"),
@@ -23,14 +26,6 @@ const FILES: [(&str, &str); 5] = [
         include_str!("../../template/binary/system.yaml"),
     ),
     ("client.py", include_str!("../../template/binary/client.py")),
-    (
-        "scenarios/faults.yaml",
-        include_str!("../../template/binary/scenarios/faults.yaml"),
-    ),
-    (
-        "scenarios/swarm.yaml",
-        include_str!("../../template/binary/scenarios/swarm.yaml"),
-    ),
 ];
 
 /// The command that starts a service, and the cluster to test it in.
@@ -82,7 +77,9 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
     let root = resolve(dir)?;
     let command = Command::new(&root, &service.working_dir, &service.binary, &service.args)?;
     let clients = match &service.test {
-        Some(line) => existing_test::section(&root, &service.working_dir, line)?,
+        Some(line) => {
+            existing_test::section(&root, &service.working_dir, line, Address::FirstNode)?
+        }
         None if service.has_python_client => {
             include_str!("../../template/binary/client.yaml").to_string()
         }
@@ -121,34 +118,16 @@ pub fn create_for_binary(dir: &Path, service: &Service) -> Result<String, Error>
     ))
 }
 
-/// The network for an existing test, whose own time limits may assume that the service is on localhost.
-const FAST_NETWORK: &str = ", network: { latency: 100us..400us }";
-
-/// The faults that make an existing test check durability.
-const UNSEEN_RESTART: &str = "  \
-    # The test is frozen during these restarts, so it notices only the writes that they lose. The\n  \
-    # later ones let more responses pass, in case each connection begins with a login.\n  \
-    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 1 } }\n  \
-    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 1 } }\n  \
-    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 2 } }\n  \
-    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 3 } }\n  \
-    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 4 } }\n";
-
-/// The condition that a swarm for three nodes gets.
-const MORE_NODES: &str = "  \
-    # Some runs have five nodes, if the system file uses {peers} or {other_peers}.\n  \
-    conditions: [more-nodes]\n";
-
 fn templates(service: &Service) -> impl Iterator<Item = &(&str, &str)> {
     let has_client = service.has_python_client && service.test.is_none();
     FILES
         .iter()
+        .chain(&scenarios::FILES)
         .filter(move |(name, _)| has_client || *name != "client.py")
 }
 
 fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> Vec<File> {
     let args: Vec<String> = command.args.iter().map(|arg| quote(arg)).collect();
-    let is_cluster = service.nodes > 1;
     let value = |placeholder: &str| {
         Some(match placeholder {
             "NAME" => quote(&command.name()),
@@ -156,51 +135,32 @@ fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> V
             "ARGS" => format!("[{}]", args.join(", ")),
             "MOUNTS" => command.mounts_line().unwrap_or_default(),
             "CLIENTS" => clients.trim_end().to_string(),
-            "WORKLOAD" if service.test.is_some() => {
-                "commands: { clients: 1, think: 1s }".to_string()
-            }
-            "WORKLOAD" => "register: { clients: 2, keys: 5, think: 100ms }".to_string(),
-            // A test writes so little that a random part of it would often be all of it.
-            "POWER_LOSS" if service.test.is_some() => {
-                "disk: { lose-unsynced: { target: all } }".to_string()
-            }
-            "POWER_LOSS" => "kill: { target: all, power_loss: true }".to_string(),
-            "ENDING" if service.test.is_some() => "one more test".to_string(),
-            "ENDING" => "a read of every key".to_string(),
             "ENV" => match &command.python_path {
                 Some(dir) => format!("env: {{ PYTHONPATH: {} }}", quote(dir)),
                 None => "# env: { PORT: \"{client_port}\" }".to_string(),
             },
             "PORT" => service.port.to_string(),
             "DATE" => quote(&service.date),
-            "NODES" => service.nodes.to_string(),
-            "SIZES" if service.nodes == 3 => MORE_NODES.to_string(),
-            "PARTITION" if is_cluster => {
-                "  - { at: 10500ms, partition: { isolate: one, for: 2s } }\n".to_string()
-            }
-            "KINDS" if is_cluster => "partition, flap, reorder, bandwidth, ".to_string(),
-            "UNSEEN" if service.test.is_some() => UNSEEN_RESTART.to_string(),
-            "NETWORK" if service.test.is_some() => FAST_NETWORK.to_string(),
-            "PARTITION" | "SIZES" | "KINDS" | "UNSEEN" | "NETWORK" => String::new(),
-            _ => return None,
+            other => return scenarios::value(other, Some(service.nodes), service.test.is_some()),
         })
-    };
-    // One pass, so that the user's text is never searched for placeholders.
-    let fill = |template: &str| -> String {
-        let pieces = template.split('@');
-        pieces
-            .map(|piece| value(piece).unwrap_or_else(|| piece.to_string()))
-            .collect()
     };
     let file = |(name, template): &(&str, &str)| File {
         path: root.join(name),
         contents: if name.ends_with(".yaml") {
-            fill(template)
+            fill(template, &value)
         } else {
             template.to_string()
         },
     };
     templates(service).map(file).collect()
+}
+
+/// Replaces each `@NAME@` in one pass, so that the user's text is never searched for placeholders.
+fn fill(template: &str, value: &dyn Fn(&str) -> Option<String>) -> String {
+    let pieces = template.split('@');
+    pieces
+        .map(|piece| value(piece).unwrap_or_else(|| piece.to_string()))
+        .collect()
 }
 
 /// Returns `text` as a double-quoted YAML string.

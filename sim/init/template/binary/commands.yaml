@@ -1,5 +1,5 @@
 # The test runs again and again during the faults, on a host of its own, so it must not assume
-# localhost or an empty service. $SQUALL_EXECUTION is a new number each time. A failure is a
+# @LOCALHOST@an empty service. $SQUALL_EXECUTION is a new number each time. A failure is a
 # violation unless the test met an outage (see docs/reference/command-workloads.md).
 commands:
   test:

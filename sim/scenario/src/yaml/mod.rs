@@ -10,7 +10,7 @@ mod emit;
 mod hints;
 mod node;
 mod spaces;
-mod tree;
+pub(crate) mod tree;
 mod typed;
 
 pub use crate::compat::yaml::*;

@@ -46,6 +46,35 @@ fn place(span: &Span) -> SourceLocation {
 /// Parses the one document of a file. Empty documents, such as the one that a trailing `---`
 /// starts, are ignored.
 pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
+    let document = documents(source, None)?.pop();
+    document.ok_or_else(|| Diagnostic::new(SourceLocation::START, "the file is empty"))
+}
+
+/// A function that may replace the text of a scalar which has neither quotes nor a tag.
+pub type Resolver = fn(&str) -> Option<String>;
+
+/// Parses a file of another tool, which may have several documents, and tags for [`split_tag`].
+pub fn parse_documents(source: &str, resolver: Resolver) -> Result<Vec<Node>, Diagnostic> {
+    documents(source, Some(resolver))
+}
+
+/// The position of a tag. A tagged value is stored as a list of its tag and itself.
+const TAG_PLACE: SourceLocation = SourceLocation {
+    length: 0,
+    ..SourceLocation::START
+};
+
+/// Returns the tag, without its `!`, and the value of a node from [`parse_documents`].
+pub fn split_tag(node: &Node) -> (Option<&str>, &Node) {
+    match &node.kind {
+        Kind::List(pair) if pair.len() == 2 && pair[0].place == TAG_PLACE => {
+            (pair[0].as_text(), &pair[1])
+        }
+        Kind::Scalar(_) | Kind::List(_) | Kind::Map(_) => (None, node),
+    }
+}
+
+fn documents(source: &str, resolver: Option<Resolver>) -> Result<Vec<Node>, Diagnostic> {
     if source.len() > SOURCE_MAX {
         let text = format!(
             "a scenario can have at most {SOURCE_MAX} bytes, but this file has {}",
@@ -56,20 +85,22 @@ pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
     let tokens = events(source)?;
     let mut builder = Builder {
         tokens: &tokens,
+        resolver,
         anchors: BTreeMap::new(),
         alias: None,
         nodes: 0,
         expanded_nodes: 0,
         expanded_bytes: 0,
     };
-    let (mut at, mut document) = (0, None);
+    let (mut at, mut all) = (0, Vec::new());
     while let Some((event, span)) = tokens.get(at) {
         at += 1;
         if !matches!(event, Event::DocumentStart(_)) {
             continue;
         }
         let node = builder.node(&mut at, 0)?;
-        if !node.is_empty() && document.replace(node).is_some() {
+        all.extend(Some(node).filter(|it| !it.is_empty()));
+        if all.len() > 1 && resolver.is_none() {
             let error = Diagnostic::new(
                 place(span),
                 "a second YAML document starts here, but a file can hold only one scenario",
@@ -79,7 +110,7 @@ pub(crate) fn parse_tree(source: &str) -> Result<Node, Diagnostic> {
             );
         }
     }
-    document.ok_or_else(|| Diagnostic::new(SourceLocation::START, "the file is empty"))
+    Ok(all)
 }
 
 /// Parses a file into YAML parser events.
@@ -188,6 +219,8 @@ fn explain(error: &ScanError, source: &str) -> Diagnostic {
 /// of the anchored value.
 struct Builder<'t> {
     tokens: &'t [Token],
+    /// `None` for Squall's own files, which have no tags.
+    resolver: Option<Resolver>,
     /// A map from the id of each fully parsed YAML anchor to the index of the parser event that
     /// starts its value.
     anchors: BTreeMap<usize, usize>,
@@ -206,14 +239,16 @@ impl Builder<'_> {
         let mut here = place(span);
         *at += 1;
         self.count(event, here, depth)?;
-        let (kind, anchor) = match event {
+        let (mut kind, anchor, tag) = match event {
             Event::Scalar(.., Some(_))
             | Event::SequenceStart(_, Some(_))
-            | Event::MappingStart(_, Some(_)) => {
+            | Event::MappingStart(_, Some(_))
+                if self.resolver.is_none() =>
+            {
                 let error = Diagnostic::new(here, "YAML tags (`!...`) are not supported");
                 return Err(error.help("remove the tag, or quote text that starts with `!`"));
             }
-            Event::Scalar(text, style, anchor, None) => {
+            Event::Scalar(text, style, anchor, tag) => {
                 if NULLS.contains(&text.as_ref()) {
                     // `Node::is_null` relies on these lengths.
                     here.length = if *style == ScalarStyle::Plain {
@@ -222,22 +257,28 @@ impl Builder<'_> {
                         text.len() + 2
                     };
                 }
-                (Kind::Scalar(text.to_string()), *anchor)
+                let resolver = self
+                    .resolver
+                    .filter(|_| *style == ScalarStyle::Plain && tag.is_none());
+                let text = resolver
+                    .and_then(|it| it(text))
+                    .unwrap_or_else(|| text.to_string());
+                (Kind::Scalar(text), *anchor, tag)
             }
-            Event::SequenceStart(anchor, None) => {
+            Event::SequenceStart(anchor, tag) => {
                 let mut items = Vec::new();
                 while !matches!(tokens[*at].0, Event::SequenceEnd) {
                     items.push(self.node(at, depth + 1)?);
                 }
                 *at += 1;
-                (Kind::List(items), *anchor)
+                (Kind::List(items), *anchor, tag)
             }
-            Event::MappingStart(anchor, None) => {
+            Event::MappingStart(anchor, tag) => {
                 // A block mapping has no bracket to point at: point at its first key.
                 if !matches!(tokens[*at].0, Event::MappingEnd) {
                     here = place(&tokens[*at].1);
                 }
-                (Kind::Map(self.entries(at, depth)?), *anchor)
+                (Kind::Map(self.entries(at, depth)?), *anchor, tag)
             }
             Event::Alias(anchor) => return self.expand(*anchor, here, depth),
             Event::Nothing
@@ -250,6 +291,13 @@ impl Builder<'_> {
         };
         if anchor != 0 {
             self.anchors.insert(anchor, first);
+        }
+        if let Some(tag) = tag {
+            let tag = Node {
+                place: TAG_PLACE,
+                kind: Kind::Scalar(tag.suffix.clone()),
+            };
+            kind = Kind::List(vec![tag, Node { place: here, kind }]);
         }
         Ok(Node { place: here, kind })
     }

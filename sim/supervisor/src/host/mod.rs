@@ -9,6 +9,7 @@ mod image;
 mod recorder;
 mod replica;
 mod tree;
+pub(crate) mod withheld;
 
 pub use image::{Image, Metadata};
 
@@ -125,7 +126,7 @@ fn names_in(dir: &Path) -> io::Result<Vec<String>> {
 /// Opens a file for reading. Only this makes its contents part of a recording.
 pub fn open(path: &Path) -> io::Result<File> {
     match active() {
-        Some(tree) => Ok(tree.open(&tree.resolve(path, Last::Followed)?.0)?),
+        Some(tree) => withheld::open(tree, &tree.resolve(path, Last::Followed)?.0),
         None => File::open(path),
     }
 }

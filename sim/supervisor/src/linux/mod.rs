@@ -142,6 +142,7 @@ async fn supervise(
     scheduler.kernel.commands.is_program_a_command = options.is_command;
     scheduler.kernel.commands.is_program_a_test = options.is_test;
     scheduler.kernel.timing.is_punctual = options.is_test;
+    scheduler.kernel.net.forward_ports(&program.forwarded_ports);
     let secrets = Secrets::of(program);
     scheduler.kernel.output.secrets = secrets.clone();
     scheduler.kernel.output.observer = options.observer.map(|it| secrets.hide_from(it));

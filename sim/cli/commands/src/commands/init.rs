@@ -1,5 +1,7 @@
 //! `squall init`: writes the files for testing a service.
 
+mod compose;
+
 use squall_engine::{Error, Exit};
 use squall_init::{Service, Source};
 use std::{
@@ -17,23 +19,24 @@ enum Client {
 }
 
 #[derive(clap::Args)]
+#[command(group = clap::ArgGroup::new("programs").args(["binary", "compose"]))]
 pub(crate) struct Args {
     /// The directory to write to. For a Rust harness, it must be new, empty or a Cargo project
-    /// [default with --binary: .]
-    #[arg(required_unless_present = "binary")]
+    /// [default with --binary or --compose: .]
+    #[arg(required_unless_present = "programs")]
     dir: Option<PathBuf>,
     /// Write a system file and two scenarios for this executable or script
     #[arg(long, value_name = "PATH", help_heading = BINARY, conflicts_with_all = ["git", "rev", "path"])]
     binary: Option<PathBuf>,
     /// Send requests from HTTP templates, or from a client.py that can use any library and is
     /// several times slower [default: http]
-    #[arg(long, value_name = "KIND", help_heading = BINARY, requires = "binary", conflicts_with = "test")]
+    #[arg(long, value_name = "KIND", help_heading = BINARY, requires = "programs", conflicts_with = "test")]
     client: Option<Client>,
     /// Run this existing test as the workload, instead of a client
-    #[arg(long, value_name = "COMMAND", help_heading = BINARY, requires = "binary")]
+    #[arg(long, value_name = "COMMAND", help_heading = BINARY, requires = "programs")]
     test: Option<String>,
-    /// The port on which the program serves clients [default: 8080]
-    #[arg(long, help_heading = BINARY, requires = "binary", value_parser = clap::value_parser!(u16).range(1..))]
+    /// The port on which the program serves clients [default: 8080, or a published one]
+    #[arg(long, help_heading = BINARY, requires = "programs", value_parser = clap::value_parser!(u16).range(1..))]
     port: Option<u16>,
     /// The number of nodes [default: 1]
     #[arg(long, value_name = "N", help_heading = BINARY, requires = "binary", value_parser = clap::value_parser!(u32).range(1..=64))]
@@ -41,6 +44,8 @@ pub(crate) struct Args {
     /// The program's arguments, which can have placeholders such as {name} and {peers}
     #[arg(last = true, help_heading = BINARY, requires = "binary")]
     args: Vec<String>,
+    #[command(flatten)]
+    stack: compose::ComposeArgs,
     /// Depend on Squall in this git repository [default: the one this program was built from]
     #[arg(long, value_name = "URL", help_heading = HARNESS)]
     git: Option<String>,
@@ -55,6 +60,9 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
     let dir = args.dir.as_deref().unwrap_or(Path::new("."));
     let summary = match (&args.binary, &args.path) {
+        _ if !args.stack.compose.is_empty() => {
+            Ok(compose::create(dir, args).map_err(Error::Usage)?)
+        }
         (Some(binary), _) => squall_init::create_for_binary(dir, &service(binary, args)),
         (None, Some(checkout)) => {
             Source::path(checkout).and_then(|source| squall_init::create(dir, &source))
@@ -72,12 +80,16 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
     Ok(Exit::Ok)
 }
 
-fn service(binary: &Path, args: &Args) -> Service {
-    // Runs start tomorrow, so that a certificate that was created today is valid in them.
+/// Returns tomorrow's date, on which a certificate that was created today is valid.
+fn start_date() -> String {
     #[allow(clippy::disallowed_methods, reason = "this is outside the simulation")]
     let tomorrow = SystemTime::now() + Duration::from_secs(24 * 60 * 60);
     let date = chrono::DateTime::<chrono::Utc>::from(tomorrow).date_naive();
-    let mut service = Service::new(binary, date.to_string());
+    date.to_string()
+}
+
+fn service(binary: &Path, args: &Args) -> Service {
+    let mut service = Service::new(binary, start_date());
     service.args.clone_from(&args.args);
     service.test.clone_from(&args.test);
     service.has_python_client = args.client == Some(Client::Python);

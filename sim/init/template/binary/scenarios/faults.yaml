@@ -2,8 +2,7 @@ format: 1
 name: faults
 about: Clients read and write while a node is stopped, killed and paused, and then all nodes lose power.
 system_file: @NAME@
-cluster: { nodes: @NODES@@NETWORK@ }
-workloads:
+@CLUSTER@workloads:
   - @WORKLOAD@
 duration: 15s
 faults:

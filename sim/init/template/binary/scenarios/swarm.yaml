@@ -2,8 +2,7 @@ format: 1
 name: swarm
 about: Each seed aims its own load and faults at the service.
 system_file: @NAME@
-cluster: { nodes: @NODES@@NETWORK@ }
-# Each seed draws the settings that this file omits (see docs/guides/search.md).
+@CLUSTER@# Each seed draws the settings that this file omits (see docs/guides/search.md).
 workloads: all
 calibration: auto
 # An upper limit. Most runs are much shorter.

@@ -17,7 +17,7 @@ use crate::linux::objects::events::Edges;
 use nix::errno::Errno;
 use squall_machine::{Process, SimNet, TcpInfo};
 use std::{
-    net::{IpAddr, Ipv4Addr},
+    net::{IpAddr, Ipv4Addr, SocketAddr},
     sync::{Arc, Mutex},
 };
 
@@ -43,12 +43,17 @@ impl Network {
     pub(crate) fn new(process: &Process, aliases: &[(String, IpAddr)]) -> Network {
         Network {
             net: SimNet::current(),
-            tcp_ports: Arc::new(TcpPorts::new(SimNet::current())),
+            tcp_ports: Arc::new(TcpPorts::new(SimNet::current(), &[])),
             unix: SharedTable::default(),
             name_server: Arc::new(NameServer::new(process.hosts(), aliases)),
             dropped_files: Arc::default(),
             last_netlink_id: 0,
         }
+    }
+
+    /// Makes these TCP ports of localhost lead to other hosts. No socket may exist yet.
+    pub(crate) fn forward_ports(&mut self, ports: &[(u16, SocketAddr)]) {
+        self.tcp_ports = Arc::new(TcpPorts::new(self.net.clone(), ports));
     }
 
     /// Returns the node's IPv4 address.

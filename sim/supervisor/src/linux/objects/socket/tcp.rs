@@ -45,6 +45,8 @@ pub(super) struct TcpSocket {
     bound: Option<Arc<Reservation>>,
     /// The address from a `bind` that left the choice of the port to `connect`.
     source: Option<SocketAddr>,
+    /// The address given to `connect`, if it is a forwarded port.
+    forwarded_from: Option<SocketAddr>,
     /// The argument of `listen`.
     backlog: usize,
     /// True from the start of a connection attempt until `connect` has reported its result.
@@ -77,6 +79,7 @@ impl TcpSocket {
             state: State::Unconnected,
             bound: None,
             source: None,
+            forwarded_from: None,
             backlog: 0,
             is_connect_pending: false,
             is_read_shut_down: false,
@@ -117,7 +120,9 @@ impl TcpSocket {
 
     fn start_to_connect(&mut self, address: &Address) -> Result<(), Errno> {
         let remote = self.options.remote(self.family, address)?;
-        let bound = self.bound_address();
+        let forwarded = self.ports.forward(remote);
+        self.forwarded_from = forwarded.map(|_| remote);
+        let (remote, bound) = forwarded.map_or((remote, self.bound_address()), |to| (to, None));
         match bound
             .map(|bound| bound.ip())
             .filter(|ip| !ip.is_unspecified())
@@ -331,7 +336,8 @@ impl Transport for TcpSocket {
         self.advance();
         match &self.state {
             State::Connected(stream) if !has_ended(stream) => {
-                Ok(self.family.present(stream.addrs().map_err(errno_of)?.1))
+                let peer = stream.addrs().map_err(errno_of)?.1;
+                Ok(self.family.present(self.forwarded_from.unwrap_or(peer)))
             }
             _ => Err(Errno::ENOTCONN),
         }

@@ -5,7 +5,10 @@ use crate::linux::objects::{errors::errno_of, events::Edges};
 use nix::errno::Errno;
 use squall_env::Listener;
 use squall_machine::{Binding, SimListener, SimNet, TcpInfo};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::{
+    net::SocketAddr,
+    sync::{Arc, Mutex, MutexGuard, Weak},
+};
 
 /// The number of ephemeral ports to try before giving up, which is more than there are.
 const PORT_ATTEMPTS: usize = 1 << 15;
@@ -33,14 +36,28 @@ struct Entry {
 pub(super) struct TcpPorts {
     pub(super) net: SimNet,
     entries: Mutex<Vec<Entry>>,
+    /// The ports of localhost that lead to other hosts.
+    forwarded: Vec<(u16, SocketAddr)>,
 }
 
 impl TcpPorts {
-    pub(super) fn new(net: SimNet) -> TcpPorts {
+    pub(super) fn new(net: SimNet, forwarded: &[(u16, SocketAddr)]) -> TcpPorts {
         TcpPorts {
             net,
             entries: Mutex::default(),
+            forwarded: forwarded.to_vec(),
         }
+    }
+
+    /// Returns the address on another host to which `address` leads, if it is a forwarded port.
+    pub(super) fn forward(&self, address: SocketAddr) -> Option<SocketAddr> {
+        let is_localhost = address.ip().is_loopback() || address.ip().is_unspecified();
+        Some(
+            self.forwarded
+                .iter()
+                .find(|it| is_localhost && it.0 == address.port())?
+                .1,
+        )
     }
 
     fn entries(&self) -> MutexGuard<'_, Vec<Entry>> {

@@ -1,0 +1,11 @@
+//! Reads Compose files as `docker compose` does, and translates their services into roles.
+//!
+//! Only Squall's own crates use this one. Each error is a message that starts with a file and a line.
+
+#[doc(hidden)]
+pub mod internal;
+mod launch;
+mod read;
+mod secrets;
+mod translate;
+mod words;

@@ -1,0 +1,15 @@
+//! Reads and merges the files of a Compose project.
+
+pub(crate) mod dotenv;
+mod files;
+mod long_syntax;
+mod project;
+mod scalars;
+mod substitute;
+mod value;
+mod variables;
+
+pub(crate) use files::clean;
+pub use files::{Files, find_files};
+pub use project::{Project, Sources};
+pub(crate) use value::Value;

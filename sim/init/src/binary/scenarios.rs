@@ -1,0 +1,55 @@
+//! The two scenarios of a project that has a system file.
+
+pub(super) const FILES: [(&str, &str); 2] = [
+    (
+        "scenarios/faults.yaml",
+        include_str!("../../template/binary/scenarios/faults.yaml"),
+    ),
+    (
+        "scenarios/swarm.yaml",
+        include_str!("../../template/binary/scenarios/swarm.yaml"),
+    ),
+];
+
+/// The network for an existing test, whose own time limits may assume that the service is on localhost.
+const FAST_NETWORK: &str = "network: { latency: 100us..400us }";
+
+/// The faults that make an existing test check durability.
+const UNSEEN_RESTART: &str = "  \
+    # The test is frozen during these restarts, so it notices only the writes that they lose. The\n  \
+    # later ones let more responses pass, in case each connection begins with a login.\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 1 } }\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 1 } }\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 2 } }\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 3 } }\n  \
+    - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 4 } }\n";
+
+/// The condition that a swarm for three nodes gets.
+const MORE_NODES: &str = "  \
+    # Some runs have five nodes, if the system file uses {peers} or {other_peers}.\n  \
+    conditions: [more-nodes]\n";
+
+/// Returns the text for a placeholder. `nodes` is `None` if roles determine several nodes.
+pub(super) fn value(placeholder: &str, nodes: Option<u32>, has_test: bool) -> Option<String> {
+    let is_cluster = nodes != Some(1);
+    let mut cluster = Vec::from_iter(nodes.map(|it| format!("nodes: {it}")));
+    cluster.extend(has_test.then(|| FAST_NETWORK.to_string()));
+    Some(match placeholder {
+        "WORKLOAD" if has_test => "commands: { clients: 1, think: 1s }".to_string(),
+        "WORKLOAD" => "register: { clients: 2, keys: 5, think: 100ms }".to_string(),
+        // A test writes so little that a random part of it would often be all of it.
+        "POWER_LOSS" if has_test => "disk: { lose-unsynced: { target: all } }".to_string(),
+        "POWER_LOSS" => "kill: { target: all, power_loss: true }".to_string(),
+        "ENDING" if has_test => "one more test".to_string(),
+        "ENDING" => "a read of every key".to_string(),
+        "CLUSTER" if !cluster.is_empty() => format!("cluster: {{ {} }}\n", cluster.join(", ")),
+        "SIZES" if nodes == Some(3) => MORE_NODES.to_string(),
+        "PARTITION" if is_cluster => {
+            "  - { at: 10500ms, partition: { isolate: one, for: 2s } }\n".to_string()
+        }
+        "KINDS" if is_cluster => "partition, flap, reorder, bandwidth, ".to_string(),
+        "UNSEEN" if has_test => UNSEEN_RESTART.to_string(),
+        "PARTITION" | "SIZES" | "KINDS" | "UNSEEN" | "CLUSTER" => String::new(),
+        _ => return None,
+    })
+}
