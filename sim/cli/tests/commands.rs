@@ -17,6 +17,7 @@ mod clones;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod command_workloads;
 mod compat;
+mod compose;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod container_life;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
