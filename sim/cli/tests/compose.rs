@@ -16,7 +16,10 @@ fn project(files: &[(&str, &str)]) -> TempDir {
 }
 
 fn init(dir: &TempDir, options: &[&str]) -> Output {
-    squall(dir.path(), &[&["init", "--compose", "compose.yaml"], options].concat())
+    squall(
+        dir.path(),
+        &[&["init", "--compose", "compose.yaml"], options].concat(),
+    )
 }
 
 const SHOP: &str = "name: shop
@@ -78,7 +81,10 @@ const SHOP_ROLES: &str = r#"nodes:
 fn services_become_roles_without_their_variables_and_commands() {
     let dir = project(&[
         ("compose.yaml", SHOP),
-        ("compose.override.yaml", "services: { web: { ports: !override ['$WEB_PORT:80'] } }"),
+        (
+            "compose.override.yaml",
+            "services: { web: { ports: !override ['$WEB_PORT:80'] } }",
+        ),
         (".env", "\u{feff}export WEB_PORT='8080' # text\r\n"),
     ]);
     let summary = expect_exit(&init(&dir, &["chaos"]), 0);
@@ -92,14 +98,21 @@ fn services_become_roles_without_their_variables_and_commands() {
     }
     let root = dir.path().join("chaos");
     let system = fs::read_to_string(root.join("system.yaml")).unwrap();
-    assert!(system.contains(SHOP_ROLES) && !system.contains("literal"), "{system}");
+    assert!(
+        system.contains(SHOP_ROLES) && !system.contains("literal"),
+        "{system}"
+    );
     expect_exit(&squall(&root, &["lint"]), 0);
 
     for (from, to, message) in [
         ("service: db", "service: bd", "`services` has no `bd`"),
         ("5433:", "8080:", "the port 8080 is published twice"),
         ("5433:", "sql:", "must be a number from 1 to 65535"),
-        ("\ncompose:", "\nx-compose:", "`service` needs the top-level key `compose`"),
+        (
+            "\ncompose:",
+            "\nx-compose:",
+            "`service` needs the top-level key `compose`",
+        ),
     ] {
         fs::write(root.join("system.yaml"), system.replace(from, to)).unwrap();
         let errors = text(&squall(&root, &["lint"]).stderr);
@@ -110,26 +123,44 @@ fn services_become_roles_without_their_variables_and_commands() {
 #[test]
 fn a_key_that_cannot_work_is_rejected_with_its_line() {
     for (line, message) in [
-        ("volumes: ['./docker.sock:/s']", "docker.sock cannot be mounted"),
-        ("network_mode: host", "`network_mode: host` of `web` is not supported"),
+        (
+            "volumes: ['./docker.sock:/s']",
+            "docker.sock cannot be mounted",
+        ),
+        (
+            "network_mode: host",
+            "`network_mode: host` of `web` is not supported",
+        ),
         ("privileged: true", "`privileged` of `web` is not supported"),
-        ("networks: { default: { ipv4_address: 10.1.1.1 } }", "Squall assigns the addresses"),
+        (
+            "networks: { default: { ipv4_address: 10.1.1.1 } }",
+            "Squall assigns the addresses",
+        ),
         ("enviroment: []", "did you mean `environment`?"),
         ("x-squall: { cach: true }", "did you mean `cache`?"),
         ("image: other", "`image` appears twice"),
         ("ports: ['80:http']", "found `80:http`"),
-        ("ports: ['80:80', '80:81']", "the port 80 is published twice"),
+        (
+            "ports: ['80:80', '80:81']",
+            "the port 80 is published twice",
+        ),
         ("user: ${WEB_USER:?}", "the variable WEB_USER needs a value"),
         ("command: a 'b", "unclosed quotation mark"),
         ("env_file: none.env", "none.env is missing"),
         ("depends_on: [db]", "`services` has no `db`"),
         ("extends: web", "`extends` is circular"),
     ] {
-        let dir = project(&[("compose.yaml", &format!("services:\n  web:\n    image: web\n    {line}\n"))]);
+        let dir = project(&[(
+            "compose.yaml",
+            &format!("services:\n  web:\n    image: web\n    {line}\n"),
+        )]);
         let output = init(&dir, &[]);
         expect_exit(&output, 2);
         let errors = text(&output.stderr);
-        assert!(errors.contains("compose.yaml:4: ") && errors.contains(message), "{errors}");
+        assert!(
+            errors.contains("compose.yaml:4: ") && errors.contains(message),
+            "{errors}"
+        );
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
     }
 }
@@ -137,9 +168,16 @@ fn a_key_that_cannot_work_is_rejected_with_its_line() {
 #[test]
 fn an_error_in_a_file_of_variables_does_not_quote_it() {
     let growing = "GROWS=hunter2\n".to_string() + &"GROWS=$GROWS$GROWS\n".repeat(60);
-    for (variables, place) in [("\nA='hunter2\n", ".env:2: "), ("hunter2!\n", ".env:1: "), (&growing, ".env:19: ")] {
+    for (variables, place) in [
+        ("\nA='hunter2\n", ".env:2: "),
+        ("hunter2!\n", ".env:1: "),
+        (&growing, ".env:19: "),
+    ] {
         let dir = project(&[("compose.yaml", SHOP), (".env", variables)]);
         let errors = text(&init(&dir, &[]).stderr);
-        assert!(errors.contains(place) && !errors.contains("hunter2"), "{errors}");
+        assert!(
+            errors.contains(place) && !errors.contains("hunter2"),
+            "{errors}"
+        );
     }
 }

@@ -2,7 +2,12 @@
 
 use super::{init, project};
 use crate::support::{binary, expect_exit, files_below, root, test_image::TestImage, text};
-use std::{fs, io::Read, path::Path, process::{Command, Output}};
+use std::{
+    fs,
+    io::Read,
+    path::Path,
+    process::{Command, Output},
+};
 
 const COMPOSE: &str = r#"name: pair
 services:
@@ -27,32 +32,55 @@ expect ::1/8002 b
 expect b/80 b
 "#;
 
-const SCENARIO: &str = "format: 1\nname: quiet\nduration: 1s\nworkloads: [commands: { clients: 1, think: 1s }]\n";
+const SCENARIO: &str =
+    "format: 1\nname: quiet\nduration: 1s\nworkloads: [commands: { clients: 1, think: 1s }]\n";
 
 const PRIVATE: [(&str, &str); 3] = [
-    (".env", "APP_TAG=1\nFROM_DOTENV=xyzzy-one\nINLINE=\"xyzzy-two\\n\"\n"),
+    (
+        ".env",
+        "APP_TAG=1\nFROM_DOTENV=xyzzy-one\nINLINE=\"xyzzy-two\\n\"\n",
+    ),
     ("a.env", "FROM_FILE=xyzzy-three\n"),
     ("secret.txt", "xyzzy-four\n"),
 ];
 
 fn squall(dir: &Path, line: &str) -> Output {
     let mut command = Command::new(binary());
-    command.env("SQUALL_IMAGE_CACHE", dir.join("cache")).current_dir(dir);
+    command
+        .env("SQUALL_IMAGE_CACHE", dir.join("cache"))
+        .current_dir(dir);
     command.args(line.split(' ')).output().unwrap()
 }
 
 fn assert_no_secret(name: &str, bytes: &[u8]) {
-    assert!(!String::from_utf8_lossy(bytes).contains("xyzzy"), "{name} has a secret");
+    assert!(
+        !String::from_utf8_lossy(bytes).contains("xyzzy"),
+        "{name} has a secret"
+    );
 }
 
 #[test]
 fn a_test_reaches_published_ports_and_nothing_stores_a_secret() {
-    let public = [("compose.yaml", COMPOSE), ("test.sh", TEST), ("quiet.yaml", SCENARIO)];
+    let public = [
+        ("compose.yaml", COMPOSE),
+        ("test.sh", TEST),
+        ("quiet.yaml", SCENARIO),
+    ];
     let temporary = project(&[public, PRIVATE].concat());
     let (dir, server) = (temporary.path(), temporary.path().join("server"));
     let source = root().join("sim/cli/tests/compose/server.c");
-    assert!(Command::new("cc").arg(source).arg("-o").arg(&server).status().unwrap().success());
-    TestImage::new().program("/usr/bin/server", &server).write(&dir.join("images/app.tar"), "app:1");
+    assert!(
+        Command::new("cc")
+            .arg(source)
+            .arg("-o")
+            .arg(&server)
+            .status()
+            .unwrap()
+            .success()
+    );
+    TestImage::new()
+        .program("/usr/bin/server", &server)
+        .write(&dir.join("images/app.tar"), "app:1");
     expect_exit(&init(&temporary, &["--test", "bash test.sh"]), 0);
     expect_exit(&squall(dir, "run quiet.yaml --save"), 0);
 
@@ -66,10 +94,25 @@ fn a_test_reaches_published_ports_and_nothing_stores_a_secret() {
         assert_no_secret(&path.to_string_lossy(), &fs::read(path).unwrap());
     }
 
-    let run = saved.iter().find(|it| it.ends_with("plan.yaml")).unwrap().parent().unwrap();
+    let run = saved
+        .iter()
+        .find(|it| it.ends_with("plan.yaml"))
+        .unwrap()
+        .parent()
+        .unwrap();
     let elsewhere = project(&[]);
     let archive = elsewhere.path().join("run.zip");
-    expect_exit(&squall(dir, &format!("export {} --portable --out {}", run.display(), archive.display())), 0);
+    expect_exit(
+        &squall(
+            dir,
+            &format!(
+                "export {} --portable --out {}",
+                run.display(),
+                archive.display()
+            ),
+        ),
+        0,
+    );
     let mut archive = zip::ZipArchive::new(fs::File::open(archive).unwrap()).unwrap();
     for index in 0..archive.len() {
         let (mut entry, mut bytes) = (archive.by_index(index).unwrap(), Vec::new());
@@ -77,10 +120,17 @@ fn a_test_reaches_published_ports_and_nothing_stores_a_secret() {
         assert_no_secret("the archive", &bytes);
     }
 
-    fs::write(dir.join("compose.yaml"), COMPOSE.replace("exec server", "exit 3;")).unwrap();
+    fs::write(
+        dir.join("compose.yaml"),
+        COMPOSE.replace("exec server", "exit 3;"),
+    )
+    .unwrap();
     let failed = squall(dir, "run quiet.yaml");
     let report = text(&failed.stdout) + &text(&failed.stderr);
-    assert!(report.contains("${inline}") && !report.contains("xyzzy"), "{report}");
+    assert!(
+        report.contains("${inline}") && !report.contains("xyzzy"),
+        "{report}"
+    );
 
     drop(temporary);
     let replay = || squall(elsewhere.path(), "replay run.zip --run-programs");

@@ -128,7 +128,8 @@ impl CommandPrograms {
         );
         options.observer = Some(monitor.observer());
         let runner = CommandRunner::beside(&mut options);
-        let shell = self.shell.with(&[], &[], &values);
+        let mut shell = self.shell.with(&[], &[], &values);
+        document.publish_to(&mut shell);
         drop(SimEnv::spawn(serve(
             shell,
             options,

@@ -17,7 +17,7 @@ use squall_machine::{DiskGuarantees, Process};
 use squall_scenario::Params;
 use squall_supervisor::{
     CpuModel, Program, Project, host,
-    internal::{container, container_mut},
+    internal::{Secrets, container, container_mut},
 };
 use std::{
     path::{Path, PathBuf},
@@ -167,6 +167,7 @@ impl Launch {
             .as_ref()
             .map(|test| project(file, test))
             .transpose()?;
+        Secrets::add_texts_to(program, file.document.secrets().cloned());
         program.cpus = kind.cpus;
         program.disk = DiskGuarantees {
             atomic_sectors: kind.disk.atomic_sectors,
@@ -250,7 +251,9 @@ impl Launch {
         params: &Params,
     ) -> Program {
         let values = Topology::current(document).client_values(&document.peers);
-        self.with(args, env, &with_params(values, params))
+        let mut program = self.with(args, env, &with_params(values, params));
+        document.publish_to(&mut program);
+        program
     }
 
     /// Returns the hashes of what the program's behavior depends on: its executable, its libraries,

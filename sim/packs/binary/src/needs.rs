@@ -60,6 +60,7 @@ impl HostNeeds {
             needs.add_paths(it.options.mounts.0.iter().map(|(_, path)| path), dir);
             needs.add_named(it.templates(), dir);
         }
+        needs.files.extend(file.document.compose_inputs());
         if let Some(install) = &file.document.install {
             needs.packages = install
                 .packages

@@ -29,7 +29,8 @@ use squall_run::{
 };
 use squall_scenario::CommandSpec;
 use squall_supervisor::{
-    CommandRunner, Exit, Program, RunOptions, UnavailableCalls, internal::container,
+    CommandRunner, Exit, Program, RunOptions, UnavailableCalls, internal::Secrets,
+    internal::container,
 };
 use std::{
     net::SocketAddr,
@@ -74,6 +75,7 @@ struct Progress {
     has_matched: Option<Readiness>,
     monitor: Arc<Monitor>,
     output: Arc<Mutex<OutputSummary>>,
+    secrets: Arc<Secrets>,
 }
 
 impl Progress {
@@ -104,7 +106,7 @@ impl Progress {
     }
 
     fn on_line(&self, kind: &NodeKind, line: &str) {
-        self.output().push(kind, line);
+        self.output().push(kind, &self.secrets.hide(line));
         for observation in observations(kind, line) {
             // Without terms, a line that the leader repeats would count as a change of leader.
             let has_no_term = matches!(
@@ -249,6 +251,7 @@ impl Launcher {
         let host = Host::Node(lifecycle.clone(), kind.restart);
         let monitor = Monitor::of_node(host, &self.document);
         let progress = Progress {
+            secrets: Arc::new(Secrets::of_texts(self.document.secrets())),
             lifecycle: lifecycle.clone(),
             reporter: node.reporter.clone(),
             is_upgraded: upgrade.is_some(),

@@ -51,6 +51,12 @@ impl Template {
         template
     }
 
+    /// Replaces the [source](Self::source), which messages and hashes use, but not the expansion.
+    pub(crate) fn shown_as(mut self, source: &str) -> Template {
+        self.source = source.to_string();
+        self
+    }
+
     fn push(&mut self, text: &str) {
         match self.pieces.last_mut() {
             Some(Piece::Text(last)) => last.push_str(text),

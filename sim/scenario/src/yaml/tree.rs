@@ -56,6 +56,53 @@ pub type Resolver = fn(&str) -> Option<String>;
 /// Parses a file of another tool, which may have several documents, and tags for [`split_tag`].
 pub fn parse_documents(source: &str, resolver: Resolver) -> Result<Vec<Node>, Diagnostic> {
     documents(source, Some(resolver))
+        .or_else(|error| documents(&reindented(source).ok_or(error)?, Some(resolver)))
+}
+
+/// Indents the lines that continue brackets or quotes too far to the left, which libyaml allows.
+/// Returns `None` if the text has another syntax error.
+fn reindented(source: &str) -> Option<String> {
+    const ATTEMPTS_MAX: usize = 256;
+    let mut lines = Vec::from_iter(source.split_inclusive('\n').map(String::from));
+    for _ in 0..ATTEMPTS_MAX.min(SOURCE_MAX / source.len().max(1)) {
+        let text = lines.concat();
+        let Err(error) = scan(&text) else {
+            return Some(text);
+        };
+        let (index, column) = (error.marker().line().checked_sub(1)?, error.marker().col());
+        let words = Vec::from_iter(error.info().split(' '));
+        let range = match words[..] {
+            ["invalid", "indentation"] | [_, "indentation", _, "flow", _] => index..=index,
+            [_, "indentation", _, "quoted", _] => {
+                let rest = lines
+                    .get(index..)?
+                    .iter()
+                    .flat_map(|it| it.chars())
+                    .skip(column);
+                index + 1..=index + breaks_in_quotes(rest)?
+            }
+            _ => return None,
+        };
+        for line in lines.get_mut(range)? {
+            line.insert_str(0, &" ".repeat(DEPTH_MAX));
+        }
+    }
+    None
+}
+
+/// Counts the line breaks in the quoted scalar with which `chars` starts.
+fn breaks_in_quotes(chars: impl Iterator<Item = char>) -> Option<usize> {
+    let mut chars = chars.peekable();
+    let (quote, mut count) = (chars.next()?, 0);
+    loop {
+        match (quote, chars.next()?) {
+            (_, '\n') => count += 1,
+            ('"', '\\') => _ = chars.next_if(|it| *it != '\n'),
+            ('\'', '\'') if chars.next_if_eq(&quote).is_some() => {}
+            (_, c) if c == quote => return Some(count),
+            _ => {}
+        }
+    }
 }
 
 /// The position of a tag. A tagged value is stored as a list of its tag and itself.

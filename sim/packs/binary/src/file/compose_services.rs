@@ -34,9 +34,13 @@ const FILES: Files = Files {
 
 /// Reads the service of each role that has one. `dir` is the directory of the system file.
 pub(super) fn load(document: &mut Document, dir: &Path) -> Result<(), Diagnostic> {
-    let (Some(compose), Some(first)) = (&document.compose, document.services().next()) else {
+    let Some(first) = document.services().next() else {
         return Ok(());
     };
+    let compose = document.compose.as_ref().ok_or_else(|| {
+        Diagnostic::new(first.place, "`service` needs the top-level key `compose`")
+            .help("add `compose: { files: [compose.yaml] }`")
+    })?;
     let project =
         project(compose, &document.name.0, dir).map_err(|it| Diagnostic::new(first.place, it))?;
     for (_, role) in &mut document.nodes.0 {

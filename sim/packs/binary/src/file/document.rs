@@ -4,6 +4,7 @@ use super::{
     client::{ClientProgram, check_sections},
     client_commands::{ClientCommand, TemplateOptions},
     commands::{Command, CommandName, PlacedCommand},
+    compose::ComposeFiles,
     container::ContainerKeys,
     container_checks::check_containers,
     expected::ExpectedFailure,
@@ -70,6 +71,8 @@ arguments! {
         /// the final checks that need a node's files or processes, by name. Any other final check is
         /// one of the `commands`, with `phase: after`
         checks: Map<CommandName, PlacedCommand>,
+        /// the Compose files that have the roles' services
+        compose: Option<ComposeFiles>,
         /// the roles, in the order of their nodes. The top-level keys are their defaults
         nodes: Map<RoleName, Role>,
         /// the program that nodes run after a `rolling-restart` with `upgrade: true`
@@ -166,6 +169,7 @@ fn check(document: &Document, check: &mut Check<'_>) {
     check_event_names(document, check);
     check_containers(&document.kinds(), check);
     check_command_images(document, check);
+    check_compose(document, check);
     check_workload_options(document, check);
     let outline = Outline {
         has_protocol: document.has_protocol(),
@@ -234,6 +238,20 @@ fn check(document: &Document, check: &mut Check<'_>) {
         let protocol = document.protocol.name();
         let message = format!("with `protocol: {protocol}`, all roles must have the same ports");
         error("nodes", message, "give `ports` only at the top level");
+    }
+}
+
+fn check_compose(document: &Document, check: &mut Check<'_>) {
+    let roles = || document.nodes.0.iter().map(|it| &it.1);
+    if document.compose.is_some() && roles().all(|it| it.service.is_none()) {
+        let help = "remove it, or give a role a `service`";
+        check.error("compose", "`compose` has no effect here").help = Some(help.into());
+    }
+    let mut ports = Vec::from_iter(roles().flat_map(|it| &it.publish.0).map(|it| &it.0));
+    ports.sort();
+    if let Some(pair) = ports.windows(2).find(|it| it[0] == it[1]) {
+        let message = format!("the port {} is published twice", pair[0]);
+        check.error("nodes", message).help = Some("change it in one role".into());
     }
 }
 
@@ -439,7 +457,7 @@ impl Document {
     /// paths on the host are left out.
     pub(crate) fn hash(&self) -> String {
         let mut document = self.clone();
-        (document.about, document.install) = (None, None);
+        (document.about, document.install, document.compose) = (None, None, None);
         document.ports.remove_defaults();
         if let Some(test) = &mut document.test {
             test.project.0.clear();

@@ -60,6 +60,15 @@ pub(crate) struct DataFile {
 }
 
 impl DataFile {
+    pub(super) fn of_text(text: Template, place: SourceLocation) -> DataFile {
+        DataFile {
+            place,
+            source: None,
+            origin: None,
+            contents: Contents::Text(text.into()),
+        }
+    }
+
     /// Reads the contents from the host, unless they are given in the system file.
     pub(super) fn load(&mut self, dir: &Path) -> Result<(), Diagnostic> {
         let Some(source) = self.source.take() else {

@@ -3,6 +3,8 @@
 mod client;
 mod client_commands;
 mod commands;
+mod compose;
+mod compose_services;
 mod container;
 mod container_checks;
 mod default_ports;

@@ -2,6 +2,7 @@
 
 use super::{
     commands::Command,
+    compose::{ComposeService, PublishedPort},
     container::ContainerKeys,
     files::{DataFile, DataPath},
     lifecycle::Awaited,
@@ -95,6 +96,10 @@ arguments! {
         job: bool = false,
         /// whether these nodes may lose their data, which they do at every power loss
         cache: bool = false,
+        /// the service in `compose` that supplies the variables and the commands
+        service: Option<ComposeService>,
+        /// the ports of localhost on clients' hosts that lead to this role, each with the role's port
+        publish: Map<PublishedPort, Number<1, 65_535>>,
     }
     check |role, check| {
         for (key, is_set) in [

@@ -1,6 +1,7 @@
 //! The checks of a system file that need the whole document, such as those of placeholders.
 
 use super::{
+    compose_services,
     container_checks::check_start_order,
     document::Document,
     http::params_in,
@@ -32,6 +33,7 @@ pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
             .as_mut()
             .and_then(|it| it.load(dir).err()),
     );
+    errors.extend(compose_services::load(document, dir).err());
     if document.implies_setup() {
         document.setup.get_or_insert(List(Vec::new()));
     }

@@ -14,7 +14,8 @@ impl Kernel {
         live.map(|(pid, process)| {
             let name = self.settings_of(*pid).unwrap_or_default().name;
             let arguments = process.tracee.memory.command_line();
-            let arguments = arguments.map_err(End::failed("read a command line"))?;
+            let mut arguments = arguments.map_err(End::failed("read a command line"))?;
+            self.output.secrets.mask(&mut arguments);
             Ok(ProcessEntry::new(*pid, name.to_string(), &arguments))
         })
         .collect()
