@@ -16,6 +16,9 @@ pub struct Container {
     pub workdir: Option<String>,
     /// The further writable file systems.
     pub volumes: Vec<VolumeMount>,
+    /// The files with which a new root starts, by absolute path. A path that ends with a slash is a
+    /// directory.
+    pub files: Vec<(String, Vec<u8>)>,
     /// True if only volumes can be changed.
     pub has_read_only_root: bool,
     /// True if an init process has the id 1, reaps orphans and forwards signals to the program.

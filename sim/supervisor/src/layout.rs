@@ -1,13 +1,12 @@
 //! The places at which a program sees the host's files.
 
 use crate::{
+    container::{VolumeKind, VolumeMount},
     host,
     program::{INSTALL_DIR, PROJECT_DIR, Program, Project},
 };
 use std::{
     collections::BTreeMap,
-    fs::File,
-    io,
     path::{Path, PathBuf},
 };
 
@@ -33,7 +32,36 @@ pub(crate) fn is_sdk_library(path: &str) -> bool {
         .is_some_and(|dir| dir.is_empty() || dir.ends_with('/'))
 }
 
+/// Returns whether the host's files at this mount point are part of the root of the host's programs.
+pub(crate) fn is_system_path(at: &str) -> bool {
+    SYSTEM_DIRS.contains(&at) || TLS_FILES.contains(&at)
+}
+
+/// Returns the path in a layout of the host's files with which `volume` starts. That of a shared volume
+/// is the same on all nodes.
+pub(crate) fn seed_path(volume: &VolumeMount) -> String {
+    match &volume.kind {
+        VolumeKind::Shared(name) => format!("/opt/squall/shared/{name}"),
+        VolumeKind::Disk | VolumeKind::Memory => volume.at.trim_end_matches('/').to_string(),
+    }
+}
+
+/// Returns the host's files that `program` names, with their paths in its layout.
+fn given_mounts(program: &Program) -> impl Iterator<Item = (String, &Path)> {
+    let own = program.mounts.iter();
+    let own = own.map(|(at, path)| (at.trim_end_matches('/').to_string(), path.as_path()));
+    let project = program.project.iter().flat_map(|it| {
+        let places = it.original_path().into_iter().chain([PROJECT_DIR]);
+        places.map(|at| (at.to_string(), it.root.as_path()))
+    });
+    let volumes = program.container.volumes.iter();
+    let seeds = volumes.filter_map(|it| Some((seed_path(it), it.from.as_deref()?)));
+    own.chain(project).chain(seeds)
+}
+
 pub(crate) struct Layout {
+    /// True if the program sees only the files that it names.
+    pub(crate) has_image: bool,
     /// The path at which the program sees its executable.
     pub(crate) executable: String,
     /// Like `executable`, but with the name of the link through which it was given, if any. Some
@@ -45,6 +73,17 @@ pub(crate) struct Layout {
 
 impl Layout {
     pub(crate) fn new(program: &Program) -> Layout {
+        if program.container.image.is_some() {
+            let executable = program.executable.to_string_lossy().into_owned();
+            return Layout {
+                has_image: true,
+                command: executable.clone(),
+                executable,
+                mounts: given_mounts(program)
+                    .map(|(at, path)| (at, path.into()))
+                    .collect(),
+            };
+        }
         let real = installed_path(&program.executable);
         let real = real.as_deref().unwrap_or(&program.executable);
         let dir = real.parent().unwrap_or(Path::new("/"));
@@ -60,16 +99,11 @@ impl Layout {
             .filter(|path| host::exists(path.as_ref()));
         let system = SYSTEM_DIRS.into_iter().chain(tls);
         let system = system.map(|path| (path.to_string(), Path::new(path)));
-        let own = program.mounts.iter();
-        let own = own.map(|(at, path)| (at.trim_end_matches('/').to_string(), path.as_path()));
-        let project = program.project.iter().flat_map(|it| {
-            let places = it.original_path().into_iter().chain([PROJECT_DIR]);
-            places.map(|at| (at.to_string(), it.root.as_path()))
-        });
-        let mounts = system.chain([installation]).chain(own).chain(project);
+        let mounts = system.chain([installation]).chain(given_mounts(program));
         let name = real.file_name().unwrap_or_default().to_string_lossy();
         let executable = format!("{INSTALL_DIR}/{bin}/{name}");
         let mut layout = Layout {
+            has_image: false,
             command: executable.clone(),
             executable,
             mounts: mounts.map(|(at, path)| (at, path.to_path_buf())).collect(),
@@ -121,21 +155,20 @@ impl Layout {
             self.visible_path(&real, &self.command)
         };
         match self.host_path(name) {
+            _ if self.has_image => None,
             Some(file) if host::exists(&file) => None,
             _ => translated(),
         }
         .unwrap_or_else(|| name.to_string())
     }
 
-    /// Opens the dynamic loader that an executable names. It needs no mount.
-    pub(crate) fn open_loader(&self, name: &str) -> io::Result<File> {
-        const EACCES: i32 = 13;
-        let path = self.host_path(name).unwrap_or_else(|| name.into());
-        // Opening a FIFO would block.
-        match host::metadata(&path)?.is_file() {
-            true => host::open(&path),
-            false => Err(io::Error::from_raw_os_error(EACCES)),
-        }
+    /// Returns whether the mount that contains `path` shows the host's path `real` at another place.
+    pub(crate) fn is_moved_with(&self, path: &str, real: &Path) -> bool {
+        let mount = self
+            .mounts
+            .iter()
+            .rfind(|(at, _)| below(path, at).is_some());
+        mount.is_some_and(|(at, root)| real.starts_with(root) && root != Path::new(at))
     }
 
     /// Returns the host's path for a normalized, absolute `path`, unless no mount contains it.

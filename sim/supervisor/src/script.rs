@@ -1,16 +1,13 @@
 //! Scripts: the `#!` line, and the interpreter with which a program starts.
 
 use crate::{host, layout::Layout, program::Program};
-use std::{
-    io::Read,
-    path::{Path, PathBuf},
-};
+use std::{fs::File, os::unix::fs::FileExt};
 
 /// The number of bytes at the start of a file that decide how it is executed.
-pub(crate) const HEADER_LEN: usize = 256;
+const HEADER_LEN: usize = 256;
 
 /// The longest chain of scripts in which each is the interpreter of the one before.
-pub(crate) const SCRIPTS_MAX: usize = 5;
+const SCRIPTS_MAX: usize = 5;
 
 /// The default `PATH` of a script. It can start the programs that are installed next to it.
 pub(crate) const SCRIPT_PATH: &str = "/opt/service/bin:/usr/local/bin:/usr/bin:/bin";
@@ -42,17 +39,16 @@ impl Shebang {
         })
     }
 
-    fn of_file(path: &Path) -> Option<Shebang> {
-        let (file, mut header) = (host::open(path).ok()?, Vec::new());
-        file.take(HEADER_LEN as u64).read_to_end(&mut header).ok()?;
+    fn of_file(file: &File) -> Option<Shebang> {
+        let mut header = [0; HEADER_LEN];
+        file.read_at(&mut header, 0).ok()?;
         Shebang::parse(&header)
     }
 }
 
 /// The executable with which a program starts: its own, or the interpreter of its script.
 pub(crate) struct Entry {
-    /// The file on the host.
-    pub(crate) file: PathBuf,
+    pub(crate) file: File,
     /// The canonical path at which the program sees that file.
     pub(crate) path: String,
     /// The command line up to the program's own arguments.
@@ -60,36 +56,52 @@ pub(crate) struct Entry {
 }
 
 impl Entry {
-    /// Follows the `#!` lines from the program's executable. The error explains what is missing.
-    pub(crate) fn find(program: &Program, layout: &Layout) -> Result<Entry, String> {
-        let mut entry = Entry {
-            file: program.executable.clone(),
-            path: layout.executable.clone(),
-            args: vec![layout.command.clone()],
-        };
-        for _ in 0..=SCRIPTS_MAX {
-            let Some(shebang) = Shebang::of_file(&entry.file) else {
-                return Ok(entry);
-            };
-            let name = shebang.interpreter;
-            let path = layout.interpreter(&name);
-            let Some(file) = layout.host_path(&path).filter(|file| host::is_file(file)) else {
-                let fix = match name.ends_with('\r') {
-                    true => "Convert the script to Unix line endings",
-                    false => "Install it under /usr, or add its installation to `mounts`",
-                };
-                return Err(format!(
-                    "the program cannot see its interpreter {name:?}. {fix}"
-                ));
-            };
-            (entry.file, entry.path) = (file, layout.canonical(&path));
-            entry
-                .args
-                .splice(..0, [path].into_iter().chain(shebang.argument));
+    /// Describes a file that is executed under the name `command`.
+    pub(crate) fn new(file: File, path: &str, command: &str) -> Entry {
+        Entry {
+            file,
+            path: path.to_string(),
+            args: vec![command.to_string()],
         }
-        Err(format!(
-            "its `#!` lines lead through more than {SCRIPTS_MAX} scripts"
-        ))
+    }
+
+    /// Follows the `#!` lines from this file, to which the path `given` has led. `open` opens an
+    /// interpreter. Returns `None` if there are too many.
+    pub(crate) fn follow<E>(
+        mut self,
+        given: String,
+        mut open: impl FnMut(&str) -> Result<Entry, E>,
+    ) -> Result<Option<Entry>, E> {
+        let mut args = vec![given];
+        for _ in 0..=SCRIPTS_MAX {
+            let Some(shebang) = Shebang::of_file(&self.file) else {
+                return Ok(Some(self));
+            };
+            self = open(&shebang.interpreter)?;
+            self.args.extend(shebang.argument.into_iter().chain(args));
+            args = self.args.clone();
+        }
+        Ok(None)
+    }
+
+    pub(crate) fn too_many_scripts() -> String {
+        format!("its `#!` lines lead through more than {SCRIPTS_MAX} scripts")
+    }
+
+    /// Predicts the entry of one of the host's programs, without a simulation.
+    pub(crate) fn find(program: &Program, layout: &Layout) -> std::io::Result<Entry> {
+        let first = Entry::new(
+            host::open(&program.executable)?,
+            &layout.executable,
+            &layout.command,
+        );
+        let found = first.follow(layout.command.clone(), |name| {
+            let path = layout.interpreter(name);
+            let file = layout.host_path(&path).filter(|file| host::is_file(file));
+            host::open(&file.unwrap_or_default())
+                .map(|it| Entry::new(it, &layout.canonical(&path), &path))
+        });
+        found?.ok_or_else(|| std::io::Error::other(Entry::too_many_scripts()))
     }
 
     pub(crate) fn is_interpreter(&self) -> bool {

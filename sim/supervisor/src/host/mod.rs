@@ -74,6 +74,17 @@ pub fn symlink_metadata(path: &Path) -> io::Result<Metadata> {
     }
 }
 
+/// Returns the target of the symbolic link at `path`.
+pub(crate) fn read_link(path: &Path) -> io::Result<String> {
+    let Some(tree) = active() else {
+        return Ok(path.read_link()?.to_string_lossy().into_owned());
+    };
+    match tree.entry(&tree.resolve(path, Last::Kept)?.0)? {
+        image::Entry::Link(target) => Ok(target),
+        _ => Err(io::ErrorKind::InvalidInput.into()),
+    }
+}
+
 /// Returns whether `path` leads to anything.
 pub fn exists(path: &Path) -> bool {
     metadata(path).is_ok()

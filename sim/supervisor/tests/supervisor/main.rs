@@ -13,6 +13,7 @@ mod disk;
 mod faults;
 mod file_systems;
 mod input;
+mod layers;
 mod permissions;
 mod processes;
 mod programs;

@@ -3,7 +3,7 @@
 use super::paths::{Last, path_text, resolve, status_of};
 use crate::linux::{
     abi::Ptr,
-    fs::Location,
+    fs::{Location, WRITE},
     kernel::{Kernel, Reply},
     objects::Address,
 };
@@ -46,9 +46,7 @@ pub(super) fn read_destination(k: &mut Kernel, address: Ptr<sockaddr>, len: i32)
         (socket_file(k, &address, Last::Followed)?, &mut address)
     {
         let status = status_of(k, &location)?;
-        if status.mode & libc::S_IWUSR == 0 {
-            return Err(Errno::EACCES.into());
-        }
+        status.permit(&k.credentials(), WRITE)?;
         name.file = Some(status.id());
     }
     Ok(address)

@@ -8,20 +8,20 @@ use super::{
     descriptors::close_descriptor,
     files::read_data,
     open::open_existing,
-    paths::{Last, read_path, resolve, status_of},
+    paths::{Last, named_path, read_path, resolve, status_of},
     robust,
 };
 use crate::{
     linux::{
         abi::{AtFlags, Dir, Ptr, Text},
         end::End,
-        fs::Location,
+        fs::{EXECUTE, Location},
         kernel::{Kernel, Reply, Thread, ThreadName, TimerId, Wait},
         objects::{DataFile, Object, Status},
         tracee::{Launch, is_native_executable},
     },
     program::ProcessEvent,
-    script::{HEADER_LEN, SCRIPTS_MAX, Shebang},
+    script::Entry,
 };
 use nix::{
     errno::Errno,
@@ -36,21 +36,6 @@ const STRING_MAX: usize = 128 << 10;
 /// quarter of the stack, of which `#!` lines may need a little.
 const STRINGS_MAX: usize = (2 << 20) - 8192;
 
-/// An executable file.
-struct Image {
-    /// The file itself, or a copy of one on the node's disk.
-    file: File,
-    /// The path that `/proc/self/exe` names.
-    path: String,
-}
-
-fn require_executable(status: Status) -> Result<(), Errno> {
-    match status.mode & libc::S_IFMT == libc::S_IFREG && status.mode & 0o100 != 0 {
-        true => Ok(()),
-        false => Err(Errno::EACCES),
-    }
-}
-
 fn copy_to_host(k: &Kernel, source: &DataFile) -> Reply<File> {
     let bytes = read_data(k, source, 0, source.status()?.len as usize)?;
     let mut file = File::from(
@@ -62,30 +47,19 @@ fn copy_to_host(k: &Kernel, source: &DataFile) -> Reply<File> {
     Ok(file)
 }
 
-fn open_path(k: &mut Kernel, dir: i32, path: &str) -> Reply<Image> {
-    let location = resolve(k, dir, path, Last::Followed)?;
-    open_image(k, &location)
-}
-
-fn open_image(k: &mut Kernel, location: &Location) -> Reply<Image> {
+/// Opens the executable at `location`, which is run as `command`. Also returns its metadata.
+fn open_executable(k: &mut Kernel, location: &Location, command: &str) -> Reply<(Entry, Status)> {
     let status = status_of(k, location)?;
-    require_executable(status)?;
+    status.permit(&k.credentials(), EXECUTE)?;
+    let is_regular = status.kind() == libc::S_IFREG;
     let file = match open_existing(k, location, status, libc::O_PATH)? {
         Object::ReadOnlyFile(open) => open.file,
-        Object::DataFile(file) => copy_to_host(k, &file)?,
+        Object::DataFile(file) if is_regular => copy_to_host(k, &file)?,
         _ => return Err(Errno::EACCES.into()),
     };
-    let path = match location {
-        Location::Outside(path) => k.fs.outside.layout.canonical(path),
-        _ => location.path(),
-    };
-    let opened_as = match location {
-        Location::Descriptor(fd) => k.file(*fd)?.path.clone(),
-        _ => None,
-    };
-    k.process
-        .log_code(&opened_as.unwrap_or_else(|| location.path()));
-    Ok(Image { file, path })
+    let opened_as = named_path(k, location)?;
+    k.process.log_code(&k.fs.recorded_path(&opened_as));
+    Ok((Entry::new(file, &location.path(), command), status))
 }
 
 fn c_string(bytes: impl Into<Vec<u8>>) -> CString {
@@ -108,33 +82,29 @@ fn read_strings(k: &Kernel, list: Ptr<Text>, space: &mut usize) -> Result<Vec<CS
     Ok(strings)
 }
 
-/// Follows `#!` lines from `image`, which the caller named `name`, and adds them to `args`.
+/// Follows `#!` lines from a file that the caller named `name`, and adds them to `args`.
 fn find_interpreter(
     k: &mut Kernel,
-    mut image: Image,
-    mut name: String,
+    (first, mut status): (Entry, Status),
+    name: String,
     args: &mut Vec<CString>,
-) -> Reply<Image> {
-    for _ in 0..=SCRIPTS_MAX {
-        let mut header = [0; HEADER_LEN];
-        image
-            .file
-            .read_at(&mut header, 0)
-            .map_err(End::failed("read an executable"))?;
-        if is_native_executable(&header) {
-            return Ok(image);
-        }
-        let shebang = Shebang::parse(&header).ok_or(Errno::ENOEXEC)?;
-        let interpreter = k.fs.outside.layout.interpreter(&shebang.interpreter);
-        image = open_path(k, libc::AT_FDCWD, &interpreter)?;
-        let script = std::mem::replace(&mut name, interpreter.clone());
-        let words = [interpreter]
-            .into_iter()
-            .chain(shebang.argument)
-            .chain([script]);
-        args.splice(..1, words.map(c_string));
+) -> Reply<(Entry, Status)> {
+    let found = first.follow(name, |interpreter| -> Reply<Entry> {
+        let given = k.fs.outside.layout.interpreter(interpreter);
+        let location = resolve(k, libc::AT_FDCWD, &given, Last::Followed)?;
+        let opened = open_executable(k, &location, &given)?;
+        status = opened.1;
+        Ok(opened.0)
+    });
+    let (entry, mut header) = (found?.ok_or(Errno::ELOOP)?, [0; 20]);
+    (entry.file.read_at(&mut header, 0)).map_err(End::failed("read an executable"))?;
+    if !is_native_executable(&header) {
+        return Err(Errno::ENOEXEC.into());
     }
-    Err(Errno::ELOOP.into())
+    if entry.is_interpreter() {
+        args.splice(..1, entry.args.iter().cloned().map(c_string));
+    }
+    Ok((entry, status))
 }
 
 pub(super) fn execveat(
@@ -149,10 +119,11 @@ pub(super) fn execveat(
     if flags & !(libc::AT_EMPTY_PATH | libc::AT_SYMLINK_NOFOLLOW) != 0 {
         return Err(Errno::EINVAL.into());
     }
-    let image = match path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
-        true => open_image(k, &Location::Descriptor(dir))?,
-        false => open_path(k, dir, &path)?,
+    let location = match path.is_empty() && flags & libc::AT_EMPTY_PATH != 0 {
+        true => Location::Descriptor(dir),
+        false => resolve(k, dir, &path, Last::Followed)?,
     };
+    let image = open_executable(k, &location, &path)?;
     let mut space = STRINGS_MAX;
     let mut args = read_strings(k, args, &mut space)?;
     let env = read_strings(k, env.cast(), &mut space)?;
@@ -161,8 +132,8 @@ pub(super) fn execveat(
     }
     let (name, given_path) = match path.chars().next() {
         Some(first) if dir == libc::AT_FDCWD || first == '/' => (path.clone(), path),
-        Some(_) => (image.path.clone(), format!("/dev/fd/{dir}/{path}")),
-        None => (image.path.clone(), format!("/dev/fd/{dir}")),
+        Some(_) => (location.path(), format!("/dev/fd/{dir}/{path}")),
+        None => (location.path(), format!("/dev/fd/{dir}")),
     };
     let thread_name = ThreadName::of_program(&name);
     let image = find_interpreter(k, image, name, &mut args)?;
@@ -178,7 +149,7 @@ pub(super) fn execveat(
 /// `given_path`.
 fn replace_program(
     k: &mut Kernel,
-    image: Image,
+    (image, status): (Entry, Status),
     given_path: &str,
     args: Vec<CString>,
     mut env: Vec<CString>,
@@ -187,7 +158,8 @@ fn replace_program(
         k.fs.outside.hook_python(&image.path, &mut env);
     }
     k.fs.outside.sdk_paths.add(&env);
-    let credentials = k.credentials().after_exec(None, None);
+    let [user, group] = status.ids_for_execution();
+    let credentials = k.credentials().after_exec(user, group);
     let launch = Launch {
         name: &image.path,
         executable: &image.file,
@@ -198,7 +170,7 @@ fn replace_program(
         random: k.random_bytes(16).as_chunks().0[0],
         open_loader: &|name| {
             k.process.log_code(name);
-            k.fs.outside.layout.open_loader(name)
+            k.fs.open_loader(&credentials, name)
         },
         will_run: true,
     };

@@ -2,11 +2,12 @@
 
 use super::{
     notify::{report_change, report_descriptor},
-    paths::{Last, locate, wait_for, writable},
+    paths::{Last, host_error, locate, status_of, wait_for},
 };
 use crate::linux::{
     abi::{Flags, Text, Whence},
     end::End,
+    fs::WRITE,
     kernel::{Kernel, OnSignal, Reply, Stop, Wait, unavailable, unsupported},
     objects::{DataFile, Directory, Object},
     tracee::Buffers,
@@ -15,7 +16,7 @@ use futures_util::FutureExt;
 use nix::errno::Errno;
 use squall_env::{Disk, File, OpenMode};
 use squall_history::calls::{FileCall, NodeCall};
-use squall_machine::{SimDisk, Volume};
+use squall_machine::{SimDisk, internal::Store};
 use std::{
     io,
     ops::Range,
@@ -38,9 +39,23 @@ pub(super) fn open_data(disk: &SimDisk, path: &str, mode: OpenMode) -> io::Resul
     let status = file.status()?;
     Ok(DataFile {
         inode: status.id,
-        volume: status.volume,
+        volume: status.store(),
         file: Arc::new(file),
     })
+}
+
+/// Opens the regular file at `path` for writing. Its contents are copied from its source first, and
+/// those who read them there continue in the copy.
+pub(super) fn open_for_writing(k: &mut Kernel, path: &str) -> Reply<DataFile> {
+    let (store, inner) = k.fs.writable(path)?;
+    let is_new = k.fs.copy_up(path).map_err(host_error)?;
+    let file = open_data(k.fs.volume(store), &inner, OpenMode::Existing)?;
+    if is_new {
+        for reader in k.files.readers_of(file.status()?.id()) {
+            *reader = Object::DataFile(file.reopen()?);
+        }
+    }
+    Ok(file)
 }
 
 fn mark_modified(k: &Kernel, file: &DataFile) -> Result<(), Errno> {
@@ -173,7 +188,7 @@ pub(super) fn sync(k: &mut Kernel) -> Reply {
 
 pub(super) fn syncfs(k: &mut Kernel, fd: i32) -> Reply {
     match k.file(fd)?.status(0)?.volume {
-        Some(Volume::Disk) => sync_disk(k),
+        Some(Store::Disk) => sync_disk(k),
         _ => Ok(0),
     }
 }
@@ -182,7 +197,7 @@ fn sync_disk(k: &mut Kernel) -> Reply {
     if !k.call().has_waited {
         k.announce(|_| Some(NodeCall::file(FileCall::Sync, &["."])))?;
         k.mappings().write_back_all().map_err(End::of_mapping)?;
-        let disk = k.fs.volume(Volume::Disk).clone();
+        let disk = k.fs.volume(Store::Disk).clone();
         k.call().sync = Some(async move { disk.sync_all().await }.boxed());
     }
     await_sync(k)
@@ -262,14 +277,14 @@ pub(super) fn truncate(k: &mut Kernel, path: Text, len: i64) -> Reply {
         length_argument(len)?,
         locate(k, libc::AT_FDCWD, path, Last::Followed)?,
     );
-    let (disk, path) = writable(k, &location)?;
-    let file = open_data(&disk, path, OpenMode::Existing)?;
-    if file.status()?.kind() != libc::S_IFREG {
-        return Err(Errno::EINVAL.into());
-    }
-    if file.status()?.mode & libc::S_IWUSR == 0 {
-        return Err(Errno::EACCES.into());
-    }
+    let status = status_of(k, &location)?;
+    match status.kind() {
+        libc::S_IFREG => k.fs.writable(&location.path())?,
+        libc::S_IFDIR => return Err(Errno::EISDIR.into()),
+        _ => return Err(Errno::EINVAL.into()),
+    };
+    status.permit(&k.credentials(), WRITE)?;
+    let file = open_for_writing(k, &location.path())?;
     wait_for(k, file.volume)?;
     resize(k, &file, len)?;
     report_change(k, &location, libc::IN_MODIFY);

@@ -5,18 +5,9 @@ use crate::linux::{
     credentials::permit,
     fs::{KERNEL_RELEASE, MEMORY_SIZE},
     kernel::{Kernel, NANOS_PER_SECOND, Reply, UserProcess, unavailable, unsupported},
-    tracee::USER_ID,
 };
 use libc::rlimit;
 use nix::errno::Errno;
-
-/// Accepts only the user or group that the program already has. -1 leaves an id unchanged.
-pub(super) fn set_ids(ids: &[u32]) -> Reply {
-    match ids.iter().all(|id| [USER_ID, u32::MAX].contains(id)) {
-        true => Ok(0),
-        false => Err(Errno::EPERM.into()),
-    }
-}
 
 pub(super) fn uname(k: &mut Kernel, out: Ptr) -> Reply {
     const FIELD_LEN: usize = 65;

@@ -2,7 +2,7 @@
 
 use super::{
     descriptors::CREATION_FLAGS,
-    paths::{Last, read_path, resolve, status_of},
+    paths::{Last, read_path, reject_if_shared, resolve, status_of},
 };
 use crate::linux::{
     abi::{FdFlags, Flags, Symbolic, Text},
@@ -32,6 +32,7 @@ pub(super) fn subscribe(k: &mut Kernel, fd: i32, path: Text, mask: Flags) -> Rep
     let last = Last::kept_if(mask & libc::IN_DONT_FOLLOW != 0);
     let location = resolve(k, libc::AT_FDCWD, &path, last)?;
     let status = status_of(k, &location)?;
+    reject_if_shared(k, &location, "watches")?;
     match mask {
         0 => Err(Errno::EINVAL.into()),
         _ if mask & libc::IN_ONLYDIR != 0 && !status.is_dir() => Err(Errno::ENOTDIR.into()),

@@ -1,10 +1,11 @@
 //! Mappings of files, and the memory calls whose effect could depend on the host.
 
 use super::files::{await_sync, collect_stores, start_sync};
+use super::paths::reject_if_shared;
 use crate::linux::{
     abi::{Flags, MapFlags, Protection, Ptr, Symbolic},
     end::End,
-    fs::SDK_FILE,
+    fs::{Location, SDK_FILE},
     kernel::{Kernel, Reply, unavailable, unsupported},
     objects::{DataFile, Device, Object, Status},
     sys::pages::PAGE,
@@ -62,7 +63,9 @@ pub(super) fn mmap(
     if !offset.is_multiple_of(PAGE) {
         return Err(Errno::EINVAL.into());
     }
-    k.usable_file(fd)?;
+    if matches!(k.usable_file(fd)?.object, Object::DataFile(_)) && flags.has(libc::MAP_SHARED) {
+        reject_if_shared(k, &Location::Descriptor(fd), "shared mappings")?;
+    }
     let (tracee, id) = (k.tracee().clone(), k.file_id(fd)?);
     let sites = k.own_process().sites.breakpoints.clone();
     let (open, thread) = (k.files.get(id), &mut k.threads[k.current].traced);
@@ -78,7 +81,7 @@ pub(super) fn mmap(
             )?;
             if address >= 0 && access.has(libc::PROT_EXEC) && !flags.has(libc::MAP_SHARED) {
                 if let Some(path) = &open.path {
-                    k.process.log_code(path);
+                    k.process.log_code(&k.fs.recorded_path(path));
                 }
                 thread.trap_random(&file.file, offset, address as u64, len)?;
                 thread.trap_panics(&file.file, offset, address as u64, len)?;

@@ -1,37 +1,32 @@
-//! The metadata of files and file systems. The program's user owns everything that is writable.
+//! The metadata of files and file systems.
 
 use super::{
     files::collect_stores,
-    identity::set_ids,
     memory::update_times,
     notify::report_change,
-    paths::{locate_with_flags, read_path, status_of},
+    paths::{locate_with_flags, named_path, read_path, status_of},
     python_hook,
 };
 use crate::linux::{
     abi::{AtFlags, Dir, Flags, Mode, Ptr, Text, Time, pack},
-    fs::Location,
+    credentials::Credentials,
+    fs::{Location, WRITE},
     kernel::{Kernel, NANOS_PER_SECOND, Reply},
-    objects::{DataFile, Status},
-    tracee::USER_ID,
+    objects::{DataFile, Object, Status},
 };
 use libc::{stat, timespec};
 use nix::errno::Errno;
-use squall_machine::Volume;
+use squall_machine::internal::{FIRST_ADOPTED_ID, Store};
 
 const BLOCK_SIZE: u64 = 4096;
 
 /// The size that a file system reports, in bytes.
 const DISK_SIZE: u64 = 64 << 30;
 
-fn status_of_descriptor(k: &mut Kernel, fd: i32) -> Result<Status, Errno> {
-    status_of(k, &Location::Descriptor(fd))
-}
-
-/// Returns the metadata for a directory, a path and the flags of an `*at` call.
-fn status_at(k: &mut Kernel, fd: i32, path: Text, flags: i32) -> Reply<Status> {
-    let location = locate_with_flags(k, fd, path, flags)?;
-    Ok(status_of(k, &location)?)
+/// Returns whether the file at `location` was reached through a read-only mount.
+fn is_read_only(k: &mut Kernel, location: &Location) -> Result<bool, Errno> {
+    let (status, path) = (status_of(k, location)?, named_path(k, location)?);
+    Ok(status.volume.is_none() || status.links > 0 && k.fs.writable(&path).is_err())
 }
 
 /// Returns the metadata at `location`, with times that include stores to mappings.
@@ -44,10 +39,12 @@ fn current_status(k: &mut Kernel, location: &Location) -> Reply<Status> {
 }
 
 fn write_status(k: &Kernel, out: Ptr<stat>, status: Status) -> Reply {
-    let (device, owner) = match status.volume {
-        None => (1, 0),
-        Some(Volume::Disk) => (2, USER_ID),
-        Some(Volume::Memory) => (3, USER_ID),
+    let device = match status.volume {
+        Some(Store::Memory) => 3,
+        Some(Store::Disk | Store::Shared) => 2,
+        // A file of the host must have one identity in all mounts.
+        None if status.inode >= FIRST_ADOPTED_ID && !status.is_dir() => 2,
+        None => 1,
     };
     let seconds = status.modified.div_euclid(NANOS_PER_SECOND as i64);
     let nanos = status.modified.rem_euclid(NANOS_PER_SECOND as i64);
@@ -56,8 +53,8 @@ fn write_status(k: &Kernel, out: Ptr<stat>, status: Status) -> Reply {
         st_ino: status.inode,
         st_nlink: status.links,
         st_mode: status.mode,
-        st_uid: owner,
-        st_gid: owner,
+        st_uid: status.owner[0],
+        st_gid: status.owner[1],
         st_size: status.len as i64,
         st_blksize: BLOCK_SIZE as i64,
         st_blocks: (status.allocated.div_ceil(BLOCK_SIZE) * (BLOCK_SIZE / 512)) as i64,
@@ -90,15 +87,16 @@ pub(super) fn fstatat(k: &mut Kernel, dir: Dir, path: Text, out: Ptr<stat>, how:
     write_status(k, out, status)
 }
 
-fn write_file_system(k: &Kernel, out: Ptr<libc::statfs64>, status: Status) -> Reply {
+fn write_file_system(k: &mut Kernel, out: Ptr<libc::statfs64>, location: &Location) -> Reply {
     const INODES: u64 = 1 << 22;
     const FLAGS_ARE_VALID: u64 = 0x20;
-    let (free, flags) = match status.volume {
+    let (status, is_read_only) = (status_of(k, location)?, is_read_only(k, location)?);
+    let (free, flags) = match status.volume.filter(|_| !is_read_only) {
         Some(volume) => (k.fs.volume(volume).free_space().unwrap_or(DISK_SIZE / 2), 0),
         None => (0, libc::ST_RDONLY),
     };
     let kind = match status.volume {
-        Some(Volume::Memory) => libc::TMPFS_MAGIC,
+        Some(Store::Memory) => libc::TMPFS_MAGIC,
         _ => libc::EXT4_SUPER_MAGIC,
     };
     let packed = pack!(libc::statfs64 {
@@ -118,13 +116,12 @@ fn write_file_system(k: &Kernel, out: Ptr<libc::statfs64>, status: Status) -> Re
 }
 
 pub(super) fn statfs(k: &mut Kernel, path: Text, out: Ptr<libc::statfs64>) -> Reply {
-    let status = status_at(k, libc::AT_FDCWD, path, 0)?;
-    write_file_system(k, out, status)
+    let location = locate_with_flags(k, libc::AT_FDCWD, path, 0)?;
+    write_file_system(k, out, &location)
 }
 
 pub(super) fn fstatfs(k: &mut Kernel, fd: i32, out: Ptr<libc::statfs64>) -> Reply {
-    let status = status_of_descriptor(k, fd)?;
-    write_file_system(k, out, status)
+    write_file_system(k, out, &Location::Descriptor(fd))
 }
 
 pub(super) fn access(k: &mut Kernel, path: Text, wanted: u32) -> Reply {
@@ -137,30 +134,53 @@ pub(super) fn faccessat(k: &mut Kernel, dir: Dir, path: Text, wanted: u32, flags
     if wanted > 0o7 {
         return Err(Errno::EINVAL.into());
     }
-    let status = status_at(k, dir.0, path, flags.0)?;
-    match wanted & !(status.mode >> 6) {
-        0 => Ok(0),
-        missing if missing & libc::W_OK as u32 != 0 && status.volume.is_none() => {
-            Err(Errno::EROFS.into())
-        }
-        _ => Err(Errno::EACCES.into()),
+    let location = locate_with_flags(k, dir.0, path, flags.0)?;
+    let status = status_of(k, &location)?;
+    let is_stored = matches!(status.kind(), libc::S_IFREG | libc::S_IFDIR);
+    if wanted & WRITE != 0 && is_stored && is_read_only(k, &location)? {
+        return Err(Errno::EROFS.into());
     }
+    match flags.0 & libc::AT_EACCESS {
+        0 => status.permit(&k.credentials().real(), wanted)?,
+        _ => status.permit(&k.credentials(), wanted)?,
+    }
+    Ok(0)
 }
 
-/// Changes the metadata at `location` with `change`.
-fn update(k: &mut Kernel, location: &Location, change: impl FnOnce(&mut Status)) -> Reply {
-    let mut status = status_of(k, location)?;
-    change(&mut status);
+/// Changes the metadata at `location` with `change`, which checks that the caller may.
+fn update(
+    k: &mut Kernel,
+    location: &Location,
+    change: impl FnOnce(&mut Status, &Credentials) -> Result<(), Errno>,
+) -> Reply {
+    let (mut status, path) = (status_of(k, location)?, named_path(k, location)?);
+    if !status.is_anonymous() && is_read_only(k, location)? {
+        return Err(Errno::EROFS.into());
+    }
+    change(&mut status, &k.credentials())?;
+    // A process that has a pipe or a socket counts as its owner.
+    if status.is_anonymous() {
+        return Ok(0);
+    }
+    let id = status.id();
+    // A file that has lost the name by which it was opened is already in its layer.
+    if k.fs.status(&path).is_ok_and(|named| named.id() == id) {
+        k.fs.adopt(&path)?;
+        status.inode = k.fs.status(&path)?.inode;
+    }
     status.changed = k.clock.wall() as i64;
-    k.fs.store(status)?;
+    k.fs.store_with_owner(status)?;
+    for reader in k.files.readers_of(id) {
+        if let Object::ReadOnlyFile(file) = reader {
+            file.status = status;
+        }
+    }
     report_change(k, location, libc::IN_ATTRIB);
     Ok(0)
 }
 
 fn change_mode(k: &mut Kernel, location: &Location, mode: u32) -> Reply {
-    update(k, location, |status| {
-        status.mode = status.kind() | mode & 0o7777
-    })
+    update(k, location, |status, user| status.change_mode(user, mode))
 }
 
 pub(super) fn fchmod(k: &mut Kernel, fd: i32, mode: Mode) -> Reply {
@@ -172,14 +192,12 @@ pub(super) fn fchmodat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Repl
     change_mode(k, &location, mode.0)
 }
 
-/// Accepts only the owner and group that a file already has.
-fn change_owner(status: Status, ids: [u32; 2]) -> Reply {
-    status.volume.ok_or(Errno::EROFS)?;
-    set_ids(&ids)
+fn change_owner(k: &mut Kernel, location: &Location, ids: [u32; 2]) -> Reply {
+    update(k, location, |status, user| status.change_owner(user, ids))
 }
 
 pub(super) fn fchown(k: &mut Kernel, fd: i32, user: u32, group: u32) -> Reply {
-    change_owner(status_of_descriptor(k, fd)?, [user, group])
+    change_owner(k, &Location::Descriptor(fd), [user, group])
 }
 
 pub(super) fn fchownat(
@@ -190,7 +208,8 @@ pub(super) fn fchownat(
     group: u32,
     flags: AtFlags,
 ) -> Reply {
-    change_owner(status_at(k, dir.0, path, flags.0)?, [user, group])
+    let location = locate_with_flags(k, dir.0, path, flags.0)?;
+    change_owner(k, &location, [user, group])
 }
 
 /// The access time and the modification time, each in seconds and nanoseconds.
@@ -243,15 +262,21 @@ fn set_times(k: &mut Kernel, dir: i32, path: Text, flags: i32, times: Option<Tim
         _ => Err(Errno::EINVAL),
     };
     let [accessed, modified] = times.unwrap_or([[0, libc::UTIME_NOW]; 2]);
+    let is_touch = [accessed[1], modified[1]] == [libc::UTIME_NOW; 2];
     let (accessed, modified) = (convert(accessed)?, convert(modified)?);
     // A store that is found later would replace the new time.
     let status = status_of(k, &location)?;
     if status.volume.is_some() {
         collect_stores(k, status.inode, DataFile::ALL)?;
     }
-    update(k, &location, |status| {
+    update(k, &location, |status, user| {
+        match status.require_owner(user) {
+            Err(_) if is_touch => status.permit(user, WRITE)?,
+            result => result?,
+        }
         status.accessed = accessed.unwrap_or(status.accessed);
         status.modified = modified.unwrap_or(status.modified);
+        Ok(())
     })
 }
 

@@ -4,13 +4,13 @@ use super::{
     files::{at_once, collect_stores, open_data},
     notify::{report_entry, report_unlinked},
     paths::{
-        Last, changeable, directory, host_error, list, locate, open_dir, prepare_change, read_path,
-        resolve_entry, status_of, writable,
+        Last, changeable, directory, directory_path, host_error, link_target, list, locate,
+        open_dir, prepare_change, read_path, reject_if_shared, resolve_entry, status_of, writable,
     },
 };
 use crate::linux::{
     abi::{AtFlags, Dir, Mode, Ptr, Symbolic, Text, pack},
-    fs::{FileSystem, Location},
+    fs::{EXECUTE, Location, parent},
     kernel::{Kernel, Reply, unavailable},
     objects::{DataFile, Object, Status, errno_of},
 };
@@ -20,22 +20,33 @@ use squall_env::{Disk, OpenMode, WallTime};
 use squall_history::calls::FileCall;
 use std::mem::offset_of;
 
-/// Sets the type, the permissions and the time of a new file or directory.
-pub(super) fn initialize(k: &mut Kernel, status: Status, mode: u32) -> Result<(), Errno> {
-    let umask = k.own_process().umask;
-    let is_link = mode & libc::S_IFMT == libc::S_IFLNK;
-    k.fs.store(Status {
-        mode: if is_link { mode } else { mode & !umask },
+/// Sets the type, the permissions, the owner and the time of a new file or directory at `location`.
+pub(super) fn initialize(
+    k: &mut Kernel,
+    status: Status,
+    location: Option<&Location>,
+    mode: u32,
+) -> Result<(), Errno> {
+    let mut status = Status {
+        mode: match mode & libc::S_IFMT {
+            libc::S_IFLNK => mode,
+            // Every user may send messages.
+            _ if location == Some(&Location::sdk_file()) => mode | 0o666,
+            _ => mode & !k.own_process().umask,
+        },
         accessed: k.clock.wall() as i64,
         ..status.modified_at(k.clock.wall())
-    })
+    };
+    let dir = location.and_then(|it| k.fs.status(parent(&it.path())).ok());
+    status.inherit(&k.credentials(), dir);
+    k.fs.store_with_owner(status)
 }
 
 /// Updates the time of the directory that has gained or lost the entry at `location`, and reports
 /// `event` for that entry, whose metadata is `status`.
 fn entry_changed(k: &mut Kernel, location: &Location, status: Status, event: u32) -> Reply<()> {
     let (disk, path) = writable(k, location)?;
-    let dir = disk.status(path.rsplit_once('/').map_or("", |(dir, _)| dir))?;
+    let dir = disk.status(parent(&path))?;
     k.fs.store(Status::from(dir).modified_at(k.clock.wall()))?;
     disk.set_change_time(status.inode, WallTime(k.clock.wall() as i64))?;
     report_entry(k, location, status, event);
@@ -48,9 +59,12 @@ pub(super) fn create_file(k: &mut Kernel, location: &Location, mode: u32) -> Rep
         return Err(Errno::EEXIST.into());
     }
     let (disk, path) = prepare_change(k, location)?;
+    if matches!(mode & libc::S_IFMT, libc::S_IFIFO | libc::S_IFSOCK) {
+        reject_if_shared(k, location, "sockets and named pipes")?;
+    }
     k.announce_entries(FileCall::Create, &[location])?;
-    let file = open_data(&disk, path, OpenMode::New)?;
-    initialize(k, file.status()?, mode)?;
+    let file = open_data(&disk, &path, OpenMode::New)?;
+    initialize(k, file.status()?, Some(location), mode)?;
     entry_changed(k, location, file.status()?, libc::IN_CREATE)?;
     Ok(file)
 }
@@ -77,7 +91,7 @@ pub(super) fn mkdirat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Reply
     }
     let (disk, path) = prepare_change(k, &location)?;
     k.announce_entries(FileCall::Create, &[&location])?;
-    match disk.mkdir(path).map_err(errno_of) {
+    match disk.mkdir(&path).map_err(errno_of) {
         // A disk fault must not stop a script's message, which needs no directory.
         Err(Errno::ENOSPC | Errno::EIO | Errno::EROFS)
             if k.fs.outside.sdk_paths.is_dir(&location.path()) =>
@@ -87,7 +101,7 @@ pub(super) fn mkdirat(k: &mut Kernel, dir: Dir, path: Text, mode: Mode) -> Reply
         result => result?,
     }
     let status = status_of(k, &location)?;
-    initialize(k, status, mode.0 & 0o7777)?;
+    initialize(k, status, Some(&location), libc::S_IFDIR | mode.0 & 0o1777)?;
     entry_changed(k, &location, status, libc::IN_CREATE)?;
     Ok(0)
 }
@@ -119,12 +133,7 @@ pub(super) fn readlinkat(k: &mut Kernel, dir: Dir, path: Text, out: Text, space:
     }
     let location = locate(k, dir.0, path, Last::Kept)?;
     status_of(k, &location)?;
-    let target = match location {
-        Location::Link(_, target) => Some(target),
-        Location::Writable(volume, path) => k.fs.volume(volume).link_target(&path),
-        _ => None,
-    };
-    let target = target.ok_or(Errno::EINVAL)?;
+    let target = link_target(k, &location.path()).ok_or(Errno::EINVAL)?;
     let len = target.len().min(space as usize);
     k.memory().write(out, &target.as_bytes()[..len])?;
     Ok(len as i64)
@@ -146,7 +155,10 @@ pub(super) fn unlinkat(k: &mut Kernel, dir: Dir, path: Text, flags: AtFlags) -> 
         _ if name.ends_with('/') && !status.is_dir() => return Err(Errno::ENOTDIR.into()),
         (libc::AT_REMOVEDIR, ".") => return Err(Errno::EINVAL.into()),
         (libc::AT_REMOVEDIR, "..") => return Err(Errno::ENOTEMPTY.into()),
-        (libc::AT_REMOVEDIR, _) if FileSystem::is_mount_point(&location) => {
+        (0, _) if status.is_dir() && k.fs.is_busy(&location.path()) => {
+            return Err(Errno::EISDIR.into());
+        }
+        _ if status.is_dir() == flags.has(libc::AT_REMOVEDIR) && k.fs.is_busy(&location.path()) => {
             return Err(Errno::EBUSY.into());
         }
         _ => {}
@@ -157,25 +169,23 @@ pub(super) fn unlinkat(k: &mut Kernel, dir: Dir, path: Text, flags: AtFlags) -> 
         k.announce_entries(FileCall::Remove, &[&location])?;
     }
     match flags.0 {
-        0 => at_once(disk.remove(path))?,
-        _ => disk.rmdir(path)?,
+        0 => at_once(disk.remove(&path))?,
+        _ if k.fs.has_unchanged_entries(&location.path()) => return Err(Errno::ENOTEMPTY.into()),
+        _ => disk.rmdir(&path)?,
     }
     report_unlinked(k, status);
     entry_changed(k, &location, status, libc::IN_DELETE)?;
     Ok(0)
 }
 
-/// Checks that two locations are on the same writable file system.
+/// Checks that two locations are on the same file system.
 fn require_same_volume(k: &Kernel, from: &Location, to: &Location) -> Result<(), Errno> {
-    let volume = |location: &Location| match location {
-        Location::Writable(volume, _) => Some(*volume),
-        _ => None,
-    };
     // Tools then copy the contents, so that no message arrives without a write.
-    if volume(from) != volume(to) || [from, to].contains(&&Location::sdk_file()) {
+    if !k.fs.is_same_device(&from.path(), &to.path()) || [from, to].contains(&&Location::sdk_file())
+    {
         return Err(Errno::EXDEV);
     }
-    writable(k, from).map(drop)
+    Ok(())
 }
 
 pub(super) fn renameat2(
@@ -189,12 +199,15 @@ pub(super) fn renameat2(
     let texts = [read_path(k, from)?, read_path(k, to)?];
     let from = resolve_entry(k, from_dir.0, &texts[0])?;
     let to = resolve_entry(k, to_dir.0, &texts[1])?;
-    require_same_volume(k, &from, &to)?;
-    let is_fixed = |text: &str, location| {
-        matches!(last_component(text), "." | "..") || FileSystem::is_mount_point(location)
+    if !k.fs.is_busy(&to.path()) {
+        require_same_volume(k, &from, &to)?;
+    }
+    let is_fixed = |text: &str, location: &Location| {
+        matches!(last_component(text), "." | "..") || k.fs.is_busy(&location.path())
     };
+    let fixed = (is_fixed(&texts[0], &from), is_fixed(&texts[1], &to));
     let is_taken = flags == libc::RENAME_NOREPLACE && status_of(k, &to).is_ok();
-    let source = match (is_fixed(&texts[0], &from), is_fixed(&texts[1], &to)) {
+    let source = match fixed {
         (false, false) => status_of(k, &from)?,
         (false, true) if is_taken => return Err(Errno::EEXIST.into()),
         _ => return Err(Errno::EBUSY.into()),
@@ -208,13 +221,16 @@ pub(super) fn renameat2(
         (libc::RENAME_NOREPLACE, Some(_)) => return Err(Errno::EEXIST.into()),
         // Both are names of the same file.
         (0, Some(target)) if target.inode == source.inode => return Ok(0),
+        (0, Some(_)) if source.is_dir() && k.fs.has_unchanged_entries(&to.path()) => {
+            return Err(Errno::ENOTEMPTY.into());
+        }
         (0 | libc::RENAME_NOREPLACE, _) => {
             k.announce_entries(FileCall::Rename, &[&from, &to])?;
             // Replacing a file starts to write the new one.
             if replaced.is_some() {
                 collect_stores(k, source.inode, DataFile::ALL)?;
             }
-            at_once(disk.rename(old, new))?;
+            at_once(disk.rename(&old, &new))?;
         }
         _ => return Err(unavailable(Errno::EINVAL, flags)),
     }
@@ -249,7 +265,8 @@ pub(super) fn linkat(
     if status_of(k, &to).is_err() {
         k.announce_entries(FileCall::Create, &[&to])?;
     }
-    disk.hard_link(old, new)?;
+    k.fs.adopt(&from.path())?;
+    disk.hard_link(&old, &new)?;
     k.fs.notifier.report(source.id(), libc::IN_ATTRIB, "");
     entry_changed(k, &to, source, libc::IN_CREATE)?;
     Ok(0)
@@ -257,7 +274,7 @@ pub(super) fn linkat(
 
 pub(super) fn chdir(k: &mut Kernel, path: Text) -> Reply {
     let location = locate(k, libc::AT_FDCWD, path, Last::Followed)?;
-    k.own_process().working_dir = open_dir(k, &location)?;
+    k.own_process().working_dir = open_dir(k, &location, EXECUTE)?;
     Ok(0)
 }
 
@@ -267,7 +284,7 @@ pub(super) fn fchdir(k: &mut Kernel, fd: i32) -> Reply {
 }
 
 pub(super) fn getcwd(k: &mut Kernel, out: Ptr<u8>, space: u64) -> Reply {
-    let path = k.own_process().working_dir.path()? + "\0";
+    let path = directory_path(k, libc::AT_FDCWD)? + "\0";
     if path.len() as u64 > space {
         return Err(Errno::ERANGE.into());
     }

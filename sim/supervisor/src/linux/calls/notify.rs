@@ -9,12 +9,12 @@ fn with_kind(event: u32, status: Status) -> u32 {
 
 /// Reports `event` to the directory that contains `location`, whose file has the metadata `status`.
 pub(super) fn report_entry(k: &mut Kernel, location: &Location, status: Status, event: u32) {
-    if let Location::Writable(volume, path) = location
+    if let Location::Path(path) = location
         && !k.fs.notifier.is_idle()
-        && let (dir, name) = path.rsplit_once('/').unwrap_or(("", path))
-        && let Ok(dir) = k.fs.volume(*volume).status(dir)
+        && let Some((dir, name)) = path.rsplit_once('/')
+        && let Ok(dir) = k.fs.status(dir)
     {
-        (k.fs.notifier).report(Status::from(dir).id(), with_kind(event, status), name);
+        (k.fs.notifier).report(dir.id(), with_kind(event, status), name);
     }
 }
 
@@ -40,7 +40,7 @@ pub(super) fn report_descriptor(k: &mut Kernel, fd: i32, event: u32) {
         && let Ok(open) = k.file(fd)
         && let (Some(path), Ok(status)) = (open.path.clone(), open.status(0))
     {
-        let location = k.fs.locate(&path);
+        let location = Location::Path(path);
         match status_of(k, &location) {
             Ok(named) if named.id() == status.id() => report_change(k, &location, event),
             _ => k.fs.notifier.report(status.id(), event, ""),

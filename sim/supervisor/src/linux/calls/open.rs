@@ -1,34 +1,36 @@
 //! Opening files, directories, devices and named pipes.
 
 use super::{
-    files::{at_once, open_data, resize},
+    files::{at_once, open_data, open_for_writing, resize},
     names::{create_file, initialize},
     notify::report_change,
-    paths::{Last, host_error, open_dir, prepare_change, read_path, resolve, status_of, wait_for},
+    paths::{
+        Last, host_error, named_path, open_dir, open_file, read_path, resolve, status_of, wait_for,
+    },
     proc_files::{self, ProcEntry},
 };
 use crate::layout::{SDK_LIBRARY, is_sdk_library};
 use crate::linux::{
     abi::{Dir, Mode, OpenFlags, Text},
-    fs::Location,
+    fs::{Location, READ, WRITE},
     kernel::{Kernel, OnSignal, Reply, Wait, unavailable},
-    objects::{DataFile, Object, ReadOnlyFile, Status},
+    objects::{DataFile, FileId, Object, ReadOnlyFile, Status},
 };
 use nix::errno::Errno;
 use squall_env::{Disk, OpenMode};
-use squall_machine::Volume;
+use squall_machine::internal::Store;
 
 /// The flag that Linux sets on every file that is opened by its name.
 const O_LARGEFILE: i32 = 0o100_000;
 
-/// Returns whether the owner of a writable file may open it with `flags`.
-fn may_open(status: Status, flags: i32) -> bool {
-    let needed = match flags & libc::O_ACCMODE {
-        libc::O_RDONLY if flags & libc::O_TRUNC == 0 => 0o400,
-        libc::O_WRONLY => 0o200,
-        _ => 0o600,
-    };
-    status.mode & needed == needed
+/// Returns the kinds of access that opening a file with `flags` needs.
+fn needed_access(flags: i32) -> u32 {
+    match flags & libc::O_ACCMODE {
+        _ if flags & libc::O_PATH != 0 => 0,
+        libc::O_RDONLY if flags & libc::O_TRUNC == 0 => READ,
+        libc::O_WRONLY => WRITE,
+        _ => READ | WRITE,
+    }
 }
 
 /// Opens an end of a named pipe. Unless `flags` has `O_NONBLOCK`, this waits for the other end.
@@ -49,8 +51,8 @@ fn open_named_pipe(k: &mut Kernel, file: DataFile, flags: i32) -> Reply<Object> 
 }
 
 /// Opens the object of a descriptor again.
-fn reopen(k: &mut Kernel, fd: i32, flags: i32) -> Reply<Object> {
-    Ok(match &k.file(fd)?.object {
+fn reopen(k: &mut Kernel, id: FileId, flags: i32) -> Reply<Object> {
+    Ok(match &k.files.get(id).object {
         Object::DataFile(file) => Object::DataFile(file.reopen()?),
         Object::ReadOnlyFile(open) => Object::ReadOnlyFile(open.duplicate().map_err(host_error)?),
         Object::Device(device) => Object::Device(*device),
@@ -60,13 +62,30 @@ fn reopen(k: &mut Kernel, fd: i32, flags: i32) -> Reply<Object> {
     })
 }
 
-fn open_read_only(k: &mut Kernel, path: &str, status: Status) -> Result<Object, Errno> {
+/// Opens a file that is not a directory, without a change to its contents.
+fn open_as_it_is(k: &mut Kernel, path: &str, status: Status) -> Reply<Object> {
     let bytes = match proc_files::find(k, path) {
-        Some(ProcEntry::File(task, generator)) => generator(k, task)?,
+        Some(ProcEntry::File(task, generator)) => generator(k, task).map_err(host_error)?,
         Some(ProcEntry::Text(text)) => text.into(),
-        _ => return k.fs.outside.open(path),
+        Some(_) => return Err(Errno::ELOOP.into()),
+        None => {
+            if status.volume.is_some() && matches!(status.kind(), libc::S_IFIFO | libc::S_IFLNK) {
+                k.fs.adopt(path)?;
+            }
+            if let Some(object) = k.fs.open_unchanged(path).map_err(host_error)? {
+                return Ok(object);
+            }
+            let (store, inner) = k.fs.stored_path(path).ok_or(Errno::ENOENT)?;
+            return Ok(Object::DataFile(open_data(
+                k.fs.volume(store),
+                &inner,
+                OpenMode::Existing,
+            )?));
+        }
     };
-    ReadOnlyFile::generated(&bytes, status).map(Object::ReadOnlyFile)
+    Ok(Object::ReadOnlyFile(
+        ReadOnlyFile::generated(&bytes, status).map_err(host_error)?,
+    ))
 }
 
 /// Opens the existing file at `location`, whose metadata is `status`.
@@ -77,29 +96,39 @@ pub(super) fn open_existing(
     flags: i32,
 ) -> Reply<Object> {
     let has = |flag: i32| flags & flag == flag;
-    let writes = flags & libc::O_ACCMODE != libc::O_RDONLY || has(libc::O_TRUNC);
-    let errno = match (status.kind(), location) {
+    let (wanted, user, path) = (
+        needed_access(flags),
+        k.credentials(),
+        named_path(k, location)?,
+    );
+    let (writes, id) = (wanted & WRITE != 0, open_file(k, location)?);
+    let is_in_source =
+        id.is_some_and(|id| matches!(k.files.get(id).object, Object::ReadOnlyFile(_)));
+    let errno = match (status.kind(), id) {
         _ if has(libc::O_CREAT | libc::O_EXCL) => Errno::EEXIST,
         _ if has(libc::O_TMPFILE) => return Err(unavailable(Errno::EOPNOTSUPP, "O_TMPFILE")),
         (libc::S_IFDIR, _) if writes || has(libc::O_CREAT) => Errno::EISDIR,
-        (libc::S_IFDIR, _) => return Ok(Object::Directory(open_dir(k, location)?, Vec::new())),
-        _ if has(libc::O_DIRECTORY) => Errno::ENOTDIR,
-        (_, Location::Outside(path)) if proc_files::thread_name(k, path).is_some() => {
-            return open_read_only(k, path, status).map_err(host_error);
+        (libc::S_IFDIR, _) => {
+            return Ok(Object::Directory(
+                open_dir(k, location, wanted)?,
+                Vec::new(),
+            ));
         }
-        (libc::S_IFREG, _) if writes && status.volume.is_none() => Errno::EROFS,
-        (_, Location::Descriptor(fd)) => return reopen(k, *fd, flags),
-        (_, Location::Outside(path)) => return open_read_only(k, path, status).map_err(host_error),
-        (_, Location::Link(..)) => Errno::ELOOP,
+        _ if has(libc::O_DIRECTORY) => Errno::ENOTDIR,
+        (_, Some(id)) if !(writes && is_in_source) => return reopen(k, id, flags),
+        _ if proc_files::thread_name(k, &path).is_some() => return open_as_it_is(k, &path, status),
+        (libc::S_IFREG, _) if writes && k.fs.writable(&path).is_err() => Errno::EROFS,
         (libc::S_IFLNK, _) if !has(libc::O_PATH) => Errno::ELOOP,
         (libc::S_IFSOCK, _) if !has(libc::O_PATH) => Errno::ENXIO,
-        _ if !may_open(status, flags) && !has(libc::O_PATH) => Errno::EACCES,
-        (_, Location::Writable(volume, path)) => {
-            let file = open_data(k.fs.volume(*volume), path, OpenMode::Existing)?;
-            if status.kind() == libc::S_IFIFO && !has(libc::O_PATH) {
-                return open_named_pipe(k, file, flags);
-            }
-            return Ok(Object::DataFile(file));
+        _ if status.permit(&user, wanted).is_err() => Errno::EACCES,
+        (libc::S_IFREG, _) if writes => return open_for_writing(k, &path).map(Object::DataFile),
+        (kind, _) => {
+            return match open_as_it_is(k, &path, status)? {
+                Object::DataFile(file) if kind == libc::S_IFIFO && wanted != 0 => {
+                    open_named_pipe(k, file, flags)
+                }
+                object => Ok(object),
+            };
         }
     };
     Err(errno.into())
@@ -141,7 +170,7 @@ pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mod
     };
     // A copy of the vendor's library on a writable file system is replaced too.
     let location = match is_sdk_library(&path) && flags & (libc::O_ACCMODE | libc::O_CREAT) == 0 {
-        true => Location::Outside(format!("/usr/lib/{SDK_LIBRARY}")),
+        true => Location::Path(format!("/usr/lib/{SDK_LIBRARY}")),
         false => resolve(k, dir.0, &path, last)?,
     };
     // The name of a pipe may be removed while this call waits for the other end.
@@ -149,9 +178,9 @@ pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mod
         Some(pipe) => Object::Pipe(pipe),
         None => open_object(k, &location, flags, mode.0)?,
     };
-    let path = match location {
-        Location::Descriptor(fd) => k.file(fd)?.path.clone(),
-        _ => Some(location.path()),
+    let path = match open_file(k, &location)? {
+        Some(id) => k.files.get(id).path.clone(),
+        None => Some(location.path()),
     };
     if let Some(path) = &path {
         k.own_process().edge_names.note_open(path);
@@ -173,10 +202,9 @@ pub(super) fn memfd_create(k: &mut Kernel, name: Text, flags: u32) -> Reply {
         return Err(Errno::EINVAL.into());
     }
     // No path leads to the root of the file system in memory.
-    let location = Location::Writable(Volume::Memory, "unnamed".to_string());
-    let (memory, path) = prepare_change(k, &location)?;
+    let (memory, path) = (k.fs.volume(Store::Memory).clone(), "unnamed");
     let file: DataFile = open_data(&memory, path, OpenMode::New)?;
-    initialize(k, file.status()?, libc::S_IFREG | 0o777)?;
+    initialize(k, file.status()?, None, libc::S_IFREG | 0o777)?;
     at_once(memory.remove(path))?;
     let closes_on_exec = if flags & libc::MFD_CLOEXEC != 0 {
         libc::O_CLOEXEC

@@ -1,42 +1,17 @@
 //! Reads and resolves the path arguments of system calls, and looks up what they refer to.
 
 use super::proc_files::{self, ProcEntry};
+pub(super) use crate::linux::fs::Last;
 use crate::linux::{
     abi::Text,
     end::End,
-    fs::Location,
+    fs::{self, Files, Location, SDK_FILE, Step, WRITE, parent},
     kernel::{Kernel, Reply, Stop, unsupported},
-    objects::{DirEntry, Directory, Object, Status, errno_of},
+    objects::{DirEntry, Directory, FileId, Object, Status},
 };
 use crate::program::{DATA_DIR, ProcessEvent};
 use nix::errno::Errno;
-use squall_machine::{SimDisk, Volume};
-use std::sync::Arc;
-
-/// The longest name of a directory entry in bytes.
-const NAME_MAX: usize = 255;
-
-/// The most symbolic links that one path may lead through.
-const LINKS_MAX: usize = 40;
-
-/// The treatment of a symbolic link that is the last component of a path.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Last {
-    Followed,
-    Kept,
-    /// It is followed to a name that may become a file, and so must not end with a slash.
-    FollowedToCreate,
-}
-
-impl Last {
-    pub(super) fn kept_if(condition: bool) -> Last {
-        if condition {
-            Last::Kept
-        } else {
-            Last::Followed
-        }
-    }
-}
+use squall_machine::{SimDisk, internal::Store};
 
 pub(super) fn read_path(k: &Kernel, address: Text) -> Reply<String> {
     path_text(k.memory().read_string(address, libc::PATH_MAX as usize)?)
@@ -57,117 +32,71 @@ pub(super) fn directory(k: &mut Kernel, fd: i32) -> Result<Directory, Errno> {
     }
 }
 
-/// The result of looking up one component of a path.
-enum Step {
-    Found(Location),
-    /// The component is a symbolic link with this target.
-    Follow(String),
+/// A node's files and those of its processes, while the path `given` is resolved.
+struct Lookup<'k> {
+    k: &'k mut Kernel,
+    given: &'k str,
+    last: Last,
 }
 
-/// Looks up an absolute path whose ancestors are not symbolic links, other than the host's.
-fn step(k: &mut Kernel, path: &str, last: Last) -> Step {
-    let location = k.fs.locate(path);
-    k.fs.import(&location);
-    let target = match (&location, proc_files::find(k, path), last) {
-        (Location::Writable(volume, path), _, Last::Followed) => {
-            k.fs.volume(*volume).link_target(path)
+impl Files for Lookup<'_> {
+    fn step(&mut self, path: &str) -> Result<Step, Errno> {
+        match proc_files::find(self.k, path) {
+            None => Files::step(&mut &self.k.fs, path),
+            Some(ProcEntry::Link(target)) => Ok(Step::Link(target)),
+            Some(ProcEntry::Descriptor(location, _)) => Ok(Step::OpenFile(location)),
+            Some(entry) => Ok(Step::Entry(status_in_proc(self.k, path, &entry))),
         }
-        (Location::Writable(..), ..) => None,
-        (_, Some(ProcEntry::Descriptor(fd, _)), Last::Followed) => {
-            return Step::Found(Location::Descriptor(fd));
-        }
-        (_, Some(ProcEntry::Link(target) | ProcEntry::Descriptor(_, target)), _) => Some(target),
-        _ => k.fs.outside.link_target(path, last == Last::Kept),
-    };
-    match (target, last) {
-        (None, _) => Step::Found(location),
-        (Some(target), Last::Kept) => Step::Found(Location::Link(path.to_string(), target)),
-        (Some(target), Last::Followed | Last::FollowedToCreate) => Step::Follow(target),
     }
+
+    /// Leads the SDKs' paths to their message file. A directory there stays usable.
+    fn redirect(&mut self, path: &str) -> Option<Location> {
+        report_lookup(self.k, path);
+        let fs = &self.k.fs;
+        let is_sdk_file = fs.outside.sdk_paths.is_file(self.given, path)
+            && (self.last == Last::FollowedToCreate
+                || !fs.status(path).is_ok_and(|it| it.is_dir()));
+        is_sdk_file.then(Location::sdk_file)
+    }
+}
+
+/// Returns the current path of the directory `fd`, which may be `AT_FDCWD`.
+pub(super) fn directory_path(k: &mut Kernel, fd: i32) -> Result<String, Errno> {
+    directory(k, fd).and_then(|dir| k.fs.path_of(&dir))
 }
 
 /// Resolves `path` from the directory `fd`. Its last component need not exist.
 pub(super) fn resolve(k: &mut Kernel, fd: i32, path: &str, last: Last) -> Result<Location, Errno> {
-    // The resolved part of the path, without a trailing slash.
-    let mut done = match path.as_bytes().first() {
-        None => return Err(Errno::ENOENT),
-        Some(b'/') => String::new(),
-        Some(_) => directory(k, fd)?.path()?.trim_end_matches('/').to_string(),
+    let start = match path.as_bytes().first() {
+        None | Some(b'/') => String::new(),
+        Some(_) => directory_path(k, fd)?,
     };
-    let reversed = |path: &str| {
-        let names = path.rsplit('/').filter(|name| !name.is_empty());
-        names.map(String::from).collect::<Vec<_>>()
-    };
-    let at = |k: &Kernel, done: &str| k.fs.locate(if done.is_empty() { "/" } else { done });
-    let (mut names, mut links, mut location) = (reversed(path), 0, at(k, &done));
-    let mut needs_dir = path.ends_with('/');
-    while let Some(name) = names.pop() {
-        if name.len() > NAME_MAX {
-            return Err(Errno::ENAMETOOLONG);
-        }
-        if matches!(name.as_str(), "." | "..") {
-            require_dir(k, &location)?;
-            if name == ".." {
-                // The parent is that of a link's target, and the host has followed its own links.
-                if matches!(location, Location::Outside(_)) {
-                    done = k.fs.outside.layout.canonical(&done);
-                }
-                done.truncate(done.rfind('/').unwrap_or(0));
-            }
-            location = at(k, &done);
-            continue;
-        }
-        if last == Last::FollowedToCreate && names.is_empty() && needs_dir {
-            return require_dir(k, &location).and(Err(Errno::EISDIR));
-        }
-        let next = format!("{done}/{name}");
-        if names.is_empty() {
-            report_lookup(k, &next);
-        }
-        if names.is_empty() && is_sdk_file(k, path, &next, last) {
-            return Ok(Location::sdk_file());
-        }
-        let is_kept = last == Last::Kept && names.is_empty() && !needs_dir;
-        match step(k, &next, Last::kept_if(is_kept)) {
-            Step::Found(found) => (done, location) = (next, found),
-            Step::Follow(_) if links == LINKS_MAX => return Err(Errno::ELOOP),
-            Step::Follow(target) => {
-                links += 1;
-                needs_dir |= names.is_empty() && target.ends_with('/');
-                names.extend(reversed(&target));
-                if target.starts_with('/') {
-                    done.clear();
-                    location = at(k, &done);
-                }
-            }
-        }
-    }
-    if needs_dir && status_of(k, &location).is_ok_and(|status| !status.is_dir()) {
-        return Err(Errno::ENOTDIR);
-    }
+    let (user, given) = (k.credentials(), path);
+    let location = fs::resolve(&mut Lookup { k, given, last }, &user, &start, path, last)?;
     if k.commands.is_program_a_test
-        && is_foreign(&done, &location)
+        && let Location::Path(path) = &location
+        && is_foreign(k, path)
         && status_of(k, &location).is_err()
     {
-        k.output.observe(k.pid(), ProcessEvent::NotVisible(&done));
+        k.output.observe(k.pid(), ProcessEvent::NotVisible(path));
     }
     Ok(location)
 }
 
 /// Returns whether `path` is outside a test's project, and outside the system's directories, in which
 /// programs look for many optional files.
-fn is_foreign(path: &str, location: &Location) -> bool {
+fn is_foreign(k: &Kernel, path: &str) -> bool {
     const USUAL: [&str; 11] = [
         "bin", "data", "dev", "etc", "lib", "lib64", "proc", "run", "sys", "usr", "var",
     ];
-    let is_in_project =
-        matches!(location, Location::Writable(_, inner) if !inner.starts_with(".squall/"));
-    !is_in_project
-        && path
-            .split('/')
-            .nth(1)
-            .is_some_and(|it| !USUAL.contains(&it))
+    path.split('/')
+        .nth(1)
+        .is_some_and(|it| !USUAL.contains(&it))
+        && k.fs
+            .fault_target(path)
+            .is_none_or(|it| it.starts_with(".squall/"))
         && !path.ends_with(".pyc")
+        && path != SDK_FILE
 }
 
 fn report_lookup(k: &mut Kernel, path: &str) {
@@ -187,29 +116,12 @@ fn is_shared_file(path: &str) -> bool {
     name.is_some_and(|it| !it.starts_with('.'))
 }
 
-/// Returns whether a path leads to the SDKs' message file. A directory there stays usable.
-fn is_sdk_file(k: &mut Kernel, given: &str, resolved: &str, last: Last) -> bool {
-    k.fs.outside.sdk_paths.is_file(given, resolved)
-        && (last == Last::FollowedToCreate || require_dir(k, &k.fs.locate(resolved)).is_err())
-}
-
-fn require_dir(k: &mut Kernel, location: &Location) -> Result<(), Errno> {
-    status_of(k, location)?
-        .is_dir()
-        .then_some(())
-        .ok_or(Errno::ENOTDIR)
-}
-
 /// Resolves the path of a directory entry that is to be created, removed or renamed. The entry
 /// is never followed, even if `path` ends with a slash.
 pub(super) fn resolve_entry(k: &mut Kernel, fd: i32, path: &str) -> Result<Location, Errno> {
     let trimmed = Some(path.trim_end_matches('/')).filter(|rest| !rest.is_empty());
     let location = resolve(k, fd, trimmed.unwrap_or(path), Last::Kept)?;
-    if let Location::Writable(volume, path) = &location
-        && let Some((dir, _)) = path.rsplit_once('/')
-    {
-        require_dir(k, &Location::Writable(*volume, dir.to_string()))?;
-    }
+    status_of(k, &Location::Path(parent(&location.path()).to_string()))?;
     Ok(location)
 }
 
@@ -238,45 +150,47 @@ pub(super) fn locate_with_flags(
 }
 
 /// Returns the file system of `location` and the path there, unless it is read-only.
-pub(super) fn writable<'l>(
-    k: &Kernel,
-    location: &'l Location,
-) -> Result<(SimDisk, &'l str), Errno> {
-    match location {
-        Location::Writable(volume, path) => Ok((k.fs.volume(*volume).clone(), path)),
-        _ => Err(Errno::EROFS),
-    }
+pub(super) fn writable(k: &Kernel, location: &Location) -> Result<(SimDisk, String), Errno> {
+    let (store, path) = k.fs.writable(&location.path())?;
+    Ok((k.fs.volume(store).clone(), path))
 }
 
-/// Makes the current call wait for the time that a change to `volume` takes.
-pub(super) fn wait_for(k: &mut Kernel, volume: Volume) -> Reply<()> {
-    match volume {
-        Volume::Disk => k.wait_for_disk(),
-        Volume::Memory => Ok(()),
+/// Makes the current call wait for the time that a change to `store` takes.
+pub(super) fn wait_for(k: &mut Kernel, store: Store) -> Reply<()> {
+    match store {
+        // Other nodes must get the chance to act between two changes to a shared volume.
+        Store::Disk | Store::Shared => k.wait_for_disk(),
+        Store::Memory => Ok(()),
     }
 }
 
 /// Like [`changeable`], but first waits for the time that a change there takes.
-pub(super) fn prepare_change<'l>(
-    k: &mut Kernel,
-    location: &'l Location,
-) -> Reply<(SimDisk, &'l str)> {
-    if let Location::Writable(volume, _) = location {
-        wait_for(k, *volume)?;
-    }
+pub(super) fn prepare_change(k: &mut Kernel, location: &Location) -> Reply<(SimDisk, String)> {
+    wait_for(k, k.fs.writable(&location.path())?.0)?;
     Ok(changeable(k, location)?)
 }
 
-/// Like [`writable`], but the permissions of the directory must also allow a change of its entries.
-pub(super) fn changeable<'l>(
-    k: &Kernel,
-    location: &'l Location,
-) -> Result<(SimDisk, &'l str), Errno> {
-    let (disk, path) = writable(k, location)?;
-    let dir = disk.status(path.rsplit_once('/').map_or("", |(dir, _)| dir));
-    match dir.map(Status::from) {
-        Ok(dir) if dir.is_dir() && dir.mode & 0o300 != 0o300 => Err(Errno::EACCES),
-        _ => Ok((disk, path)),
+/// Like [`writable`], for an entry that the caller is about to add, remove or replace.
+pub(super) fn changeable(k: &Kernel, location: &Location) -> Result<(SimDisk, String), Errno> {
+    let (stored, path) = (writable(k, location)?, location.path());
+    if path != SDK_FILE {
+        let existing = k.fs.status(&path).ok();
+        k.fs.status(parent(&path))?
+            .permit_entry(&k.credentials(), existing)?;
+        k.fs.adopt(existing.map_or(parent(&path), |_| &path))?;
+    }
+    Ok(stored)
+}
+
+/// Ends the run if `location` is on a shared volume, where `feature` would not reach other nodes.
+pub(super) fn reject_if_shared(k: &mut Kernel, location: &Location, feature: &str) -> Reply<()> {
+    let path = named_path(k, location)?;
+    match k.fs.stored_path(&path) {
+        Some((Store::Shared, inner)) => Err(unsupported(format!(
+            "{feature} on the shared volume `{}` ({path:?}), which can hold only plain files",
+            inner.split('/').next().unwrap_or_default()
+        ))),
+        _ => Ok(()),
     }
 }
 
@@ -291,81 +205,94 @@ pub(super) fn host_error(errno: Errno) -> Stop {
     }
 }
 
-pub(super) fn status_of(k: &mut Kernel, location: &Location) -> Result<Status, Errno> {
-    let (path, mode, len) = match location {
-        Location::Writable(volume, path) => {
-            let disk = k.fs.volume(*volume);
-            let mut status = Status::from(disk.status(path).map_err(errno_of)?);
-            if status.kind() == libc::S_IFLNK {
-                status.len = disk
-                    .link_target(path)
-                    .map_or(0, |target| target.len() as u64);
-            }
-            return Ok(status);
-        }
-        Location::Descriptor(fd) => {
-            let id = k.file_id(*fd)?;
-            return k.file(*fd)?.status(id);
-        }
-        Location::Link(path, target) => (path, libc::S_IFLNK | 0o777, target.len()),
-        Location::Outside(path) => match proc_files::find(k, path) {
-            None => return k.fs.outside.status(path),
-            Some(ProcEntry::Directory(_)) => (path, libc::S_IFDIR | 0o555, 0),
-            Some(_) => (path, libc::S_IFREG | 0o444, 0),
-        },
-    };
-    Ok(Status::fixed(
-        k.fs.outside.inode(path.as_ref()),
-        mode,
-        len as u64,
-    ))
+/// Returns the open file that `location` names, if it names one.
+pub(super) fn open_file(k: &mut Kernel, location: &Location) -> Result<Option<FileId>, Errno> {
+    match location {
+        Location::Path(_) => Ok(None),
+        Location::Descriptor(fd) => k.file_id(*fd).map(Some),
+        Location::Foreign(id, _) => Ok(Some(*id)),
+    }
 }
 
-pub(super) fn open_dir(k: &mut Kernel, location: &Location) -> Result<Directory, Errno> {
-    match (location, status_of(k, location)?) {
-        (_, status) if !status.is_dir() => Err(Errno::ENOTDIR),
-        (Location::Writable(volume, path), _) => {
-            let dir = k.fs.volume(*volume).open_dir(path).map_err(errno_of)?;
-            Ok(Directory::Writable(Arc::new(dir)))
+/// Returns the path of `location`, or the one by which its file was opened.
+pub(super) fn named_path(k: &mut Kernel, location: &Location) -> Result<String, Errno> {
+    let opened_as = open_file(k, location)?.and_then(|id| k.files.get(id).path.clone());
+    Ok(opened_as.unwrap_or_else(|| location.path()))
+}
+
+/// Returns the target of the symbolic link at `path`.
+pub(super) fn link_target(k: &mut Kernel, path: &str) -> Option<String> {
+    match proc_files::find(k, path) {
+        Some(ProcEntry::Link(target) | ProcEntry::Descriptor(_, target)) => Some(target),
+        _ => k.fs.link_target(path),
+    }
+}
+
+fn status_in_proc(k: &Kernel, path: &str, entry: &ProcEntry) -> Status {
+    let (mode, len) = match entry {
+        ProcEntry::Link(to) | ProcEntry::Descriptor(_, to) => (libc::S_IFLNK | 0o777, to.len()),
+        ProcEntry::Directory(_) => (libc::S_IFDIR | 0o555, 0),
+        ProcEntry::File(..) | ProcEntry::Text(_) => (libc::S_IFREG | 0o444, 0),
+    };
+    Status::fixed(k.fs.outside.inode(path, false), mode, len as u64)
+}
+
+pub(super) fn status_of(k: &mut Kernel, location: &Location) -> Result<Status, Errno> {
+    if let Some(id) = open_file(k, location)? {
+        let mut status = k.files.get(id).status(id)?;
+        if status.is_anonymous() {
+            status.inherit(&k.credentials(), None);
         }
-        (_, status) => Ok(Directory::Outside(location.path(), status)),
+        return Ok(status);
+    }
+    let path = location.path();
+    match proc_files::find(k, &path) {
+        Some(entry) => Ok(status_in_proc(k, &path, &entry)),
+        None => k.fs.status(&path),
+    }
+}
+
+/// Opens a directory to which the caller needs the `wanted` access.
+pub(super) fn open_dir(
+    k: &mut Kernel,
+    location: &Location,
+    wanted: u32,
+) -> Result<Directory, Errno> {
+    let (status, user) = (status_of(k, location)?, k.credentials());
+    if !status.is_dir() {
+        return Err(Errno::ENOTDIR);
+    }
+    status.permit(&user, wanted)?;
+    match status.volume {
+        Some(_) => {
+            k.fs.open_dir(&location.path(), status.permit(&user, WRITE).is_ok())
+        }
+        None => Ok(Directory::Outside(location.path(), status)),
     }
 }
 
 /// Returns `.`, `..` and then the entries of the directory `fd`.
 pub(super) fn list(k: &mut Kernel, fd: i32) -> Result<Vec<DirEntry>, Errno> {
-    let mut names = vec![".".to_string(), "..".to_string()];
-    let dir = resolve(k, fd, ".", Last::Followed)?;
-    k.fs.log_listing(&dir);
-    // Resolving the names would read each of the project's files.
-    let is_copy = k.fs.has_project() && matches!(dir, Location::Writable(Volume::Disk, _));
-    match dir.clone() {
-        Location::Writable(volume, path) => {
-            names.extend(
-                k.fs.volume(volume)
-                    .read_dir_unsorted(&path)
-                    .map_err(errno_of)?,
-            );
-        }
-        other => match (other.path(), proc_files::find(k, &other.path())) {
-            (_, Some(ProcEntry::Directory(entries))) => names.extend(entries),
-            (path, _) => {
-                names.extend(k.fs.outside.list(&path)?);
-                if path == "/proc" {
-                    names.extend(proc_files::top_level(k));
-                } else if path == "/proc/net" {
-                    names.extend(super::socket_tables::NAMES.map(String::from));
-                }
-            }
-        },
+    let dir = directory_path(k, fd)?;
+    let mut names = match proc_files::find(k, &dir) {
+        Some(ProcEntry::Directory(entries)) => entries,
+        _ => k.fs.names(&dir)?,
+    };
+    match dir.as_str() {
+        "/proc" => names.extend(proc_files::top_level(k)),
+        "/proc/net" => names.extend(super::socket_tables::NAMES.map(String::from)),
+        _ => {}
     }
+    let dir = dir.trim_end_matches('/');
     let entry = |name: String| {
-        let location = match is_copy && name != ".." {
-            true => k.fs.locate(&format!("{}/{name}", dir.path())),
-            false => resolve(k, fd, &name, Last::Kept).ok()?,
+        let path = match name.as_str() {
+            "." => dir.to_string(),
+            ".." => parent(dir).to_string(),
+            _ => format!("{dir}/{name}"),
         };
-        let status = status_of(k, &location).ok()?;
+        let status = status_of(k, &Location::Path(path)).ok()?;
         Some(DirEntry { name, status })
     };
-    Ok(names.into_iter().filter_map(entry).collect())
+    let all = [".", ".."].map(String::from).into_iter().chain(names);
+    Ok(all.filter_map(entry).collect())
 }

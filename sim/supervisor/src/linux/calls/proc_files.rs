@@ -3,6 +3,7 @@
 use super::proc_process::{self as process, Task};
 use super::socket_tables;
 use crate::linux::{
+    fs::Location,
     kernel::{IO_REQUESTS_MAX, Kernel, Reply, TICK, ThreadName},
     objects::Object,
     tracee::Buffers,
@@ -85,8 +86,8 @@ pub(super) enum ProcEntry {
     /// A file, with its contents.
     Text(String),
     Link(String),
-    /// A link to a descriptor of the current process, with the text that `readlink` returns.
-    Descriptor(i32, String),
+    /// A link to an open file, with the text that `readlink` returns.
+    Descriptor(Location, String),
 }
 
 /// Returns `/proc/stat`, in which the CPUs are always idle.
@@ -110,14 +111,18 @@ fn descriptor(k: &mut Kernel, pid: u32, fd: i32) -> Option<ProcEntry> {
     let open = k.files.get(id);
     let inode = open.status(id).ok()?.inode;
     let text = match (&open.object, &open.path) {
-        (Object::Directory(dir, _), _) => return dir.path().ok().map(ProcEntry::Link),
+        (Object::Directory(dir, _), _) => return k.fs.path_of(dir).ok().map(ProcEntry::Link),
         (_, Some(path)) => path.clone(),
         (Object::Socket(_), _) => format!("socket:[{inode}]"),
         (Object::Pipe(_) | Object::Output(_), _) => format!("pipe:[{inode}]"),
         (Object::Device(_), _) => "/dev/null".to_string(),
         _ => format!("anon_inode:[{inode}]"),
     };
-    Some(ProcEntry::Descriptor(fd, text))
+    let location = match pid == k.pid() {
+        true => Location::Descriptor(fd),
+        false => Location::Foreign(id, format!("/proc/{pid}/fd/{fd}")),
+    };
+    Some(ProcEntry::Descriptor(location, text))
 }
 
 fn numbers<T: ToString>(numbers: impl IntoIterator<Item = T>) -> Vec<String> {
@@ -142,7 +147,7 @@ fn in_process(k: &mut Kernel, task: Task, path: &[&str]) -> Option<ProcEntry> {
                     .collect(),
             )
         }
-        ["cwd"] => ProcEntry::Link(live?.working_dir.path().ok()?),
+        ["cwd"] => ProcEntry::Link(k.fs.path_of(&live?.working_dir).ok()?),
         ["exe"] => ProcEntry::Link(live?.executable.clone()),
         ["root"] => ProcEntry::Link("/".to_string()),
         [shared @ ("mountinfo" | "mounts" | "net")] => ProcEntry::Link(format!("/proc/{shared}")),
@@ -177,10 +182,7 @@ pub(super) fn find(k: &mut Kernel, path: &str) -> Option<ProcEntry> {
         ["thread-self"] => Some(ProcEntry::Link(format!("{own}/task/{}", k.thread().id))),
         [pid, ref rest @ ..] => {
             let pid = pid.parse().ok().filter(|pid| k.family.contains_key(pid))?;
-            match in_process(k, Task::process(pid), rest)? {
-                ProcEntry::Descriptor(_, text) if pid != own => Some(ProcEntry::Link(text)),
-                entry => Some(entry),
-            }
+            in_process(k, Task::process(pid), rest)
         }
         [] => None,
     }

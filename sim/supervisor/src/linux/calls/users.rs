@@ -4,6 +4,7 @@ use super::paths::{Last, locate, open_dir};
 use crate::linux::{
     abi::{Ptr, Text},
     credentials::{Capability, IdChange, IdKind},
+    fs::EXECUTE,
     kernel::{Kernel, Reply, unavailable},
 };
 use nix::errno::Errno;
@@ -69,7 +70,8 @@ pub(super) fn chroot(k: &mut Kernel, path: Text) -> Reply {
         return Err(unavailable(Errno::EPERM, ""));
     }
     let location = locate(k, libc::AT_FDCWD, path, Last::Followed)?;
-    match open_dir(k, &location)?.path()?.as_str() {
+    open_dir(k, &location, EXECUTE)?;
+    match location.path().as_str() {
         "/" => Ok(0),
         _ => Err(unavailable(Errno::EPERM, "a directory other than /")),
     }

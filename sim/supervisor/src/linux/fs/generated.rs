@@ -2,25 +2,24 @@
 
 use super::{KERNEL_RELEASE, MEMORY_SIZE};
 use crate::{
+    container::User,
     linux::{
         objects::{Interface, NAME_SERVER, interfaces},
-        tracee::{Cpu, USER_ID, cpu_flags},
+        tracee::{Cpu, cpu_flags},
     },
     program::{DATA_DIR, Program},
 };
 use squall_machine::{BACKLOG, Process};
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
-/// The file systems, each with its mount point, type and access mode.
-const MOUNTS: [(&str, &str, &str); 8] = [
-    ("/", "ext4", "ro"),
-    ("/proc", "proc", "ro"),
-    (DATA_DIR, "ext4", "rw"),
-    ("/dev/shm", "tmpfs", "rw"),
-    ("/run", "tmpfs", "rw"),
-    ("/tmp", "tmpfs", "rw"),
-    ("/var/log", "tmpfs", "rw"),
-    ("/var/tmp", "tmpfs", "rw"),
+/// The files in `/sys/fs/cgroup` of a container without limits.
+const CGROUP_FILES: [(&str, &str); 6] = [
+    ("cgroup.controllers", "cpuset cpu memory pids\n"),
+    ("cpu.max", "max 100000\n"),
+    ("memory.high", "max\n"),
+    ("memory.max", "max\n"),
+    ("memory.swap.max", "max\n"),
+    ("pids.max", "max\n"),
 ];
 
 /// The files that are the same on every node.
@@ -67,17 +66,6 @@ const CONSTANT_FILES: &[(&str, &str)] = &[
     ("/sys/block/vda/stat", "0 0 0 0 0 0 0 0 0 0 0\n"),
 ];
 
-/// Returns the contents of `/proc/mounts` and of `mountinfo`.
-fn mount_tables() -> (String, String) {
-    let lines = (1..).zip(MOUNTS).map(|(id, (at, kind, mode))| {
-        (
-            format!("{kind} {at} {kind} {mode} 0 0\n"),
-            format!("{id} 1 0:{id} / {at} {mode} - {kind} {kind} {mode}\n"),
-        )
-    });
-    lines.collect()
-}
-
 /// Returns the contents of `/proc/net/if_inet6`.
 fn ipv6_addresses(ip: Ipv4Addr) -> String {
     let line = |interface: Interface| {
@@ -120,7 +108,10 @@ fn host_lines(process: &Process, program: &Program) -> String {
     let lines = process.hosts().into_iter().map(|(name, ip)| {
         let own = program.host_aliases.iter().filter(|(_, of)| *of == ip);
         let aliases: String = own.map(|(alias, _)| format!(" {alias}")).collect();
-        format!("{ip} {name}{aliases}\n")
+        match &program.container.host_name {
+            Some(own) if name == process.host_name() => format!("{ip} {own} {name}{aliases}\n"),
+            _ => format!("{ip} {name}{aliases}\n"),
+        }
     });
     lines.collect()
 }
@@ -130,6 +121,7 @@ pub(super) fn files(
     process: &Process,
     ip: Ipv4Addr,
     program: &Program,
+    (mounts, mount_info): (String, String),
 ) -> BTreeMap<String, String> {
     let (hosts, cpus) = (host_lines(process, program), program.cpus);
     let cpu_range = match cpus {
@@ -144,12 +136,17 @@ pub(super) fn files(
          Buffers: 0 kB\nCached: 0 kB\nSwapCached: 0 kB\nActive: {free} kB\nInactive: 0 kB\n\
          SwapTotal: 0 kB\nSwapFree: 0 kB\nDirty: 0 kB\nShmem: 0 kB\nSlab: 0 kB\nSReclaimable: 0 kB\n"
     );
-    let user = format!("squall:x:{USER_ID}:{USER_ID}::{DATA_DIR}:/bin/false\n");
-    let (mounts, mount_info) = mount_tables();
+    let id = User::DEFAULT_ID;
+    let user = format!("squall:x:{id}:{id}::{DATA_DIR}:/bin/false\n");
+    let name = program
+        .container
+        .host_name
+        .clone()
+        .unwrap_or_else(|| process.host_name());
     let (host_id, boot) = (ip.to_bits(), process.host_boots());
     let mut files = BTreeMap::from([
-        ("/etc/group", format!("root:x:0:\nsquall:x:{USER_ID}:\n")),
-        ("/etc/hostname", format!("{}\n", process.host_name())),
+        ("/etc/group", format!("root:x:0:\nsquall:x:{id}:\n")),
+        ("/etc/hostname", format!("{name}\n")),
         (
             "/etc/hosts",
             format!("127.0.0.1 localhost\n::1 ip6-localhost ip6-loopback\n{hosts}"),
@@ -177,15 +174,12 @@ pub(super) fn files(
             format!("{host_id:08x}-0000-4000-8000-{boot:012x}\n"),
         ),
         ("/etc/machine-id", format!("{host_id:032x}\n")),
-        (
-            "/proc/sys/kernel/hostname",
-            format!("{}\n", process.host_name()),
-        ),
+        ("/proc/sys/kernel/hostname", format!("{name}\n")),
         ("/proc/sys/kernel/osrelease", format!("{KERNEL_RELEASE}\n")),
         ("/proc/sys/net/core/somaxconn", format!("{BACKLOG}\n")),
         ("/sys/devices/system/cpu/online", cpu_range.clone()),
         ("/sys/devices/system/cpu/present", cpu_range.clone()),
-        ("/sys/devices/system/cpu/possible", cpu_range),
+        ("/sys/devices/system/cpu/possible", cpu_range.clone()),
     ]);
     if !program.host_aliases.is_empty() {
         // Otherwise glibc returns only the first address of a name.
@@ -197,5 +191,11 @@ pub(super) fn files(
             .map(|(path, text)| (*path, text.to_string())),
     );
     let files = files.into_iter().map(|(path, text)| (path.into(), text));
+    let cgroup = CGROUP_FILES
+        .into_iter()
+        .chain([("cpuset.cpus.effective", cpu_range.as_str())]);
+    let cgroup = cgroup.filter(|_| program.container.image.is_some());
+    let files = files
+        .chain(cgroup.map(|(name, text)| (format!("/sys/fs/cgroup/{name}"), text.to_string())));
     files.chain((0..cpus).flat_map(cpu_topology)).collect()
 }

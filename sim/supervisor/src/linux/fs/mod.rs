@@ -1,22 +1,28 @@
-//! The file system that a program sees: its node's disk at `/data`, a few directories in memory, and
-//! read-only files around them.
+//! The file system that a program sees. See docs/internals/file-system.md.
 
 mod bytecode;
+mod executables;
 mod generated;
-mod host_paths;
+mod host_files;
+mod initial_files;
 mod locks;
 mod mappings;
+mod mounts;
 mod namespace;
 mod outside;
-mod project;
+mod permissions;
 mod project_times;
 mod python_hook;
+mod resolver;
 mod sdk_paths;
+mod sources;
 
 pub(crate) use locks::{Lock, LockOwner, Locks};
 pub(crate) use mappings::Mappings;
-pub(crate) use namespace::{FileSystem, Location};
+pub(crate) use namespace::{FileSystem, parent};
 pub(crate) use outside::Outside;
+pub(crate) use permissions::{EXECUTE, READ, WRITE};
+pub(crate) use resolver::{Files, Last, Location, Step, resolve};
 pub(crate) use sdk_paths::SDK_FILE;
 
 /// The size in bytes of the memory that programs see.

@@ -1,138 +1,353 @@
-//! The file systems that a program sees, and the one in which each path lies.
+//! The files that a program sees: each mount's layer on top of its source.
+//!
+//! All paths here are normalized and absolute, and lead through no symbolic link.
 
 use super::{
-    outside::{MEMORY_DIRS, Outside},
-    sdk_paths::SDK_FILE,
+    mounts::{Mount, Origin},
+    outside::Outside,
 };
 use crate::{
-    layout::below,
-    linux::objects::{NamedPipes, Notifier, Status, absolute_path, errno_of},
-    program::{DATA_DIR, Project},
+    layout::is_sdk_library,
+    linux::objects::{DataFile, Directory, NamedPipes, Notifier, Object, Status, errno_of},
 };
-use futures_util::FutureExt;
 use nix::errno::Errno;
-use squall_env::{Disk, WallTime};
-use squall_machine::{FileAttributes, SimDisk, Volume};
-use std::io;
+use squall_env::WallTime;
+use squall_machine::{
+    FileAttributes, SimDisk,
+    internal::{Adoption, AnyOrigin, LayerLookup, Store, is_in_root_layer},
+};
+use std::{collections::BTreeSet, sync::Arc};
 
-/// The thing that a resolved path refers to. It need not exist.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Location {
-    /// A path on one of the node's file systems, relative to its root.
-    Writable(Volume, String),
-    /// Any other path. It is absolute.
-    Outside(String),
-    /// The absolute path and the target of a read-only symbolic link.
-    Link(String, String),
-    /// The open file of a descriptor, which was named through `/proc/self/fd`.
-    Descriptor(i32),
-}
-
-impl Location {
-    /// Returns the location of the file whose writes are messages of the SDKs' protocol.
-    pub(crate) fn sdk_file() -> Location {
-        Location::Writable(Volume::Memory, SDK_FILE[1..].to_string())
-    }
-
-    /// Returns the absolute path.
-    pub(crate) fn path(&self) -> String {
-        match self {
-            Location::Writable(volume, path) => absolute_path(*volume, path),
-            Location::Outside(path) | Location::Link(path, _) => path.clone(),
-            Location::Descriptor(fd) => format!("/proc/self/fd/{fd}"),
-        }
-    }
+/// The place that has an existing file's metadata.
+enum Holder {
+    /// A store, with the path there.
+    Layer(Store, String),
+    Source(Origin),
 }
 
 pub(crate) struct FileSystem {
-    disk: SimDisk,
-    memory: SimDisk,
+    /// The roots of the stores, in the order of their declaration.
+    stores: [SimDisk; 3],
     pub(crate) outside: Outside,
-    /// The mount points below the directories in memory.
-    pub(super) nested_mounts: Vec<String>,
-    pub(super) project: Option<Project>,
-    /// The further places of directories on the disk, each with its path there.
-    pub(super) aliases: Vec<(String, String)>,
     pub(crate) named_pipes: NamedPipes,
     pub(crate) notifier: Notifier,
 }
 
+/// Returns the directory that contains `path`. It is empty for the root.
+pub(crate) fn parent(path: &str) -> &str {
+    path.rsplit_once('/').map_or("", |(dir, _)| dir)
+}
+
+fn typed(origin: &AnyOrigin) -> Option<&Origin> {
+    origin.downcast_ref()
+}
+
 impl FileSystem {
-    pub(crate) fn new(disk: SimDisk, outside: Outside) -> io::Result<FileSystem> {
-        let is_nested = |at: &&String| MEMORY_DIRS.iter().any(|dir| below(at, dir).is_some());
-        let mounts = outside.layout.mounts.keys().filter(is_nested);
+    pub(crate) fn new(disk: &SimDisk, outside: Outside) -> Result<FileSystem, Errno> {
         let fs = FileSystem {
-            memory: disk.volume(Volume::Memory),
-            disk,
-            nested_mounts: mounts.cloned().collect(),
-            project: None,
-            aliases: Vec::new(),
+            stores: [Store::Disk, Store::Memory, Store::Shared].map(|it| disk.store(it)),
             outside,
             named_pipes: NamedPipes::default(),
             notifier: Notifier::default(),
         };
-        for dir in MEMORY_DIRS {
-            fs.memory.create_dir(dir).now_or_never().transpose()?;
-            let status = Status::from(fs.memory.status(dir)?);
-            fs.store(Status {
-                mode: 0o1777,
-                ..status
-            })?;
+        for store in [Store::Disk, Store::Memory] {
+            fs.volume(store)
+                .set_default_owner(fs.outside.user)
+                .map_err(errno_of)?;
         }
-        // As on Linux, a mount covers an entry of its parent directory. An earlier boot may have
-        // replaced that parent, in which case only the mount itself can be reached.
-        for at in &fs.nested_mounts {
-            _ = fs.memory.create_dir(at).now_or_never();
+        let mounts = fs.outside.mounts.all();
+        for (at, mount) in mounts.filter(|(at, it)| !at.is_empty() && !it.is_alias) {
+            fs.create_layer(at, mount)?;
         }
         Ok(fs)
     }
 
-    pub(crate) fn volume(&self, volume: Volume) -> &SimDisk {
-        match volume {
-            Volume::Disk => &self.disk,
-            Volume::Memory => &self.memory,
+    /// Puts the top of a mount in its store, unless an earlier boot has.
+    fn create_layer(&self, at: &str, mount: &Mount) -> Result<(), Errno> {
+        let (Some(layer), Some(source)) = (&mount.layer, &mount.source) else {
+            return Ok(());
+        };
+        // The layers of nested volumes are nested too, and must not hide the outer one's files.
+        if self.stored_path(parent(at)) == Some((layer.store, parent(&layer.dir).to_string())) {
+            self.adopt(parent(at))?;
+        }
+        // As in Docker, a shared volume gets the files of the first image that has any for it.
+        if layer.store == Store::Shared && matches!(source, Origin::Empty(..)) {
+            return Ok(());
+        }
+        self.add_to_layer(
+            (layer.store, &layer.dir),
+            source.clone(),
+            source.status(&self.outside)?,
+        )
+    }
+
+    pub(crate) fn volume(&self, store: Store) -> &SimDisk {
+        &self.stores[store as usize]
+    }
+
+    /// Returns the store that has, or would have, the file at `path`, and its path there.
+    pub(crate) fn stored_path(&self, path: &str) -> Option<(Store, String)> {
+        let (mount, rest) = self.outside.mounts.find(path);
+        mount.layer.as_ref().map(|it| (it.store, it.path(rest)))
+    }
+
+    /// Like [`FileSystem::stored_path`], unless the mount is read-only.
+    pub(crate) fn writable(&self, path: &str) -> Result<(Store, String), Errno> {
+        let (mount, rest) = self.outside.mounts.find(path);
+        let layer = mount.writable_layer().ok_or(Errno::EROFS)?;
+        Ok((layer.store, layer.path(rest)))
+    }
+
+    /// Returns the path on the disk under which faults can be aimed at the file, if they can.
+    pub(crate) fn fault_target(&self, path: &str) -> Option<String> {
+        let (store, path) = self.stored_path(path)?;
+        (store == Store::Disk && !is_in_root_layer(&path)).then_some(path)
+    }
+
+    /// Returns whether `path` is a mount point or leads to one, so that it cannot be removed.
+    pub(crate) fn is_busy(&self, path: &str) -> bool {
+        self.outside.mounts.required_below(path).next().is_some()
+    }
+
+    pub(crate) fn is_same_device(&self, one: &str, other: &str) -> bool {
+        let mounts = &self.outside.mounts;
+        mounts.find(one).0.device == mounts.find(other).0.device
+    }
+
+    fn find(&self, path: &str) -> Result<(Holder, Status), Errno> {
+        let (mount, rest) = self.outside.mounts.find(path);
+        let in_source = || mount.source.as_ref()?.join(rest);
+        let origin = match &mount.layer {
+            None => in_source(),
+            Some(layer) => {
+                let inner = layer.path(rest);
+                match self
+                    .volume(layer.store)
+                    .find_in_layer(&inner)
+                    .map_err(errno_of)?
+                {
+                    LayerLookup::Found(it) => {
+                        return Ok((Holder::Layer(layer.store, inner), it.into()));
+                    }
+                    // Squall supplies this library in every directory of the root.
+                    _ if is_sdk_library(path) && is_in_root_layer(&inner) => {
+                        Some(Origin::Outside(path.into()))
+                    }
+                    LayerLookup::Missing(offset, _) if offset < layer.dir.len() => in_source(),
+                    LayerLookup::Missing(offset, dir) => {
+                        dir.and_then(|it| typed(&it)?.join(&inner[offset..]))
+                    }
+                }
+            }
+        };
+        let examine = |origin: Origin| {
+            let status = Status {
+                volume: mount.layer.as_ref().map(|it| it.store),
+                ..origin.status(&self.outside)?
+            };
+            Ok((Holder::Source(origin), status))
+        };
+        match origin.ok_or(Errno::ENOENT).and_then(examine) {
+            Err(Errno::ENOENT) if self.outside.mounts.required_below(path).next().is_some() => {
+                examine(Origin::Empty(path.to_string(), 0o755))
+            }
+            result => result,
         }
     }
 
-    /// Returns the location of a normalized, absolute path. No link is followed.
-    pub(crate) fn locate(&self, path: &str) -> Location {
-        let contains = |dir: &str| below(path, dir).is_some();
-        for (at, dir) in &self.aliases {
-            let covers = |mount: &String| mount.len() > at.len() && contains(mount);
-            if let Some(rest) = below(path, at)
-                && !self.nested_mounts.iter().any(covers)
-            {
-                let path = format!("{dir}/{rest}");
-                return Location::Writable(Volume::Disk, path.trim_matches('/').to_string());
+    pub(crate) fn status(&self, path: &str) -> Result<Status, Errno> {
+        let mut status = self.find(path)?.1;
+        if status.kind() == libc::S_IFLNK {
+            status.len = self.link_target(path).map_or(0, |it| it.len() as u64);
+        }
+        Ok(status)
+    }
+
+    /// Like [`FileSystem::status`], for a file on which the run now depends.
+    pub(super) fn visit(&self, path: &str) -> Result<Status, Errno> {
+        let (holder, status) = self.find(path)?;
+        if let (Holder::Source(Origin::Outside(origin)), libc::S_IFREG) = (holder, status.kind()) {
+            self.outside.log_input(&origin);
+        }
+        Ok(status)
+    }
+
+    pub(crate) fn link_target(&self, path: &str) -> Option<String> {
+        match self.find(path).ok()?.0 {
+            Holder::Layer(store, inner) => self.volume(store).link_target(&inner),
+            Holder::Source(origin) => origin.link_target(&self.outside),
+        }
+    }
+
+    /// Returns the origin of a directory, or of a file whose contents are unchanged.
+    fn origin(&self, holder: &Holder, status: Status) -> Option<Origin> {
+        match holder {
+            Holder::Layer(store, _) => typed(&self.volume(*store).origin(status.inode)?).cloned(),
+            Holder::Source(origin) => Some(origin.clone()),
+        }
+    }
+
+    /// Returns the path under which saved runs record the code at `path`.
+    pub(crate) fn recorded_path(&self, path: &str) -> String {
+        match self
+            .find(path)
+            .ok()
+            .and_then(|(it, status)| self.origin(&it, status))
+        {
+            Some(Origin::Outside(origin)) => origin,
+            _ => path.to_string(),
+        }
+    }
+
+    /// Opens the file at `path` in its source, unless its layer has the contents.
+    pub(crate) fn open_unchanged(&self, path: &str) -> Result<Option<Object>, Errno> {
+        let (holder, status) = self.find(path)?;
+        let origin = self.origin(&holder, status);
+        origin.map(|it| it.open(&self.outside, status)).transpose()
+    }
+
+    /// Opens a directory. One that `may_change` is put in its layer, so that it can be synced.
+    pub(crate) fn open_dir(&self, path: &str, may_change: bool) -> Result<Directory, Errno> {
+        if may_change && self.writable(path).is_ok() {
+            self.adopt(path)?;
+        }
+        match self.find(path)? {
+            (_, status) if !status.is_dir() => Err(Errno::ENOTDIR),
+            (Holder::Source(_), status) => Ok(Directory::Outside(path.to_string(), status)),
+            (Holder::Layer(store, inner), _) => {
+                let dir = self.volume(store).open_dir(&inner).map_err(errno_of)?;
+                Ok(Directory::Writable(Arc::new(dir)))
             }
         }
-        let is_in_memory = MEMORY_DIRS.into_iter().any(contains)
-            && !self.nested_mounts.iter().any(|at| contains(at));
-        match below(path, DATA_DIR) {
-            Some(rest) => Location::Writable(Volume::Disk, rest.to_string()),
-            None if is_in_memory => Location::Writable(Volume::Memory, path[1..].to_string()),
-            None => Location::Outside(path.to_string()),
+    }
+
+    /// Returns the current path of an open directory.
+    pub(crate) fn path_of(&self, dir: &Directory) -> Result<String, Errno> {
+        match dir {
+            Directory::Outside(path, _) => Ok(path.clone()),
+            Directory::Writable(dir) => {
+                let inner = dir.current_path().map_err(errno_of)?;
+                self.outside
+                    .mounts
+                    .visible_path(dir.store(), &inner)
+                    .ok_or(Errno::ENOENT)
+            }
         }
     }
 
-    /// Returns whether `location` is the top of a writable file system, which cannot be removed.
-    pub(crate) fn is_mount_point(location: &Location) -> bool {
-        let path = location.path();
-        path == DATA_DIR || MEMORY_DIRS.contains(&path.as_str())
+    /// Returns the names in a directory, along with some that have no [`FileSystem::status`].
+    pub(crate) fn names(&self, path: &str) -> Result<Vec<String>, Errno> {
+        let (holder, status) = self.find(path)?;
+        let required = self.outside.mounts.required_below(path);
+        let mut names = BTreeSet::from_iter(
+            required.filter_map(|it| Some(it.split_terminator('/').next()?.to_string())),
+        );
+        if let Some(origin) = self.origin(&holder, status) {
+            names.extend(origin.names(&self.outside)?);
+        }
+        let names = Vec::from_iter(names);
+        match holder {
+            Holder::Layer(store, inner) => self
+                .volume(store)
+                .read_dir_with(&inner, names)
+                .map_err(errno_of),
+            Holder::Source(_) => Ok(names),
+        }
     }
 
-    /// Stores the type, the permissions and the times in `status`.
-    pub(crate) fn store(&self, status: Status) -> Result<(), Errno> {
-        let attributes = FileAttributes {
-            mode: status.mode,
-            modified: WallTime(status.modified),
+    /// Returns whether the file at `path` exists and is in its layer.
+    pub(super) fn is_in_layer(&self, path: &str) -> bool {
+        matches!(self.find(path), Ok((Holder::Layer(..), _)))
+    }
+
+    /// Returns whether a directory has entries that its layer does not know of.
+    pub(crate) fn has_unchanged_entries(&self, dir: &str) -> bool {
+        let is_in_source = |name: &String| {
+            matches!(
+                self.find(&format!("{dir}/{name}")),
+                Ok((Holder::Source(_), _))
+            )
         };
+        let has_origin = |(holder, status): (Holder, Status)| {
+            status.is_dir() && self.origin(&holder, status).is_some()
+        };
+        self.find(dir).is_ok_and(has_origin)
+            && self.names(dir).is_ok_and(|it| it.iter().any(is_in_source))
+    }
+
+    /// Makes the layer hold the name and the metadata of an existing file, so that they can change.
+    pub(crate) fn adopt(&self, path: &str) -> Result<(), Errno> {
+        let (Holder::Source(origin), mut status) = self.find(path)? else {
+            return Ok(());
+        };
+        let (store, inner) = self.stored_path(path).ok_or(Errno::EROFS)?;
+        if !self.outside.mounts.find(path).1.is_empty() {
+            self.adopt(parent(path))?;
+        }
+        // As on overlayfs, a change separates a file from its other names.
+        if status.links > 1 && !status.is_dir() {
+            status.inode = self.outside.inode(path, false);
+        }
+        self.add_to_layer((store, &inner), origin, status)
+    }
+
+    pub(super) fn add_to_layer(
+        &self,
+        (store, inner): (Store, &str),
+        origin: Origin,
+        status: Status,
+    ) -> Result<(), Errno> {
+        let adoption = Adoption {
+            id: status.inode,
+            len: (status.kind() == libc::S_IFREG).then_some(status.len),
+            attributes: attributes(status),
+            owner: status.owner,
+            target: origin.link_target(&self.outside),
+            origin: Arc::new(origin),
+        };
+        self.volume(store).adopt(inner, adoption).map_err(errno_of)
+    }
+
+    /// Makes the layer hold the contents of a regular file too. Returns false if it already did.
+    pub(crate) fn copy_up(&self, path: &str) -> Result<bool, Errno> {
+        let (store, _) = self.writable(path)?;
+        self.adopt(path)?;
+        let Some(Object::ReadOnlyFile(source)) = self.open_unchanged(path)? else {
+            return Ok(false);
+        };
+        if source.status.len > DataFile::DATA_MAX {
+            return Err(Errno::EFBIG);
+        }
+        let bytes = source.read(0, usize::MAX)?;
+        self.volume(store)
+            .fill(source.status.inode, &bytes)
+            .map_err(errno_of)?;
+        Ok(true)
+    }
+
+    /// Stores the type, the permissions and the times in `status`, whose file must be in its layer.
+    pub(crate) fn store(&self, status: Status) -> Result<(), Errno> {
         let disk = self.volume(status.volume.ok_or(Errno::EROFS)?);
-        disk.set_attributes(status.inode, attributes)
+        disk.set_attributes(status.inode, attributes(status))
             .map_err(errno_of)?;
         disk.set_access_time(status.inode, WallTime(status.accessed))
             .map_err(errno_of)?;
         disk.set_change_time(status.inode, WallTime(status.changed))
             .map_err(errno_of)
+    }
+
+    /// Like [`FileSystem::store`], but includes the owner.
+    pub(crate) fn store_with_owner(&self, status: Status) -> Result<(), Errno> {
+        self.store(status)?;
+        let disk = self.volume(status.volume.ok_or(Errno::EROFS)?);
+        disk.set_owner(status.inode, status.owner).map_err(errno_of)
+    }
+}
+
+fn attributes(status: Status) -> FileAttributes {
+    FileAttributes {
+        mode: status.mode,
+        modified: WallTime(status.modified),
     }
 }

@@ -1,37 +1,39 @@
-//! The read-only part of the file system: the host's programs and libraries, the program's own
-//! installation and mounts, generated files and devices.
+//! The source of the files that come from no image: the host's programs and libraries, the program's
+//! installation, project and mounts, generated files and devices.
 //!
-//! A symbolic link on the host appears as its target if the program cannot see that. Times, owners
-//! and inode numbers are replaced, so that two copies of an installation give the same run.
+//! Times, owners and inode numbers are replaced, so that two copies of an installation give the same run.
 
 use super::{
-    bytecode, generated, host_paths::HostPaths, project_times::ProjectTimes, python_hook,
+    bytecode, generated,
+    host_files::{HostEntry, HostFiles},
+    mounts::{KERNEL_DIRS, MountTable},
+    project_times::ProjectTimes,
+    python_hook,
     sdk_paths::SdkPaths,
 };
 use crate::{
     host,
-    layout::{Layout, SDK_LIBRARY, below, is_reports, is_sdk_library},
+    layout::{Layout, SDK_LIBRARY, below, is_sdk_library, seed_path},
     linux::{
-        objects::{Device, Directory, Object, ReadOnlyFile, Status, errno_of},
+        objects::{Device, Object, ReadOnlyFile, Status, errno_of},
         sys::pages::PAGE,
         tracee::sdk_library,
     },
-    program::{DATA_DIR, PYTHON_HOOK_DIR, Program},
+    program::{PROJECT_DIR, PYTHON_HOOK_DIR, Program, Project},
 };
 use nix::errno::Errno;
-use squall_machine::Process;
+use squall_history::stream;
+use squall_machine::{Process, SimDisk, internal::adopted_id};
 use std::{
+    cell::RefCell,
     collections::{BTreeMap, BTreeSet},
-    ffi::{CString, OsString},
+    ffi::CString,
     net::Ipv4Addr,
-    path::{Path, PathBuf},
+    path::PathBuf,
 };
 
-/// The host's directories that no link or mount can reach.
-const HIDDEN_DIRS: [&str; 3] = ["/dev", "/proc", "/sys"];
-
-/// The writable directories that are in memory.
-pub(super) const MEMORY_DIRS: [&str; 5] = ["/dev/shm", "/run", "/tmp", "/var/log", "/var/tmp"];
+/// The empty directories of the root of the host's programs.
+const DIRS: [&str; 4] = ["/home", "/srv", "/var/cache", "/var/lib"];
 
 /// The symbolic links that always exist, with their targets.
 const LINKS: [(&str, &str); 6] = [
@@ -51,33 +53,49 @@ const DEVICES: [(&str, Device); 4] = [
 ];
 
 /// The object that a path refers to.
-enum Entry {
+enum Entry<'o> {
     Device(Device),
-    Generated(String),
+    Generated(&'o str),
     SdkLibrary,
     Host(PathBuf, host::Metadata),
+    Link(String),
     /// A directory that exists only as the ancestor of other entries.
     Ancestor,
 }
 
+/// The part of the file system that a command does not share with its node's program.
 pub(crate) struct Outside {
     pub(crate) layout: Layout,
     pub(crate) sdk_paths: SdkPaths,
+    pub(super) mounts: MountTable,
+    /// The ids of the user and the group with which the program starts.
+    pub(super) user: [u32; 2],
     generated: BTreeMap<String, String>,
-    /// The inode numbers given out so far, by canonical path.
-    inodes: BTreeMap<OsString, u64>,
-    host_paths: HostPaths,
+    /// The hashes from which inode numbers follow, by the identity of their files.
+    hashes: RefCell<BTreeMap<String, u64>>,
+    host_files: HostFiles,
+    /// The host's directories of which the program has a writable copy, by their paths in the layout.
+    copies: Vec<String>,
+    project: Option<Project>,
     project_times: Option<ProjectTimes>,
 }
 
 impl Outside {
     pub(crate) fn new(program: &Program, process: &Process, ip: Ipv4Addr) -> Outside {
+        let (layout, container) = (Layout::new(program), &program.container);
+        let mounts = MountTable::new(program, &layout, SimDisk::current().incarnation());
+        let seeded = container.volumes.iter().filter(|it| it.from.is_some());
+        let project = program.project.iter().map(|_| PROJECT_DIR.to_string());
         Outside {
-            layout: Layout::new(program),
-            generated: generated::files(process, ip, program),
+            generated: generated::files(process, ip, program, mounts.describe()),
+            layout,
+            mounts,
+            user: [container.user.id, container.user.group],
             sdk_paths: SdkPaths::default(),
-            inodes: BTreeMap::new(),
-            host_paths: HostPaths::default(),
+            hashes: RefCell::default(),
+            host_files: HostFiles::default(),
+            copies: seeded.map(seed_path).chain(project).collect(),
+            project: program.project.clone(),
             project_times: ProjectTimes::of(program),
         }
     }
@@ -97,155 +115,164 @@ impl Outside {
             .insert(format!("{PYTHON_HOOK_DIR}/{name}"), text);
     }
 
+    /// Returns the owner of a new volume. An image's entry point must change it, as in Docker.
+    pub(super) fn volume_owner(&self) -> [u32; 2] {
+        if self.layout.has_image {
+            [0; 2]
+        } else {
+            self.user
+        }
+    }
+
+    fn is_copied(&self, path: &str) -> bool {
+        self.copies.iter().any(|dir| below(path, dir).is_some())
+    }
+
+    /// Adds a path in a copy to those that a saved run compares when it is replayed.
+    pub(super) fn log_input(&self, path: &str) {
+        if self.is_copied(path)
+            && let Some(process) = Process::running()
+        {
+            process.log_code(path);
+        }
+    }
+
     /// Returns the paths that exist whatever the host contains.
     fn fixed_paths(&self) -> impl Iterator<Item = &str> {
-        let paths = self
-            .layout
-            .mounts
-            .keys()
-            .map(String::as_str)
-            .chain(self.generated.keys().map(String::as_str));
+        let paths = self.layout.mounts.keys().chain(self.generated.keys());
+        let paths = paths.chain(&self.sdk_paths.dirs).map(String::as_str);
         let paths = paths.chain(DEVICES.map(|(path, _)| path));
-        let paths = paths.chain(LINKS.map(|(path, _)| path));
-        let paths = paths.chain(self.sdk_paths.dirs.iter().map(String::as_str));
-        paths.chain(MEMORY_DIRS).chain([DATA_DIR])
+        paths.chain(LINKS.map(|(path, _)| path)).chain(DIRS)
     }
 
-    fn find_on_host(&self, path: &str) -> Result<Entry, Errno> {
-        let real = self.layout.host_path(path).ok_or(Errno::ENOENT)?;
-        let (real, metadata) = self.host_paths.resolve(&real).map_err(errno_of)?;
-        let is_hidden =
-            HIDDEN_DIRS.iter().any(|dir| real.starts_with(dir)) && !real.starts_with("/dev/shm");
-        if is_hidden
-            || is_reports(&real)
-            || bytecode::is_hidden(path)
-            || !(metadata.is_file() || metadata.is_dir())
-        {
-            return Err(Errno::ENOENT);
-        }
-        Ok(Entry::Host(real, metadata))
-    }
-
-    fn find(&self, path: &str) -> Result<Entry, Errno> {
+    fn find(&self, path: &str) -> Result<Entry<'_>, Errno> {
         if let Some((_, device)) = DEVICES.iter().find(|(at, _)| *at == path) {
             return Ok(Entry::Device(*device));
+        }
+        // A mount below a link makes it a directory.
+        if let Some((_, target)) = LINKS.iter().find(|(at, _)| *at == path)
+            && self.mounts.required_below(path).next().is_none()
+        {
+            return Ok(Entry::Link(target.to_string()));
         }
         if is_sdk_library(path) {
             return Ok(Entry::SdkLibrary);
         }
-        self.find_on_host(path)
-            .or_else(|errno| match self.generated.get(path) {
-                Some(text) => Ok(Entry::Generated(text.clone())),
-                None if self.fixed_paths().any(|other| below(other, path).is_some()) => {
-                    Ok(Entry::Ancestor)
-                }
-                None => Err(errno),
-            })
-    }
-
-    fn status_of(&mut self, path: &str, entry: &Entry) -> Status {
-        let (key, mode, len) = match entry {
-            Entry::Device(device) => return device.status(),
-            Entry::SdkLibrary => (Path::new(SDK_LIBRARY), libc::S_IFREG | 0o555, PAGE),
-            Entry::Generated(text) => (Path::new(path), libc::S_IFREG | 0o444, text.len() as u64),
-            Entry::Host(real, metadata) if metadata.is_file() => {
-                let permissions = if metadata.mode & 0o100 == 0 {
-                    0o444
-                } else {
-                    0o555
-                };
-                (real.as_path(), libc::S_IFREG | permissions, metadata.size)
-            }
-            Entry::Host(..) | Entry::Ancestor => (Path::new(path), libc::S_IFDIR | 0o555, 0),
-        };
-        let mut status = Status::fixed(self.inode(key), mode, len);
-        if let (Entry::Host(_, file), Some(times)) = (entry, &self.project_times) {
-            status.modified = times.modified(path, file).unwrap_or(status.modified);
+        let mut excluded = self.project.iter().flat_map(|it| &it.excluded);
+        if below(path, PROJECT_DIR).is_some_and(|rest| excluded.any(|it| below(rest, it).is_some()))
+        {
+            return Err(Errno::ENOENT);
         }
-        status
-    }
-
-    /// Returns the inode number of the file whose canonical path is `key`.
-    pub(crate) fn inode(&mut self, key: &Path) -> u64 {
-        let next = 16 + self.inodes.len() as u64;
-        *self.inodes.entry(key.into()).or_insert(next)
-    }
-
-    /// Returns the target of the symbolic link at `path`. The host's links are included only if
-    /// `includes_host` is true, because the host follows them itself.
-    pub(crate) fn link_target(&self, path: &str, includes_host: bool) -> Option<String> {
-        if let Some((_, target)) = LINKS.iter().find(|(at, _)| *at == path) {
-            // A mount below a link makes it a directory.
-            let is_covered = self
-                .layout
-                .mounts
-                .keys()
-                .any(|at| below(at, path).is_some());
-            return (!is_covered).then(|| target.to_string());
+        let is_generated = |path: &str| self.generated.contains_key(path);
+        match self.host_files.find(&self.layout, path, &is_generated) {
+            Ok(HostEntry::Real(real, metadata)) => Ok(Entry::Host(real, metadata)),
+            Ok(HostEntry::Link(target)) => Ok(Entry::Link(target)),
+            Err(_) if let Some(text) = self.generated.get(path) => Ok(Entry::Generated(text)),
+            Err(_) if self.fixed_paths().any(|it| below(it, path).is_some()) => Ok(Entry::Ancestor),
+            Err(errno) => Err(errno),
         }
-        let is_link = includes_host
-            && !self.layout.mounts.contains_key(path)
-            && host::symlink_metadata(&self.layout.host_path(path)?)
-                .is_ok_and(|it| it.is_symlink());
-        is_link
-            .then(|| self.layout.canonical(path))
-            .filter(|target| target != path)
+    }
+
+    /// Returns the inode number of the file with this name. It is the same after a restart.
+    pub(crate) fn inode(&self, name: &str, is_dir: bool) -> u64 {
+        adopted_id(self.hash(name, name), is_dir)
+    }
+
+    /// Returns the hash of the first `name` that was given with `identity`.
+    fn hash(&self, identity: &str, name: &str) -> u64 {
+        let mut known = self.hashes.borrow_mut();
+        match known.get(identity) {
+            Some(hash) => *hash,
+            None => *known
+                .entry(identity.to_string())
+                .or_insert(stream(0, name).bits()),
+        }
     }
 
     /// Returns the metadata of the entry at the normalized, absolute `path`.
-    pub(crate) fn status(&mut self, path: &str) -> Result<Status, Errno> {
+    pub(super) fn status(&self, path: &str) -> Result<Status, Errno> {
         let entry = self.find(path)?;
-        Ok(self.status_of(path, &entry))
+        let (mode, len) = match &entry {
+            Entry::Device(device) => return Ok(device.status()),
+            Entry::SdkLibrary => {
+                return Ok(Status::fixed(
+                    self.inode(SDK_LIBRARY, false),
+                    libc::S_IFREG | 0o555,
+                    PAGE,
+                ));
+            }
+            Entry::Generated(text) => (libc::S_IFREG | 0o444, text.len() as u64),
+            Entry::Link(target) => (libc::S_IFLNK | 0o777, target.len() as u64),
+            Entry::Host(_, file) if file.is_file() => (
+                libc::S_IFREG | if file.mode & 0o100 == 0 { 0o444 } else { 0o555 },
+                file.size,
+            ),
+            Entry::Host(..) | Entry::Ancestor => (libc::S_IFDIR | 0o555, 0),
+        };
+        let (mut status, is_copied) = (Status::fixed(0, mode, len), self.is_copied(path));
+        status.inode = match &entry {
+            // Dynamic loaders must recognize a library that has several paths.
+            Entry::Host(real, file) if file.is_file() && !is_copied => {
+                adopted_id(self.hash(&format!("host {}", real.display()), path), false)
+            }
+            _ => self.inode(path, status.is_dir()),
+        };
+        // A server may change the generated part of its root. A test expects that it cannot.
+        let is_own = matches!(entry, Entry::Generated(_) | Entry::Ancestor)
+            && self.project.is_none()
+            && !KERNEL_DIRS.iter().any(|dir| below(path, dir).is_some());
+        if is_copied || is_own {
+            status.owner = if is_copied {
+                self.user
+            } else {
+                self.volume_owner()
+            };
+            (status.mode, status.links) = (status.mode | 0o200, 1);
+        }
+        if let (Entry::Host(_, file), Some(times)) = (entry, &self.project_times) {
+            status.modified = times.modified(path, &file).unwrap_or(status.modified);
+        }
+        Ok(status)
     }
 
-    /// Returns whether the entry at `path` is a directory. Unlike [`status`](Self::status), this
-    /// does not use up an inode number.
-    pub(crate) fn is_dir(&self, path: &str) -> Result<bool, Errno> {
-        Ok(match self.find(path)? {
-            Entry::Host(_, metadata) => metadata.is_dir(),
-            Entry::Ancestor => true,
-            Entry::Device(_) | Entry::Generated(_) | Entry::SdkLibrary => false,
-        })
+    pub(super) fn link_target(&self, path: &str) -> Option<String> {
+        match self.find(path) {
+            Ok(Entry::Link(target)) => Some(target),
+            _ => None,
+        }
     }
 
-    /// Opens the entry at `path` for reading.
-    pub(crate) fn open(&mut self, path: &str) -> Result<Object, Errno> {
-        let entry = self.find(path)?;
-        let status = self.status_of(path, &entry);
-        let file = match entry {
+    /// Opens the file or the device at `path`, whose current metadata is `status`.
+    pub(super) fn open(&self, path: &str, status: Status) -> Result<Object, Errno> {
+        Ok(Object::ReadOnlyFile(match self.find(path)? {
             Entry::Device(device) => return Ok(Object::Device(device)),
             Entry::Host(real, metadata) if metadata.is_file() => {
-                if let Some(bytes) = bytecode::with_fixed_time(&real) {
-                    return ReadOnlyFile::generated(&bytes, status).map(Object::ReadOnlyFile);
+                match bytecode::with_fixed_time(&real) {
+                    Some(bytes) => ReadOnlyFile::generated(&bytes, status)?,
+                    None => ReadOnlyFile {
+                        file: host::open(&real).map_err(errno_of)?,
+                        status,
+                    },
                 }
-                host::open(&real).map_err(errno_of)?
             }
-            Entry::SdkLibrary => {
-                return ReadOnlyFile::named(SDK_LIBRARY, &sdk_library::image(), status)
-                    .map(Object::ReadOnlyFile);
-            }
-            Entry::Generated(text) => {
-                return ReadOnlyFile::generated(text.as_bytes(), status).map(Object::ReadOnlyFile);
-            }
-            Entry::Host(..) | Entry::Ancestor => {
-                let directory = Directory::Outside(path.to_string(), status);
-                return Ok(Object::Directory(directory, Vec::new()));
-            }
-        };
-        Ok(Object::ReadOnlyFile(ReadOnlyFile { file, status }))
+            Entry::SdkLibrary => ReadOnlyFile::named(SDK_LIBRARY, &sdk_library::image(), status)?,
+            Entry::Generated(text) => ReadOnlyFile::generated(text.as_bytes(), status)?,
+            Entry::Link(_) => return Err(Errno::ELOOP),
+            Entry::Host(..) | Entry::Ancestor => return Err(Errno::EISDIR),
+        }))
     }
 
     /// Returns the names in the directory at `path`, sorted.
-    pub(crate) fn list(&self, path: &str) -> Result<Vec<String>, Errno> {
+    pub(super) fn list(&self, path: &str) -> Result<Vec<String>, Errno> {
         let children = self
             .fixed_paths()
-            .filter_map(|other| below(other, path)?.split('/').next());
-        let mut names: BTreeSet<String> = children
-            .filter(|name| !name.is_empty())
-            .map(String::from)
-            .collect();
-        if let Entry::Host(real, _) = self.find(path)? {
+            .filter_map(|other| below(other, path)?.split_terminator('/').next());
+        let mut names: BTreeSet<String> = children.map(String::from).collect();
+        if let Ok(Entry::Host(real, _)) = self.find(path) {
             names.extend(host::list(&real).map_err(errno_of)?);
+        }
+        if below(path, PROJECT_DIR).is_some() {
+            self.log_input(&format!("{path}/"));
         }
         Ok(names.into_iter().collect())
     }

@@ -35,7 +35,7 @@ impl Kernel {
         };
         let location = match return_address.checked_sub(1) {
             Some(call) => process.sites.breakpoints.locate(call),
-            None => process.edge_names.locate(edge, &mut self.fs.outside),
+            None => process.edge_names.locate(edge, &self.fs),
         };
         let mut location = location.unwrap_or_else(Location::unknown);
         // An edge that the sampler has not seen is never armed again.

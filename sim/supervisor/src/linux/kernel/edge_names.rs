@@ -1,7 +1,8 @@
 //! Names the edges that Go, Java, .NET and Python report by number, from their symbol tables.
 
 use crate::{
-    linux::{fs::Outside, objects::Object, tracee::Location},
+    container::User,
+    linux::{credentials::Credentials, fs::FileSystem, tracee::Location},
     program::INSTALL_DIR,
 };
 use std::{
@@ -56,10 +57,10 @@ impl EdgeNames {
     }
 
     /// Returns the location of `edge`, unless it belongs to no module.
-    pub(super) fn locate(&self, edge: u64, outside: &mut Outside) -> Option<Location> {
+    pub(super) fn locate(&self, edge: u64, fs: &FileSystem) -> Option<Location> {
         let module = self.modules.iter().find(|it| it.edges.contains(&edge))?;
         let table = module.table.get_or_init(|| {
-            let mut tables = module.paths.iter().filter_map(|it| read_table(outside, it));
+            let mut tables = module.paths.iter().filter_map(|it| read_table(fs, it));
             tables.next().unwrap_or_default()
         });
         let number = edge - module.edges.start();
@@ -83,10 +84,12 @@ fn printable(text: &str) -> String {
 }
 
 /// Reads tab-separated rows, which follow comments and a row of column names.
-fn read_table(outside: &mut Outside, path: &str) -> Option<Table> {
-    let Object::ReadOnlyFile(file) = outside.open(path).ok()? else {
-        return None;
-    };
+fn read_table(fs: &FileSystem, path: &str) -> Option<Table> {
+    let root = Credentials::of(&User {
+        id: 0,
+        ..User::default()
+    });
+    let (file, _) = fs.open_real(&root, "/", path).ok()?;
     let bytes = file.read(0, TABLE_MAX).ok()?;
     let text = String::from_utf8_lossy(&bytes);
     let mut rows = text.lines().filter(|it| !it.starts_with('#'));

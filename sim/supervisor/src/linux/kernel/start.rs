@@ -17,20 +17,18 @@ use super::{
     timing::Timing,
 };
 use crate::{
-    host,
     linux::{
         credentials::Credentials,
         end::End,
         fs::{FileSystem, Locks, Outside},
-        objects::{
-            Device, Directory, Edges, FileTable, Network, Object, Pipe, SignalBoard, TimerFds,
-        },
-        tracee::{Cpu, Launch, PROCESS_ID, TracedThread, Tracee, check_cpu_level, sdk_environment},
+        objects::{Device, Edges, FileTable, Network, Object, Pipe, SignalBoard, TimerFds},
+        tracee::{Cpu, Launch, PROCESS_ID, TracedThread, check_cpu_level, sdk_environment},
     },
     program::{CommandRequest, DATA_DIR, OutputFn, OutputStream, Program},
-    script::{Entry, SCRIPT_PATH},
+    script::SCRIPT_PATH,
 };
-use squall_machine::{HostEvent, Process, SimDisk, Volume};
+use nix::errno::Errno;
+use squall_machine::{HostEvent, Process, SimDisk};
 use std::{
     collections::{BTreeMap, VecDeque},
     ffi::CString,
@@ -54,18 +52,44 @@ fn cannot_start(program: &Program, reason: impl Display) -> End {
     ))
 }
 
-/// Starts the real process. Also returns the path at which it sees its executable.
+fn cannot_mount(program: &Program, errno: Errno) -> End {
+    cannot_start(
+        program,
+        format_args!("cannot mount its volumes ({})", errno.desc()),
+    )
+}
+
+/// Starts the real process. Also returns its main thread.
 fn launch(
     program: &Program,
-    outside: &mut Outside,
+    fs: &mut FileSystem,
     random: [u8; 16],
     is_test: bool,
-) -> Result<(Tracee, TracedThread, String), End> {
-    let entry =
-        Entry::find(program, &outside.layout).map_err(|reason| cannot_start(program, reason))?;
-    let mut env = BTreeMap::from(DEFAULT_ENV);
-    if entry.is_interpreter() {
-        env.insert("PATH", SCRIPT_PATH);
+) -> Result<(UserProcess, TracedThread), End> {
+    let (container, has_image) = (&program.container, program.container.image.is_some());
+    let user = Credentials::of(&container.user);
+    fs.install(&container.files)
+        .map_err(|reason| cannot_start(program, reason))?;
+    let dir = match (&program.project, &container.workdir) {
+        (Some(project), _) => format!("{DATA_DIR}/{}", project.workdir),
+        (None, Some(dir)) => dir.clone(),
+        (None, None) => if has_image { "/" } else { DATA_DIR }.to_string(),
+    };
+    let cannot_enter = |errno: Errno| {
+        cannot_start(
+            program,
+            format_args!("cannot enter {dir} ({})", errno.desc()),
+        )
+    };
+    let dir = fs.canonical(&user, "/", &dir).map_err(cannot_enter)?;
+    let working_dir = fs.open_dir(&dir, true).map_err(cannot_enter)?;
+    let entry = fs
+        .entry(program, &dir)
+        .map_err(|reason| cannot_start(program, reason))?;
+    let mut env = BTreeMap::new();
+    if !has_image {
+        env.extend(DEFAULT_ENV);
+        env.extend(entry.is_interpreter().then_some(("PATH", SCRIPT_PATH)));
     }
     env.extend(
         program
@@ -86,25 +110,29 @@ fn launch(
     let env = env
         .iter()
         .map(|(name, value)| c_string(&format!("{name}={value}")));
-    let mut env = env.collect::<Result<_, _>>()?;
+    let mut env = env.collect::<Result<Vec<_>, _>>()?;
     if is_test {
-        outside.hook_python(&entry.path, &mut env);
+        fs.outside.hook_python(&entry.path, &mut env);
     }
-    let layout = &outside.layout;
+    fs.outside.sdk_paths.add(&env);
+    let command = if has_image && !fs.outside.layout.command.contains('/') {
+        &entry.path
+    } else {
+        &fs.outside.layout.command
+    };
     let launch = Launch {
         name: &program.executable.to_string_lossy(),
-        executable: &host::open(&entry.file).map_err(|error| cannot_start(program, error))?,
+        executable: &entry.file,
         args: args.collect::<Result<_, _>>()?,
         env,
         ignored_signals: 0,
-        credentials: Credentials::of(&program.container.user),
+        credentials: user.clone(),
         random,
-        open_loader: &|name| layout.open_loader(name),
+        open_loader: &|name| fs.open_loader(&user, name),
         will_run: true,
     };
-    outside.sdk_paths.add(&launch.env);
-    let (tracee, main) = launch.start_as(&layout.command)?;
-    Ok((tracee, main, entry.path))
+    let (tracee, main) = launch.start_as(command)?;
+    Ok((UserProcess::first(tracee, entry.path, working_dir), main))
 }
 
 impl Kernel {
@@ -140,19 +168,13 @@ impl Kernel {
         disk.set_guarantees(program.disk).map_err(failed)?;
         disk.allocate_whole_blocks().map_err(failed)?;
         let net = Network::new(&process, &program.host_aliases);
-        let mut outside = Outside::new(program, &process, net.ip());
+        let outside = Outside::new(program, &process, net.ip());
         let mut entropy = streams.entropy(&process);
         let random = random_bytes(&mut entropy, 16).as_chunks().0[0];
-        let (tracee, main, executable) = launch(program, &mut outside, random, is_test)?;
-        let mut fs = FileSystem::new(disk.clone(), outside).map_err(failed)?;
-        if let Some(project) = &program.project {
-            fs.attach(project).map_err(failed)?;
-        }
-        let workdir = program.project.as_ref().map_or("", |it| &it.workdir);
-        let data_dir = Directory::Writable(Arc::new(disk.open_dir(workdir).map_err(failed)?));
+        let mut fs = FileSystem::new(&disk, outside).map_err(|it| cannot_mount(program, it))?;
+        let (mut first, main) = launch(program, &mut fs, random, is_test)?;
         let credentials = Credentials::of(&program.container.user);
-        let settings = Settings::first(&executable, program.cpus, credentials);
-        let mut first = UserProcess::first(tracee, executable, data_dir);
+        let settings = Settings::first(&first.executable, program.cpus, credentials);
         let init = Init::of(&program.container);
         let (pid, parent) = init.first_and_parent();
         first.signals.harmless = if pid == INIT { u64::MAX } else { 0 };
@@ -229,22 +251,21 @@ impl Kernel {
 
     fn start_command(&mut self, request: CommandRequest) -> Result<(), End> {
         let program = &request.program;
-        let mut outside = Outside::new(program, &self.process, self.net.ip());
-        let data_dir = self.fs.volume(Volume::Disk).open_dir("");
-        let data_dir = Arc::new(data_dir.map_err(|error| cannot_start(program, error))?);
+        let outside = Outside::new(program, &self.process, self.net.ip());
+        let fs = FileSystem::new(&SimDisk::current(), outside);
+        let mut fs = fs.map_err(|it| cannot_mount(program, it))?;
         let random = self.random_bytes(16).as_chunks().0[0];
-        let (tracee, main, executable) = launch(program, &mut outside, random, false)?;
+        let (mut first, main) = launch(program, &mut fs, random, false)?;
         self.last_thread_id += 1;
         let (pid, parent) = (self.last_thread_id, self.init.operator().pid);
         let credentials = Credentials::of(&program.container.user);
-        let settings = Settings::first(&executable, self.cpus, credentials);
-        let mut first = UserProcess::first(tracee, executable, Directory::Writable(data_dir));
+        let settings = Settings::first(&first.executable, self.cpus, credentials);
         (first.is_main, first.command) = (false, Some(pid));
         self.processes.insert(pid, first);
         self.family.insert(pid, Member::new(parent, pid, pid));
         self.threads.push(Thread::new(pid, pid, main, settings));
         let command = Command {
-            outside,
+            outside: fs.outside,
             output: Output::new(self.process.clone(), request.on_output, false),
             exit: None,
             traffic: request.traffic,

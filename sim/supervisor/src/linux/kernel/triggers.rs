@@ -14,7 +14,6 @@ use crate::linux::{
 };
 use crate::program::OutputStream;
 use squall_history::calls::{FileCall, NodeCall, Side};
-use squall_machine::Volume;
 
 impl Kernel {
     /// Reports the start of the call that `describe` returns, unless an earlier attempt has. This
@@ -50,11 +49,14 @@ impl Kernel {
 
     /// Announces a change to directory entries, if they are on the disk.
     pub(crate) fn announce_entries(&mut self, call: FileCall, entries: &[&Location]) -> Reply<()> {
-        let paths = entries.iter().map(|entry| match entry {
-            Location::Writable(Volume::Disk, path) => Some(path.as_str()),
-            _ => None,
-        });
-        self.announce(|_| Some(NodeCall::file(call, &paths.collect::<Option<Vec<_>>>()?)))
+        self.announce(|k| {
+            let paths = entries.iter().map(|it| k.fs.fault_target(&it.path()));
+            let paths = paths.collect::<Option<Vec<_>>>()?;
+            Some(NodeCall::file(
+                call,
+                &Vec::from_iter(paths.iter().map(String::as_str)),
+            ))
+        })
     }
 
     /// Announces a write of `len` bytes to `fd`, if that sends something to another host now.

@@ -1,22 +1,23 @@
 //! Open files, directories and devices.
 
 use super::errors::errno_of;
-use crate::program::DATA_DIR;
 use nix::{
     errno::Errno,
     sys::memfd::{MFdFlags, memfd_create},
 };
-use squall_machine::{FileStatus, SimDir, SimFile, Volume};
+use squall_machine::{FileStatus, SimDir, SimFile, internal::Store};
 use std::{fs::File, ops::Range, os::unix::fs::FileExt, sync::Arc};
 
 /// The metadata that `stat` reports.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Status {
-    /// The file system, if it is a writable one.
-    pub(crate) volume: Option<Volume>,
+    /// The store that has the file, or will have it once it changes.
+    pub(crate) volume: Option<Store>,
     pub(crate) inode: u64,
     /// The file type and permission bits.
     pub(crate) mode: u32,
+    /// The ids of the user and the group.
+    pub(crate) owner: [u32; 2],
     pub(crate) links: u64,
     pub(crate) len: u64,
     /// The number of bytes that are not in holes.
@@ -42,6 +43,7 @@ impl Status {
         let len = if is_dir { Status::DIR_LEN } else { len };
         Status {
             volume: None,
+            owner: [0; 2],
             inode,
             mode,
             links: if is_dir { 2 } else { 1 },
@@ -72,6 +74,11 @@ impl Status {
         self.mode & libc::S_IFMT
     }
 
+    /// Returns whether this is a pipe, a socket or another object that no file system has.
+    pub(crate) fn is_anonymous(&self) -> bool {
+        self.volume.is_none() && matches!(self.kind(), 0 | libc::S_IFIFO | libc::S_IFSOCK)
+    }
+
     pub(crate) fn is_dir(&self) -> bool {
         self.kind() == libc::S_IFDIR
     }
@@ -80,14 +87,17 @@ impl Status {
 impl From<FileStatus> for Status {
     fn from(status: FileStatus) -> Status {
         // The disk has only files and directories. The mode of any other file includes its type.
-        let mode = status.attributes.map_or(0o700, |set| set.mode);
+        // A program that starts as root may use its initial files as another user.
+        let initial = if status.owner()[0] == 0 { 0o755 } else { 0o700 };
+        let mode = status.attributes.map_or(initial, |set| set.mode);
         let (kind, len) = match (status.is_dir, mode & libc::S_IFMT) {
             (true, _) => (libc::S_IFDIR, Status::DIR_LEN),
             (false, 0) => (libc::S_IFREG, status.len),
             (false, kind) => (kind, status.len),
         };
         Status {
-            volume: Some(status.volume),
+            volume: Some(status.store()),
+            owner: status.owner(),
             inode: status.id,
             mode: kind | mode,
             links: status.links,
@@ -102,18 +112,12 @@ impl From<FileStatus> for Status {
     }
 }
 
-/// Returns the path at which a program sees `path` of a writable file system.
-pub(crate) fn absolute_path(volume: Volume, path: &str) -> String {
-    let root = if volume == Volume::Disk { DATA_DIR } else { "" };
-    format!("{root}/{path}").trim_end_matches('/').to_string()
-}
-
 /// A file on a writable file system.
 #[derive(Clone)]
 pub(crate) struct DataFile {
     pub(crate) file: Arc<SimFile>,
     pub(crate) inode: u64,
-    pub(crate) volume: Volume,
+    pub(crate) volume: Store,
 }
 
 impl DataFile {
@@ -134,7 +138,7 @@ impl DataFile {
     }
 }
 
-/// A file that cannot be written: one of the host's, or a generated one.
+/// An unchanged file of the host or of an image, or a generated one.
 pub(crate) struct ReadOnlyFile {
     pub(crate) file: File,
     pub(crate) status: Status,
@@ -190,17 +194,6 @@ pub(crate) enum Directory {
 }
 
 impl Directory {
-    /// Returns the directory's current absolute path.
-    pub(crate) fn path(&self) -> Result<String, Errno> {
-        match self {
-            Directory::Writable(dir) => Ok(absolute_path(
-                dir.volume(),
-                &dir.current_path().map_err(errno_of)?,
-            )),
-            Directory::Outside(path, _) => Ok(path.clone()),
-        }
-    }
-
     pub(crate) fn status(&self) -> Result<Status, Errno> {
         match self {
             Directory::Writable(dir) => dir.status().map(Status::from).map_err(errno_of),

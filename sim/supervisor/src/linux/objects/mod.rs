@@ -19,7 +19,7 @@ pub(crate) use descriptors::Descriptors;
 pub(crate) use epoll::{Epoll, Interest};
 pub(crate) use errors::errno_of;
 pub(crate) use events::{Edges, Wakeups, flags};
-pub(crate) use file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Status, absolute_path};
+pub(crate) use file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Status};
 pub(crate) use notify::{Inotify, Notifier};
 pub(crate) use open_file::{EventFd, Object, OpenFile};
 pub(crate) use pipe::{NamedPipes, Pipe};

@@ -53,6 +53,13 @@ impl FileTable {
         self.files.get_mut(&id).expect("the file must be open")
     }
 
+    /// Returns the objects through which the file with this id is read from its source.
+    pub(crate) fn readers_of(&mut self, file: u64) -> impl Iterator<Item = &mut Object> {
+        let objects = self.files.values_mut().map(|it| &mut it.object);
+        objects
+            .filter(move |it| matches!(it, Object::ReadOnlyFile(open) if open.status.id() == file))
+    }
+
     /// Returns the open sockets, each with its inode number.
     pub(crate) fn sockets(&mut self) -> impl Iterator<Item = (u64, &mut Socket)> {
         self.files.iter_mut().filter_map(|(id, file)| {

@@ -57,8 +57,5 @@ pub(crate) use watchdog::{LoopEvidence, Watchdog};
 /// count up from it.
 pub(crate) const PROCESS_ID: u32 = 100;
 
-/// The user id and group id that every program sees.
-pub(crate) const USER_ID: u32 = 1000;
-
 /// The lowest signal of which several instances can be pending.
 pub(crate) const FIRST_REALTIME_SIGNAL: i32 = 32;
