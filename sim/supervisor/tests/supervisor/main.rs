@@ -26,3 +26,4 @@ mod simulation;
 mod spinning;
 mod tcp;
 mod traffic;
+mod users;
