@@ -397,7 +397,7 @@ fn the_json_of_a_sweep_is_documented_and_keeps_its_deprecated_keys() {
     fs::write(dir.path().join("a.yaml"), broken_store("a", "")).unwrap();
     let output = squall(dir.path(), &["sweep", "a.yaml", "--count", "1", "--json"]);
     let json: serde_json::Value = serde_json::from_str(&expect_exit(&output, 1)).unwrap();
-    let page = include_str!("../../../docs/reference/formats.md");
+    let page = include_str!("../../../docs/reference/json.md");
     let totals = &json["scenarios"][0];
     for object in [&json, totals, &totals["recovery"]] {
         for key in object.as_object().unwrap().keys() {
