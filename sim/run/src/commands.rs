@@ -13,7 +13,7 @@ use squall_history::{
 };
 use squall_machine::AbortKind;
 use squall_scenario::{CommandPhase, CommandSpec, Placement, Precondition, format_duration};
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 /// The interval at which a wait tests its condition.
 const POLL: Duration = Duration::from_millis(10);
@@ -23,6 +23,9 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The number of exits in a row, without any contact with another node, after which the setup fails.
 const FAILED_STARTS_MAX: u32 = 10;
+
+/// The number of unready nodes above which an error describes only one of each role.
+const UNREADY_SHOWN: usize = 9;
 
 /// The wait for an optional setup message if a program has loaded an SDK, and if none has.
 const SDK_SETUP_TIME: Duration = Duration::from_secs(120);
@@ -386,6 +389,11 @@ impl Commands<'_> {
                 !nodes.contains(node),
             )
         });
+        if broken.len() > UNREADY_SHOWN {
+            let (plan, mut seen) = (&self.context.plan, BTreeSet::new());
+            let roles = plan.roles(plan.nodes());
+            broken.retain(|node| seen.insert(roles.iter().position(|it| it.1.contains(node))));
+        }
         let reasons = Vec::from_iter(broken.iter().map(|it| self.describe_unready(*it)));
         let reasons = reasons.join(" | Also not ready: ");
         let first = broken.first().unwrap_or(&nodes[0]);

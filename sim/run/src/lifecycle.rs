@@ -58,8 +58,6 @@ pub(crate) struct NodeState {
     pub(crate) has_completed: bool,
     /// True if a cache must be emptied at its next boot.
     pub(crate) is_data_suspect: bool,
-    /// The digest of the image of the last boot.
-    pub(crate) image: Option<String>,
     /// The name of the signal that replaces SIGTERM.
     pub(crate) stop_signal: Option<String>,
     /// The grace period that replaces those of faults.

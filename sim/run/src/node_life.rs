@@ -16,6 +16,11 @@ impl Lifecycle {
         }
     }
 
+    /// Returns whether the run is in its setup phase.
+    pub fn is_setting_up(&self) -> bool {
+        self.context.plan.whole.get().is_none()
+    }
+
     /// Reports that the node's program starts. Returns the number of its earlier starts on this disk.
     pub fn note_launch(&self) -> u32 {
         let mut state = self.state.lock();
@@ -50,12 +55,6 @@ impl Lifecycle {
     pub fn set_stop(&self, signal: Option<String>, grace: Option<Duration>) {
         let mut state = self.state.lock();
         (state.stop_signal, state.stop_grace) = (signal, grace);
-    }
-
-    /// Records the digest of the node's image, and returns whether its last boot had another.
-    pub fn replace_image(&self, digest: &str) -> bool {
-        let earlier = self.state.lock().image.replace(digest.to_string());
-        earlier.is_some_and(|it| it != digest)
     }
 
     /// Reports that the program cannot use its data.

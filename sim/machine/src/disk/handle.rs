@@ -135,34 +135,6 @@ impl SimDisk {
                 .collect())
         })
     }
-
-    /// Removes a directory with its contents, if it exists. This is durable at once, and no fault
-    /// affects it.
-    #[doc(hidden)]
-    pub fn uninstall(&self, dir: &str) -> io::Result<()> {
-        let remove = |path: &str, is_dir: bool| {
-            on_disk(&self.process, |_, state, host| {
-                let disk = state.store(host, self.volume);
-                let removed = disk.names.remove(&self.path(path), is_dir)?;
-                if !is_dir {
-                    free_space_of(disk, removed);
-                }
-                disk.names.commit_journal(disk.names.changes);
-                Ok(())
-            })
-        };
-        let entries = match self.read_dir(dir) {
-            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(()),
-            entries => entries?,
-        };
-        for (name, is_dir) in entries {
-            match is_dir {
-                true => self.uninstall(&format!("{dir}/{name}"))?,
-                false => remove(&format!("{dir}/{name}"), false)?,
-            }
-        }
-        remove(dir, true)
-    }
 }
 
 impl SimFile {

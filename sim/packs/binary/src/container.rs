@@ -38,7 +38,7 @@ impl Surroundings {
         let (user, home) = Accounts::of(image.as_deref()).find(user.unwrap_or(""), &groups)?;
         let volumes = keys.volumes.0.iter().map(|(at, it)| mount(at, it, dir));
         let mut container = Container {
-        files: Vec::new(),
+            files: Vec::new(),
             image: image.clone(),
             user,
             workdir: keys.workdir.as_ref().map(|it| absolute(&it.0)),

@@ -2,39 +2,38 @@
 
 use crate::{
     command::Invocation,
-    events::{self, CACHE_EMPTIED, JOB_COMPLETED, NODE_EXITED, NODE_READY, NODE_UPGRADED},
+    events::{self, CACHE_EMPTIED, JOB_COMPLETED, NODE_EXITED},
     exit::{Circumstances, Conclusion, conclude},
-    file::{
-        Boot, Command, Document, NodeKind, Pattern, Restart, StopSignal, Topology, with_params,
-    },
-    health::HealthCheck,
+    file::{Boot, Command, Document, NodeKind, Restart, StopSignal, Topology, with_params},
     incidents::{Host, Monitor},
-    node_disk::set_up_disk,
-    output::{Cause, OutputSummary, generalize, observations},
+    output::{Cause, generalize},
     programs::RolePrograms,
+    progress::{EARLY_EXIT, Progress, abort, describe, describe_unavailable},
     start_order::{await_dependencies, dependent_role},
     startup,
+    template::Values,
     test_program::{TestRun, with_output_variable},
     test_selection::{select, with_selection},
 };
 use squall_env::{Env, Net};
 use squall_history::{
-    IncidentKind, Observation, Role,
+    IncidentKind,
     internal::{ExitDetails, Identity, error_incident},
 };
-use squall_machine::{AbortKind, Process};
+use squall_machine::Process;
 use squall_run::{
-    BoxFuture, CommandFailure, Lifecycle, NodeContext, Reporter, SimEnv,
+    BoxFuture, CommandFailure, Lifecycle, NodeContext, SimDisk, SimEnv,
     protocol::{Member, Ports, Protocol, Readiness},
 };
 use squall_scenario::CommandSpec;
 use squall_supervisor::{
-    CommandRunner, Exit, Program, RunOptions, UnavailableCalls, internal::Secrets,
-    internal::container,
+    CommandRunner, Exit, Program, RunOptions, UnavailableCalls,
+    internal::{Secrets, container, container_mut},
 };
 use std::{
+    io,
     net::SocketAddr,
-    sync::{Arc, Mutex, MutexGuard, atomic::Ordering::Relaxed},
+    sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
 
@@ -43,9 +42,6 @@ const SETTLING_TIME: Duration = Duration::from_secs(1);
 
 /// The time without faults for which a restart policy applies to a node that has never been ready.
 const START_TIMEOUT: Duration = Duration::from_secs(5);
-
-/// The time after its start within which a program's exit may be part of a restart loop.
-const EARLY_EXIT: Duration = Duration::from_secs(2);
 
 /// The interval between attempts to connect to a node that is starting.
 const CONNECT_INTERVAL: Duration = Duration::from_millis(50);
@@ -61,162 +57,6 @@ pub(crate) struct Launcher {
     pub(crate) protocol: Option<&'static dyn Protocol>,
     /// The programs of each of `kinds`, or else the reason why they cannot run.
     pub(crate) programs: Result<Vec<RolePrograms>, String>,
-}
-
-/// The readiness and the output summary of one process, updated for each line that it prints.
-#[derive(Clone)]
-struct Progress {
-    unavailable: UnavailableCalls,
-    lifecycle: Lifecycle,
-    reporter: Reporter,
-    is_upgraded: bool,
-    ready: Readiness,
-    /// For a node with a health check, set once a line has matched `ready`.
-    has_matched: Option<Readiness>,
-    monitor: Arc<Monitor>,
-    output: Arc<Mutex<OutputSummary>>,
-    secrets: Arc<Secrets>,
-}
-
-impl Progress {
-    fn output(&self) -> MutexGuard<'_, OutputSummary> {
-        self.output.lock().expect("this mutex is never poisoned")
-    }
-
-    fn options(&self) -> RunOptions {
-        let mut options = RunOptions::default();
-        options.unavailable = self.unavailable.clone();
-        options.is_fault_target = true;
-        options.observer = Some(self.monitor.observer());
-        options
-    }
-
-    fn is_ready(&self) -> bool {
-        self.ready.is_set()
-    }
-
-    fn set_ready(&self) {
-        self.ready.set();
-        self.lifecycle.set_ready();
-        self.reporter.report(events::observation(NODE_READY.name()));
-        if self.is_upgraded {
-            self.reporter
-                .report(events::observation(NODE_UPGRADED.name()));
-        }
-    }
-
-    fn on_line(&self, kind: &NodeKind, line: &str) {
-        self.output().push(kind, &self.secrets.hide(line));
-        for observation in observations(kind, line) {
-            // Without terms, a line that the leader repeats would count as a change of leader.
-            let has_no_term = matches!(
-                observation,
-                Observation::Role {
-                    term: 0,
-                    role: Role::Leader,
-                    ..
-                }
-            );
-            if !(has_no_term && self.lifecycle.is_leader()) {
-                self.reporter.report(observation);
-            }
-        }
-        let is_match = |ready: &Pattern| ready.0.is_match(line);
-        if !self.is_ready() && kind.ready.as_ref().is_some_and(is_match) {
-            self.lifecycle.set_recovered();
-            match &self.has_matched {
-                Some(flag) => flag.set(),
-                None => self.set_ready(),
-            }
-        }
-    }
-
-    /// Declares that the node is starting, with the message for a node that never gets further.
-    fn set_starting(&self, kind: &NodeKind) {
-        let symptom = match kind.ready {
-            Some(_) => "no line of its output matched `ready`".to_string(),
-            None if kind.is_job => "it is a job, and has not exited with 0".to_string(),
-            None => format!(
-                "it never responded on port {} (`ports.client`) of `{{ip}}`",
-                kind.ports.client()
-            ),
-        };
-        self.set_symptom(kind, symptom);
-    }
-
-    /// Runs the health check until it passes. `dependent` is a role that waits for that.
-    async fn await_health(
-        self,
-        (check, command): (HealthCheck, Invocation),
-        runner: CommandRunner,
-        kind: NodeKind,
-        dependent: Option<String>,
-    ) {
-        let (started, is_first) = (SimEnv::now(), !self.lifecycle.was_ever_ready());
-        if let (Some(_), Some(flag)) = (&kind.ready, &self.has_matched) {
-            flag.wait().await;
-        }
-        self.set_symptom(&kind, "its first health check has not ended".to_string());
-        let mut failures = 0;
-        loop {
-            SimEnv::sleep(check.pause(SimEnv::now().since(started), is_first)).await;
-            failures += u32::from(SimEnv::now().since(started) >= check.start_period);
-            let Err(failure) = command.clone().run(&runner).await else {
-                return self.set_ready();
-            };
-            let symptom = format!("its health check {}", failure.summary());
-            if let Some(role) = &dependent
-                && is_first
-                && failures >= check.retries
-                && !self.lifecycle.has_had_faults()
-            {
-                let (program, excerpt) = (describe(&kind), self.output().excerpt());
-                let reason = format!(
-                    "`{role}` cannot start, because {program} is unhealthy (`retries` is \
-                     {failures}): {symptom}. {excerpt}"
-                );
-                _ = abort(&reason).await;
-            }
-            self.set_symptom(&kind, symptom);
-        }
-    }
-
-    /// Treats every exit as a rejection of the cache's data, until the node has been ready for a while.
-    fn begin_loading_cache(&self) {
-        let monitor = self.monitor.clone();
-        monitor.is_loading_cache.store(true, Relaxed);
-        drop(SimEnv::spawn(async move {
-            monitor.ready.wait().await;
-            // A server may listen before it reads its files.
-            SimEnv::sleep(EARLY_EXIT).await;
-            monitor.is_loading_cache.store(false, Relaxed);
-        }));
-    }
-
-    fn set_symptom(&self, kind: &NodeKind, symptom: String) {
-        let (program, output) = (describe(kind), self.output.clone());
-        let unavailable = self.unavailable.clone();
-        self.lifecycle.set_starting(move || {
-            let output = output.lock().expect("this mutex is never poisoned");
-            let excerpt = describe_unavailable(&unavailable) + &output.excerpt();
-            format!("{program} never became ready: {symptom}. Check the system file. {excerpt}")
-        });
-    }
-}
-
-/// Returns the subject of a message about the program of `kind`.
-fn describe(kind: &NodeKind) -> String {
-    match &kind.role {
-        Some(role) if kind.is_job => format!("the job `{role}`"),
-        Some(role) => format!("the program of the role `{role}`"),
-        None => "the program".to_string(),
-    }
-}
-
-/// Returns text that lists the unavailable calls, or nothing if there were none.
-fn describe_unavailable(calls: &UnavailableCalls) -> String {
-    let describe = |list| format!("It tried system calls that Squall does not provide: {list}. ");
-    calls.summary().map(describe).unwrap_or_default()
 }
 
 impl Launcher {
@@ -242,10 +82,11 @@ impl Launcher {
             .filter(|_| lifecycle.is_upgraded());
         let version = upgrade.unwrap_or(&programs.first);
         let launch = version.main.with_cpus(node.cpus());
-        let container = container(&launch.program);
         let grace = kind.container.stop.as_ref().and_then(|it| it.grace);
         lifecycle.set_stop(
-            container.stop_signal.map(|it| StopSignal(it).to_string()),
+            container(&launch.program)
+                .stop_signal
+                .map(|it| StopSignal(it).to_string()),
             grace.or(launch.has_image().then_some(CONTAINER_GRACE)),
         );
         let host = Host::Node(lifecycle.clone(), kind.restart);
@@ -297,16 +138,24 @@ impl Launcher {
             node.reporter
                 .report(events::observation(CACHE_EMPTIED.name()));
         }
-        let is_new = (kind.prepare.is_some() || launch.has_image()) && lifecycle.begin_preparing();
-        let preparation = kind.prepare.as_ref().filter(|_| is_new);
-        if preparation.is_none() {
-            lifecycle.set_prepared();
-        }
-        if let Err(error) = set_up_disk(&node, (kind, container), &values, is_new) {
+        let preparation = kind
+            .prepare
+            .as_ref()
+            .filter(|_| lifecycle.begin_preparing());
+        if !launch.has_image()
+            && let Err(error) = install_files(kind, &values, &node.disk)
+        {
             return abort(&format!("cannot write the system file's `files`: {error}")).await;
         }
         let (args, env) = kind.command(progress.is_upgraded);
         let mut program = launch.with(args, env, &values);
+        if launch.has_image() {
+            let files = kind
+                .files
+                .iter()
+                .map(|(path, it)| (path.clone(), it.expand(&values)));
+            container_mut(&mut program).files = files.collect();
+        }
         let invoke = |label: String, command: &Command| {
             let launch = version.commands.get(&command.program());
             let launch = launch.ok_or_else(|| {
@@ -315,12 +164,13 @@ impl Launcher {
             Invocation::new(label, command, &launch.with_cpus(node.cpus()), env, &values)
         };
         if let Some(command) = preparation {
-            let prepared = prepare(
-                invoke("`prepare`".to_string(), command),
-                &node,
-                progress.monitor.clone(),
-            )
-            .await;
+            let mut command = invoke("`prepare`".to_string(), command);
+            if let Ok(command) = &mut command {
+                container_mut(&mut command.program)
+                    .files
+                    .clone_from(&container(&program).files);
+            }
+            let prepared = prepare(command, &node, progress.monitor.clone()).await;
             if prepared.is_err() || lifecycle.was_signalled() {
                 return abandon_boot(prepared, lifecycle).await;
             }
@@ -447,6 +297,9 @@ impl Launcher {
             let is_isolated = retrying.is_some_and(|process| process.take_contacts().is_empty());
             lifecycle.note_failed_start(is_early && is_isolated);
         }
+        // Containers commonly exit until their dependencies are up. The setup has its own limits.
+        let may_wait = launch.has_image() || kind.is_job || !kind.depends_on.is_empty();
+        let is_early = is_early && !(may_wait && lifecycle.is_setting_up());
         let hint = || {
             startup::hidden_path(&program, &launch.dir, &node.disk).filter(|_| !launch.has_image())
         };
@@ -559,6 +412,19 @@ fn accept_commands(
     });
 }
 
+/// Writes the `files` of a host's program if the disk is new. The supervisor writes those of an image.
+fn install_files(kind: &NodeKind, values: &Values, disk: &SimDisk) -> io::Result<()> {
+    if kind.files.is_empty() || !disk.read_dir("")?.is_empty() {
+        return Ok(());
+    }
+    kind.files
+        .iter()
+        .try_for_each(|(path, file)| match path.strip_suffix('/') {
+            Some(dir) => disk.install_dir(dir),
+            None => disk.install_file(path, &file.expand(values)),
+        })
+}
+
 /// Records the program's exit. An error is a fatal exit, which the `no-panic` checker accepts only
 /// after a disk fault. `hint` may explain why the program could not start. `is_early` is true if the
 /// program ran only briefly, although there were no faults.
@@ -642,7 +508,10 @@ async fn finish(
         Conclusion::StartFailure if progress.monitor.has_failed() => Err(announce(vec![])),
         Conclusion::StartFailure => {
             let excerpt = describe_unavailable(&progress.unavailable) + &printed[0];
-            let check = "Check `args` and `env` in the system file.";
+            let check = match (exit, &kind.role) {
+                (Exit::Code(0), Some(_)) => "If it is meant to finish, give the role `job: true`.",
+                _ => "Check `args` and `env` in the system file.",
+            };
             let hint = startup::cpu_note(program, &printed)
                 .map(|note| format!("Note that {note}."))
                 .or_else(hint)
@@ -660,11 +529,4 @@ async fn finish(
             std::future::pending().await
         }
     }
-}
-
-/// Ends the run without a verdict, because the node cannot start.
-async fn abort(reason: &str) -> Result<(), String> {
-    let process = Process::running().expect("a node runs in a simulated process");
-    process.abort_run(AbortKind::Startup, reason);
-    std::future::pending().await
 }

@@ -320,7 +320,11 @@ impl Timeline<'_> {
                     self.fill();
                 }
                 let down = self.moment();
-                self.crash(self.here(), target, down);
+                let mut caches = self.plan.caches(self.nodes).into_iter();
+                match caches.any(|it| target.named().contains(&Party::Node(it))) {
+                    true => self.cut_power(self.here(), target, down),
+                    false => self.crash(self.here(), target, down),
+                }
                 self.wait(down);
             }
             Failure::LostReply => unreachable!("a lost reply has no target"),
