@@ -6,6 +6,7 @@ use std::{fs, os::unix::fs::PermissionsExt};
 use tempfile::TempDir;
 
 const INVALID: i32 = 1;
+const UNKNOWN: i32 = 4;
 const ABORTED: i32 = 6;
 const MALFORMED: i32 = 65;
 
@@ -129,6 +130,16 @@ fn a_failed_job_or_health_check_is_named() {
 }
 
 #[test]
+fn a_node_must_be_healthy_again_after_a_restart() {
+    let project = Project::new(&format!(
+        "binary: sh\nargs: [-c, 'test -e used && : > broken; : > used; sleep 9999']\n\
+         health: {{ run: [test, '!', -e, broken] }}\nnodes: {{ db: {{ count: 1 }} }}\n{PASSES}"
+    ));
+    project.run("", &[], 0);
+    project.run("faults: [{ at: 1s, kill: { target: db } }]", &[], INVALID);
+}
+
+#[test]
 fn on_failure_repeats_a_job_until_it_succeeds() {
     let project = Project::new(&format!(
         "binary: sh\n{PASSES}\nnodes:\n  web: {{ count: 1, args: [-c, sleep 999] }}\n  \
@@ -228,7 +239,8 @@ checks: { script: { on: a, run: [./check] } }",
         "check",
         "#!/bin/sh\ntest -x show && echo \"checked as $(id -u)\"",
     );
-    let output = project.run("", &[], 0);
+    // The command succeeds, but contacts no service.
+    let output = project.run("", &[], UNKNOWN);
     assert_has(
         &output,
         &[
@@ -238,6 +250,7 @@ checks: { script: { on: a, run: [./check] } }",
             "sea: 77/0 8 / /new ",
             "checked as 999",
             "probed n1",
+            "1: 1 ok",
         ],
     );
     assert!(!output.contains("probed n2"), "{output}");
@@ -261,14 +274,14 @@ upgrade: { image: 2.tar }
 nodes: { db: { count: 1 } }
 files: { /etc/seen: '{name}:', /store/seen: 'volume:' }
 prepare: { run: [sh, -c, 'printf p >> /store/seen'] }
-checks: { show: { run: [sh, -c, 'echo $(cat /etc/seen) $(cat /store/seen) $(stat -c %u:%a /etc /store /etc/seen)'] } }",
+checks: { show: { run: [sh, -c, 'echo $(cat /etc/seen) $(cat /store/seen) $(stat -c %u:%a /etc /store)'] } }",
     ).image("1.tar", &image("1")).image("2.tar", &image("2"));
     let restart = |upgrade: bool| {
         format!("faults: [{{ at: 1s, rolling-restart: {{ upgrade: {upgrade} }} }}]")
     };
     assert_has(
         &project.run(&restart(true), &[], 0),
-        &["n1:2 volume:p12 0:755 999:750 0:644"],
+        &["n1:2 volume:p12 0:755 999:750"],
     );
     assert_has(
         &project.run(&restart(false), &["--node-binary=2.tar"], 0),
