@@ -17,7 +17,7 @@ from image import Image
 
 HERE = Path(__file__).resolve().parent
 PATH = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
-BASE = "base-files base-passwd bash coreutils dash diffutils findutils gosu grep hostname libc-bin netbase sed tar tini util-linux".split()
+BASE = "base-files base-passwd bash coreutils dash diffutils findutils gosu grep hostname libc-bin netbase sed tar tini tzdata util-linux".split()
 APPLETS = "ash cat chown echo env grep hostname httpd id kill ls mkdir nc nslookup ps rm sleep test touch true wget".split()
 BUSYBOX_FEATURES = "ASH_ECHO ASH_TEST BUSYBOX FEATURE_HTTPD_SETUID FEATURE_SH_MATH LFS SH_IS_ASH".split()
 
@@ -35,6 +35,7 @@ class Builder:
         shutil.rmtree(base.root / "var/run", ignore_errors=True)
         base.link("var/run", "/run")
         base.link("usr/bin/awk", "mawk")
+        base.link("etc/localtime", "/usr/share/zoneinfo/Etc/UTC")
         base.config = {"Env": [PATH], "Cmd": ["bash"]}
         base.commit()
 
