@@ -38,6 +38,8 @@ mod history_input;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod holds;
 mod host_resources;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod image_runs;
 mod import_cycles;
 mod isolation;
 mod known_causes;

@@ -32,6 +32,23 @@ pub fn split_cached_path(path: &Path) -> Option<(&Path, PathBuf)> {
     ))
 }
 
+/// Returns the path in its image if `path` is a cached file, and otherwise `path` itself.
+pub fn path_in_node(path: &Path) -> PathBuf {
+    split_cached_path(path).map_or_else(|| path.into(), |(_, inside)| inside)
+}
+
+/// Names a file of an unpacked image without the location of the cache.
+pub fn describe_cached_path(path: &Path) -> Option<String> {
+    let (dir, what) = match split_cached_path(path) {
+        Some(parts) => parts,
+        None if path.ends_with(CONFIG) => (path.parent()?, "its configuration and variables".into()),
+        None if path.ends_with(INDEX) => (path.parent()?, "the names of all its files".into()),
+        None => return None,
+    };
+    let digits = digest::digits(dir.file_name()?.to_str()?).ok()?;
+    Some(format!("image {digits:.12}: {}", what.display()))
+}
+
 /// The way in which an image reaches its directory.
 #[derive(Clone, Copy)]
 pub struct HostAccess {
@@ -83,6 +100,17 @@ impl Image {
             dir: dir.into(),
             access,
         })
+    }
+
+    /// Opens the image of which `path` is a cached file. An exported run does not include what is
+    /// read from the result.
+    pub fn containing(path: &Path) -> Option<Image> {
+        Image::at(split_cached_path(path)?.0, HostAccess::default()).ok()
+    }
+
+    /// Returns the directory of the host that has the regular files, but no links.
+    pub fn cached_root(&self) -> PathBuf {
+        self.dir.join(ROOT)
     }
 
     /// Returns `sha256:` and the hash of the configuration, which includes those of the layers.
@@ -153,7 +181,7 @@ impl Image {
             .filter(|it| !it.is_empty())
             .unwrap_or(path);
         let is_inside = stored.split('/').all(|it| it != "..");
-        is_inside.then(|| self.dir.join(ROOT).join(stored.trim_matches('/')))
+        is_inside.then(|| self.cached_root().join(stored.trim_matches('/')))
     }
 
     /// Opens the regular file at `path`. Only the contents of the result are those of the image.

@@ -22,7 +22,7 @@ mod tree;
 mod unpack;
 
 pub use config::{Config, Health};
-pub use image::{HostAccess, Image, split_cached_path};
+pub use image::{HostAccess, Image, describe_cached_path, path_in_node, split_cached_path};
 pub use index::Node;
-pub use reference::is_path;
+pub use reference::{REMOTE, is_path};
 pub use store::Store;

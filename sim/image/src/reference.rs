@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 const ARCHIVE_EXTENSIONS: [&str; 4] = [".tar", ".tar.gz", ".tar.zst", ".tgz"];
 
 /// The prefix of a name that may be downloaded.
-pub(crate) const REMOTE: &str = "docker://";
+pub const REMOTE: &str = "docker://";
 
 /// The prefixes that tools add to short names.
 const IMPLIED: [&str; 5] = [

@@ -19,6 +19,9 @@ use std::{
 /// The seconds after which a further change to a file is certain to give it another timestamp.
 const SETTLING_SECS: u64 = 2;
 
+/// The directory beside a system file that is searched for names first.
+const BESIDE: &str = "images";
+
 /// The images that are available to this user.
 pub struct Store {
     cache: Cache,
@@ -125,11 +128,11 @@ impl Store {
         })
     }
 
-    /// Returns the archive or the layout from which [`Store::fetch`] would take the image, if any.
+    /// Returns the archive or the layout that has the image, if it is named by its path or is in `images/`.
     pub fn file_of(&self, reference: &str, dir: &Path) -> Option<PathBuf> {
         match is_path(reference) {
             true => Some(reference::split_path(reference, dir).0),
-            false => Some(self.search(reference, dir).ok()??.path),
+            false => Some(self.search_in(reference, &dir.join(BESIDE)).ok()??.path),
         }
     }
 
@@ -176,7 +179,7 @@ impl Store {
     }
 
     fn places(&self, dir: &Path) -> impl Iterator<Item = PathBuf> {
-        [dir.join("images")]
+        [dir.join(BESIDE)]
             .into_iter()
             .chain(self.search_path.clone())
     }

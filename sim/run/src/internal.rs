@@ -6,6 +6,7 @@ pub use crate::entry_points::{run_with_pauses, run_with_traffic};
 pub use crate::host_inputs::HostInputs;
 pub use crate::link_survey::Links;
 pub use crate::pauses::{PauseFn, Resumption};
+pub use crate::pins::{pinned, pins_for_worker};
 pub use crate::trial::{
     CLOCK_RESTORED, COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze, Stop, Trial,
     frozen_periods,

@@ -145,6 +145,7 @@ mod overlap;
 mod overrides;
 mod pack;
 mod pauses;
+mod pins;
 mod preemptions;
 mod probe;
 mod process_faults;

@@ -38,6 +38,8 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
 /// | `cpu` | the result of [`cpu_profile`], with the program's level if the CPU is portable |
 /// | `kernel` | the kernel's release |
 ///
+/// For a program in an image, `executable` has the image's digest, which also covers the libraries.
+///
 /// The result does not depend on where the program is installed. It omits libraries that the
 /// program loads with `dlopen`, and other programs that it executes: see [`file_hashes`].
 ///
@@ -54,11 +56,18 @@ pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
     let level = format!("x86-64-v{}", program.cpu_level);
     let cpu = cpu_profile(program.cpu).replace("x86-64-v2", &level);
     let mut parts = BTreeMap::from([
-        ("executable".to_string(), hash(&program.executable)),
         ("cpu".to_string(), cpu),
         ("kernel".to_string(), kernel.to_string()),
     ]);
     let mut loader = Loader::new(program);
+    if let Some(image) = &program.container.image {
+        let name = file_name(&program.executable);
+        parts.insert("executable".into(), format!("{name} in the image {}", image.digest()));
+        let mounted = Some(loader.host_path(&program.executable)).filter(|it| host::is_file(it));
+        parts.extend(mounted.map(|file| ("mounted program".into(), hash(&file))));
+        return parts;
+    }
+    parts.insert("executable".into(), hash(&program.executable));
     if let Some(path) = loader.script_interpreter() {
         parts.insert(
             "script interpreter".into(),

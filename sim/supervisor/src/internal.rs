@@ -1,7 +1,7 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
 pub use crate::container::{Container, User, VolumeKind, VolumeMount};
-pub use crate::host::containers::{locate_image, open_image};
+pub use crate::host::containers::{describe_file, locate_image, open_image};
 pub use crate::host::withheld::withhold;
 pub use crate::platform::check_platform;
 pub use crate::secrets::Secrets;

@@ -259,6 +259,7 @@ impl SystemOptions {
             &self.overrides()?,
         );
         extras.programs.extend(needs.programs);
+        extras.images.extend(needs.images);
         extras.files.push(path.clone());
         extras.files.extend(needs.files);
         (extras.packages, extras.system_commands) = (needs.packages, needs.commands);

@@ -49,6 +49,7 @@ pub(super) fn worker_command(mode: &str) -> Result<Command, Error> {
         option
     }));
     command.arg(mode);
+    command.envs(squall_run::internal::pins_for_worker());
     if FIX_ADDRESSES.load(Ordering::Relaxed) {
         // `with_fixed_addresses` would make the command use `fork` and `exec`, which do not pass on
         // an environment that squall-host has hidden. The worker inherits this thread's flag.

@@ -124,6 +124,8 @@ pub struct JobExtras {
     pub programs: Vec<String>,
     /// The system file, and the files and directories that it refers to.
     pub files: Vec<PathBuf>,
+    /// The names of the container images that the service needs, and that are not among `files`.
+    pub images: Vec<String>,
     /// The Debian packages to install on a new machine.
     pub packages: Vec<String>,
     /// The shell commands that build or install the service, from the system file's directory.

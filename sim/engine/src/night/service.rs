@@ -121,12 +121,21 @@ fn local_path(extras: &JobExtras, on_warning: OnWarning<'_>) -> Vec<String> {
             None => on_warning(NightWarning::ServiceNotInstalled(program.clone())),
         }
     }
+    let engines = ["docker", "podman"].into_iter().filter(|_| !extras.images.is_empty());
+    found.extend(engines.filter_map(|name| Some(find_on_path(name)?.parent()?.to_path_buf())));
     // The directories keep their order, because several may have a program of the same name.
     let search_path: Vec<PathBuf> =
         std::env::split_paths(&std::env::var_os("PATH").unwrap_or_default()).collect();
     found.sort_by_key(|dir| search_path.iter().position(|other| other == dir));
     found.dedup();
-    found.iter().rev().map(|dir| prepend_to_path(dir)).collect()
+    let commands = found.iter().rev().map(|dir| prepend_to_path(dir));
+    commands.chain(local_images(extras)).collect()
+}
+
+/// Returns the command that lets a job find the archives of images where they are now.
+fn local_images(extras: &JobExtras) -> Option<String> {
+    let list = std::env::var_os("SQUALL_IMAGES").filter(|_| !extras.images.is_empty())?;
+    Some(format!("export SQUALL_IMAGES={}", CommandLine::quote(list)))
 }
 
 /// Reports the programs and files that a new machine would lack.
@@ -151,6 +160,7 @@ fn check_provided(
     let programs = extras.programs.iter();
     let programs = programs.filter(|name| !has_packages && !PREINSTALLED.contains(&name.as_str()));
     for name in programs
+.chain(&extras.images)
         .cloned()
         .chain(files.map(|path| path.display().to_string()))
     {
@@ -164,14 +174,20 @@ fn check_provided(
 }
 
 /// Returns whether a clone would lack `path` even after the user commits the sources: git ignores
-/// it, or it is a compiled program that git does not track.
+/// it, or it is a compiled program or an image that git does not track.
 fn is_left_out_of_git(path: &Path) -> bool {
     let git_succeeds = |args: &[&str]| {
         let output = Command::new("git").args(args).arg(path).output();
         output.is_ok_and(|output| output.status.success())
     };
     git_succeeds(&["check-ignore", "--"])
-        || (is_compiled(path) && !git_succeeds(&["ls-files", "--error-unmatch", "--"]))
+        || ((is_compiled(path) || is_image(path)) && !git_succeeds(&["ls-files", "--error-unmatch", "--"]))
+}
+
+fn is_image(path: &Path) -> bool {
+    let name = path.to_string_lossy();
+    let extensions = [".tar", ".tar.gz", ".tar.zst", ".tgz"];
+    extensions.iter().any(|it| name.ends_with(it)) || path.join("oci-layout").exists()
 }
 
 /// Returns whether `path` is an executable or a library, a Java class or archive, or a .NET

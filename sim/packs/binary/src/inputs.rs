@@ -5,6 +5,7 @@ use crate::{
     file::SystemFile,
     programs::{Overrides, client_program, node_programs},
 };
+use squall_image::split_cached_path;
 use squall_run::internal::HostInputs;
 use squall_supervisor::{host, internal::is_current};
 use std::{
@@ -52,6 +53,9 @@ impl HostInputs for Inputs {
 
     fn files_if_current(&self, recorded: &str) -> Option<Vec<PathBuf>> {
         let image: host::Image = serde_json::from_str(recorded).ok()?;
-        is_current(&image).then(|| image.files().map(|(path, _)| path.into()).collect())
+        let files = image.files().map(|(path, _)| PathBuf::from(path));
+        // The digest of a container's image already identifies its files.
+        let files = files.filter(|path| split_cached_path(path).is_none());
+        is_current(&image).then(|| files.collect())
     }
 }

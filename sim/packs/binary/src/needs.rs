@@ -2,6 +2,7 @@
 
 use crate::{
     file::{HostPath, NodeKind, SystemFile},
+    images,
     programs::Overrides,
     template::Template,
 };
@@ -24,6 +25,8 @@ pub struct HostNeeds {
     /// The files and directories, absolute or relative to the current directory. They may be
     /// missing until `commands` have run.
     pub files: BTreeSet<PathBuf>,
+    /// The names of the images that are not among `files`.
+    pub images: BTreeSet<String>,
     /// The Debian packages to install.
     pub packages: Vec<String>,
     /// The shell commands to run in the system file's directory.
@@ -37,9 +40,11 @@ impl HostNeeds {
         for kind in file.document.kinds() {
             needs.add_binaries(&kind, dir, overrides);
             for command in file.document.commands_of(&kind) {
-                needs.add_program(command.program().as_ref(), dir);
+                needs.add_tool(&command.program(), kind.source(false).0, dir);
                 needs.add_named(command.args().iter(), dir);
             }
+            let volumes = kind.container.volumes.0.iter();
+            needs.add_paths(volumes.filter_map(|(_, it)| it.stored()?.from.as_ref()), dir);
             let copied = kind.files.iter().filter_map(|(_, file)| file.origin());
             needs.add_paths(kind.mounts.iter().map(|(_, path)| path).chain(copied), dir);
             needs.add_named(kind.command_templates(false), dir);
@@ -50,13 +55,19 @@ impl HostNeeds {
             );
         }
         if let Some(client) = &file.document.client {
-            needs.add_program(client.binary.0.as_ref(), dir);
+            needs.add_tool(&client.binary.0, client.image.as_ref(), dir);
             needs.add_paths(client.mounts.0.iter().map(|(_, path)| path), dir);
             needs.add_named(client.args.0.iter(), dir);
             needs.add_named(client.env.0.iter().map(|(_, value)| value), dir);
         }
+        let first_command = file.document.commands.0.first();
+        let commands_image = first_command.and_then(|(_, it)| it.image.as_ref());
+        let client_image = file.document.client.as_ref().and_then(|it| it.image.as_ref());
+        for image in client_image.into_iter().chain(commands_image) {
+            needs.add_image(&image.0, dir, dir);
+        }
         for (_, it) in file.document.client_commands() {
-            needs.add_program(it.command.program().as_ref(), dir);
+            needs.add_tool(&it.command.program(), commands_image, dir);
             needs.add_paths(it.options.mounts.0.iter().map(|(_, path)| path), dir);
             needs.add_named(it.templates(), dir);
         }
@@ -75,14 +86,12 @@ impl HostNeeds {
 
     fn add_binaries(&mut self, kind: &NodeKind, dir: &Path, overrides: &Overrides) {
         let first = (
-            kind.binary.as_ref(),
+            kind.source(false),
             overrides.binary.as_ref().filter(|_| kind.inherits_binary),
             &overrides.role_binaries,
         );
         let upgrade = (
-            kind.upgrade
-                .as_ref()
-                .and_then(|upgrade| upgrade.binary.as_ref()),
+            kind.upgrade.as_ref().map_or((None, None), |_| kind.source(true)),
             overrides
                 .upgrade_binary
                 .as_ref()
@@ -92,10 +101,33 @@ impl HostNeeds {
         for (written, default, of_roles) in [first, upgrade] {
             let of_role = kind.role.as_ref().and_then(|role| of_roles.get(role));
             match (of_role.or(default), written) {
-                (Some(replacement), _) => self.add_program(replacement, Path::new("")),
-                (None, Some(written)) => self.add_program(written.0.as_ref(), dir),
-                (None, None) => {}
+                (Some(other), (Some(_), _)) => self.add_image(&other.to_string_lossy(), Path::new(""), dir),
+                (None, (Some(image), _)) => self.add_image(&image.0, dir, dir),
+                (Some(other), (None, _)) => self.add_program(other, Path::new("")),
+                (None, (None, Some(binary))) => self.add_program(binary.0.as_ref(), dir),
+                (None, (None, None)) => {}
             }
+            let own = written.1.and_then(|it| it.0.strip_prefix("{system_dir}/"));
+            self.files.extend(own.map(|path| dir.join(path)));
+        }
+    }
+
+    /// Adds an image of the system file in `dir`. A path is relative to `base`.
+    fn add_image(&mut self, reference: &str, base: &Path, dir: &Path) {
+        let base = if images::is_path(reference) { base } else { dir };
+        match images::file_of(reference, base) {
+            Some(path) => self.files.insert(path),
+            None if reference.starts_with(squall_image::REMOTE) => self.programs.insert("skopeo".into()),
+            None => self.images.insert(reference.into()),
+        };
+    }
+
+    /// Adds the program of a command or a client, unless it is in `image`.
+    fn add_tool(&mut self, name: &str, image: Option<&HostPath>, dir: &Path) {
+        if image.is_none() {
+            self.add_program(name.as_ref(), dir);
+        } else if name.contains('/') && !name.starts_with('/') {
+            self.add_file(dir.join(name.trim_start_matches("{system_dir}/")));
         }
     }
 

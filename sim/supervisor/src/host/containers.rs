@@ -42,3 +42,8 @@ pub fn open_image(dir: &Path) -> io::Result<Image> {
         },
     )
 }
+
+/// Returns the name under which users know the host's file at `path`, which may belong to an image.
+pub fn describe_file(path: &str) -> String {
+    squall_image::describe_cached_path(path.as_ref()).unwrap_or_else(|| path.into())
+}

@@ -37,8 +37,9 @@ impl From<Failure> for io::Error {
         let reason = match failure {
             Failure::Io(error) => return error,
             Failure::Unrecorded(path) => format!(
-                "the archive lacks {path:?}, which the exported run did not need. Install the \
-                 service, and pass `--system FILE` instead of `--run-programs`"
+                "the archive lacks {:?}, which the exported run did not need. Install the \
+                 service, and pass `--system FILE` instead of `--run-programs`",
+ squall_image::path_in_node(path.as_ref())
             ),
         };
         if let Some(process) = Process::running() {

@@ -155,6 +155,18 @@ fn listen(endpoint: Endpoint, print: fn(&str)) -> io::Result<Accept> {
     })
 }
 
+/// Returns [`SCRIPT`], and the settings with which gdb finds the debug files and sources in an image.
+fn script_for(executable: &Path) -> String {
+    let root = squall_image::Image::containing(executable).map(|it| it.cached_root());
+    // An exported run chooses part of the path, which must not become a command.
+    match root.as_deref().and_then(Path::to_str).filter(|it| !it.contains(char::is_control)) {
+        Some(root) => format!(
+            "{SCRIPT}set debug-file-directory {root}/usr/lib/debug:/usr/lib/debug\nset directories {root}\n"
+        ),
+        None => SCRIPT.into(),
+    }
+}
+
 fn prepare_gdb(
     program: &Path,
     args: &[OsString],
@@ -170,7 +182,7 @@ fn prepare_gdb(
     let dir = private_directory(&parent).map_err(failed())?;
     let (script, socket) = (dir.0.join("init.gdb"), dir.0.join("socket"));
     let listener = UnixListener::bind(&socket).map_err(failed())?;
-    fs::write(&script, SCRIPT)?;
+    fs::write(&script, script_for(executable))?;
     let mut gdb = Command::new(program);
     gdb.args(["-q", "-ix"]).arg(script).arg(executable);
     gdb.args(["-ex", &format!("target remote {}", socket.display())])

@@ -185,7 +185,8 @@ impl Survey {
     ) -> Result<Subject, String> {
         let pid = process.and_then(|text| text.parse().ok());
         let is_named = |it: &Identity| {
-            process.is_none_or(|name| pid == Some(it.pid) || it.executable.ends_with(name))
+            let path = squall_image::path_in_node(&it.executable);
+            process.is_none_or(|name| pid == Some(it.pid) || path.ends_with(name))
         };
         let failure = failure.filter(|it| it.host == host && is_named(&it.process));
         let candidates = self.executables(|it| it.host == host && is_named(it));

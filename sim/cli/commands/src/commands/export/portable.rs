@@ -13,7 +13,7 @@ use squall_engine::{
     portable::{self, Results},
 };
 use squall_report::CommandLine;
-use squall_supervisor::host;
+use squall_supervisor::{host, internal::describe_file};
 use std::path::Path;
 
 pub(super) fn run(args: &Args, options: &SystemOptions, builtin: &Systems) -> Result<Exit, Error> {
@@ -62,7 +62,7 @@ pub(super) fn run(args: &Args, options: &SystemOptions, builtin: &Systems) -> Re
 fn print_files(image: &host::Image) {
     for (path, metadata) in image.files() {
         let size = HumanBytes(metadata.size).to_string();
-        println!("{size:>11}  {}", squall_input::escape(path));
+        println!("{size:>11}  {}", squall_input::escape(&describe_file(path)));
     }
     let total = HumanBytes(image.files().map(|(_, it)| it.size).sum()).to_string();
     println!(

@@ -5,6 +5,7 @@ use crate::linux::sys::file_view::map_code_file;
 use addr2line::gimli::{Dwarf, EndianSlice, LittleEndian, SectionId};
 use elf::abi;
 use memmap2::Mmap;
+use squall_image::{Image, path_in_node};
 use std::{
     collections::BTreeMap,
     ffi::{CStr, OsStr},
@@ -42,13 +43,12 @@ pub(super) struct ElfFile {
     decompressed: BTreeMap<SectionId, OnceLock<Option<Vec<u8>>>>,
 }
 
-fn debug_dir() -> PathBuf {
-    std::env::var_os("SQUALL_DEBUG_DIR").map_or("/usr/lib/debug".into(), PathBuf::from)
-}
-
-fn path_of_build_id(id: &[u8]) -> Option<PathBuf> {
-    let (first, rest) = id.split_first()?;
-    Some(debug_dir().join(format!(".build-id/{first:02x}/{}.debug", hex::encode(rest))))
+/// Returns the directories of separate debug files: that of an image, if `near` is in one, and the host's.
+fn debug_dirs(near: &Path) -> impl Iterator<Item = PathBuf> {
+    const STANDARD: &str = "/usr/lib/debug";
+    let own = std::env::var_os("SQUALL_DEBUG_DIR").map_or(STANDARD.into(), PathBuf::from);
+    let of_image = squall_image::split_cached_path(near).map(|_| STANDARD.into());
+    of_image.into_iter().chain([own])
 }
 
 fn inflate(bytes: &[u8]) -> Option<Vec<u8>> {
@@ -107,27 +107,39 @@ impl ElfFile {
         Some((OsStr::from_bytes(name).as_ref(), &bytes[name.len() + 1..]))
     }
 
+    /// Opens each of `paths` in this file's image, if it has one, and on the host.
+    fn candidates(&self, paths: impl IntoIterator<Item = PathBuf>) -> impl Iterator<Item = ElfFile> {
+        let image = Image::containing(&self.path);
+        let in_image = move |path: &Path| {
+            let image = image.as_ref()?;
+            image.cached_path(&image.resolve(path.to_str()?)?)
+        };
+        let places = paths.into_iter().flat_map(move |path| [in_image(&path), Some(path)]);
+        places.flatten().filter_map(ElfFile::open)
+    }
+
+    /// Finds the file with this build id, at `hint` or in a directory of debug files.
+    fn find_by_id(&self, id: &[u8], hint: Option<PathBuf>) -> Option<ElfFile> {
+        let (first, rest) = id.split_first()?;
+        let name = format!(".build-id/{first:02x}/{}.debug", hex::encode(rest));
+        let paths = hint.into_iter().chain(debug_dirs(&self.path).map(|dir| dir.join(&name)));
+        self.candidates(paths).find(|it| it.build_id() == Some(id))
+    }
+
     /// Finds the separate debug file, in the places where gdb looks.
     pub(super) fn find_separate(&self) -> Option<ElfFile> {
-        let found = self
-            .build_id()
-            .and_then(path_of_build_id)
-            .and_then(ElfFile::open);
-        found
-            .filter(|it| it.build_id() == self.build_id())
-            .or_else(|| self.follow_debug_link())
+        let found = self.build_id().and_then(|id| self.find_by_id(id, None));
+        found.or_else(|| self.follow_debug_link())
     }
 
     fn follow_debug_link(&self) -> Option<ElfFile> {
-        let ((name, rest), dir) = (self.link(".gnu_debuglink")?, self.path.parent()?);
+        let path = path_in_node(&self.path);
+        let ((name, rest), dir) = (self.link(".gnu_debuglink")?, path.parent()?);
         let (name, checksum) = (name.file_name()?, u32::from_le_bytes(*rest.last_chunk()?));
-        let dirs = [
-            dir.into(),
-            dir.join(".debug"),
-            debug_dir().join(dir.strip_prefix("/").ok()?),
-        ];
-        let mut files = dirs.iter().filter_map(|dir| ElfFile::open(dir.join(name)));
-        files.find(|file| {
+        let relative = dir.strip_prefix("/").ok()?;
+        let global = debug_dirs(&self.path).map(|it| it.join(relative));
+        let dirs = [dir.into(), dir.join(".debug")].into_iter().chain(global);
+        self.candidates(dirs.map(|dir| dir.join(name))).find(|file| {
             let mut crc = flate2::Crc::new();
             crc.update(&file.bytes);
             crc.sum() == checksum
@@ -137,10 +149,6 @@ impl ElfFile {
     /// Finds the file to which `dwz` has moved the information that several debug files share.
     pub(super) fn find_shared(&self) -> Option<ElfFile> {
         let (path, id) = self.link(".gnu_debugaltlink")?;
-        let paths = [self.path.parent()?.join(path), path_of_build_id(id)?];
-        paths
-            .into_iter()
-            .filter_map(ElfFile::open)
-            .find(|it| it.build_id() == Some(id))
+        self.find_by_id(id, Some(path_in_node(&self.path).parent()?.join(path)))
     }
 }
