@@ -41,7 +41,9 @@ pub fn path_in_node(path: &Path) -> PathBuf {
 pub fn describe_cached_path(path: &Path) -> Option<String> {
     let (dir, what) = match split_cached_path(path) {
         Some(parts) => parts,
-        None if path.ends_with(CONFIG) => (path.parent()?, "its configuration and variables".into()),
+        None if path.ends_with(CONFIG) => {
+            (path.parent()?, "its configuration and variables".into())
+        }
         None if path.ends_with(INDEX) => (path.parent()?, "the names of all its files".into()),
         None => return None,
     };

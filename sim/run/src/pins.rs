@@ -20,7 +20,10 @@ fn pins() -> MutexGuard<'static, Pins> {
 }
 
 /// Returns the first result that `find` has given for `name` in this command.
-pub fn pinned(name: &str, find: impl FnOnce() -> Result<PathBuf, String>) -> Result<PathBuf, String> {
+pub fn pinned(
+    name: &str,
+    find: impl FnOnce() -> Result<PathBuf, String>,
+) -> Result<PathBuf, String> {
     pins().entry(name.into()).or_insert_with(find).clone()
 }
 

@@ -62,7 +62,10 @@ pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
     let mut loader = Loader::new(program);
     if let Some(image) = &program.container.image {
         let name = file_name(&program.executable);
-        parts.insert("executable".into(), format!("{name} in the image {}", image.digest()));
+        parts.insert(
+            "executable".into(),
+            format!("{name} in the image {}", image.digest()),
+        );
         let mounted = Some(loader.host_path(&program.executable)).filter(|it| host::is_file(it));
         parts.extend(mounted.map(|file| ("mounted program".into(), hash(&file))));
         return parts;

@@ -121,7 +121,9 @@ fn local_path(extras: &JobExtras, on_warning: OnWarning<'_>) -> Vec<String> {
             None => on_warning(NightWarning::ServiceNotInstalled(program.clone())),
         }
     }
-    let engines = ["docker", "podman"].into_iter().filter(|_| !extras.images.is_empty());
+    let engines = ["docker", "podman"]
+        .into_iter()
+        .filter(|_| !extras.images.is_empty());
     found.extend(engines.filter_map(|name| Some(find_on_path(name)?.parent()?.to_path_buf())));
     // The directories keep their order, because several may have a program of the same name.
     let search_path: Vec<PathBuf> =
@@ -160,7 +162,7 @@ fn check_provided(
     let programs = extras.programs.iter();
     let programs = programs.filter(|name| !has_packages && !PREINSTALLED.contains(&name.as_str()));
     for name in programs
-.chain(&extras.images)
+        .chain(&extras.images)
         .cloned()
         .chain(files.map(|path| path.display().to_string()))
     {
@@ -181,7 +183,8 @@ fn is_left_out_of_git(path: &Path) -> bool {
         output.is_ok_and(|output| output.status.success())
     };
     git_succeeds(&["check-ignore", "--"])
-        || ((is_compiled(path) || is_image(path)) && !git_succeeds(&["ls-files", "--error-unmatch", "--"]))
+        || ((is_compiled(path) || is_image(path))
+            && !git_succeeds(&["ls-files", "--error-unmatch", "--"]))
 }
 
 fn is_image(path: &Path) -> bool {

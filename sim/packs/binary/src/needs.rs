@@ -44,7 +44,10 @@ impl HostNeeds {
                 needs.add_named(command.args().iter(), dir);
             }
             let volumes = kind.container.volumes.0.iter();
-            needs.add_paths(volumes.filter_map(|(_, it)| it.stored()?.from.as_ref()), dir);
+            needs.add_paths(
+                volumes.filter_map(|(_, it)| it.stored()?.from.as_ref()),
+                dir,
+            );
             let copied = kind.files.iter().filter_map(|(_, file)| file.origin());
             needs.add_paths(kind.mounts.iter().map(|(_, path)| path).chain(copied), dir);
             needs.add_named(kind.command_templates(false), dir);
@@ -62,7 +65,11 @@ impl HostNeeds {
         }
         let first_command = file.document.commands.0.first();
         let commands_image = first_command.and_then(|(_, it)| it.image.as_ref());
-        let client_image = file.document.client.as_ref().and_then(|it| it.image.as_ref());
+        let client_image = file
+            .document
+            .client
+            .as_ref()
+            .and_then(|it| it.image.as_ref());
         for image in client_image.into_iter().chain(commands_image) {
             needs.add_image(&image.0, dir, dir);
         }
@@ -91,7 +98,9 @@ impl HostNeeds {
             &overrides.role_binaries,
         );
         let upgrade = (
-            kind.upgrade.as_ref().map_or((None, None), |_| kind.source(true)),
+            kind.upgrade
+                .as_ref()
+                .map_or((None, None), |_| kind.source(true)),
             overrides
                 .upgrade_binary
                 .as_ref()
@@ -101,7 +110,9 @@ impl HostNeeds {
         for (written, default, of_roles) in [first, upgrade] {
             let of_role = kind.role.as_ref().and_then(|role| of_roles.get(role));
             match (of_role.or(default), written) {
-                (Some(other), (Some(_), _)) => self.add_image(&other.to_string_lossy(), Path::new(""), dir),
+                (Some(other), (Some(_), _)) => {
+                    self.add_image(&other.to_string_lossy(), Path::new(""), dir)
+                }
                 (None, (Some(image), _)) => self.add_image(&image.0, dir, dir),
                 (Some(other), (None, _)) => self.add_program(other, Path::new("")),
                 (None, (None, Some(binary))) => self.add_program(binary.0.as_ref(), dir),
@@ -114,10 +125,16 @@ impl HostNeeds {
 
     /// Adds an image of the system file in `dir`. A path is relative to `base`.
     fn add_image(&mut self, reference: &str, base: &Path, dir: &Path) {
-        let base = if images::is_path(reference) { base } else { dir };
+        let base = if images::is_path(reference) {
+            base
+        } else {
+            dir
+        };
         match images::file_of(reference, base) {
             Some(path) => self.files.insert(path),
-            None if reference.starts_with(squall_image::REMOTE) => self.programs.insert("skopeo".into()),
+            None if reference.starts_with(squall_image::REMOTE) => {
+                self.programs.insert("skopeo".into())
+            }
             None => self.images.insert(reference.into()),
         };
     }

@@ -159,7 +159,11 @@ fn listen(endpoint: Endpoint, print: fn(&str)) -> io::Result<Accept> {
 fn script_for(executable: &Path) -> String {
     let root = squall_image::Image::containing(executable).map(|it| it.cached_root());
     // An exported run chooses part of the path, which must not become a command.
-    match root.as_deref().and_then(Path::to_str).filter(|it| !it.contains(char::is_control)) {
+    match root
+        .as_deref()
+        .and_then(Path::to_str)
+        .filter(|it| !it.contains(char::is_control))
+    {
         Some(root) => format!(
             "{SCRIPT}set debug-file-directory {root}/usr/lib/debug:/usr/lib/debug\nset directories {root}\n"
         ),

@@ -108,13 +108,18 @@ impl ElfFile {
     }
 
     /// Opens each of `paths` in this file's image, if it has one, and on the host.
-    fn candidates(&self, paths: impl IntoIterator<Item = PathBuf>) -> impl Iterator<Item = ElfFile> {
+    fn candidates(
+        &self,
+        paths: impl IntoIterator<Item = PathBuf>,
+    ) -> impl Iterator<Item = ElfFile> {
         let image = Image::containing(&self.path);
         let in_image = move |path: &Path| {
             let image = image.as_ref()?;
             image.cached_path(&image.resolve(path.to_str()?)?)
         };
-        let places = paths.into_iter().flat_map(move |path| [in_image(&path), Some(path)]);
+        let places = paths
+            .into_iter()
+            .flat_map(move |path| [in_image(&path), Some(path)]);
         places.flatten().filter_map(ElfFile::open)
     }
 
@@ -122,7 +127,9 @@ impl ElfFile {
     fn find_by_id(&self, id: &[u8], hint: Option<PathBuf>) -> Option<ElfFile> {
         let (first, rest) = id.split_first()?;
         let name = format!(".build-id/{first:02x}/{}.debug", hex::encode(rest));
-        let paths = hint.into_iter().chain(debug_dirs(&self.path).map(|dir| dir.join(&name)));
+        let paths = hint
+            .into_iter()
+            .chain(debug_dirs(&self.path).map(|dir| dir.join(&name)));
         self.candidates(paths).find(|it| it.build_id() == Some(id))
     }
 
@@ -139,11 +146,12 @@ impl ElfFile {
         let relative = dir.strip_prefix("/").ok()?;
         let global = debug_dirs(&self.path).map(|it| it.join(relative));
         let dirs = [dir.into(), dir.join(".debug")].into_iter().chain(global);
-        self.candidates(dirs.map(|dir| dir.join(name))).find(|file| {
-            let mut crc = flate2::Crc::new();
-            crc.update(&file.bytes);
-            crc.sum() == checksum
-        })
+        self.candidates(dirs.map(|dir| dir.join(name)))
+            .find(|file| {
+                let mut crc = flate2::Crc::new();
+                crc.update(&file.bytes);
+                crc.sum() == checksum
+            })
     }
 
     /// Finds the file to which `dwz` has moved the information that several debug files share.
