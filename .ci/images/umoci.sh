@@ -50,7 +50,8 @@ for name in "${changes[@]}"; do
   [[ $name == *.wh.* ]] || echo "new $name" >"2/tree/$name"
   touch "2/tree/$name"
 done
-add_layer --format=pax --no-recursion -C 2 tree/{opaque,opaque/sub,to-dir} "${changes[@]/#/tree/}"
+# The last entry restores a time that umoci changes when it empties the directory.
+add_layer --format=pax --no-recursion -C 2 tree/{opaque,to-dir} "${changes[@]/#/tree/}" tree/opaque/sub
 for version in 0.0 0.1 1.0; do
   add_layer --format=pax --sparse --sparse-version=$version --transform "s,.*,tree/sparse-$version," sparse
 done

@@ -139,7 +139,11 @@ fn a_saved_run_depends_on_the_digest_and_on_no_location() {
         .output()
         .unwrap();
     assert_eq!(project.take("copy/n1/var/app/mode"), "crashes\n");
-    project.expect(&format!("keep {RUN} --name crash"), 0, "crash");
+    project.expect(
+        &format!("keep {RUN} --name crash --exact --budget 1"),
+        0,
+        "crash",
+    );
     project.expect("sweep x.yaml --count 1 --reports old", 1, "regression");
 
     let new = project.save_image("elsewhere/app.tar", "works");
@@ -221,7 +225,7 @@ fn clones_give_the_same_runs_and_a_damaged_cache_gives_no_verdict() {
     let [cloned, fresh] = ["1", "0"].map(|clones| {
         let mut sweep = project.command("sweep x.yaml --count 4 --jobs 1");
         assert!(!expect(sweep.env("SQUALL_CLONES", clones), 0, "4 passed").contains("cloning"));
-        let records = project.take("reports/latest/results.jsonl");
+        let records = project.take("reports/latest/records.jsonl");
         let digest = |line| {
             Some(
                 serde_json::from_str::<Value>(line).unwrap()["digest"]
@@ -245,7 +249,7 @@ fn a_nightly_job_finds_its_images_or_names_them() {
     let project = Project::new();
     project.save_image("elsewhere/app.tar", "works");
     project.write("tools/docker", TOOL);
-    let init = "night init x.yaml --binary squall --scheduler";
+    let init = "night init x.yaml --squall squall --scheduler";
     project.expect(&format!("{init} cron"), 0, "squall-night.sh");
     let script = project.take("squall-night.sh");
     assert!(

@@ -188,15 +188,16 @@ impl FileSystem {
         }
     }
 
-    /// Returns the path under which saved runs record the code at `path`.
-    pub(crate) fn recorded_path(&self, path: &str) -> String {
+    /// Has saved runs compare the code at `path`, unless an image's digest covers it.
+    pub(crate) fn log_code(&self, process: &squall_machine::Process, path: &str) {
         match self
             .find(path)
             .ok()
             .and_then(|(it, status)| self.origin(&it, status))
         {
-            Some(Origin::Outside(origin)) => origin,
-            _ => path.to_string(),
+            Some(Origin::Outside(origin)) => process.log_code(&origin),
+            _ if self.outside.layout.has_image => {}
+            _ => process.log_code(path),
         }
     }
 
