@@ -226,7 +226,17 @@ CASE(below_init) {
     if (strcmp(names.nodename, "db") != 0 || getppid() != 1) exit(99);
     handle(SIGUSR1, on_signal, 0);
     MUST(kill(1, SIGUSR1));
+    MUST(write(MUST(open("/proc/1/fd/1", O_WRONLY)), "logged\n", 7));
     start_worker();
+}
+
+// Prints the address of n1, from the name server at Docker's address.
+CASE(resolving) {
+    static const char query[] = "id\1\0\0\1\0\0\0\0\0\0\2n1\0\0\1\0\1";
+    int fd = MUST(socket(AF_INET, SOCK_DGRAM, 0));
+    MUST(connect(fd, address("127.0.0.11", 53), sizeof(struct sockaddr_in)));
+    MUST(write(fd, query, sizeof query - 1));
+    puts(inet_ntop(AF_INET, buffer + MUST(read(fd, buffer, 512)) - 4, (char[16]){0}, 16));
 }
 
 CASE(aborting) { abort(); }

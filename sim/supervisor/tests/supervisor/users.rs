@@ -117,8 +117,14 @@ fn an_init_forwards_signals_and_exits_with_the_program() {
         (container.has_init, container.host_name) = (true, Some("db".into()));
         program
     };
-    let forwarded = output("handled 10", Exit::Code(0));
+    let forwarded = output("handled 10\nlogged", Exit::Code(0));
     assert_eq!(run_twice(1, &case("below_init")), forwarded);
     let terminated = output("", Exit::Signal(libc::SIGTERM));
     assert_eq!(stop(case("wrapper")), terminated);
+}
+
+#[test]
+fn the_name_server_has_the_address_that_containers_expect() {
+    let resolved = run(1, &as_root("resolving")).0;
+    assert_eq!(resolved, output("10.0.0.1", Exit::Code(0)));
 }

@@ -4,7 +4,7 @@ use super::proc_process::{self as process, Task};
 use super::socket_tables;
 use crate::linux::{
     fs::Location,
-    kernel::{IO_REQUESTS_MAX, Kernel, Reply, TICK, ThreadName},
+    kernel::{IO_REQUESTS_MAX, Init, Kernel, Reply, TICK, ThreadName},
     objects::Object,
     tracee::Buffers,
 };
@@ -180,6 +180,14 @@ pub(super) fn find(k: &mut Kernel, path: &str) -> Option<ProcEntry> {
     match components[..] {
         ["self"] => Some(ProcEntry::Link(own.to_string())),
         ["thread-self"] => Some(ProcEntry::Link(format!("{own}/task/{}", k.thread().id))),
+        // An init has the same output and control group as its child.
+        ["1", ref rest @ ..] if matches!(k.init, Init::Forwarder(_)) => match rest {
+            [] => Some(ProcEntry::Directory(vec!["cgroup".into(), "fd".into()])),
+            ["cgroup" | "fd", ..] => {
+                in_process(k, Task::process(k.init.first_and_parent().0), rest)
+            }
+            _ => None,
+        },
         [pid, ref rest @ ..] => {
             let pid = pid.parse().ok().filter(|pid| k.family.contains_key(pid))?;
             in_process(k, Task::process(pid), rest)

@@ -135,6 +135,16 @@ fn launch(
     Ok((UserProcess::first(tracee, entry.path, working_dir), main))
 }
 
+/// Returns the settings of the first thread. In an image, it is named after the command, which may
+/// be a link or a script.
+fn first_settings(program: &Program, first: &UserProcess, cpus: u32) -> Settings {
+    let name = match program.container.image {
+        Some(_) => program.executable.to_string_lossy(),
+        None => first.executable.as_str().into(),
+    };
+    Settings::first(&name, cpus, Credentials::of(&program.container.user))
+}
+
 impl Kernel {
     /// Starts `program` as the simulated process `process`, which must be the current one.
     pub(crate) fn start(
@@ -173,8 +183,7 @@ impl Kernel {
         let random = random_bytes(&mut entropy, 16).as_chunks().0[0];
         let mut fs = FileSystem::new(&disk, outside).map_err(|it| cannot_mount(program, it))?;
         let (mut first, main) = launch(program, &mut fs, random, is_test)?;
-        let credentials = Credentials::of(&program.container.user);
-        let settings = Settings::first(&first.executable, program.cpus, credentials);
+        let settings = first_settings(program, &first, program.cpus);
         let init = Init::of(&program.container);
         let (pid, parent) = init.first_and_parent();
         first.signals.harmless = if pid == INIT { u64::MAX } else { 0 };
@@ -258,8 +267,7 @@ impl Kernel {
         let (mut first, main) = launch(program, &mut fs, random, false)?;
         self.last_thread_id += 1;
         let (pid, parent) = (self.last_thread_id, self.init.operator().pid);
-        let credentials = Credentials::of(&program.container.user);
-        let settings = Settings::first(&first.executable, self.cpus, credentials);
+        let settings = first_settings(program, &first, self.cpus);
         (first.is_main, first.command) = (false, Some(pid));
         self.processes.insert(pid, first);
         self.family.insert(pid, Member::new(parent, pid, pid));

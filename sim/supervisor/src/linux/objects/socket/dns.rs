@@ -7,6 +7,12 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 pub(crate) const NAME_SERVER: SocketAddr =
     SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, 0, 53, 53)), 53);
 
+/// Returns whether the name server responds at `address`. It also has the address of Docker's
+/// server, which the configurations of proxies often state.
+pub(super) fn is_name_server(address: SocketAddr) -> bool {
+    address == NAME_SERVER || address == SocketAddr::from(([127, 0, 0, 11], 53))
+}
+
 const HEADER_LEN: usize = 12;
 
 /// The record types.

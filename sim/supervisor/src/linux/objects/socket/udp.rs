@@ -2,7 +2,7 @@
 
 use super::{
     address::{Address, Family},
-    dns::{NAME_SERVER, NameServer},
+    dns::{NameServer, is_name_server},
     exchanges::Exchanges,
     options::Options,
     transport::{Header, Incoming, Outgoing, Transport},
@@ -221,7 +221,7 @@ impl Transport for UdpSocket {
             .transpose()
             .map_err(|it| self.exchanges.on_error(errno_of(it)));
         let received = received?.flatten();
-        if let Some(datagram) = received.as_ref().filter(|it| it.from != NAME_SERVER) {
+        if let Some(datagram) = received.as_ref().filter(|it| !is_name_server(it.from)) {
             self.exchanges.on_data(&datagram.bytes);
         }
         match received {
@@ -253,7 +253,7 @@ impl Transport for UdpSocket {
             _ => {}
         }
         let socket = self.bound.as_ref().expect("the socket has just been bound");
-        if to != NAME_SERVER {
+        if !is_name_server(to) {
             let hops = match to.ip().is_multicast() {
                 true => self.ip_option(to, libc::IP_MULTICAST_TTL, libc::IPV6_MULTICAST_HOPS),
                 false => self.ip_option(to, libc::IP_TTL, libc::IPV6_UNICAST_HOPS),
@@ -271,7 +271,7 @@ impl Transport for UdpSocket {
             self.exchanges
                 .on_datagram(Some(to.ip()).filter(|it| !self.net.is_local(*it)));
         } else if let Some(response) = self.name_server.respond(bytes) {
-            socket.inject(NAME_SERVER, response);
+            socket.inject(to, response);
         }
         // As on Linux, the release of the send buffer is an event.
         self.edges.add_for_writers();
