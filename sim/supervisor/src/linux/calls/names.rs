@@ -10,7 +10,7 @@ use super::{
 };
 use crate::linux::{
     abi::{AtFlags, Dir, Mode, Ptr, Symbolic, Text, pack},
-    fs::{EXECUTE, Location, parent},
+    fs::{EXECUTE, Location, WRITE, parent},
     kernel::{Kernel, Reply, unavailable},
     objects::{DataFile, Object, Status, errno_of},
 };
@@ -215,12 +215,18 @@ pub(super) fn renameat2(
     if texts.iter().any(|text| text.ends_with('/')) && !source.is_dir() && !is_taken {
         return Err(Errno::ENOTDIR.into());
     }
-    let ((disk, old), (_, new)) = (prepare_change(k, &from)?, changeable(k, &to)?);
     let replaced = status_of(k, &to).ok();
+    // Both are names of the same file.
+    if flags == 0 && replaced.is_some_and(|target| target.inode == source.inode) {
+        return Ok(writable(k, &from).map(|_| 0)?);
+    }
+    let ((disk, old), (_, new)) = (prepare_change(k, &from)?, changeable(k, &to)?);
+    // The directory's entry `..` changes.
+    if source.is_dir() && parent(&old) != parent(&new) {
+        source.permit(&k.credentials(), WRITE)?;
+    }
     match (flags, replaced) {
         (libc::RENAME_NOREPLACE, Some(_)) => return Err(Errno::EEXIST.into()),
-        // Both are names of the same file.
-        (0, Some(target)) if target.inode == source.inode => return Ok(0),
         (0, Some(_)) if source.is_dir() && k.fs.has_unchanged_entries(&to.path()) => {
             return Err(Errno::ENOTEMPTY.into());
         }
