@@ -131,18 +131,15 @@ pub(crate) fn check_cpu_level(level: u8) -> Result<(), String> {
     }
 }
 
-/// Returns the line of `/proc/cpuinfo` in which scripts look for the features of level 3. No other
-/// CPU has that line.
+/// Returns the line of `/proc/cpuinfo` in which scripts look for features, up to those of level 3.
 pub(crate) fn cpu_flags(cpu: Cpu) -> String {
     const LEVEL_2: &str = "fpu tsc cx8 cmov mmx fxsr sse sse2 syscall nx rdtscp lm pni pclmulqdq \
                            ssse3 cx16 sse4_1 sse4_2 popcnt aes lahf_lm";
-    match cpu {
-        Cpu::Level3 => format!(
-            "flags\t\t: {LEVEL_2} {}\n",
-            LEVEL_3.map(|it| it.0).join(" ")
-        ),
-        Cpu::Level2 | Cpu::Host => String::new(),
-    }
+    let present = LEVEL_3
+        .iter()
+        .filter(|(_, leaf, register, bit)| cpuid(cpu, *leaf, 0)[*register] >> bit & 1 == 1);
+    let further: String = present.flat_map(|it| [" ", it.0]).collect();
+    format!("flags\t\t: {LEVEL_2}{further}\n")
 }
 
 /// Describes the real CPU, without the core's id and the instructions whose results vary.
