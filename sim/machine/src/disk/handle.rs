@@ -4,7 +4,6 @@
 use super::{
     DiskState, ROOT_LAYER, SyncTarget, VOLUMES_DIR, WHOLE_FILE,
     inode::Metadata,
-    is_in_root_layer,
     sync_errors::ErrorCursor,
     tree::Node,
     volume::{Store, Volume},
@@ -420,7 +419,7 @@ fn report(host: &mut Host, errno: Option<Errno>) -> io::Result<()> {
     })
 }
 
-/// Describes a call on `node`, unless it has no name on the disk, or is in the root's layer.
+/// Describes a call on `node`, unless it has no name on the disk, or is disposable.
 pub(super) fn call_on(
     process: &Process,
     volume: Store,
@@ -431,8 +430,9 @@ pub(super) fn call_on(
         return None;
     }
     let (_, state) = process.machine().lock();
-    let path = state.hosts[process.host].disk.names.current.path_of(node)?;
-    (!is_in_root_layer(&path)).then(|| NodeCall::file(call, &[&path]))
+    let disk = &state.hosts[process.host].disk;
+    let path = disk.names.current.path_of(node)?;
+    (!disk.is_disposable(&path)).then(|| NodeCall::file(call, &[&path]))
 }
 
 /// Describes a sync of `node`, if its handle must report it.
@@ -520,11 +520,15 @@ impl Disk for SimDisk {
             let disk = state.store(host, self.volume);
             let replaced = disk.names.rename(&self.path(from), &self.path(to))?;
             if let Ok(Node::File(inode)) = disk.names.current.get(&self.path(to)) {
-                let rename = disk.names.changes;
+                let (rename, is_disposable) = (disk.names.changes, disk.is_disposable(to));
                 let file = disk.inode(inode);
                 file.note_rename(&self.path(from));
                 file.journal_attributes(rename);
-                if replaced.is_some() {
+                // Entry points edit files with tools such as `sed -i`, and a damaged container would be
+                // replaced.
+                if is_disposable {
+                    file.write_back(SimTime::MAX);
+                } else if replaced.is_some() {
                     file.note_replacement(rename);
                 }
             }

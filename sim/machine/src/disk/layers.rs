@@ -5,20 +5,17 @@
 //! copies only metadata. The contents follow when the file is first opened for writing.
 
 use super::{
-    Adopted, DiskState, FileAttributes, WHOLE_FILE,
+    Adopted, AnyOrigin, DiskState, FileAttributes, WHOLE_FILE,
     handle::SimDisk,
     inode::Inode,
     posix::{FileStatus, node_of},
     tree::{Entry, Node},
 };
 use squall_history::stream;
-use std::{any::Any, collections::BTreeSet, io, sync::Arc};
+use std::{collections::BTreeSet, io};
 
 /// The lowest id of an adopted file. Ids follow from names, so that they do not affect other files.
 pub const FIRST_ADOPTED_ID: u64 = 1 << 45;
-
-/// The place from which a file or directory comes. Only the caller interprets it.
-pub type AnyOrigin = Arc<dyn Any + Send + Sync>;
 
 /// Returns the id for an adopted file or directory whose identity has this hash.
 pub fn adopted_id(hash: u64, is_dir: bool) -> u64 {
@@ -161,6 +158,14 @@ impl SimDisk {
     pub fn set_owner(&self, id: u64, owner: [u32; 2]) -> io::Result<()> {
         self.with_state(|disk| {
             disk.owners.insert(node_of(id), owner);
+            Ok(())
+        })
+    }
+
+    /// Declares that the root's layer is a container's, which holds logs and temporary files.
+    pub fn set_disposable_root(&self) -> io::Result<()> {
+        self.with_state(|disk| {
+            disk.has_disposable_root = true;
             Ok(())
         })
     }

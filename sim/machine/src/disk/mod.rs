@@ -38,7 +38,7 @@ pub use dir::SimDir;
 pub use handle::{BlockingSync, SimDisk, SimFile};
 pub use image::{FileContents, FileImage, FileView};
 pub(crate) use inode::LossChooser;
-pub use layers::{Adoption, AnyOrigin, FIRST_ADOPTED_ID, LayerLookup, adopted_id};
+pub use layers::{Adoption, FIRST_ADOPTED_ID, LayerLookup, adopted_id};
 pub use posix::FileStatus;
 pub use volume::{Store, Volume};
 pub(crate) use what_if::SaferDisks;
@@ -50,9 +50,11 @@ use squall_effect::{Damage, DiskAccess, DiskChange, Errno, Probability};
 use squall_env::WallTime;
 use squall_history::{LostOperation, SeededStream, SimTime, stream};
 use std::{
+    any::Any,
     collections::{BTreeMap, BTreeSet, VecDeque},
     io,
     ops::Range,
+    sync::Arc,
     task::Waker,
     time::Duration,
 };
@@ -72,8 +74,7 @@ const WHOLE_FILE: Range<usize> = 0..usize::MAX;
 /// The time between two writebacks, like Linux's `dirty_writeback_centisecs`.
 const WRITEBACK_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The hidden directory of a disk that holds the changes to a node's root. These are mostly logs and
-/// temporary files, so no fault is aimed at them.
+/// The hidden directory of a disk that holds the changes to a node's root.
 pub const ROOT_LAYER: &str = ".squall-root";
 
 /// The hidden directory that holds further volumes, if the disk's root is itself mounted.
@@ -177,6 +178,9 @@ struct Blocking {
     undo: Vec<(u64, Undo)>,
 }
 
+/// The place from which a file or directory comes. Only the caller interprets it.
+pub type AnyOrigin = Arc<dyn Any + Send + Sync>;
+
 /// The state of a file or directory that comes from elsewhere. See [`layers`].
 #[derive(Clone)]
 struct Adopted {
@@ -226,6 +230,7 @@ pub(crate) struct DiskState {
     /// The ids of the users and the groups of files.
     owners: BTreeMap<Node, [u32; 2]>,
     default_owner: [u32; 2],
+    has_disposable_root: bool,
     blocking: VecDeque<Blocking>,
     next_inode: u64,
     free_at: SimTime,
@@ -277,6 +282,7 @@ impl DiskState {
             adopted: BTreeMap::new(),
             owners: BTreeMap::new(),
             default_owner: [0; 2],
+            has_disposable_root: false,
             blocking: VecDeque::new(),
             next_inode: 1,
             free_at: SimTime(0),
@@ -312,17 +318,18 @@ impl DiskState {
         let at_risk = self.dirty.iter().filter(is_at_risk);
         at_risk
             .filter_map(|id| self.names.current.path_of(Node::File(*id)))
-            .filter(|path| !is_in_root_layer(path))
+            .filter(|path| !self.is_disposable(path))
             .collect()
     }
 
-    /// Returns whether the disk has no files outside the root's layer.
+    /// Returns whether the disk has no files.
     pub(crate) fn is_empty(&self) -> bool {
-        self.names
-            .current
-            .files()
-            .iter()
-            .all(|(path, _)| is_in_root_layer(path))
+        self.names.current.files().is_empty()
+    }
+
+    /// Returns whether `path` is in a container's root, at which no fault is aimed.
+    fn is_disposable(&self, path: &str) -> bool {
+        self.has_disposable_root && is_in_root_layer(path)
     }
 
     fn missing_len(&self, node: Node) -> Option<u64> {
@@ -603,7 +610,7 @@ impl DiskState {
         let mut candidates = self.names.current.files();
         candidates.retain(|(name, inode)| {
             files.as_ref().is_none_or(|f| matches_pattern(name, f))
-                && !is_in_root_layer(name)
+                && !self.is_disposable(name)
                 && !self.inodes[inode].data().is_empty()
         });
         if candidates.is_empty() {

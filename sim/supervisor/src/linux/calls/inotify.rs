@@ -32,7 +32,7 @@ pub(super) fn subscribe(k: &mut Kernel, fd: i32, path: Text, mask: Flags) -> Rep
     let last = Last::kept_if(mask & libc::IN_DONT_FOLLOW != 0);
     let location = resolve(k, libc::AT_FDCWD, &path, last)?;
     let status = status_of(k, &location)?;
-    reject_if_shared(k, &location, "watches")?;
+    reject_if_shared(k, &location, "inotify")?;
     match mask {
         0 => Err(Errno::EINVAL.into()),
         _ if mask & libc::IN_ONLYDIR != 0 && !status.is_dir() => Err(Errno::ENOTDIR.into()),

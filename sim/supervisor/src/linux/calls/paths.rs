@@ -94,7 +94,7 @@ fn is_foreign(k: &Kernel, path: &str) -> bool {
         .is_some_and(|it| !USUAL.contains(&it))
         && k.fs
             .fault_target(path)
-            .is_none_or(|it| it.starts_with(".squall/"))
+            .is_none_or(|it| it.starts_with(".squall"))
         && !path.ends_with(".pyc")
         && path != SDK_FILE
 }

@@ -12,18 +12,20 @@ use crate::{
     },
 };
 use nix::errno::Errno;
+use squall_machine::internal::Store;
 
 impl FileSystem {
-    /// Installs `files`, unless this root has been used before. The error names the file.
+    /// Installs `files`, or only those in memory if this root has been used before.
+    /// The error names the file.
     pub(crate) fn install(&self, files: &[(String, Vec<u8>)]) -> Result<(), String> {
-        if files.is_empty() || self.is_in_layer("/") {
-            return Ok(());
-        }
+        let is_new = !self.is_in_layer("/");
+        let is_in_memory = |path: &str| matches!(self.stored_path(path), Some((Store::Memory, _)));
+        let mut files = files.iter().filter(|it| is_new || is_in_memory(&it.0));
         let root = Credentials::of(&User {
             id: 0,
             ..User::default()
         });
-        files.iter().try_for_each(|(given, contents)| {
+        files.try_for_each(|(given, contents)| {
             let contents = (!given.ends_with('/')).then_some(contents.as_slice());
             let path = self
                 .adopt("/")

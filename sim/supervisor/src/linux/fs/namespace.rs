@@ -55,6 +55,9 @@ impl FileSystem {
                 .set_default_owner(fs.outside.user)
                 .map_err(errno_of)?;
         }
+        if fs.outside.mounts.has_image() {
+            disk.set_disposable_root().map_err(errno_of)?;
+        }
         let mounts = fs.outside.mounts.all();
         for (at, mount) in mounts.filter(|(at, it)| !at.is_empty() && !it.is_alias) {
             fs.create_layer(at, mount)?;
@@ -102,7 +105,8 @@ impl FileSystem {
     /// Returns the path on the disk under which faults can be aimed at the file, if they can.
     pub(crate) fn fault_target(&self, path: &str) -> Option<String> {
         let (store, path) = self.stored_path(path)?;
-        (store == Store::Disk && !is_in_root_layer(&path)).then_some(path)
+        let is_disposable = self.outside.mounts.has_image() && is_in_root_layer(&path);
+        (store == Store::Disk && !is_disposable).then_some(path)
     }
 
     /// Returns whether `path` is a mount point or leads to one, so that it cannot be removed.
