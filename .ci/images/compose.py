@@ -172,12 +172,12 @@ def observed_launches(case: Case, system: Json) -> Iterator[Json]:
 
 def differences(case: Case) -> Iterator[str]:
     if case.root.name.startswith("invalid-"):
-        for tool, attempt, pattern in [("Compose", case.config, "."), ("Squall", case.init, r"compose\.yaml:1: ")]:
+        for tool in ["Compose", "Squall"]:
             try:
-                attempt()
+                _ = case.init() if tool == "Squall" else case.config()
                 yield f"{tool} accepts it"
             except subprocess.CalledProcessError as error:
-                if not re.search(pattern, error.stderr):
+                if tool == "Squall" and "compose.yaml:1: " not in error.stderr:
                     yield f"the error has no location: {error.stderr}"
         return
     project = case.config(*case.options)

@@ -181,3 +181,19 @@ fn an_error_in_a_file_of_variables_does_not_quote_it() {
         );
     }
 }
+
+#[test]
+fn a_kubernetes_job_does_not_embed_the_variables() {
+    let dir = project(&[
+        (
+            "compose.yaml",
+            "services: { web: { image: ./web.tar, ports: [80] } }",
+        ),
+        (".env", "A=b"),
+    ]);
+    expect_exit(&init(&dir, &[]), 0);
+    let line = "night init --scheduler kubernetes --install true --release https://example.org/squall.tar.gz";
+    let output = squall(dir.path(), &Vec::from_iter(line.split(' ')));
+    let errors = text(&output.stderr);
+    assert!(errors.contains("ConfigMap must not hold .env"), "{errors}");
+}

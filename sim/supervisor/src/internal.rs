@@ -2,7 +2,7 @@
 
 pub use crate::container::{Container, User, VolumeKind, VolumeMount};
 pub use crate::host::containers::{describe_file, locate_image, open_image};
-pub use crate::host::withheld::withhold;
+pub use crate::host::withheld::{withheld_files, withhold};
 pub use crate::platform::check_platform;
 pub use crate::secrets::Secrets;
 pub use crate::traffic::{Exchange, Reply};

@@ -97,7 +97,7 @@ pub(crate) enum Command {
     /// Write the bundled scenarios: tutorial, smoke, nightly and more
     #[cfg(feature = "etcd")]
     Examples(commands::examples::Args),
-    /// Write a project that tests your service: an unmodified program, or a Rust harness
+    /// Write a project that tests your service: a program, Compose files or a Rust harness
     Init(commands::init::Args),
     /// Print the JSON Schema for scenarios, for use in editors
     Schema(commands::schema::Args),

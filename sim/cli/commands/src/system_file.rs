@@ -262,6 +262,7 @@ impl SystemOptions {
         extras.images.extend(needs.images);
         extras.files.push(path.clone());
         extras.files.extend(needs.files);
+        extras.secret_files = squall_supervisor::internal::withheld_files();
         (extras.packages, extras.system_commands) = (needs.packages, needs.commands);
         let list = path.with_extension(squall_engine::known::DEFAULT_FILE);
         extras.known_failures.extend(list.exists().then_some(list));

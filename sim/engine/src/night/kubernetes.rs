@@ -49,6 +49,7 @@ pub(super) fn sources(
     } else if options.image.is_none() {
         let mut files = sweep_files(scenarios, extras, systems)?;
         add_service_files(&mut files, extras, on_warning)?;
+        reject_secrets(&files, extras)?;
         (data, items) = config_map(&files)?;
     }
     Ok(vec![
@@ -111,6 +112,21 @@ fn add_service_files(
         files.extend(named.filter_map(|path| read_text_below(&path)).flatten());
     }
     Ok(())
+}
+
+fn reject_secrets(files: &Files, extras: &JobExtras) -> Result<(), Error> {
+    let is_secret = |path: &&PathBuf| {
+        path.canonicalize()
+            .is_ok_and(|it| extras.secret_files.contains(&it))
+    };
+    match files.keys().find(is_secret) {
+        Some(path) => Err(Error::Usage(format!(
+            "the job's ConfigMap must not hold {}, which may have secrets. Pass --repository URL \
+             or --image NAME",
+            path.display()
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// Reads the files at or below `path`. Returns `None` if a ConfigMap cannot hold them.

@@ -19,6 +19,12 @@ pub fn withhold(path: PathBuf) {
         .insert(path);
 }
 
+/// Returns the paths that have been passed to [`withhold`].
+pub fn withheld_files() -> Vec<PathBuf> {
+    let all = WITHHELD.read().unwrap_or_else(PoisonError::into_inner);
+    all.iter().cloned().collect()
+}
+
 /// Opens the file at a canonical path of `tree`. A withheld file that is no longer there is sought
 /// from the current directory.
 pub(super) fn open(tree: &dyn Tree, path: &str) -> io::Result<File> {
