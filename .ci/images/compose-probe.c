@@ -1,5 +1,6 @@
 // Prints its arguments and variables in hex, which Squall does not hide. As process 1, it then waits.
 #include <stdio.h>
+#include <string.h>
 #include <unistd.h>
 
 static void print(const char *label, char **words) {
@@ -13,7 +14,7 @@ static void print(const char *label, char **words) {
 }
 
 int main(int count, char **args, char **env) {
-  (void)count;
+  if (count == 2 && strcmp(args[1], "--quiet") == 0) return 0;
   if (getpid() != 1) {
     print("check", args);
     return 0;

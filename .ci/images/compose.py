@@ -161,6 +161,8 @@ def generated_system(case: Case) -> Any:
 def observed_launches(case: Case, system: Json) -> Iterator[Json]:
     roles = {name: {"service": name, "count": 1, "image": "../probe.tar"} for name in system["nodes"]}
     probe = {"format": 1, "name": system["name"], "compose": system["compose"], "nodes": roles}
+    # Without a check, the verdict would be unknown.
+    probe["checks"] = {"runs": {"run": ["check", "--quiet"]}}
     (case.root / "probe.yaml").write_text(json.dumps(probe))
     (case.root / "idle.yaml").write_text("format: 1\nname: idle\nworkloads: []\nduration: 1s\n")
     case.run(SQUALL, "run", "idle.yaml", "--system", "probe.yaml", "--save")

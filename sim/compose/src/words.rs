@@ -13,9 +13,14 @@ pub(crate) fn split(text: &str) -> Result<Vec<String>, &'static str> {
                 word.get_or_insert_default().push(c);
             }
             _ if quote == Some(c) => quote = None,
-            (_, '\\') if quote != Some('\'') => word
-                .get_or_insert_default()
-                .push(chars.next().ok_or(UNCLOSED)?),
+            (_, '\\') if quote != Some('\'') => {
+                word.get_or_insert_default()
+                    .push(match chars.next().ok_or(UNCLOSED)? {
+                        'n' => '\n',
+                        't' => '\t',
+                        other => other,
+                    })
+            }
             (None, '"' | '\'') => (quote, word) = (Some(c), Some(word.unwrap_or_default())),
             (None, '`' | '(') if c == '`' || word.as_ref().is_some_and(|it| it.ends_with('$')) => {
                 quote = Some(if c == '(' { ')' } else { c });

@@ -32,7 +32,7 @@ fn float(digits: &str) -> Option<String> {
     let scientific = format!("{number:e}");
     let (mantissa, exponent) = scientific.split_once('e')?;
     Some(match exponent.parse::<i32>().ok()? {
-        -4..21 => number.to_string(),
+        -4..6 => number.to_string(),
         exponent => format!("{mantissa}e{exponent:+03}"),
     })
 }
