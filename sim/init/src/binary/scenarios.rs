@@ -44,12 +44,16 @@ pub(super) fn value(placeholder: &str, nodes: Option<u32>, has_test: bool) -> Op
         "ENDING" => "a read of every key".to_string(),
         "CLUSTER" if !cluster.is_empty() => format!("cluster: {{ {} }}\n", cluster.join(", ")),
         "SIZES" if nodes == Some(3) => MORE_NODES.to_string(),
-        "PARTITION" if is_cluster => {
+        // A partition during the unseen restarts would keep the test from getting responses.
+        "EARLY_PARTITION" if is_cluster && has_test => {
+            "  - { at: 4s, partition: { isolate: one, for: 2s } }\n".to_string()
+        }
+        "PARTITION" if is_cluster && !has_test => {
             "  - { at: 10500ms, partition: { isolate: one, for: 2s } }\n".to_string()
         }
         "KINDS" if is_cluster => "partition, flap, reorder, bandwidth, ".to_string(),
         "UNSEEN" if has_test => UNSEEN_RESTART.to_string(),
-        "PARTITION" | "SIZES" | "KINDS" | "UNSEEN" | "CLUSTER" => String::new(),
+        "EARLY_PARTITION" | "PARTITION" | "SIZES" | "KINDS" | "UNSEEN" | "CLUSTER" => String::new(),
         _ => return None,
     })
 }

@@ -132,7 +132,13 @@ fn pytest_gets_the_working_directory_only_without_a_path() {
         ("--pyargs app", r#""--pyargs", "app"]"#),
         (outside.to_str().unwrap(), r#"pytest", "/mnt/1/test_x.py"]"#),
     ] {
-        let section = existing_test::section(app, app, &format!("./pytest {args}")).unwrap();
+        let section = existing_test::section(
+            app,
+            app,
+            &format!("./pytest {args}"),
+            existing_test::Address::FirstNode,
+        )
+        .unwrap();
         assert!(section.contains(expected), "{section}");
     }
 }

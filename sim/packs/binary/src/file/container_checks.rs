@@ -58,10 +58,11 @@ fn check_host_program(kind: &NodeKind, error: &mut impl FnMut(&str, &str, &str))
     if kind.upgrade.iter().any(|it| it.image.is_some()) {
         error("upgrade", "only an image can be upgraded to an image", help);
     }
-    if keys
-        .health
-        .iter()
-        .any(|it| it.0.is_some() && it.words().is_empty())
+    if !kind.has_service
+        && keys
+            .health
+            .iter()
+            .any(|it| it.0.is_some() && it.words().is_empty())
     {
         error(
             "health",

@@ -345,6 +345,7 @@ impl Document {
             depends_on: Vec::new(),
             is_job: false,
             is_cache: false,
+            has_service: false,
         };
         if self.nodes.0.is_empty() {
             return vec![default];

@@ -152,6 +152,8 @@ pub(crate) struct NodeKind {
     pub(crate) depends_on: Vec<(String, Awaited)>,
     pub(crate) is_job: bool,
     pub(crate) is_cache: bool,
+    /// True if a Compose service may supply the commands.
+    pub(super) has_service: bool,
 }
 
 /// Adds `entries` to `map`, in place of those with the same key.
@@ -203,6 +205,7 @@ impl NodeKind {
             depends_on: role.depends_on.0,
             is_job: role.job,
             is_cache: role.cache,
+            has_service: role.service.is_some(),
         }
     }
 
