@@ -5,9 +5,11 @@ use serde_json::{Value, json};
 use std::{fs, os::unix::fs::PermissionsExt, path::PathBuf, process::Command};
 use tempfile::TempDir;
 
-/// Builds a counter whose debug information is in a separate file, and whose source is in `/src`.
+/// Builds a counter whose debug information is in a separate file, and whose source is in `/src`. The
+/// host has no loader at the path that it names.
 const BUILD: &str = "cp \"$0\" . && flags=\"-g -fdebug-prefix-map=$PWD=/src counter.c\" && \
-    cc $flags -shared -fPIC -DLIBRARY -o libscale.so && cc $flags -pthread -o server -L. -lscale && \
+    cc $flags -shared -fPIC -DLIBRARY -o libscale.so && cc $flags -pthread -o server -L. -lscale \
+    -Wl,-dynamic-linker,/app/loader && \
     objcopy --only-keep-debug server server.debug && objcopy -S --add-gnu-debuglink=server.debug server";
 
 const SYSTEM: &str = "format: 1\nname: counter\nimage: app:1\nports: { client: 80 }\n\
@@ -41,7 +43,8 @@ impl Project {
             "/usr/lib/debug/app/server.debug",
             "/src/counter.c",
         ];
-        let image = files.iter().fold(TestImage::new(), |image, path| {
+        let base = TestImage::new().link("/app/loader", "/lib64/ld-linux-x86-64.so.2");
+        let image = files.iter().fold(base, |image, path| {
             let built = build.path().join(path.rsplit('/').next().unwrap());
             image.file(path, 0o755, fs::read(built).unwrap())
         });
@@ -152,7 +155,7 @@ fn a_saved_run_depends_on_the_digest_and_on_no_location() {
         0,
         &format!("{old} -> sh in the image {new}"),
     );
-    project.expect("sweep x.yaml --count 1", 0, "regression");
+    project.expect("sweep x.yaml --count 1", 0, "2 passed");
 }
 
 #[test]
@@ -241,7 +244,7 @@ fn clones_give_the_same_runs_and_a_damaged_cache_gives_no_verdict() {
         &digest[7..]
     );
     fs::remove_file(project.at(&library)).unwrap();
-    project.expect("run x.yaml", 2, "is damaged. Delete");
+    project.expect("run x.yaml", 6, "is damaged. Delete");
 }
 
 #[test]
@@ -282,6 +285,7 @@ fn gdb_finds_libraries_debug_files_and_sources_in_the_image() {
         "up",
     ]);
     let output = expect(&mut debug, 0, "the same as the saved run");
+    assert!(!output.contains("dynamic linker"), "{output}");
     assert!(
         output.contains("factor=1.5") && output.contains("scale(1.5);"),
         "{output}"

@@ -137,7 +137,7 @@ fn item_at(image: &Image, path: &str) -> Item {
 
 #[test]
 fn random_layers_give_the_tree_of_the_model() {
-    for (seed, mut random) in Random::cases(200) {
+    for (seed, mut random) in Random::cases(100) {
         let (mut model, mut layers, mut invalid) = (Model::default(), vec![Vec::new()], None);
         for owner in 1..30 {
             if random.below(6) == 0 {

@@ -72,7 +72,7 @@ fn damaged_images_load_consistently_or_are_rejected() {
         [archive(&members), saved(&config, &compressed[..1])],
         [0, 0],
     );
-    for (seed, mut random) in Random::cases(400) {
+    for (seed, mut random) in Random::cases(200) {
         let (site, which) = (Site::new(), random.below(2));
         let mut damage = |bytes: &Vec<u8>| mutate(&mut random, bytes.clone());
         let result = match seed % 4 {

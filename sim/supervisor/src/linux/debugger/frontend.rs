@@ -1,8 +1,13 @@
 //! Starts gdb, or waits for an editor to connect.
 
-use super::connection::{Accept, Socket};
+use super::{
+    connection::{Accept, Socket},
+    image_links,
+    survey::Subject,
+};
 use crate::linux::sys::trace;
 use nix::sys::signal::Signal;
+use squall_image::Image;
 use std::{
     ffi::OsString,
     fmt::Display,
@@ -113,17 +118,55 @@ fn cannot_listen(address: impl Display, fix: &str) -> impl FnOnce(io::Error) -> 
     move |error| io::Error::other(format!("cannot listen on {address} ({error}): {fix}"))
 }
 
+/// The form of [`SCRIPT`] for a program in an image, with the directory of links that it uses.
+pub(super) struct ImageScript {
+    dir: Temporary,
+    text: String,
+}
+
+impl ImageScript {
+    /// Returns `None` if `subject` does not run in an image.
+    pub(super) fn create(subject: &Subject) -> io::Result<Option<ImageScript>> {
+        let (executable, loader) = (subject.executable.as_path(), subject.loader.as_deref());
+        let Some(image) = loader
+            .into_iter()
+            .chain([executable])
+            .find_map(Image::containing)
+        else {
+            return Ok(None);
+        };
+        let dir = private_directory(&std::env::temp_dir())?;
+        let (sysroot, commands) = image_links::create(&dir.0, &image, executable, loader)?;
+        let text =
+            SCRIPT.replace("sysroot /", &format!("sysroot {}", sysroot.display())) + &commands;
+        Ok(Some(ImageScript { dir, text }))
+    }
+
+    fn announce(&self, print: fn(&str)) -> io::Result<()> {
+        let path = self.dir.0.join("init.gdb");
+        fs::write(&path, &self.text)?;
+        print(&format!(
+            "The program is in an image, so first run this in gdb: source {}",
+            path.display()
+        ));
+        Ok(())
+    }
+}
+
 impl Frontend {
     pub(super) fn open(
         self,
         executable: &Path,
+        image_script: Option<&ImageScript>,
         print: fn(&str),
     ) -> io::Result<(Accept, Option<GdbThread>)> {
         match self {
-            Frontend::Listen(address) => Ok((listen(address.0, print)?, None)),
-            Frontend::Gdb(program, args) => {
-                prepare_gdb(&program, &args, executable).map(|(accept, gdb)| (accept, Some(gdb)))
+            Frontend::Listen(address) => {
+                image_script.map_or(Ok(()), |it| it.announce(print))?;
+                Ok((listen(address.0, print)?, None))
             }
+            Frontend::Gdb(program, args) => prepare_gdb(&program, &args, executable, image_script)
+                .map(|(accept, gdb)| (accept, Some(gdb))),
         }
     }
 }
@@ -155,26 +198,11 @@ fn listen(endpoint: Endpoint, print: fn(&str)) -> io::Result<Accept> {
     })
 }
 
-/// Returns [`SCRIPT`], and the settings with which gdb finds the debug files and sources in an image.
-fn script_for(executable: &Path) -> String {
-    let root = squall_image::Image::containing(executable).map(|it| it.cached_root());
-    // An exported run chooses part of the path, which must not become a command.
-    match root
-        .as_deref()
-        .and_then(Path::to_str)
-        .filter(|it| !it.contains(char::is_control))
-    {
-        Some(root) => format!(
-            "{SCRIPT}set debug-file-directory {root}/usr/lib/debug:/usr/lib/debug\nset directories {root}\n"
-        ),
-        None => SCRIPT.into(),
-    }
-}
-
 fn prepare_gdb(
     program: &Path,
     args: &[OsString],
     executable: &Path,
+    image_script: Option<&ImageScript>,
 ) -> io::Result<(Accept, GdbThread)> {
     let parent = std::env::temp_dir();
     let failed = || {
@@ -186,7 +214,7 @@ fn prepare_gdb(
     let dir = private_directory(&parent).map_err(failed())?;
     let (script, socket) = (dir.0.join("init.gdb"), dir.0.join("socket"));
     let listener = UnixListener::bind(&socket).map_err(failed())?;
-    fs::write(&script, script_for(executable))?;
+    fs::write(&script, image_script.map_or(SCRIPT, |it| it.text.as_str()))?;
     let mut gdb = Command::new(program);
     gdb.args(["-q", "-ix"]).arg(script).arg(executable);
     gdb.args(["-ex", &format!("target remote {}", socket.display())])

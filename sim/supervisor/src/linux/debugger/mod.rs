@@ -7,6 +7,7 @@
 mod attachment;
 mod connection;
 mod frontend;
+mod image_links;
 mod loader;
 mod points;
 mod registers;
@@ -23,6 +24,7 @@ pub(super) use survey::Moment;
 pub use survey::{Failure, Subject, Survey};
 
 use attachment::{Observer, lock, observing};
+use frontend::ImageScript;
 use session::Session;
 use std::{
     io,
@@ -57,7 +59,8 @@ pub fn serve<T>(
     console: Console,
     mut replay: impl FnMut() -> T,
 ) -> io::Result<Outcome<T>> {
-    let (accept, gdb) = frontend.open(&subject.executable, console.print)?;
+    let image_script = ImageScript::create(&subject)?;
+    let (accept, gdb) = frontend.open(&subject.executable, image_script.as_ref(), console.print)?;
     let session = Arc::new(Mutex::new(Session::new(subject, accept, console)));
     let replayed = loop {
         let result = observing(Observer::Session(session.clone()), &mut replay);

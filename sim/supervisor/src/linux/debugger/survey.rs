@@ -91,6 +91,8 @@ pub(super) enum Destination {
 pub struct Subject {
     pub(super) host: String,
     pub(super) executable: PathBuf,
+    /// The dynamic loader's path on the host.
+    pub(super) loader: Option<PathBuf>,
     pid: Option<u32>,
     pub(super) auxiliary_vector: AuxiliaryVector,
     pub(super) start: Destination,
@@ -109,8 +111,8 @@ impl Subject {
 #[derive(Default)]
 pub struct Survey {
     processes: BTreeMap<Identity, Activity>,
-    /// The vector of each executable, which is loaded at the same addresses every time.
-    vectors: BTreeMap<PathBuf, AuxiliaryVector>,
+    /// The vector and the loader of each executable, which is loaded at the same addresses every time.
+    vectors: BTreeMap<PathBuf, (AuxiliaryVector, Option<PathBuf>)>,
     failures: Vec<Failure>,
 }
 
@@ -137,7 +139,12 @@ impl Survey {
         }
         self.processes.insert(process.clone(), turn);
         // The first process of an executable is not a fork, so this is its first instruction.
-        let read = || AuxiliaryVector::read(Inspector::of(&thread.traced)).unwrap_or_default();
+        let read = || {
+            let inspector = Inspector::of(&thread.traced);
+            let vector = AuxiliaryVector::read(inspector).unwrap_or_default();
+            let loader = vector.loader().and_then(|at| inspector.file_at(at));
+            (vector, loader)
+        };
         self.vectors
             .entry(process.executable.clone())
             .or_insert_with(read);
@@ -197,11 +204,13 @@ impl Survey {
         });
         let (executable, activity) =
             best.ok_or_else(|| self.describe_absence(host, process, at))?;
+        let (auxiliary_vector, loader) = self.vectors[executable].clone();
         Ok(Subject {
             host: host.to_string(),
             executable: executable.to_path_buf(),
             pid,
-            auxiliary_vector: self.vectors[executable].clone(),
+            loader,
+            auxiliary_vector,
             start: failure.map_or(Destination::Time(at), |it| Destination::Failure(it.at)),
             end: activity.last,
         })
