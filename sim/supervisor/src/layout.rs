@@ -24,6 +24,9 @@ const TLS_FILES: [&str; 7] = [
     "/etc/ssl/openssl.cnf",
 ];
 
+/// The directory in a layout that has the host's files with which shared volumes start.
+pub(crate) const SHARED_SEEDS: &str = "/opt/squall/shared";
+
 /// The file name of the library that the Antithesis SDKs load. Squall supplies it in every directory.
 pub(crate) const SDK_LIBRARY: &str = "libvoidstar.so";
 
@@ -41,7 +44,7 @@ pub(crate) fn is_system_path(at: &str) -> bool {
 /// is the same on all nodes.
 pub(crate) fn seed_path(volume: &VolumeMount) -> String {
     match &volume.kind {
-        VolumeKind::Shared(name) => format!("/opt/squall/shared/{name}"),
+        VolumeKind::Shared(name) => format!("{SHARED_SEEDS}/{name}"),
         VolumeKind::Disk | VolumeKind::Memory => volume.at.trim_end_matches('/').to_string(),
     }
 }

@@ -212,9 +212,13 @@ impl FileSystem {
         origin.map(|it| it.open(&self.outside, status)).transpose()
     }
 
-    /// Opens a directory. One that `may_change` is put in its layer, so that it can be synced.
+    /// Opens a directory. It is put in its layer, so that it can be synced, if it is in a volume or
+    /// the caller `may_change` it.
     pub(crate) fn open_dir(&self, path: &str, may_change: bool) -> Result<Directory, Errno> {
-        if may_change && self.writable(path).is_ok() {
+        if self
+            .writable(path)
+            .is_ok_and(|(_, inner)| may_change || !is_in_root_layer(&inner))
+        {
             self.adopt(path)?;
         }
         match self.find(path)? {

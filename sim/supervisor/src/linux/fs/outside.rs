@@ -13,7 +13,7 @@ use super::{
 };
 use crate::{
     host,
-    layout::{Layout, SDK_LIBRARY, below, is_sdk_library, seed_path},
+    layout::{Layout, SDK_LIBRARY, SHARED_SEEDS, below, is_sdk_library, seed_path},
     linux::{
         objects::{Device, Object, ReadOnlyFile, Status, errno_of},
         sys::pages::PAGE,
@@ -227,7 +227,9 @@ impl Outside {
             } else {
                 self.volume_owner()
             };
-            (status.mode, status.links) = (status.mode | 0o200, 1);
+            // The nodes that share a copy may have different users.
+            let writers = below(path, SHARED_SEEDS).map_or(0o200, |_| 0o222);
+            (status.mode, status.links) = (status.mode | writers, 1);
         }
         if let (Entry::Host(_, file), Some(times)) = (entry, &self.project_times) {
             status.modified = times.modified(path, &file).unwrap_or(status.modified);
