@@ -147,7 +147,11 @@ fn a_saved_run_depends_on_the_digest_and_on_no_location() {
         0,
         "crash",
     );
-    project.expect("sweep x.yaml --count 1 --reports old", 1, "regression");
+    project.expect(
+        "sweep x.yaml --count 1 --reports old",
+        1,
+        "crash seed 0: invalid",
+    );
 
     let new = project.save_image("elsewhere/app.tar", "works");
     project.expect(
@@ -155,7 +159,7 @@ fn a_saved_run_depends_on_the_digest_and_on_no_location() {
         0,
         &format!("{old} -> sh in the image {new}"),
     );
-    project.expect("sweep x.yaml --count 1", 0, "2 passed");
+    project.expect("sweep x.yaml --count 1", 0, "\n crash ");
 }
 
 #[test]
