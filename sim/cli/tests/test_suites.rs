@@ -24,6 +24,36 @@ fn twice(work: impl Fn() + Sync) { thread::scope(|it| { it.spawn(&work); it.spaw
 }
 "#;
 
+const SUSPECT_TESTS: &str = r#"
+use std::{sync::{Arc, Mutex, mpsc}, thread, time::Duration};
+fn pause(ms: u64) { thread::sleep(Duration::from_millis(ms)) }
+#[test] fn lost() {
+    let slot = Arc::new(Mutex::new(None::<u8>));
+    let shared = slot.clone();
+    thread::spawn(move || { pause(1); let value = *shared.lock().unwrap(); value.unwrap() });
+    *slot.lock().unwrap() = Some(1);
+    pause(100)
+}
+#[test] fn needs_file() { std::fs::read(env!("OUTSIDE")).unwrap(); }
+#[test] fn ok_channel() {
+    let (sender, receiver) = mpsc::channel();
+    thread::spawn(move || sender.send(1).unwrap());
+    pause(1);
+    drop(receiver);
+    pause(100)
+}
+#[test] fn ok_deliberate() { thread::spawn(|| panic!("on purpose")); pause(100) }
+#[test] fn ok_dropped() { let it = thread::spawn(|| panic!("on purpose")); pause(1); drop(it); pause(100) }
+"#;
+
+const CTEST_FILE: &str = r#"
+add_test(colour /bin/sh -c [[printf '\033[0;32m[  PASSED  ] \033[m0 tests.\n']])
+add_test(fixture /bin/true)
+add_test(skips /bin/echo "[  SKIPPED ]")
+set_tests_properties(fixture PROPERTIES FIXTURES_SETUP db)
+set_tests_properties(skips PROPERTIES FIXTURES_REQUIRED db SKIP_REGULAR_EXPRESSION SKIPPED)
+"#;
+
 const GO_TESTS: &str = r#"package a
 import "testing"
 var shared int
@@ -161,6 +191,44 @@ fn go_tests_are_found_behind_make_and_run_with_the_race_detector() {
     );
     let found = rows(&dir, "--count 8 -- go test -run DataRace", 1);
     assert!(with_failure(&dir, &found[0], "replay", 1).contains("data-race"));
+}
+
+#[test]
+#[ignore = "exhaustive; CI runs it"]
+fn explored_tests_do_not_outweigh_a_failure_or_a_new_panic() {
+    let outside = tempfile::NamedTempFile::new().unwrap();
+    let build = format!(
+        "OUTSIDE={} rustc --edition 2021 -g --test suite.rs",
+        outside.path().display()
+    );
+    let dir = project(&[("suite.rs", SUSPECT_TESTS)], &build);
+    for (test, count, reason) in [
+        ("lost", 20, "a detached thread panicked at suite.rs:7"),
+        ("needs_file", 4, "outside the project"),
+    ] {
+        let found = rows(&dir, &format!("--count {count} -- ./suite ok_ {test}"), 4);
+        let expected = format!("{test}=unknown ok_channel=pass ok_deliberate=pass ok_dropped=pass");
+        assert_eq!(results(&found), expected);
+        assert!(
+            found[0]["summary"].to_string().contains(reason),
+            "{found:?}"
+        );
+    }
+}
+
+#[test]
+#[ignore = "needs ctest; CI runs it"]
+fn neither_colour_nor_a_fixture_hides_a_skip() {
+    let dir = project(&[("CTestTestfile.cmake", CTEST_FILE)], ":");
+    let output = squall(dir.path(), &["test", "--count=1", "--", "ctest"]);
+    let text = String::from_utf8_lossy(&output.stdout);
+    for (test, is_skipped) in [("colour", true), ("fixture", false), ("skips", true)] {
+        assert_eq!(
+            text.contains(&format!("{test}: skipped")),
+            is_skipped,
+            "{text}"
+        );
+    }
 }
 
 #[test]

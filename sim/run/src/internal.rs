@@ -7,10 +7,11 @@ pub use crate::host_inputs::HostInputs;
 pub use crate::link_survey::Links;
 pub use crate::pauses::{PauseFn, Resumption};
 pub use crate::pins::{pinned, pins_for_worker};
+pub use crate::test_observations::{
+    PanicFate, missing_file, missing_files, thread_panic, thread_panics, unavailable_call,
+    unavailable_calls,
+};
 pub use crate::trial::{
     CLOCK_RESTORED, COMMANDS_FROZEN, COMMANDS_THAWED, Cut, CutKind, Freeze, Stop, Trial,
     frozen_periods,
-};
-pub use crate::unavailable_calls::{
-    missing_file, missing_files, unavailable_call, unavailable_calls,
 };

@@ -3,7 +3,7 @@
 use crate::run::Recording;
 use serde::{Deserialize, Serialize};
 use squall_history::Entry;
-use squall_run::internal::{missing_files, unavailable_calls};
+use squall_run::internal::{PanicFate, missing_files, thread_panics, unavailable_calls};
 use squall_scenario::internal::{Places, held_places};
 use std::collections::BTreeSet;
 
@@ -18,6 +18,10 @@ pub(crate) struct TestFacts {
     pub(crate) unavailable: BTreeSet<String>,
     /// The files that a failed test has not found, although this computer has them.
     pub(crate) hidden: Vec<String>,
+    /// The places at which threads of a passing test died of a panic that it may have received.
+    pub(crate) received_panics: BTreeSet<String>,
+    /// The places of the panics that nothing can have received.
+    pub(crate) lost_panics: BTreeSet<String>,
     /// The lines of standard output, if they were requested and are complete.
     pub(crate) output: Vec<String>,
 }
@@ -38,6 +42,8 @@ impl TestFacts {
                 .into_iter()
                 .filter(|it| std::path::Path::new(it).is_file())
                 .collect(),
+            received_panics: thread_panics(history, PanicFate::Received),
+            lost_panics: thread_panics(history, PanicFate::Lost),
             output: lines.into_iter().map(|it| it.text).collect(),
         }
     }

@@ -24,12 +24,14 @@ struct Totals {
     /// True if Go tests, which may each have one goroutine, have been explored in parallel.
     has_parallel_pass: bool,
     has_unexplored_runtime: bool,
+    has_suspect: bool,
 }
 
 impl Totals {
     fn add(&mut self, build: &Build<'_>) {
         let is_go = build.tests.program.files.runner == Some(Runner::Go);
         for (unit, row) in build.tests.units.iter().zip(&build.rows) {
+            self.has_suspect |= unit.is_suspect();
             self.schedules += row.schedules + row.race_schedules;
             self.has_unexplored_runtime |= unit.places.unexplored_runtime().is_some();
             match unit.scope == Scope::Together {
@@ -45,7 +47,7 @@ impl Totals {
 
     fn is_idle(&self) -> bool {
         let idle = self.count(TestVerdict::Skip) + self.count(TestVerdict::SingleThreaded);
-        idle == self.verdicts.len() && !self.has_parallel_pass
+        idle == self.verdicts.len() && !self.has_parallel_pass && !self.has_suspect
     }
 
     /// Returns the reason why these tests do not pass even if none has failed.
@@ -57,6 +59,8 @@ impl Totals {
             "the search stopped at --max-fail"
         } else if is_unfinished {
             "the budget ended before every test had run. Raise --budget, or select fewer tests"
+        } else if self.has_suspect {
+            "a test or its thread failed, which may be a bug. Fix what its row reports, or leave it out"
         } else if self.count(TestVerdict::Skip) == self.verdicts.len() {
             "the program ran no tests. Check the arguments that select them"
         } else if self.is_idle() {
@@ -206,8 +210,9 @@ impl<'a> Build<'a> {
     fn absorb(&mut self, mut race: Build<'_>) {
         self.rows.extend(race.rows.drain(race.tests.units.len()..));
         for (unit, other) in race.tests.units.iter().zip(race.rows) {
-            let own = self.rows.iter_mut().find(|it| it.name == other.name);
-            let row = own.expect("the ordinary build has every test");
+            let own = self.rows.iter().position(|it| it.name == other.name);
+            let index = own.expect("the ordinary build has every test");
+            let row = &mut self.rows[index];
             (row.race_schedules, row.seconds) = (other.schedules, row.seconds + other.seconds);
             if row.result == TestVerdict::Fail {
                 continue;
@@ -218,6 +223,10 @@ impl<'a> Build<'a> {
                 (row.fingerprint, row.replay) = (other.fingerprint, other.replay);
             } else if let Stage::Ended(TestVerdict::Unknown, reason) = &unit.stage {
                 row.summary += &format!("; no result with -race: {reason}");
+                if unit.has_excused_failure {
+                    row.result = TestVerdict::Unknown;
+                    self.tests.units[index].has_excused_failure = true;
+                }
             } else if row.result == TestVerdict::Pass && other.schedules > 0 {
                 row.summary += &format!("; {} more with -race", other.schedules);
             }

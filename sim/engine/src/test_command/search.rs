@@ -377,15 +377,24 @@ impl Tests<'_> {
         log: &mut RecordLog,
     ) -> Result<(), Error> {
         let (files, is_command) = (self.program.files, self.is_command(index));
-        self.may_run_together &= !matches!(finding, Finding::Failed(_) | Finding::Unusable(_));
+        self.may_run_together &= !matches!(
+            finding,
+            Finding::Failed(_) | Finding::Excused(_) | Finding::Unusable(_)
+        );
         let unit = &mut self.units[index];
+        unit.has_excused_failure |=
+            matches!(finding, Finding::Excused(_) | Finding::DependsOnOrder);
         let is_too_long = unit.scope == Scope::Together
             && (run.record.cpu_s * 1e3 > TOGETHER_MAX_MS as f64
                 || run.record.sim_s > files.command.timeout.as_secs_f64() / 2.0);
         match finding {
             Finding::CutOff => return Ok(()),
-            Finding::Unusable(_) if is_command => return self.undecided(index, run.record, log),
-            Finding::Unusable(reason) => unit.end(TestVerdict::Unknown, reason),
+            Finding::Excused(_) | Finding::Unusable(_) if is_command => {
+                return self.undecided(index, run.record, log);
+            }
+            Finding::Excused(reason) | Finding::Unusable(reason) => {
+                unit.end(TestVerdict::Unknown, reason)
+            }
             Finding::DependsOnOrder => unit.end(
                 TestVerdict::Unknown,
                 "it fails alone but passes in the whole program, so it depends on another test",
@@ -419,6 +428,8 @@ impl Tests<'_> {
             return Ok(());
         }
         unit.places.merge(run.test.places);
+        unit.usual_panics.extend(run.test.received_panics);
+        unit.usual_panics.extend(run.test.lost_panics);
         let has_threads = unit.places.is_concurrent() || unit.places.unexplored_runtime().is_some();
         if unit.places.is_concurrent() && number + 1 < UNDISTURBED_RUNS {
             unit.stage = Stage::Profile(number + 1);
@@ -459,6 +470,8 @@ impl Tests<'_> {
         unit.schedules += usize::from(!record.is_empty_run());
         unit.held.extend(run.test.held);
         let Schedule { seed, number, .. } = schedule;
+        let new = run.test.lost_panics.difference(&unit.usual_panics);
+        unit.new_panics.extend(new.map(|it| (seed, it.clone())));
         let summary = format!("failed at schedule {number} (seed {seed})");
         if self.record(index, record, (number, summary), log)? {
             self.terms.count_failures(1);

@@ -30,6 +30,8 @@ pub(super) enum Finding {
     Failed(u64),
     /// The test passes only after other tests.
     DependsOnOrder,
+    /// The test failed, but the simulation or the build may be at fault, for this reason.
+    Excused(String),
     /// The run shows nothing about the test, for this reason.
     Unusable(String),
 }
@@ -125,22 +127,23 @@ impl Undisturbed<'_> {
         run: &SeedRun,
         cutoff: Option<Duration>,
     ) -> Option<Finding> {
-        let unusable = |reason: &str| Some(Finding::Unusable(reason.to_string()));
+        let excused = |reason: &str| Some(Finding::Excused(reason.to_string()));
         let has = |kind| has(&run.record, kind);
         let missing = Vec::from_iter(run.test.unavailable.difference(&self.harmless).cloned());
         if has(IncidentKind::DataRace) || has(IncidentKind::Sanitizer) {
             return None;
+        } else if *scope == Scope::Together && has(IncidentKind::HungTest) {
+            let reason = "the tests take longer than --simulated-timeout";
+            return Some(Finding::Unusable(reason.to_string()));
         } else if self.files.detects_races {
             // For example, the detector changes the number of allocations.
-            return unusable("it fails in that build, but without a data race");
-        } else if *scope == Scope::Together && has(IncidentKind::HungTest) {
-            return unusable("the tests take longer than --simulated-timeout");
+            return excused("it fails in that build, but without a data race. Add -race=false");
         } else if let Some(path) = run.test.hidden.first().filter(|_| *scope != Scope::Program) {
-            return unusable(&format!(
+            return excused(&format!(
                 "it fails after looking for {path}, which is outside the project. Add --mount"
             ));
         } else if !missing.is_empty() {
-            return unusable(&format!(
+            return excused(&format!(
                 "it fails after calls that Squall does not provide: {}",
                 missing.join(", ")
             ));

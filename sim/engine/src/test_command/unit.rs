@@ -88,6 +88,12 @@ pub(super) struct Unit {
     pub(super) known_failures: usize,
     pub(super) held: BTreeSet<String>,
     pub(super) failure: Option<Failure>,
+    /// True if the test has failed, but perhaps only because of the way in which Squall runs it.
+    pub(super) has_excused_failure: bool,
+    /// The places at which threads panicked in the undisturbed runs, and so on purpose.
+    pub(super) usual_panics: BTreeSet<String>,
+    /// The seed and the place of each other panic of a detached thread.
+    pub(super) new_panics: BTreeSet<(u64, String)>,
 }
 
 impl Unit {
@@ -108,6 +114,9 @@ impl Unit {
             known_failures: 0,
             held: BTreeSet::new(),
             failure: None,
+            has_excused_failure: false,
+            usual_panics: BTreeSet::new(),
+            new_panics: BTreeSet::new(),
         }
     }
 
@@ -151,6 +160,11 @@ impl Unit {
         self.stage = Stage::Ended(verdict, reason.into());
     }
 
+    /// Returns whether the test or one of its threads has failed in a way that need not be a bug.
+    pub(super) fn is_suspect(&self) -> bool {
+        self.has_excused_failure || !self.new_panics.is_empty()
+    }
+
     /// Returns the test's result. `is_out_of_time` is true if the budget ended the search.
     pub(super) fn row(&self, program: &str, is_out_of_time: bool) -> TestRow {
         let (result, summary) = self.verdict(is_out_of_time);
@@ -174,6 +188,12 @@ impl Unit {
     fn verdict(&self, is_out_of_time: bool) -> (TestVerdict, String) {
         if let Some(failure) = &self.failure {
             return (TestVerdict::Fail, failure.summary.clone());
+        } else if let Some((seed, place)) = self.new_panics.first() {
+            let summary = format!(
+                "a detached thread panicked at {place} with seed {seed}, but in no undisturbed \
+                 run. Join that thread, and check its result"
+            );
+            return (TestVerdict::Unknown, summary);
         }
         let (schedules, held) = (plural(self.schedules, "schedule"), self.held.len());
         let places = plural(self.places.len(), "place");
@@ -198,8 +218,8 @@ impl Unit {
             (_, Some(runtime), _) => (
                 TestVerdict::Unknown,
                 format!(
-                    "{schedules} passed, but Squall cannot hold a thread in code that {runtime} \
-                     runs. Use a race finder for that language"
+                    "{schedules} showed no failure, but Squall cannot hold a thread in code that \
+                     {runtime} runs. Use a race finder for that language"
                 ),
             ),
             (Stage::Profile(0), ..) if self.spent_ms > 0 => {

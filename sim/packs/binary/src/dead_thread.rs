@@ -48,7 +48,7 @@ pub(crate) struct DeadThread {
     /// The error, with its values.
     pub(crate) error: String,
     /// The file and the line.
-    place: Option<String>,
+    pub(crate) place: Option<String>,
     /// The type of the error and the place, which are the same for every seed.
     identity: Identity,
     output: Vec<String>,

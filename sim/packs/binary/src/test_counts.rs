@@ -2,7 +2,7 @@
 
 use crate::crash::pattern;
 use regex_lite::Regex;
-use std::sync::LazyLock;
+use std::{collections::BTreeSet, sync::LazyLock};
 
 /// The lines with which Go, Rust, pytest, unittest, Node, Mocha, Jest, JUnit, GoogleTest, ctest
 /// and TAP report that tests did not run.
@@ -10,7 +10,7 @@ static NONE_RAN: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
         r"^(testing: warning: no tests to run|test result: ok\. 0 passed;|Ran 0 tests in|",
         r"[#ℹ] pass 0$| +0 passing|Tests: +(\d+ (skipped|todo), )+\d+ total|",
-        r"OK \(0 tests\)$|\[ +0 tests successful +\]|\[  PASSED  \] 0 tests|1\.\.0( #|$)|",
+        r"OK \(0 tests\)$|\[ +0 tests successful +\]|1\.\.0( #|$)|",
         r"No tests were found!!!| *\d+/\d+ Test +#\d+: .*\*\*\*(Skipped|Not Run \(Disabled\))|",
         r"[= ]*(no tests ran|\d+ warnings?|\d+ (skipped|deselected)(, \d+ (deselected|warnings?))*) in [\d.]+s)",
     ))
@@ -19,7 +19,7 @@ static NONE_RAN: LazyLock<Regex> = LazyLock::new(|| {
 static SOME_RAN: LazyLock<Regex> = LazyLock::new(|| {
     pattern(concat!(
         r"^(test result: |[= ]*\d+ (passed|failed).* in [\d.]+s|",
-        r"OK \(\d+ tests?\)$|\[ +\d+ tests successful +\]|\[  PASSED  \] \d+ test|",
+        r"OK \(\d+ tests?\)$|\[ +\d+ tests successful +\]|",
         r" *\d+/\d+ Test +#\d+: .* Passed |",
         r"[#ℹ] pass \d+$| +\d+ passing|Tests: .*\d+ passed)",
     ))
@@ -38,6 +38,13 @@ static ALL_PASSED: LazyLock<Regex> = LazyLock::new(|| {
     pattern(r"^(test result: ok\. |[= ]*\d+ passed.* in [\d.]+s|Ran \d+ tests? in)")
 });
 
+/// GoogleTest's number of passed tests, which may be in colour.
+static GOOGLE_TEST: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"^(?:\x1b\[[\d;]*m)*\[  PASSED  \] (?:\x1b\[m)?(\d+) test"));
+
+static CTEST_SKIP: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"^ *\d+/\d+ Test +#\d+: (.*) \.*\*\*\*Skipped"));
+
 static GO_RESULT: LazyLock<Regex> = LazyLock::new(|| pattern(r"^( *)--- (?:PASS|FAIL|(SKIP)): "));
 
 /// The lines with unittest's total, and with the number of those that it skipped.
@@ -53,6 +60,7 @@ pub(crate) struct TestCounts {
     /// True if no totals of a pass have followed the last failure.
     ends_with_failure: bool,
     has_skipped: bool,
+    ctest_skips: BTreeSet<String>,
     /// A lower bound of the number of tests that ran.
     ran: u64,
     /// The indentation of the last Go test if it ran. It does not count if subtests follow.
@@ -78,6 +86,13 @@ impl TestCounts {
         self.has_go_failure |= line.starts_with("--- FAIL: ");
         if NONE_RAN.is_match(line) {
             self.skip(0);
+            let name = CTEST_SKIP.captures(line).map(|it| it[1].to_string());
+            self.ctest_skips.extend(name);
+        } else if let Some(total) = GOOGLE_TEST.captures(line) {
+            match &total[1] {
+                "0" => self.skip(0),
+                _ => self.ran += 1,
+            }
         } else if let Some(result) = GO_RESULT.captures(line) {
             let depth = result[1].len();
             let parents = u64::from(self.go_depth.take().is_some_and(|it| it < depth));
@@ -115,6 +130,11 @@ impl TestCounts {
 
     pub(crate) fn ran_no_tests(&self) -> bool {
         self.has_skipped && self.ran == 0 && !self.has_passed
+    }
+
+    /// Returns whether ctest has skipped the test `name`. Its fixtures still count as tests that ran.
+    pub(crate) fn has_ctest_skipped(&self, name: &str) -> bool {
+        self.ctest_skips.contains(name)
     }
 
     /// Returns whether the output shows a test that ran.

@@ -287,7 +287,9 @@ impl TestRun<'_> {
         }
         drop(running);
         let mut transcript = lock(&transcript);
-        let is_empty = transcript.ran_no_tests();
+        let selected = self.node.selected_test();
+        let is_empty = transcript.ran_no_tests()
+            || selected.is_some_and(|it| transcript.counts.has_ctest_skipped(it));
         let mut incident = match exit {
             // A script may have dropped the exit code of a failed runner.
             Some(Exit::Code(code))
@@ -299,6 +301,9 @@ impl TestRun<'_> {
                 let failure = death.filter(|_| !self.was_disturbed());
                 if let Some(incident) = failure.or_else(|| transcript.hidden_skips()) {
                     self.monitor.record(incident);
+                }
+                for panic in transcript.threads.panics() {
+                    self.node.reporter.report(panic);
                 }
                 let event = if is_empty { TEST_EMPTY } else { TEST_PASSED };
                 self.node.reporter.report(events::observation(event.name()));

@@ -6,7 +6,8 @@ use crate::{
     dead_thread::DeadThread,
 };
 use regex_lite::Regex;
-use squall_history::Incident;
+use squall_history::{Incident, Observation};
+use squall_run::internal::{PanicFate, thread_panic};
 use squall_supervisor::{ProcessEvent, host};
 use std::{collections::BTreeSet, path::Path, sync::LazyLock};
 
@@ -23,6 +24,10 @@ static DELIBERATE: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"\n +(raise \w|.*\b1 ?//? ?0\b).*\n([ ~^]+\n)?\w"));
 
 static RUST_ASSERTION: LazyLock<Regex> = LazyLock::new(|| pattern(r"\b(debug_)?assert!\("));
+
+/// The statement or the error with which a worker commonly ends once its test has dropped a channel.
+static CLOSED_CHANNEL: LazyLock<Regex> =
+    LazyLock::new(|| pattern(r"\.(send\(.*\)|recv\(\))\.(unwrap|expect)\(|: (Send|Recv)Error\b"));
 
 /// The warning with which pytest replaces Python's report.
 static PYTEST_WARNING: LazyLock<Regex> =
@@ -41,6 +46,8 @@ enum Cause {
 #[derive(Default)]
 pub(crate) struct TestThreads {
     deaths: Vec<(Cause, DeadThread)>,
+    /// The place and the process of each other Rust panic, and its fate unless that process catches one.
+    panics: BTreeSet<(String, u32, PanicFate)>,
     /// The processes that have caught a panic, as `should_panic` does.
     catchers: BTreeSet<u32>,
     /// The lines of pytest's current warning.
@@ -60,7 +67,7 @@ impl TestThreads {
                 name,
                 function,
                 place,
-                is_detached: true,
+                is_detached,
                 is_failed_check,
                 ..
             } => {
@@ -75,8 +82,19 @@ impl TestThreads {
                             .at_line(path, line, source.as_deref()),
                         (None, None) => DeadThread::unreported(name, function),
                     };
-                if is_failed_check || is_assertion || (source.is_none() && is_bug(&thread.error)) {
+                let is_failure =
+                    is_failed_check || is_assertion || (source.is_none() && is_bug(&thread.error));
+                let is_shutdown = CLOSED_CHANNEL.is_match(report)
+                    || source.is_some_and(|it| CLOSED_CHANNEL.is_match(&it));
+                if is_detached && is_failure {
                     self.add(Cause::Panic(pid), thread);
+                } else if !is_shutdown {
+                    let place = thread.place.unwrap_or_else(|| "an unknown place".into());
+                    let fate = match is_detached {
+                        true => PanicFate::Lost,
+                        false => PanicFate::Received,
+                    };
+                    self.panics.insert((place, pid, fate));
                 }
             }
             ProcessEvent::PanicCaught => _ = self.catchers.insert(pid),
@@ -116,6 +134,16 @@ impl TestThreads {
         if self.deaths.iter().filter(|it| it.0 == cause).count() < DEATHS_MAX {
             self.deaths.push((cause, thread));
         }
+    }
+
+    /// Returns the Rust panics that may be deliberate. Only other runs of the test can show that.
+    pub(crate) fn panics(&self) -> impl Iterator<Item = Observation> {
+        self.panics
+            .iter()
+            .map(|(place, pid, fate)| match self.catchers.contains(pid) {
+                true => thread_panic(place, PanicFate::Received),
+                false => thread_panic(place, *fate),
+            })
     }
 
     /// Returns the first death that is a failure. `has_runner` is true if a runner has passed a test.

@@ -1,4 +1,4 @@
-//! Records the calls of a test that failed because the simulation does not provide them.
+//! Records the facts about a test that do not decide its run, but matter in comparison with others.
 
 use squall_history::{Entry, Observation, View};
 use std::collections::BTreeSet;
@@ -26,6 +26,35 @@ pub fn missing_file(path: &str) -> Observation {
 /// Returns the paths that [`missing_file`] has recorded in `history`.
 pub fn missing_files(history: &[Entry]) -> BTreeSet<String> {
     recorded(history, FILE_PREFIX)
+}
+
+/// What became of a panic that ended a thread of a passing test.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum PanicFate {
+    /// The test may have received it.
+    Received,
+    /// Nothing can have received it.
+    Lost,
+}
+
+impl PanicFate {
+    fn prefix(self) -> &'static str {
+        match self {
+            PanicFate::Received => "panic:",
+            PanicFate::Lost => "lost-panic:",
+        }
+    }
+}
+
+/// Returns the observation that a thread of a passing test has died of a panic at `place`.
+pub fn thread_panic(place: &str, fate: PanicFate) -> Observation {
+    let place = format!("{}{place}", fate.prefix());
+    Observation::Reached { place }
+}
+
+/// Returns the places that [`thread_panic`] has recorded in `history` with this `fate`.
+pub fn thread_panics(history: &[Entry], fate: PanicFate) -> BTreeSet<String> {
+    recorded(history, fate.prefix())
 }
 
 fn recorded(history: &[Entry], prefix: &str) -> BTreeSet<String> {
