@@ -11,7 +11,7 @@ nice -n 19 cargo test --workspace --locked --lib --no-fail-fast "${ignored[@]}" 
 unit_tests=$!
 trap 'kill "$unit_tests" 2>/dev/null || true; rm -rf "$work"' EXIT
 
-install_debian gdb golang-go openjdk-17-jdk-headless python3-pytest
+install_debian cmake gdb golang-go openjdk-17-jdk-headless python3-pytest
 fetch_etcd
 # The default tests run the debug build of `squall`. These run the one that users get, which is several times faster.
 build_release
