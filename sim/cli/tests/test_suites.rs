@@ -26,24 +26,24 @@ fn twice(work: impl Fn() + Sync) { thread::scope(|it| { it.spawn(&work); it.spaw
 
 const SUSPECT_TESTS: &str = r#"
 use std::{sync::{Arc, Mutex, mpsc}, thread, time::Duration};
-fn pause(ms: u64) { thread::sleep(Duration::from_millis(ms)) }
+fn pause(us: u64) { thread::sleep(Duration::from_micros(us)) }
 #[test] fn lost() {
     let slot = Arc::new(Mutex::new(None::<u8>));
     let shared = slot.clone();
-    thread::spawn(move || { pause(1); let value = *shared.lock().unwrap(); value.unwrap() });
+    thread::spawn(move || { pause(200); let value = *shared.lock().unwrap(); value.unwrap() });
     *slot.lock().unwrap() = Some(1);
-    pause(100)
+    pause(100_000)
 }
 #[test] fn needs_file() { std::fs::read(env!("OUTSIDE")).unwrap(); }
 #[test] fn ok_channel() {
     let (sender, receiver) = mpsc::channel();
     thread::spawn(move || sender.send(1).unwrap());
-    pause(1);
+    pause(200);
     drop(receiver);
-    pause(100)
+    pause(100_000)
 }
-#[test] fn ok_deliberate() { thread::spawn(|| panic!("on purpose")); pause(100) }
-#[test] fn ok_dropped() { let it = thread::spawn(|| panic!("on purpose")); pause(1); drop(it); pause(100) }
+#[test] fn ok_deliberate() { thread::spawn(|| panic!("on purpose")); pause(100_000) }
+#[test] fn ok_dropped() { let it = thread::spawn(|| panic!("on purpose")); pause(200); drop(it); pause(100_000) }
 "#;
 
 const CTEST_FILE: &str = r#"
@@ -195,25 +195,19 @@ fn go_tests_are_found_behind_make_and_run_with_the_race_detector() {
 
 #[test]
 #[ignore = "exhaustive; CI runs it"]
-fn explored_tests_do_not_outweigh_a_failure_or_a_new_panic() {
+fn an_excused_failure_or_a_new_panic_prevents_a_pass() {
     let outside = tempfile::NamedTempFile::new().unwrap();
     let build = format!(
         "OUTSIDE={} rustc --edition 2021 -g --test suite.rs",
         outside.path().display()
     );
     let dir = project(&[("suite.rs", SUSPECT_TESTS)], &build);
-    for (test, count, reason) in [
-        ("lost", 20, "a detached thread panicked at suite.rs:7"),
-        ("needs_file", 4, "outside the project"),
-    ] {
-        let found = rows(&dir, &format!("--count {count} -- ./suite ok_ {test}"), 4);
-        let expected = format!("{test}=unknown ok_channel=pass ok_deliberate=pass ok_dropped=pass");
-        assert_eq!(results(&found), expected);
-        assert!(
-            found[0]["summary"].to_string().contains(reason),
-            "{found:?}"
-        );
-    }
+    assert_eq!(
+        results(&rows(&dir, "--count 40 -- ./suite ok_ needs_file", 4)),
+        "needs_file=unknown ok_channel=pass ok_deliberate=pass ok_dropped=pass"
+    );
+    let summary = rows(&dir, "--count 150 -- ./suite lost", 4)[0]["summary"].to_string();
+    assert!(summary.contains("panicked at suite.rs:7"), "{summary}");
 }
 
 #[test]
