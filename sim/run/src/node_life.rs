@@ -39,7 +39,7 @@ impl Lifecycle {
         self.state.lock().was_ever_ready
     }
 
-    /// Reports that the node's job has succeeded. The node then counts as ready, and is no target of
+    /// Reports that the node's job has succeeded. The node then counts as ready, and is not a target of
     /// faults. Its simulated process must stay idle, because a node that exits counts as failed.
     pub fn set_completed(&self) {
         self.state.lock().has_completed = true;

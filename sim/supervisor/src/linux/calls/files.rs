@@ -45,7 +45,7 @@ pub(super) fn open_data(disk: &SimDisk, path: &str, mode: OpenMode) -> io::Resul
 }
 
 /// Opens the regular file at `path` for writing. Its contents are copied from its source first, and
-/// those who read them there continue in the copy.
+/// open files that read them there switch to the copy.
 pub(super) fn open_for_writing(k: &mut Kernel, path: &str) -> Reply<DataFile> {
     let (store, inner) = k.fs.writable(path)?;
     let is_new = k.fs.copy_up(path).map_err(host_error)?;

@@ -1,4 +1,4 @@
-//! Linux's rules for who may use or change a file, and for the owner of a new one.
+//! Linux's rules for the permissions and the owners of files.
 
 use crate::linux::{
     credentials::{Capability, Credentials},

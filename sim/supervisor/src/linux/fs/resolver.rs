@@ -87,7 +87,7 @@ impl Files for &FileSystem {
 }
 
 /// Resolves `path` for `user`, from the directory `start` unless it is absolute. A missing component
-/// is no error, unless `.` or `..` follows it.
+/// is not an error, unless `.` or `..` follows it.
 pub(crate) fn resolve(
     files: &mut impl Files,
     user: &Credentials,
