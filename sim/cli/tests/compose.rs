@@ -104,6 +104,23 @@ fn services_become_roles_without_their_variables_and_commands() {
     );
     expect_exit(&squall(&root, &["lint"]), 0);
 
+    // Only a change that the roles would miss is an error.
+    fs::write(dir.path().join(".env"), "WEB_PORT=8080\nDB_TAG=2\n").unwrap();
+    for (from, to, is_stale) in [
+        ("image: db:", "image: other:", true),
+        ("'files:/files', ", "", true),
+        ("interval: 2s", "interval: 3s", true),
+        ("literal", "changed", false),
+    ] {
+        fs::write(dir.path().join("compose.yaml"), SHOP.replace(from, to)).unwrap();
+        let errors = text(&squall(&root, &["lint"]).stderr);
+        assert_eq!(
+            errors.contains("Compose files have changed"),
+            is_stale,
+            "{from}: {errors}"
+        );
+    }
+
     for (from, to, message) in [
         ("service: db", "service: bd", "`services` has no `bd`"),
         ("5433:", "8080:", "the port 8080 is published twice"),

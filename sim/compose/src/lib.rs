@@ -2,6 +2,7 @@
 //!
 //! Only Squall's own crates use this one. Each error is a message that starts with a file and a line.
 
+mod checksum;
 #[doc(hidden)]
 pub mod internal;
 mod launch;

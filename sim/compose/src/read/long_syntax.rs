@@ -110,6 +110,7 @@ fn volume(item: &Value) -> Result<Value, String> {
         };
         long.apply(item.derive("", Data::Map(vec![entry])));
     }
+    long.written.clone_from(&item.written);
     Ok(with_target(&long, "/", target))
 }
 

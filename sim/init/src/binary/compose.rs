@@ -31,6 +31,8 @@ pub struct ComposeSystem {
     pub files: Vec<PathBuf>,
     /// The files that replace `.env`.
     pub env_files: Vec<PathBuf>,
+    /// The checksum of the keys that the roles repeat.
+    pub checksum: String,
     /// The lines below `nodes`.
     pub roles: String,
     /// The number of nodes.
@@ -105,6 +107,7 @@ impl ComposeDraft {
         if !system.env_files.is_empty() {
             sources += &format!(", env_files: [{}]", list(&system.env_files));
         }
+        sources += &format!(", checksum: {}", quote(&system.checksum));
         let value = |placeholder: &str| match placeholder {
             "NAME" => Some(quote(&system.name)),
             "SOURCES" => Some(sources.clone()),

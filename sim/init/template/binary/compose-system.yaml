@@ -3,7 +3,7 @@ format: 1
 name: @NAME@
 
 # Each run reads the variables and the commands of every `service` from these files, so no secret
-# is stored here. After any other change to them, update the roles below.
+# is stored here. `checksum` detects other changes, which the roles below must follow.
 compose: { @SOURCES@ }
 
 # `publish` forwards ports of localhost on the clients' hosts.

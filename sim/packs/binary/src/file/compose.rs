@@ -1,6 +1,6 @@
 //! The values of `compose`, `service` and `publish`.
 
-use super::values::{HostPath, KeyRule, List};
+use super::values::{HostPath, KeyRule, List, Text};
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
 use squall_scenario::{
@@ -17,6 +17,8 @@ arguments! {
         files: List<HostPath>,
         /// the files with the variables for substitution. If omitted, `.env` beside the first file
         env_files: List<HostPath>,
+        /// the checksum of the keys that the roles repeat. It is an error if those change
+        checksum: Option<Text>,
     }
 }
 

@@ -43,6 +43,14 @@ pub(super) fn load(document: &mut Document, dir: &Path) -> Result<(), Diagnostic
     })?;
     let project =
         project(compose, &document.name.0, dir).map_err(|it| Diagnostic::new(first.place, it))?;
+    let current = project.checksum();
+    if compose.checksum.as_ref().is_some_and(|it| it.0 != current) {
+        let message = "the Compose files have changed in a key that the roles repeat, such as `image` or `volumes`";
+        return Err(Diagnostic::new(first.place, message).help(format!(
+            "make the same change here, and write `checksum: \"{current}\"` in `compose`. To see the \
+             new roles, repeat `squall init` with another directory"
+        )));
+    }
     for (_, role) in &mut document.nodes.0 {
         if let Some(mut service) = role.service.take() {
             complete(role, &mut service, &project)

@@ -63,6 +63,7 @@ pub(super) fn create(dir: &Path, args: &Args) -> Result<String, String> {
     let project = Project::load(&sources, Files::DIRECT)?;
     let translation = translate(&project, &choices, &|path| path_from(dir, path))?;
     let system = ComposeSystem {
+        checksum: project.checksum(),
         name: project.name,
         files: sources.files,
         env_files: sources.env_files,
