@@ -4,6 +4,7 @@ use super::proc_files::{self, ProcEntry};
 pub(super) use crate::linux::fs::Last;
 use crate::linux::{
     abi::Text,
+    credentials::IdKind,
     end::End,
     fs::{self, Files, Location, SDK_FILE, Step, WRITE, parent},
     kernel::{Kernel, Reply, Stop, unsupported},
@@ -234,7 +235,20 @@ fn status_in_proc(k: &Kernel, path: &str, entry: &ProcEntry) -> Status {
         ProcEntry::Directory(_) => (libc::S_IFDIR | 0o555, 0),
         ProcEntry::File(..) | ProcEntry::Text(_) => (libc::S_IFREG | 0o444, 0),
     };
-    Status::fixed(k.fs.outside.inode(path, false), mode, len as u64)
+    // Tools such as `ps` take a process's user from its directory.
+    let process = path
+        .split('/')
+        .nth(2)
+        .and_then(|it| k.settings_of(it.parse().ok()?));
+    let ids = |kind| {
+        process
+            .as_ref()
+            .map_or(0, |it| it.credentials.ids(kind).effective)
+    };
+    Status {
+        owner: [IdKind::User, IdKind::Group].map(ids),
+        ..Status::fixed(k.fs.outside.inode(path, false), mode, len as u64)
+    }
 }
 
 pub(super) fn status_of(k: &mut Kernel, location: &Location) -> Result<Status, Errno> {
