@@ -154,6 +154,11 @@ impl Progress {
     fn set_symptom(&self, kind: &NodeKind, symptom: String) {
         let (program, output) = (describe(kind), self.output.clone());
         let unavailable = self.unavailable.clone();
+        let has_exited = !self.lifecycle.is_first_boot() && !self.lifecycle.has_had_faults();
+        let symptom = match has_exited && kind.ready.is_none() && !kind.is_job {
+            true => "it exited and was restarted".to_string(),
+            false => symptom,
+        };
         self.lifecycle.set_starting(move || {
             let output = output.lock().expect("this mutex is never poisoned");
             let excerpt = describe_unavailable(&unavailable) + &output.excerpt();

@@ -619,7 +619,7 @@ fn hint(
             "The command also met an outage, but its exit counts because it is `strict`."
         }
         (true, false, false) => {
-            "No fault explains this outage. Check that the command uses a node's address and port, not localhost."
+            "No fault explains this outage. Check that the command uses a node's address or a published port, and that the service is not declared ready too early."
         }
         (false, true, false) => "The command met no outage, so it needs no experiment.",
         _ => return None,
