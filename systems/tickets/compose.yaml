@@ -72,7 +72,8 @@ services:
 
   queue:
     image: tickets-redis:7
-    command: redis-server --protected-mode no --appendonly yes --appendfsync always --hz 1
+    command: redis-server --protected-mode no --hz 1
+    x-squall: { cache: true }
     restart: unless-stopped
     volumes: ["queue:/data"]
     healthcheck:

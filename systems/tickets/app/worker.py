@@ -1,4 +1,4 @@
-"""Issues the tickets and the receipt of each order. An order stays in the queue until that has succeeded."""
+"""Issues the tickets and the receipt of each order. The queue can lose orders, so the worker also looks for them in the database."""
 
 import json
 import os
@@ -36,13 +36,21 @@ def process(order: str) -> None:
     write_receipt(order, seats)
     with transaction() as db:
         db.execute("update orders set ready = true where id = %s", (order,))
-    jobs.pipeline().lrem("taken", 1, order).lpush(f"ready:{order}", 1).expire(f"ready:{order}", 60).execute()
+    jobs.pipeline().lpush(f"ready:{order}", 1).expire(f"ready:{order}", 60).execute()
+
+
+def unfinished() -> list[str]:
+    with transaction() as db:
+        db.execute("select id from orders where not ready")
+        return [order for (order,) in db]
 
 
 while True:
     try:
-        if taken := jobs.lindex("taken", 0) or jobs.brpoplpush("orders", "taken", 5):
-            process(taken)
+        for missed in unfinished():
+            process(missed)
+        while taken := jobs.brpop("orders", 5):
+            process(taken[1])
     except UNAVAILABLE as error:
         print("retrying:", error)
         time.sleep(1)
