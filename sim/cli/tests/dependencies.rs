@@ -56,3 +56,29 @@ fn the_leader_of_a_stack_is_among_its_replicas_and_runs_actions() {
     assert!(action.contains(r#""on":[{"node":2}]"#), "{action}");
     assert!(history.contains("after sending to n3"));
 }
+
+#[test]
+fn unseen_restarts_in_a_stack_follow_the_write_of_a_node_that_never_replies() {
+    let project = stack("");
+    let system = format!(
+        "format: 1\nname: stack\nbinary: sleep\ncommands: {{ test: {{ run: ['true'] }} }}\n\
+         nodes: {{ web: {{ count: 1 }}, db: {HIDDEN} }}"
+    );
+    fs::write(project.path().join("system.yaml"), system).unwrap();
+    let swarm = "format: 1\nname: s\nduration: 1m\nworkloads: all\nswarm: { chains: all }\n\
+        calibration: { startup: 50ms, latency: 20ms, restart: 1s, \
+        dependencies: [{ caller: web, callee: db }], sites: [{ call: write, path: log }] }";
+    fs::write(project.path().join("s.yaml"), swarm).unwrap();
+    let plan = |seed| {
+        project.expect(
+            &format!("plan s.yaml --system system.yaml --seed {seed}"),
+            0,
+            &["unseen"],
+        )
+    };
+    let plans = [2, 5, 8].map(plan).concat();
+    assert!(
+        plans.contains("after-write") && !plans.contains("after-reply"),
+        "{plans}"
+    );
+}

@@ -99,7 +99,7 @@ fn draw(
     let restart = |index| {
         let slot = (last - first) / restarts as u32;
         let at = build::whole_micros(first + slot * index + rng.duration(Duration::ZERO, slot));
-        let (when, count) = match response_to_write(pace).filter(|_| rng.ratio(1, 2)) {
+        let (when, count) = match response_to_write(plan, pace).filter(|_| rng.ratio(1, 2)) {
             Some(event) => (When::once(event, 1, Duration::ZERO, Some(span(at, end))), 1),
             None => (When::At(at), *rng.pick(&RESPONSES)),
         };
@@ -118,14 +118,19 @@ fn draw(
 
 /// Returns the event for a response that follows a write to the file that changes most often, if
 /// the load makes the service write at all.
-fn response_to_write(pace: &Pace) -> Option<Event> {
+fn response_to_write(plan: &Scenario, pace: &Pace) -> Option<Event> {
     let writes = pace.sites.iter().filter(|it| {
         it.call == FileCall::Write
             && it.cause == SiteCause::Load
             && it.writes <= 1
             && it.path.is_some()
     });
-    let mut filter = CallFilter::new(CallPoint::Reply(Side::After));
+    // In a stack, the node that writes need not be the one that responds. The restart itself waits for
+    // the next response.
+    let mut filter = CallFilter::new(match plan.dependencies().is_empty() {
+        true => CallPoint::Reply(Side::After),
+        false => CallPoint::File(Side::After, FileCall::Write),
+    });
     filter.path = writes.min_by_key(|it| it.writes)?.path.clone();
     Some(filter.into_event())
 }
