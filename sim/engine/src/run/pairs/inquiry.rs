@@ -307,17 +307,46 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             let has_passed = |it: &ExecutionRecord| it.status == ExecutionStatus::Passed;
             return Ok(facts.alike(execution).any(has_passed));
         }
-        // Lose the request that got the error, and see whether a new execution gets it instead.
+        let (is_passed_on, is_kept) = self.lose_request(moment, error.from, error.from + RESET)?;
+        if is_passed_on || !is_kept {
+            return Ok(is_passed_on);
+        }
+        // A test that sends the request again gets the error itself, so it must start after the fault.
+        if execution.faults.iter().any(|at| *at <= moment.until) {
+            let start = Moment {
+                next: Next::Start,
+                at: execution.start,
+                ..*moment
+            };
+            let outcome = self.case.lab.run(&hiding(&start))?;
+            if self.read(outcome).has_outage_after_thaw() {
+                return Ok(true);
+            }
+        }
+        // A brief reset misses a request whose connection is not open yet.
+        Ok(self
+            .lose_request(moment, error.from, error.until.max(error.from + RESET))?
+            .0)
+    }
+
+    /// Cuts off the request that got an error after the freeze at `moment`. Returns whether a new
+    /// execution then gets an error, and whether the same one does.
+    fn lose_request(
+        &mut self,
+        moment: &Moment<'_>,
+        sent: SimTime,
+        until: SimTime,
+    ) -> Result<(bool, bool), Halt> {
         let cut = Cut {
             node: None,
-            from: error.from - LEAD,
-            until: error.from + RESET,
+            from: sent - LEAD,
+            until,
             kind: CutKind::Refuse,
             loses_reply: false,
             port: None,
         };
         let stop = Stop::AfterExecutions {
-            from: cut.until,
+            from: until,
             count: SUCCESSORS,
         };
         let outcome = self.case.lab.run(&Trial {
@@ -326,24 +355,14 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             ..hiding(moment)
         })?;
         let meets_error = |it: &ExecutionRecord| {
-            (it.periods.iter()).any(|it| it.until > cut.until && is_failed_request(it))
+            (it.periods.iter()).any(|it| it.until > until && is_failed_request(it))
         };
-        let mut all = outcome.executions.iter();
-        if all.any(|it| it.start >= cut.until && meets_error(it)) {
-            return Ok(true);
-        }
-        // A test that sends the request again gets the error itself, so it must start after the fault.
-        let has_retried = self.read(outcome).record.as_ref().is_some_and(meets_error);
-        if !has_retried || !execution.faults.iter().any(|at| *at <= moment.until) {
-            return Ok(false);
-        }
-        let start = Moment {
-            next: Next::Start,
-            at: execution.start,
-            ..*moment
-        };
-        let outcome = self.case.lab.run(&hiding(&start))?;
-        Ok(self.read(outcome).has_outage_after_thaw())
+        let is_passed_on =
+            (outcome.executions.iter()).any(|it| it.start >= until && meets_error(it));
+        Ok((
+            is_passed_on,
+            self.read(outcome).record.as_ref().is_some_and(meets_error),
+        ))
     }
 
     /// Freezes the test until `thaw` and closes its connections, with or without the faults.
