@@ -35,7 +35,8 @@ pub(super) fn value(placeholder: &str, nodes: Option<u32>, has_test: bool) -> Op
     let mut cluster = Vec::from_iter(nodes.map(|it| format!("nodes: {it}")));
     cluster.extend(has_test.then(|| FAST_NETWORK.to_string()));
     Some(match placeholder {
-        "WORKLOAD" if has_test => "commands: { clients: 1, think: 1s }".to_string(),
+        // After a longer pause, a service that syncs once a second would sync each write at once.
+        "WORKLOAD" if has_test => "commands: { clients: 1, think: 300ms }".to_string(),
         "WORKLOAD" => "register: { clients: 2, keys: 5, think: 100ms }".to_string(),
         // A test writes so little that a random part of it would often be all of it.
         "POWER_LOSS" if has_test => "disk: { lose-unsynced: { target: all } }".to_string(),
