@@ -357,8 +357,9 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         let meets_error = |it: &ExecutionRecord| {
             (it.periods.iter()).any(|it| it.until > until && is_failed_request(it))
         };
+        // The next execution can start during the cut, as soon as this one has failed.
         let is_passed_on =
-            (outcome.executions.iter()).any(|it| it.start >= until && meets_error(it));
+            (outcome.executions.iter()).any(|it| it.start >= sent && meets_error(it));
         Ok((
             is_passed_on,
             self.read(outcome).record.as_ref().is_some_and(meets_error),
