@@ -58,7 +58,7 @@ fn open_executable(k: &mut Kernel, location: &Location, command: &str) -> Reply<
         _ => return Err(Errno::EACCES.into()),
     };
     let opened_as = named_path(k, location)?;
-    k.fs.log_code(&k.process, &opened_as);
+    k.fs.log_code(&k.process, &opened_as, command);
     Ok((Entry::new(file, &location.path(), command), status))
 }
 
@@ -169,7 +169,7 @@ fn replace_program(
         credentials: credentials.clone(),
         random: k.random_bytes(16).as_chunks().0[0],
         open_loader: &|name| {
-            k.fs.log_code(&k.process, name);
+            k.fs.log_code(&k.process, name, name);
             k.fs.open_loader(&credentials, name)
         },
         will_run: true,

@@ -81,7 +81,7 @@ pub(super) fn mmap(
             )?;
             if address >= 0 && access.has(libc::PROT_EXEC) && !flags.has(libc::MAP_SHARED) {
                 if let Some(path) = &open.path {
-                    k.fs.log_code(&k.process, path);
+                    k.fs.log_code(&k.process, path, &open.given_path);
                 }
                 thread.trap_random(&file.file, offset, address as u64, len)?;
                 thread.trap_panics(&file.file, offset, address as u64, len)?;

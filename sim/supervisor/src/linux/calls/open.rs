@@ -178,6 +178,7 @@ pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mod
         Some(pipe) => Object::Pipe(pipe),
         None => open_object(k, &location, flags, mode.0)?,
     };
+    let given = path;
     let path = match open_file(k, &location)? {
         Some(id) => k.files.get(id).path.clone(),
         None => Some(location.path()),
@@ -186,7 +187,8 @@ pub(super) fn openat(k: &mut Kernel, dir: Dir, path: Text, flags: OpenFlags, mod
         k.own_process().edge_names.note_open(path);
     }
     let fd = k.open(object, flags & !ONLY_FOR_OPENING)?;
-    k.file(fd)?.path = path;
+    let open = k.file(fd)?;
+    (open.path, open.given_path) = (path, given);
     Ok(fd.into())
 }
 

@@ -7,6 +7,7 @@ use super::{
     outside::Outside,
 };
 use crate::{
+    host,
     layout::is_sdk_library,
     linux::objects::{DataFile, Directory, NamedPipes, Notifier, Object, Status, errno_of},
 };
@@ -192,8 +193,16 @@ impl FileSystem {
         }
     }
 
-    /// Has saved runs compare the code at `path`, unless an image's digest covers it.
-    pub(crate) fn log_code(&self, process: &squall_machine::Process, path: &str) {
+    /// Has saved runs compare the code at `path`, unless an image's digest covers it. They use the
+    /// path that was `given` if that leads to the same file on the host, so as to notice a changed link.
+    pub(crate) fn log_code(&self, process: &squall_machine::Process, path: &str, given: &str) {
+        let on_host = |it: &str| host::canonicalize(&self.outside.layout.host_path(it)?).ok();
+        let is_link = given != path
+            && given.starts_with('/')
+            && !given.contains("./")
+            && !given.contains("//")
+            && on_host(given).is_some_and(|real| on_host(path) == Some(real));
+        let path = if is_link { given } else { path };
         match self
             .find(path)
             .ok()

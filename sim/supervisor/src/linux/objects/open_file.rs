@@ -76,6 +76,8 @@ pub(crate) struct OpenFile {
     pub(crate) offset: u64,
     /// The absolute path that the file had when it was opened.
     pub(crate) path: Option<String>,
+    /// The path as the program gave it, if any.
+    pub(crate) given_path: String,
 }
 
 impl OpenFile {

@@ -39,6 +39,7 @@ impl FileTable {
             flags,
             offset: 0,
             path: None,
+            given_path: String::new(),
         };
         self.files.insert(self.last_id, file);
         self.last_id
