@@ -89,6 +89,8 @@ const CASES: &[(&str, &str)] = &[
     // The document.
     ("format: 1", "- 1\n- 2\n#"),
     ("format: 1", "format: [1"),
+    ("format: 1", "format: 1\ntest: [a]"),
+    ("format: 1", "format: 1\ntest: a"),
     ("format: 1", "format: 1\n---\nformat: 1"),
     ("format: 1", "format: &a [*a]"),
     ("format: 1", "format: 1\n<<: 3"),
@@ -1453,8 +1455,6 @@ fn corpus_covers_every_diagnostic_message() {
     missing.retain(|m| !m.ends_with("`any` or"));
     // These need a system with fewer features. sim/scenario/src/reachability.rs tests them.
     missing.retain(|m| !m.contains("this system does not support `"));
-    // The tests of `squall test` cover this key.
-    missing.retain(|m| !m.starts_with("selected_test.rs"));
     // These need binaries, or a stored measurement. The tests of crash points cover the states.
     missing.retain(|m| !m.starts_with("crash_points.rs") && !m.starts_with("crash_states.rs"));
     // The YAML parser reports an incomplete document before the tree can.
