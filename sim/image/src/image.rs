@@ -84,7 +84,7 @@ fn read_all(mut file: File) -> io::Result<Vec<u8>> {
 }
 
 impl Image {
-    /// Opens a directory that [`Store::fetch`](crate::Store::fetch) has returned.
+    /// Opens a directory that [`Store::fetch`](crate::store::Store::fetch) has returned.
     pub fn at(dir: &Path, access: HostAccess) -> io::Result<Image> {
         let json = read_all((access.open)(&dir.join(CONFIG))?)?;
         let digest = digest::of(&json);

@@ -1,7 +1,7 @@
 //! Reads container images into a cache. Nothing in this crate is part of the API.
 //!
-//! [`Store::fetch`] finds an image, unpacks it if necessary, and returns its directory in the cache.
-//! [`Image::at`] opens that directory. See `docs/internals/images.md` for the design.
+//! `Store::fetch` finds an image, unpacks it if necessary, and returns its directory in the cache.
+//! `Image::at` opens that directory. See `docs/internals/images.md` for the design.
 
 mod cache;
 mod catalog;
@@ -11,6 +11,8 @@ mod digest;
 mod entries;
 mod image;
 mod index;
+#[doc(hidden)]
+pub mod internal;
 mod limits;
 mod reference;
 mod source;
@@ -20,9 +22,3 @@ mod tests;
 mod tools;
 mod tree;
 mod unpack;
-
-pub use config::{Config, Health};
-pub use image::{HostAccess, Image, describe_cached_path, path_in_node, split_cached_path};
-pub use index::Node;
-pub use reference::{REMOTE, is_path};
-pub use store::Store;

@@ -6,7 +6,10 @@ mod model;
 mod mutations;
 mod store;
 
-use crate::{HostAccess, Image, Store, digest};
+use crate::{
+    digest,
+    internal::{HostAccess, Image, Store},
+};
 use rand_chacha::{
     ChaCha8Rng,
     rand_core::{Rng, SeedableRng},

@@ -1,7 +1,7 @@
 //! Archives, layouts, compression and configurations.
 
 use super::*;
-use crate::{Config, Health};
+use crate::config::{Config, Health};
 use std::time::Duration;
 
 #[test]

@@ -99,7 +99,7 @@ fn malformed_and_excessive_layers_are_rejected() {
 #[test]
 fn the_number_of_entries_is_limited() {
     let (mut tree, mut root) = (Tree::new(), Entry::default());
-    root.node.mode = crate::Node::DIRECTORY;
+    root.node.mode = crate::index::Node::DIRECTORY;
     let failed = (0..=limits::ENTRIES.max).find(|_| tree.apply(&root, (1, 0)).is_err());
     assert_eq!(failed, Some(1_000_000));
 }

@@ -1,7 +1,7 @@
 //! The cache, and the search for names.
 
 use super::*;
-use crate::{cache::Cache, split_cached_path};
+use crate::{cache::Cache, image::split_cached_path};
 use std::{
     sync::atomic::{AtomicU32, Ordering::Relaxed},
     thread,

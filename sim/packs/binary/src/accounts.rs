@@ -1,6 +1,6 @@
 //! Looks up a container's user in its `/etc/passwd` and `/etc/group`, as Docker does.
 
-use squall_image::Image;
+use squall_image::internal::Image;
 use squall_supervisor::internal::User;
 
 /// The users and groups of a node's root.

@@ -4,7 +4,7 @@ use crate::{
     accounts::Accounts,
     file::{ContainerKeys, StopSignal, Volume},
 };
-use squall_image::Image;
+use squall_image::internal::Image;
 use squall_supervisor::{
     host,
     internal::{Container, VolumeKind, VolumeMount},

@@ -7,7 +7,7 @@ use crate::{
     file::{Command, Health, HealthKeys},
     template::Template,
 };
-use squall_image::Image;
+use squall_image::internal::Image;
 use squall_scenario::{language::default_arguments, values::List};
 use std::time::Duration;
 

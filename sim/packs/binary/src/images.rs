@@ -1,6 +1,6 @@
 //! Loads the images that system files name.
 
-use squall_image::{Image, Store};
+use squall_image::internal::{Image, Store};
 use squall_run::internal::pinned;
 use squall_supervisor::internal::{locate_image, open_image};
 use std::{
@@ -10,7 +10,7 @@ use std::{
     sync::{Arc, Mutex, PoisonError},
 };
 
-pub use squall_image::is_path;
+pub use squall_image::internal::is_path;
 
 static OPENED: Mutex<BTreeMap<PathBuf, Arc<Image>>> = Mutex::new(BTreeMap::new());
 

@@ -5,7 +5,7 @@ use crate::{
     file::SystemFile,
     programs::{Overrides, client_program, node_programs},
 };
-use squall_image::split_cached_path;
+use squall_image::internal::split_cached_path;
 use squall_run::internal::HostInputs;
 use squall_supervisor::{host, internal::is_current};
 use std::{

@@ -9,7 +9,7 @@ use crate::{
 };
 use sha2::{Digest, Sha256};
 use squall_effect::Signal;
-use squall_image::{HostAccess, Image, Store};
+use squall_image::internal::{HostAccess, Image, Store};
 use squall_supervisor::{Exit, Program, internal::container_mut};
 use std::{fs, path::Path, process::Command, sync::Arc};
 

@@ -192,7 +192,7 @@ impl Survey {
     ) -> Result<Subject, String> {
         let pid = process.and_then(|text| text.parse().ok());
         let is_named = |it: &Identity| {
-            let path = squall_image::path_in_node(&it.executable);
+            let path = squall_image::internal::path_in_node(&it.executable);
             process.is_none_or(|name| pid == Some(it.pid) || path.ends_with(name))
         };
         let failure = failure.filter(|it| it.host == host && is_named(&it.process));

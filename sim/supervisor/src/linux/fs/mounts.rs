@@ -6,7 +6,7 @@ use crate::{
     layout::{Layout, below, is_system_path, seed_path},
     program::{DATA_DIR, PROJECT_DIR, PYTHON_HOOK_DIR, Program, Project},
 };
-use squall_image::Image;
+use squall_image::internal::Image;
 use squall_machine::internal::{ROOT_LAYER, Store, VOLUMES_DIR};
 use std::{
     collections::{BTreeMap, BTreeSet},
