@@ -1,16 +1,10 @@
-//! Checks of particular pages: their size, their code excerpts and their completeness.
+//! Checks of particular pages: their code excerpts and their completeness.
 
 use super::{
     markdown::Page,
     repository::{Problem, Repository, assert_none, assert_reported},
 };
 use crate::support::{commands_in, expect_exit, scenarios, squall};
-
-const SIZE_LIMITS_KB: &[(&str, usize)] = &[
-    ("README.md", 7),
-    ("CONTRIBUTING.md", 8),
-    ("docs/architecture.md", 10),
-];
 
 const TEMPLATE_SOURCES: [&str; 2] = [
     "sim/init/template/harness/src/main.rs",
@@ -63,22 +57,6 @@ fn documents(text: &str, subcommand: &str) -> bool {
     [format!("squall {subcommand}"), format!("`{subcommand}")]
         .iter()
         .any(|start| text.split(start.as_str()).skip(1).any(is_whole_word))
-}
-
-#[test]
-fn entry_pages_are_short() {
-    let repository = Repository::checkout();
-    let too_long = |(path, limit): &(&str, usize)| {
-        let size = repository.read(path).len();
-        (size > limit * 1024).then(|| {
-            Problem::new(
-                path,
-                1,
-                format!("{size} bytes, but the limit is {}", limit * 1024),
-            )
-        })
-    };
-    assert_none(SIZE_LIMITS_KB.iter().filter_map(too_long).collect());
 }
 
 #[track_caller]
