@@ -4,6 +4,7 @@
 //! The corpus has a case for every grammar rule and every semantic check. To keep it complete, one
 //! test extracts the messages from the parser's source and requires the corpus to produce each.
 
+use Case::{BeyondSchema, InSchema, NotYaml};
 use squall_run::service;
 use squall_scenario::{
     Capabilities, NamedItem, Service, Vocabulary, parse,
@@ -69,33 +70,45 @@ fn vocabulary() -> Vocabulary {
     }
 }
 
-/// The test cases. Each one makes [`VALID`] invalid by replacing the first string with the second.
-const CASES: &[(&str, &str)] = &[
+/// An edit that makes [`VALID`] invalid by replacing the first string with the second. The variant
+/// states what `.ci/schema` must find when it applies the JSON Schema to the result.
+#[derive(Debug)]
+enum Case {
+    /// The schema rejects it.
+    InSchema(&'static str, &'static str),
+    /// The schema accepts it. Use this only for a rule that a schema cannot express, such as one
+    /// that depends on other keys or on the value of a duration.
+    BeyondSchema(&'static str, &'static str),
+    /// It cannot be converted to JSON.
+    NotYaml(&'static str, &'static str),
+}
+
+const CASES: &[Case] = &[
     // Chains.
-    ("swarm: { pick", "swarm: { chains: [clock], pick"),
-    ("swarm: { pick", "swarm: { feedback: true, pick"),
-    ("swarm: { pick", "swarm: { chains: [deploy, random], pick"),
+    BeyondSchema("swarm: { pick", "swarm: { chains: [clock], pick"),
+    BeyondSchema("swarm: { pick", "swarm: { feedback: true, pick"),
+    BeyondSchema("swarm: { pick", "swarm: { chains: [deploy, random], pick"),
     // Clients.
-    ("duration: 10s", "clients: { timeout: 0s }\nduration: 10s"),
-    (
+    BeyondSchema("duration: 10s", "clients: { timeout: 0s }\nduration: 10s"),
+    InSchema(
         "duration: 10s",
         "clients: { timeout: 3s, retries: -1 }\nduration: 10s",
     ),
-    ("duration: 10s", "clients: { timeout: 3s }\nduration: 10s"),
-    ("duration: 10s", "clients: { timeout: 1m }\nduration: 10s"),
-    ("duration: 10s", "clients: { sticky: n01 }\nduration: 10s"),
-    ("duration: 10s", "clients: { sticky: c1 }\nduration: 10s"),
-    ("duration: 10s", "clients: { sticky: n5 }\nduration: 10s"),
+    BeyondSchema("duration: 10s", "clients: { timeout: 3s }\nduration: 10s"),
+    BeyondSchema("duration: 10s", "clients: { timeout: 1m }\nduration: 10s"),
+    InSchema("duration: 10s", "clients: { sticky: n01 }\nduration: 10s"),
+    InSchema("duration: 10s", "clients: { sticky: c1 }\nduration: 10s"),
+    BeyondSchema("duration: 10s", "clients: { sticky: n5 }\nduration: 10s"),
     // The document.
-    ("format: 1", "- 1\n- 2\n#"),
-    ("format: 1", "format: [1"),
-    ("format: 1", "format: 1\ntest: [a]"),
-    ("format: 1", "format: 1\ntest: a"),
-    ("format: 1", "format: 1\n---\nformat: 1"),
-    ("format: 1", "format: &a [*a]"),
-    ("format: 1", "format: 1\n<<: 3"),
-    ("format: 1", "format: 1\ndefaults: &a {}"),
-    (
+    NotYaml("format: 1", "- 1\n- 2\n#"),
+    NotYaml("format: 1", "format: [1"),
+    InSchema("format: 1", "format: 1\ntest: [a]"),
+    BeyondSchema("format: 1", "format: 1\ntest: a"),
+    NotYaml("format: 1", "format: 1\n---\nformat: 1"),
+    NotYaml("format: 1", "format: &a [*a]"),
+    NotYaml("format: 1", "format: 1\n<<: 3"),
+    InSchema("format: 1", "format: 1\ndefaults: &a {}"),
+    BeyondSchema(
         "format: 1",
         "format: 1\n\
          x-a: &a [0,0,0,0,0,0,0,0,0,0]\n\
@@ -105,109 +118,109 @@ const CASES: &[(&str, &str)] = &[
          x-e: [*d,*d,*d,*d,*d,*d,*d,*d,*d,*d]",
     ),
     // Typos for which the diagnostic explains the cause.
-    ("name: good", "name: \u{201c}good\u{201d}"),
-    ("name: good", "name: good\u{200b}"),
-    ("duration: 10s", "Duration: 10s"),
-    ("duration: 10s", "duration:10s"),
-    ("  - kv:", "\t- kv:"),
-    ("nodes: 3", "nodes:3"),
-    ("nodes: 3", "nodes: 3, snapshot_every: 1.000"),
-    ("nodes: 3", "nodes: 3, snapshot_every: 1,000"),
-    ("kv: { clients: 2, large: 1/8 }", "kv:\n    keys: 2"),
-    ("register: { clients: 2", "register: { rate: 5"),
-    ("target: one, power_loss: true", "target: follower"),
-    ("target: one, power_loss: true", "target: client"),
-    ("target: one, power_loss: true", "target: node2"),
-    ("target: one, power_loss: true", "target: 2"),
-    ("target: one, power_loss: true", "target: 'n1, n2'"),
+    InSchema("name: good", "name: \u{201c}good\u{201d}"),
+    InSchema("name: good", "name: good\u{200b}"),
+    InSchema("duration: 10s", "Duration: 10s"),
+    NotYaml("duration: 10s", "duration:10s"),
+    NotYaml("  - kv:", "\t- kv:"),
+    InSchema("nodes: 3", "nodes:3"),
+    BeyondSchema("nodes: 3", "nodes: 3, snapshot_every: 1.000"),
+    InSchema("nodes: 3", "nodes: 3, snapshot_every: 1,000"),
+    InSchema("kv: { clients: 2, large: 1/8 }", "kv:\n    keys: 2"),
+    InSchema("register: { clients: 2", "register: { rate: 5"),
+    InSchema("target: one, power_loss: true", "target: follower"),
+    InSchema("target: one, power_loss: true", "target: client"),
+    InSchema("target: one, power_loss: true", "target: node2"),
+    InSchema("target: one, power_loss: true", "target: 2"),
+    InSchema("target: one, power_loss: true", "target: 'n1, n2'"),
     // Forbidden events.
-    ("checkers: [raft, linearizable]", "never: [leader-changed]"),
-    ("checkers: [raft, linearizable]", "never: [leader-change]"),
-    ("checkers: [raft, linearizable]", "never: [member-added]"),
-    (
+    BeyondSchema("checkers: [raft, linearizable]", "never: [leader-changed]"),
+    InSchema("checkers: [raft, linearizable]", "never: [leader-change]"),
+    BeyondSchema("checkers: [raft, linearizable]", "never: [member-added]"),
+    BeyondSchema(
         "checkers: [raft, linearizable]",
         "never: [{ event: log-purged, within: 2s }]",
     ),
-    (
+    BeyondSchema(
         "checkers: [raft, linearizable]",
         "never: [{ event: log-purged, after: 11s }]",
     ),
-    (
+    InSchema(
         "checkers: [raft, linearizable]",
         "never: [{ event: log-purged, count: 1 }]",
     ),
-    (
+    BeyondSchema(
         "checkers: [raft, linearizable]",
         "never: [{ event: log-purged, after: 1s, within: 2s..3s }]",
     ),
-    ("expect: valid", "never: [log-purged]"),
-    ("expect: valid", "expect: { violation: never }"),
+    BeyondSchema("expect: valid", "never: [log-purged]"),
+    BeyondSchema("expect: valid", "expect: { violation: never }"),
     // Roles in the groups of a partition.
-    (
+    BeyondSchema(
         "isolate: leader, for: 1s",
         "groups: [[leader, leader]], for: 1s",
     ),
-    (
+    BeyondSchema(
         "isolate: leader, for: 1s",
         "groups: [[leader, c1]], for: 1s",
     ),
-    (
+    BeyondSchema(
         "isolate: leader, for: 1s",
         "groups: [[subject, other]], for: 1s",
     ),
-    (
+    InSchema(
         "isolate: leader, for: 1s",
         "groups: [[leader, { other: 0 }]], for: 1s",
     ),
-    (
+    BeyondSchema(
         "isolate: leader, for: 1s",
         "groups: [[leader, other, other]], for: 1s",
     ),
     // Nodes that join.
-    (
+    BeyondSchema(
         "  - id: cut-off",
         "  - { at: 2s, grow: {} }\n  - { at: 1s, restart: { target: n4 } }\n  - id: cut-off",
     ),
-    ("expect: valid", "quorum_writes: { within: 0s }"),
-    ("pick: 1..2", "conditions: [lan]"),
-    ("format: 1", "format: !!int 1"),
-    ("name: good", "name: *a"),
-    ("name: good", "name: good\nname: again"),
-    ("name: good", "? [a, b]\n: c\nname: good"),
+    BeyondSchema("expect: valid", "quorum_writes: { within: 0s }"),
+    InSchema("pick: 1..2", "conditions: [lan]"),
+    BeyondSchema("format: 1", "format: !!int 1"),
+    NotYaml("name: good", "name: *a"),
+    BeyondSchema("name: good", "name: good\nname: again"),
+    NotYaml("name: good", "? [a, b]\n: c\nname: good"),
     // Terms from other tools, and fault kinds without their parent key.
-    (
+    InSchema(
         "    kill: { target: one, power_loss: true }",
         "    crash: { target: one }",
     ),
-    (
+    InSchema(
         "    kill: { target: one, power_loss: true }",
         "    isolate: leader",
     ),
-    (
+    InSchema(
         "    kill: { target: one, power_loss: true }",
         "    slow: { target: one }",
     ),
     // Events, targets and features that are impossible in this scenario or system.
-    (
+    BeyondSchema(
         "sometimes: [leader-changed]",
         "sometimes: [leader-changed, lock-acquired]",
     ),
-    ("sometimes: [leader-changed]", "sometimes: [watch-event]"),
-    (
+    BeyondSchema("sometimes: [leader-changed]", "sometimes: [watch-event]"),
+    BeyondSchema(
         "swarm: { pick: 1..2, families: [network], kinds: [delay] }",
         "sometimes: [disk-damaged, failpoint-hit]",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "pause: { target: lease-holder, for: 1s }",
     ),
-    ("system: etcd", "system: primary-backup"),
-    ("system: etcd", "system: bare"),
-    (
+    BeyondSchema("system: etcd", "system: primary-backup"),
+    InSchema("system: etcd", "system: bare"),
+    InSchema(
         "system: etcd\nbugs: [stale-read]",
         "system: bare\nbugs: [no-such]",
     ),
-    (
+    BeyondSchema(
         "system: etcd\n\
          bugs: [stale-read]\n\
          cluster: { nodes: 3, heartbeat: 100ms, election_timeout: 300ms..600ms, network: { \
@@ -238,843 +251,843 @@ const CASES: &[(&str, &str)] = &[
          compact: {}",
     ),
     // The scenario must also be valid with its `sensitivity` change applied.
-    (
+    BeyondSchema(
         "expect: valid",
         "bites: { with: { duration: 1s }, violation: raft }",
     ),
-    (
+    BeyondSchema(
         "checkers: [raft, linearizable]",
         "checkers: [raft]\nbites: { with: { bugs: [stale-read] }, violation: linearizable }",
     ),
     // The other workloads and faults.
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "partition: { groups: [], for: 1s }",
     ),
-    ("register: { clients: 2, mix: { get: 1 } }", "txn: []"),
-    ("register: { clients: 2, mix: { get: 1 } }", "watch: []"),
-    (
+    InSchema("register: { clients: 2, mix: { get: 1 } }", "txn: []"),
+    InSchema("register: { clients: 2, mix: { get: 1 } }", "watch: []"),
+    InSchema(
         "register: { clients: 2, mix: { get: 1 } }",
         "watch: { lasts: 1m, prefix: [a], progress: maybe }",
     ),
-    ("register: { clients: 2, mix: { get: 1 } }", "lease: []"),
-    (
+    InSchema("register: { clients: 2, mix: { get: 1 } }", "lease: []"),
+    InSchema(
         "register: { clients: 2, mix: { get: 1 } }",
         "lease: { ttl: 0, think: soon }",
     ),
-    (
+    BeyondSchema(
         "register: { clients: 2, mix: { get: 1 } }",
         "lease: { expires_within: 0s }",
     ),
-    ("register: { clients: 2, mix: { get: 1 } }", "lock: []"),
-    (
+    InSchema("register: { clients: 2, mix: { get: 1 } }", "lock: []"),
+    InSchema(
         "register: { clients: 2, mix: { get: 1 } }",
         "lock: { names: 21, fenced: perhaps }",
     ),
-    ("register: { clients: 2, mix: { get: 1 } }", "election: []"),
-    (
+    InSchema("register: { clients: 2, mix: { get: 1 } }", "election: []"),
+    InSchema(
         "register: { clients: 2, mix: { get: 1 } }",
         "election: { tag: '{a}' }",
     ),
-    (
+    InSchema(
         "register: { clients: 2, mix: { get: 1 } }",
         "membership: []",
     ),
-    ("register: { clients: 2, mix: { get: 1 } }", "hello: []"),
-    ("partition: { isolate: leader, for: 1s }", "grow: 3"),
-    (
+    InSchema("register: { clients: 2, mix: { get: 1 } }", "hello: []"),
+    InSchema("partition: { isolate: leader, for: 1s }", "grow: 3"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "grow: { nodes: 9 }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "shrink: {}"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "shrink: {}"),
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "replace: { target: clients }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "defragment: 3"),
-    ("partition: { isolate: leader, for: 1s }", "flap: 3"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "defragment: 3"),
+    InSchema("partition: { isolate: leader, for: 1s }", "flap: 3"),
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "flap: { target: one, down: 1us, up: 1s, for: 1s }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { slow: 3 }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { slow: { target: one, latency: soon } }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "clock: 3"),
-    ("partition: { isolate: leader, for: 1s }", "clock: {}"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "clock: 3"),
+    InSchema("partition: { isolate: leader, for: 1s }", "clock: {}"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "clock: { jum: { target: one, by: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "clock: { jump: { target: one, by: 1s }, leap: { target: one, by: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "clock: { jump: 3 }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "clock: { jump: { target: one, by: soon } }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "clock: { jump: { target: c1, by: 6s..-6s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "clock: { drift: { target: one, rate: fast, for: 1s } }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "clock: { drift: { target: one, rate: -11%..1%, for: 1s } }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "clock: { strobe: { target: one, by: 1s, period: 10us, for: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "clock: { leap: { target: one, by: -1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "clock: { reset: {} }",
     ),
     // The top level.
-    ("format: 1\n", ""),
-    ("format: 1", "format: 0"),
-    ("format: 1", "format: 2"),
-    ("name: good\n", ""),
-    ("name: good", "name: not good"),
-    ("name: good", "name: good\nabout: [a]"),
-    ("name: good", "name: good\nseed: ../../etc"),
-    ("name: good", "name: good\nworld_seed: -1"),
-    ("name: good", "name: good\nregression: { attempts: 5 }"),
-    (
+    InSchema("format: 1\n", ""),
+    InSchema("format: 1", "format: 0"),
+    InSchema("format: 1", "format: 2"),
+    InSchema("name: good\n", ""),
+    InSchema("name: good", "name: not good"),
+    InSchema("name: good", "name: good\nabout: [a]"),
+    InSchema("name: good", "name: good\nseed: ../../etc"),
+    InSchema("name: good", "name: good\nworld_seed: -1"),
+    BeyondSchema("name: good", "name: good\nregression: { attempts: 5 }"),
+    InSchema(
         "name: good",
         "name: good\nworld_seed: 1\nregression: { attempts: 0 }",
     ),
-    (
+    BeyondSchema(
         "name: good",
         "name: good\nworld_seed: 1\nregression: { attempts: 5, failed: 3, timings: 2 }",
     ),
-    (
+    BeyondSchema(
         "name: good",
         "name: good\nworld_seed: 1\nregression: { attempts: 5, failed: 3, violation: raft, faults: [missing] }",
     ),
-    (
+    BeyondSchema(
         "name: good",
         "name: good\nworld_seed: 1\nregression: { attempts: 5, timings: 2 }",
     ),
-    (
+    BeyondSchema(
         "name: good",
         "name: good\nworld_seed: 1\nregression: { attempts: 5, variations: 2 }",
     ),
-    ("name: good", "name: good\nwhat_if: { names: [/wal] }"),
-    ("name: good", "name: good\ncalibration: automatic"),
-    (
+    InSchema("name: good", "name: good\nwhat_if: { names: [/wal] }"),
+    InSchema("name: good", "name: good\ncalibration: automatic"),
+    BeyondSchema(
         "name: good",
         "name: good\ncalibration: { startup: 0s, latency: 1ms, restart: 1s, sites: [{ call: sync, path: a, cause: recovery, writes: 2 }] }",
     ),
-    (
+    InSchema(
         "name: good",
         "name: good\ncalibration: { startup: 1s, latency: 1ms, restart: 1s, sites: [{ call: read, path: '[', cause: luck }, 1] }",
     ),
-    ("name: good", "name: good\ncrash_points: {}"),
-    ("name: good", "name: good\nnaem: x"),
-    ("name: good", "name: good\non: x"),
-    ("system: etcd", "system: etdc"),
-    ("[stale-read]", "stale-read"),
-    ("[stale-read]", "[stale-reed]"),
-    ("[stale-read]", "[stale-read, stale-read]"),
-    ("duration: 10s\n", ""),
-    ("duration: 10s", "duration: 10"),
-    ("duration: 10s", "duration: { s: 10 }"),
-    ("duration: 10s", "duration: 2h"),
+    BeyondSchema("name: good", "name: good\ncrash_points: {}"),
+    InSchema("name: good", "name: good\nnaem: x"),
+    InSchema("name: good", "name: good\non: x"),
+    InSchema("system: etcd", "system: etdc"),
+    InSchema("[stale-read]", "stale-read"),
+    InSchema("[stale-read]", "[stale-reed]"),
+    InSchema("[stale-read]", "[stale-read, stale-read]"),
+    InSchema("duration: 10s\n", ""),
+    InSchema("duration: 10s", "duration: 10"),
+    InSchema("duration: 10s", "duration: { s: 10 }"),
+    BeyondSchema("duration: 10s", "duration: 2h"),
     // The cluster.
-    ("cluster: {", "cluster: [1] #"),
-    ("nodes: 3", "nodes: 0"),
-    ("nodes: 3", "nodes: 5..3"),
-    ("nodes: 3", "nodes: [3, 65]"),
-    ("nodes: 3", "nodes: 3, pre_vote: maybe"),
-    ("nodes: 3", "nodes: 3, shards: 0"),
-    ("nodes: 3", "nodes: 3, pre_vot: true"),
-    ("nodes: 3", "nodes: 3, snapshot_every: 0"),
-    ("nodes: 3", "nodes: 3, disk: { sync: fast }"),
-    ("nodes: 3", "nodes: 3, disk: 3ms"),
-    ("nodes: 3", "nodes: 3, disk: { sink: 3ms }"),
-    ("heartbeat: 100ms", "heartbeat: -1s"),
-    ("300ms..600ms", "600ms..300ms"),
-    ("300ms..600ms", "100ms"),
-    ("latency: 1ms", "latency: 200ms"),
-    (
+    InSchema("cluster: {", "cluster: [1] #"),
+    InSchema("nodes: 3", "nodes: 0"),
+    BeyondSchema("nodes: 3", "nodes: 5..3"),
+    InSchema("nodes: 3", "nodes: [3, 65]"),
+    InSchema("nodes: 3", "nodes: 3, pre_vote: maybe"),
+    InSchema("nodes: 3", "nodes: 3, shards: 0"),
+    InSchema("nodes: 3", "nodes: 3, pre_vot: true"),
+    InSchema("nodes: 3", "nodes: 3, snapshot_every: 0"),
+    InSchema("nodes: 3", "nodes: 3, disk: { sync: fast }"),
+    InSchema("nodes: 3", "nodes: 3, disk: 3ms"),
+    InSchema("nodes: 3", "nodes: 3, disk: { sink: 3ms }"),
+    InSchema("heartbeat: 100ms", "heartbeat: -1s"),
+    BeyondSchema("300ms..600ms", "600ms..300ms"),
+    BeyondSchema("300ms..600ms", "100ms"),
+    BeyondSchema("latency: 1ms", "latency: 200ms"),
+    BeyondSchema(
         "latency: 1ms, loss: 1% } }\nworkloads:\n  - register: { clients: 2,",
         "latency: 0 } }\nworkloads:\n  - register: { think: 0,",
     ),
-    ("300ms..600ms", "50ms..600ms"),
-    ("300ms..600ms", "300ms..300500us"),
-    (
+    BeyondSchema("300ms..600ms", "50ms..600ms"),
+    BeyondSchema("300ms..600ms", "300ms..300500us"),
+    BeyondSchema(
         "heartbeat: 100ms, election_timeout: 300ms..600ms",
         "heartbeat: 800ms",
     ),
-    ("heartbeat: 100ms", "heartbeat: 0s"),
-    ("latency: 1ms", "latency: { min: 1ms }"),
-    ("loss: 1%", "loss: 5"),
-    ("loss: 1%", "loss: 95%"),
-    ("loss: 1%", "loss: 3/2"),
-    ("network: {", "network: [] } #"),
+    BeyondSchema("heartbeat: 100ms", "heartbeat: 0s"),
+    InSchema("latency: 1ms", "latency: { min: 1ms }"),
+    InSchema("loss: 1%", "loss: 5"),
+    BeyondSchema("loss: 1%", "loss: 95%"),
+    BeyondSchema("loss: 1%", "loss: 3/2"),
+    InSchema("network: {", "network: [] } #"),
     // Workloads.
-    ("workloads:\n", "workloads: []\nfaulds:\n"),
-    (
+    InSchema("workloads:\n", "workloads: []\nfaulds:\n"),
+    InSchema(
         "  - register: { clients: 2, mix: { get: 1 } }",
         "  - registre: {}",
     ),
-    (
+    InSchema(
         "  - register: { clients: 2, mix: { get: 1 } }",
         "  - register: {}\n    kv: {}",
     ),
-    (
+    InSchema(
         "  - register: { clients: 2, mix: { get: 1 } }",
         "  - register: {}\n    clients: 3",
     ),
-    (
+    InSchema(
         "  - register: { clients: 2, mix: { get: 1 } }",
         "  - register: 3",
     ),
-    (
+    InSchema(
         "  - register: { clients: 2, mix: { get: 1 } }",
         "  - register",
     ),
-    ("register: { clients: 2", "register: { clients: 0"),
-    ("register: { clients: 2", "register: { clients: 200"),
-    ("register: { clients: 2", "register: { keys: 0"),
-    ("register: { clients: 2", "register: { think: 1s, rate: 5/s"),
-    ("register: { clients: 2", "register: { rate: 0/s"),
-    ("register: { clients: 2", "register: { think: soon"),
-    ("register: { clients: 2", "register: { seed: x"),
-    ("mix: { get: 1 }", "mix: { get: 0 }"),
-    ("mix: { get: 1 }", "mix: { got: 1 }"),
-    ("mix: { get: 1 }", "mix: [get]"),
-    ("mix: { get: 1 }", "mix: { get: 1001 }"),
-    ("kv: { clients: 2", "kv: { keys: 1001"),
-    ("kv: { clients: 2", "kv: [] #"),
-    ("large: 1/8", "large: often"),
-    ("large: 1/8", "value_size: 2KiB..1KiB"),
-    ("large: 1/8", "value_size: 0B...1KiB"),
-    ("large: 1/8", "value_size: 0B..1GiB"),
-    ("large: 1/8", "requests: most"),
-    ("script: { clients: 2", "script: { clients: 1"),
-    ("script: { clients: 2", "script: { clients: 0"),
-    ("script: {", "script: [] #"),
-    ("ops: [ {", "ops: [ 3, {"),
-    (
+    InSchema("register: { clients: 2", "register: { clients: 0"),
+    BeyondSchema("register: { clients: 2", "register: { clients: 200"),
+    InSchema("register: { clients: 2", "register: { keys: 0"),
+    BeyondSchema("register: { clients: 2", "register: { think: 1s, rate: 5/s"),
+    BeyondSchema("register: { clients: 2", "register: { rate: 0/s"),
+    InSchema("register: { clients: 2", "register: { think: soon"),
+    InSchema("register: { clients: 2", "register: { seed: x"),
+    BeyondSchema("mix: { get: 1 }", "mix: { get: 0 }"),
+    InSchema("mix: { get: 1 }", "mix: { got: 1 }"),
+    InSchema("mix: { get: 1 }", "mix: [get]"),
+    InSchema("mix: { get: 1 }", "mix: { get: 1001 }"),
+    InSchema("kv: { clients: 2", "kv: { keys: 1001"),
+    InSchema("kv: { clients: 2", "kv: [] #"),
+    InSchema("large: 1/8", "large: often"),
+    BeyondSchema("large: 1/8", "value_size: 2KiB..1KiB"),
+    BeyondSchema("large: 1/8", "value_size: 0B...1KiB"),
+    BeyondSchema("large: 1/8", "value_size: 0B..1GiB"),
+    InSchema("large: 1/8", "requests: most"),
+    BeyondSchema("script: { clients: 2", "script: { clients: 1"),
+    InSchema("script: { clients: 2", "script: { clients: 0"),
+    InSchema("script: {", "script: [] #"),
+    InSchema("ops: [ {", "ops: [ 3, {"),
+    InSchema(
         "ops: [ { at: 1s, put: { key: k, value: v } }, { client: 2, at: 2s, get: k } ]",
         "ops: 3",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "put: { key: k, value: v }",
     ),
-    ("at: 1s, put: { key: k, value: v }", "at: 1, get: k"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s"),
-    (
+    InSchema("at: 1s, put: { key: k, value: v }", "at: 1, get: k"),
+    InSchema("at: 1s, put: { key: k, value: v }", "at: 1s"),
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, once: { op: { get: k } }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, once: { op: { delete: k }, answers: 0 }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, once: { anew: true }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, get: k, put: { key: k, value: v }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "client: 0, at: 1s, get: k",
     ),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, get: ''"),
-    (
+    InSchema("at: 1s, put: { key: k, value: v }", "at: 1s, get: ''"),
+    BeyondSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, delete-range: { from: b, to: a }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, delete-range: k",
     ),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, compact: 0"),
-    (
+    InSchema("at: 1s, put: { key: k, value: v }", "at: 1s, compact: 0"),
+    BeyondSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, reads: { of: [] }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, reads: { serializable: true }",
     ),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, reads: k"),
-    (
+    InSchema("at: 1s, put: { key: k, value: v }", "at: 1s, reads: k"),
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, reads: { of: [k] }",
     ),
-    (
+    BeyondSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, reads: { of: [{ prefix: k }], put: { key: k, value: v }, serializable: true }",
     ),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, put: k"),
-    (
+    InSchema("at: 1s, put: { key: k, value: v }", "at: 1s, put: k"),
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, put: { value: v }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, put: { key: k }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, put: { key: k, value: [v] }",
     ),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, range: [k]"),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, past: k"),
-    (
+    InSchema("at: 1s, put: { key: k, value: v }", "at: 1s, range: [k]"),
+    InSchema("at: 1s, put: { key: k, value: v }", "at: 1s, past: k"),
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, past: { prefix: k }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, past: { revision: 2 }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, past: { prefix: k, revision: 0 }",
     ),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, cas: k"),
-    (
+    InSchema("at: 1s, put: { key: k, value: v }", "at: 1s, cas: k"),
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, cas: { key: k, expect: [a], value: v }",
     ),
-    ("at: 1s, put: { key: k, value: v }", "at: 1s, txn: k"),
-    (
+    InSchema("at: 1s, put: { key: k, value: v }", "at: 1s, txn: k"),
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, txn: { compare: k, then: k, else: [ k ] }",
     ),
-    (
+    InSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, txn: { compare: [ { holds: v }, 3 ], then: [ {}, { get: k, delete: k } ] }",
     ),
-    (
+    BeyondSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, txn: { compare: [] }",
     ),
-    (
+    BeyondSchema(
         "at: 1s, put: { key: k, value: v }",
         "at: 1s, txn: { then: [ { put: { key: k, value: v } }, { delete: k } ] }",
     ),
     // Faults: timing.
-    ("  - id: cut-off", "  - 3\n  - id: cut-off"),
-    ("faults:\n", "faults: 3\nfoults:\n"),
-    ("id: cut-off", "id: cut off"),
-    ("every: 2s..3s", "id: cut-off\n    every: 2s..3s"),
-    ("    at: 3s\n", ""),
-    ("    at: 3s\n", "    att: 3s\n"),
-    ("at: 3s", "at: 3s..4s"),
-    ("at: 3s", "at: -3s"),
-    ("at: 3s", "at: 30s"),
-    ("every: 2s..3s", "every: 60s"),
-    ("every: 2s..3s", "between: 4s..11s"),
-    (
+    InSchema("  - id: cut-off", "  - 3\n  - id: cut-off"),
+    InSchema("faults:\n", "faults: 3\nfoults:\n"),
+    InSchema("id: cut-off", "id: cut off"),
+    BeyondSchema("every: 2s..3s", "id: cut-off\n    every: 2s..3s"),
+    InSchema("    at: 3s\n", ""),
+    InSchema("    at: 3s\n", "    att: 3s\n"),
+    InSchema("at: 3s", "at: 3s..4s"),
+    InSchema("at: 3s", "at: -3s"),
+    BeyondSchema("at: 3s", "at: 30s"),
+    BeyondSchema("every: 2s..3s", "every: 60s"),
+    BeyondSchema("every: 2s..3s", "between: 4s..11s"),
+    BeyondSchema(
         "event: leader-changed, count: 2",
         "event: leader-changed, after: 1s..11s",
     ),
-    ("every: 2s..3s", "every: 1us"),
-    (
+    BeyondSchema("every: 2s..3s", "every: 1us"),
+    BeyondSchema(
         "event: leader-changed, count: 2",
         "event: leader-changed, after: 60s",
     ),
-    ("at: 2s, get: k", "at: 1h, get: k"),
-    (
+    BeyondSchema("at: 2s, get: k", "at: 1h, get: k"),
+    BeyondSchema(
         "every: 2s..3s",
         "id: a123456789012345678901234567890123456789012345678901234567890\n    every: 2s..3s",
     ),
-    (
+    BeyondSchema(
         "target: subject, for: 1s",
         "target: { clients: 50 }, for: 1s",
     ),
-    ("isolate: leader, for: 1s", "isolate: all, for: 1s"),
-    ("at: 3s", "at: 3s\n    every: 2s"),
-    ("at: 3s", "at: 3s\n    repeat: 2"),
-    ("at: 3s", "between: 4s..3s"),
-    ("every: 2s..3s", "every: 0s"),
-    ("every: 2s..3s", "every: 2s\n    repeat: 0"),
-    (
+    BeyondSchema("isolate: leader, for: 1s", "isolate: all, for: 1s"),
+    InSchema("at: 3s", "at: 3s\n    every: 2s"),
+    BeyondSchema("at: 3s", "at: 3s\n    repeat: 2"),
+    BeyondSchema("at: 3s", "between: 4s..3s"),
+    BeyondSchema("every: 2s..3s", "every: 0s"),
+    InSchema("every: 2s..3s", "every: 2s\n    repeat: 0"),
+    InSchema(
         "when: { event: leader-changed, count: 2 }",
         "when: leader-changed",
     ),
-    ("event: leader-changed, count: 2", "count: 2"),
-    (
+    InSchema("event: leader-changed, count: 2", "count: 2"),
+    InSchema(
         "event: leader-changed, count: 2",
         "event: after-snyc, path: /wal, during: boot, on: c1",
     ),
-    (
+    BeyondSchema(
         "event: leader-changed, count: 2",
         "event: leader-changed, path: wal",
     ),
-    (
+    BeyondSchema(
         "event: leader-changed, count: 2",
         "event: after-sync, to: [n2]",
     ),
-    ("event: leader-changed, count: 2", "event: after-rename"),
-    (
+    BeyondSchema("event: leader-changed, count: 2", "event: after-rename"),
+    InSchema(
         "event: leader-changed, count: 2",
         "event: after-sync, follows: wal",
     ),
-    (
+    BeyondSchema(
         "event: leader-changed, count: 2",
         "event: after-sync, on: n7",
     ),
-    ("sometimes: [leader-changed]", "sometimes: [after-sync]"),
-    ("event: leader-changed, count: 2", "event: leader-change"),
-    (
+    InSchema("sometimes: [leader-changed]", "sometimes: [after-sync]"),
+    InSchema("event: leader-changed, count: 2", "event: leader-change"),
+    InSchema(
         "event: leader-changed, count: 2",
         "event: leader-changed, count: 0",
     ),
-    (
+    InSchema(
         "event: leader-changed, count: 2",
         "event: leader-changed, after: later",
     ),
-    (
+    BeyondSchema(
         "event: leader-changed, count: 2",
         "event: write-during-partition",
     ),
-    (
+    BeyondSchema(
         "event: leader-changed, count: 2 }\n    pause: { target: subject, for: 1s }",
         "event: lock-acquired }\n    restart: { target: subject }",
     ),
-    ("target: one, power_loss: true", "target: subject"),
+    BeyondSchema("target: one, power_loss: true", "target: subject"),
     // Faults: targets.
-    ("target: one, power_loss: true", "target: leder"),
-    ("target: one, power_loss: true", "target: n9"),
-    ("target: one, power_loss: true", "target: [n1, n1]"),
-    ("target: one, power_loss: true", "target: []"),
-    ("target: one, power_loss: true", "target: [n1, x1]"),
-    ("target: one, power_loss: true", "target: { fixed: 0 }"),
-    ("target: one, power_loss: true", "target: { fixed: 9 }"),
-    ("target: one, power_loss: true", "target: { some: 2 }"),
-    (
+    InSchema("target: one, power_loss: true", "target: leder"),
+    BeyondSchema("target: one, power_loss: true", "target: n9"),
+    InSchema("target: one, power_loss: true", "target: [n1, n1]"),
+    InSchema("target: one, power_loss: true", "target: []"),
+    InSchema("target: one, power_loss: true", "target: [n1, x1]"),
+    InSchema("target: one, power_loss: true", "target: { fixed: 0 }"),
+    BeyondSchema("target: one, power_loss: true", "target: { fixed: 9 }"),
+    InSchema("target: one, power_loss: true", "target: { some: 2 }"),
+    BeyondSchema(
         "kill: { target: one, power_loss: true",
         "restart: { target: c1",
     ),
-    ("target: one, power_loss: true", "power_loss: true"),
-    (
+    InSchema("target: one, power_loss: true", "power_loss: true"),
+    InSchema(
         "target: one, power_loss: true",
         "target: one, power_loss: maybe",
     ),
-    (
+    InSchema(
         "target: one, power_loss: true",
         "target: one, restart_after: x",
     ),
-    ("target: subject, for: 1s", "target: c9, for: 1s"),
-    ("target: subject, for: 1s", "target: subject"),
-    ("nodes: 3", "nodes: 1"),
+    BeyondSchema("target: subject, for: 1s", "target: c9, for: 1s"),
+    InSchema("target: subject, for: 1s", "target: subject"),
+    BeyondSchema("nodes: 3", "nodes: 1"),
     // Faults: each kind.
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "partiton: { isolate: leader, for: 1s }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "partition: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "kill: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "pause: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "restart: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "restart: {}"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "partition: 1s"),
+    InSchema("partition: { isolate: leader, for: 1s }", "kill: 1s"),
+    InSchema("partition: { isolate: leader, for: 1s }", "pause: 1s"),
+    InSchema("partition: { isolate: leader, for: 1s }", "restart: 1s"),
+    InSchema("partition: { isolate: leader, for: 1s }", "restart: {}"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "rolling-restart: 1s",
     ),
-    ("partition: { isolate: leader, for: 1s }", "crash-loop: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "delay: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "loss: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "bandwidth: 1s"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "crash-loop: 1s"),
+    InSchema("partition: { isolate: leader, for: 1s }", "delay: 1s"),
+    InSchema("partition: { isolate: leader, for: 1s }", "loss: 1s"),
+    InSchema("partition: { isolate: leader, for: 1s }", "bandwidth: 1s"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "reset-connections: 1s",
     ),
-    ("partition: { isolate: leader, for: 1s }", "refuse: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "refuse: {}"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "refuse: 1s"),
+    InSchema("partition: { isolate: leader, for: 1s }", "refuse: {}"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "drain-connections: 1s",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "limit-streams: 1s",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "limit-streams: { target: leader, streams: 0, for: 1s }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "cancel: 1s"),
-    ("partition: { isolate: leader, for: 1s }", "slow-reader: 1s"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "cancel: 1s"),
+    InSchema("partition: { isolate: leader, for: 1s }", "slow-reader: 1s"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "transfer-leader: n1",
     ),
-    ("partition: { isolate: leader, for: 1s }", "compact: 3"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "compact: 3"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "compact: { keep: all }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "snapshot: n1"),
-    ("partition: { isolate: leader, for: 1s }", "snapshot: {}"),
-    ("isolate: leader, for: 1s", "isolate: leader"),
-    ("isolate: leader, for: 1s", "for: 1s"),
-    ("isolate: leader, for: 1s", "isolate: c1, for: 1s"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "snapshot: n1"),
+    InSchema("partition: { isolate: leader, for: 1s }", "snapshot: {}"),
+    InSchema("isolate: leader, for: 1s", "isolate: leader"),
+    BeyondSchema("isolate: leader, for: 1s", "for: 1s"),
+    BeyondSchema("isolate: leader, for: 1s", "isolate: c1, for: 1s"),
+    BeyondSchema(
         "isolate: leader, for: 1s",
         "isolate: leader, shape: halves, for: 1s",
     ),
-    ("isolate: leader, for: 1s", "shape: thirds, for: 1s"),
-    (
+    InSchema("isolate: leader, for: 1s", "shape: thirds, for: 1s"),
+    BeyondSchema(
         "isolate: leader, for: 1s",
         "shape: majorities-ring, for: 1s",
     ),
-    ("isolate: leader, for: 1s", "groups: n1, for: 1s"),
-    ("isolate: leader, for: 1s", "groups: [n1], for: 1s"),
-    (
+    InSchema("isolate: leader, for: 1s", "groups: n1, for: 1s"),
+    InSchema("isolate: leader, for: 1s", "groups: [n1], for: 1s"),
+    BeyondSchema(
         "isolate: leader, for: 1s",
         "groups: [[n1], [n2], [n3]], direction: to, for: 1s",
     ),
-    (
+    InSchema(
         "isolate: leader, for: 1s",
         "isolate: leader, direction: left, for: 1s",
     ),
-    (
+    InSchema(
         "isolate: leader, for: 1s",
         "isolate: leader, links: some, for: 1s",
     ),
-    ("isolate: leader, for: 1s", "cut: leader, for: 1s"),
-    ("isolate: leader, for: 1s", "cut: [], for: 1s"),
-    ("isolate: leader, for: 1s", "cut: [leader], for: 1s"),
-    ("isolate: leader, for: 1s", "cut: [[leader]], for: 1s"),
-    (
+    InSchema("isolate: leader, for: 1s", "cut: leader, for: 1s"),
+    InSchema("isolate: leader, for: 1s", "cut: [], for: 1s"),
+    InSchema("isolate: leader, for: 1s", "cut: [leader], for: 1s"),
+    InSchema("isolate: leader, for: 1s", "cut: [[leader]], for: 1s"),
+    BeyondSchema(
         "isolate: leader, for: 1s",
         "cut: [[leader, n2]], links: all, for: 1s",
     ),
-    ("isolate: leader, for: 1s", "cut: [[n1, n1]], for: 1s"),
-    (
+    BeyondSchema("isolate: leader, for: 1s", "cut: [[n1, n1]], for: 1s"),
+    BeyondSchema(
         "isolate: leader, for: 1s",
         "cut: [[n1, n2], [clients, c1]], for: 1s",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "delay: { target: clients, links: all, by: 10ms, for: 1s }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "delay: { target: all, for: 1s }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "loss: { target: all, rate: 95%, for: 1s }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "loss: { target: all, rate: x, for: 1s }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "bandwidth: { target: all, limit: 64kB, for: 1s }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "rolling-restart: { order: backwards }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "rolling-restart: { order: [n1, n7] }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "crash-loop: { target: one, up: 0s, for: 1s }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "disk: 3"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "disk: 3"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { slow: 3 }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { full: { target: n1, leaves: 3Mb, for: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { io-error: { target: n1, fails: sync, for: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { io-error: { target: n1, fails: [], for: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { io-error: { target: n1, fails: [sink], for: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { io-error: { target: n1, fails: [sync, sync], for: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { io-error: { target: n1, errno: EIOO, for: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { misdirect: { target: n1, for: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { bitflip: 3 }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { bitflip: { target: n1, bits: 0 } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { bitflip: { target: n1, files: 'a b' } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { truncate: { target: n1, bytes: 4s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "disk: { lose-unsynced: {} }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "wipe: n1"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "wipe: n1"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "corrupt: { target: all, for: 1s }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "corrupt: 3"),
-    ("partition: { isolate: leader, for: 1s }", "reorder: 3"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "corrupt: 3"),
+    InSchema("partition: { isolate: leader, for: 1s }", "reorder: 3"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "reorder: { target: all, for: 1s }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "duplicate: { target: c1, rate: 10%, for: 1s }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "duplicate: { target: all, rate: 10%, links: all, for: 1s }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "duplicate: 3"),
-    ("partition: { isolate: leader, for: 1s }", "load: 3"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "duplicate: 3"),
+    InSchema("partition: { isolate: leader, for: 1s }", "load: 3"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "load: { spike: 3 }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "load: { spike: { times: 2, timeout: 0s, for: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "load: { spike: { times: 1, for: 1s } }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "load: { idle: {} }",
     ),
-    ("partition: { isolate: leader, for: 1s }", "failpoint: 3"),
-    (
+    InSchema("partition: { isolate: leader, for: 1s }", "failpoint: 3"),
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "failpoint: { target: n1, action: kill, for: 1s }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "failpoint: { point: before-lunch, target: n1, action: kill, for: 1s }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "failpoint: { point: before-vote, target: n1, action: explode, for: 1s }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "failpoint: { point: before-vote, target: n1, action: pause, for: 1s }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "failpoint: { point: before-vote, target: n1, action: kill, by: 1s, for: 1s }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "failpoint: { point: before-vote, target: n1, action: kill, errno: EIO, for: 1s }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "failpoint: { point: before-apply, target: n1, action: error, for: 1s }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "failpoint: { point: before-vote, target: n1, action: delay, by: 1s, restart_after: 1s, \
          for: 1s }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "kill: { target: { as: nobody } }",
     ),
-    (
+    BeyondSchema(
         "    partition: { isolate: leader, for: 1s }",
         "    kill: { target: { as: late } }\n  \
          - at: 8s\n    \
          as: late\n    \
          kill: { target: leader }",
     ),
-    (
+    InSchema(
         "partition: { isolate: leader, for: 1s }",
         "kill: { target: { as: [x] } }",
     ),
-    (
+    BeyondSchema(
         "partition: { isolate: leader, for: 1s }",
         "restart: { target: lease-holder }",
     ),
     // Phases, zones, swarms, properties and expectations.
-    ("    at: 3s\n", "    at: 3s\n    as: a b\n"),
-    ("    at: 3s\n", "    at: 3s\n    within: 1s..2s\n"),
-    ("every: 2s..3s", "every: 2s\n    within: 3s"),
-    ("every: 2s..3s", "every: 2s\n    within: 3s..20s"),
-    (
+    InSchema("    at: 3s\n", "    at: 3s\n    as: a b\n"),
+    BeyondSchema("    at: 3s\n", "    at: 3s\n    within: 1s..2s\n"),
+    BeyondSchema("every: 2s..3s", "every: 2s\n    within: 3s"),
+    BeyondSchema("every: 2s..3s", "every: 2s\n    within: 3s..20s"),
+    InSchema(
         "duration: 10s\n",
         "duration: 10s\nphases: [ { duration: 10s } ]\n",
     ),
-    ("duration: 10s\n", "phases: 3\n"),
-    ("duration: 10s\n", "phases: []\n"),
-    ("duration: 10s\n", "phases: [ 3 ]\n"),
-    (
+    InSchema("duration: 10s\n", "phases: 3\n"),
+    BeyondSchema("duration: 10s\n", "phases: []\n"),
+    InSchema("duration: 10s\n", "phases: [ 3 ]\n"),
+    InSchema(
         "duration: 10s\n",
         "phases: [ { name: [a], duration: 10s } ]\n",
     ),
-    ("duration: 10s\n", "phases: [ { name: a } ]\n"),
-    (
+    InSchema("duration: 10s\n", "phases: [ { name: a } ]\n"),
+    BeyondSchema(
         "duration: 10s\n",
         "phases: [ { duration: 0s }, { duration: 10s } ]\n",
     ),
-    (
+    BeyondSchema(
         "duration: 10s\n",
         "phases: [ { duration: 40m }, { duration: 40m } ]\n",
     ),
-    (
+    InSchema(
         "duration: 10s\n",
         "phases: [ { duration: 10s, load: heavy } ]\n",
     ),
-    (
+    InSchema(
         "duration: 10s\n",
         "phases: [ { duration: 10s, load: { times: 1 } } ]\n",
     ),
-    (
+    InSchema(
         "duration: 10s\n",
         "phases: [ { duration: 10s, faults: 3 } ]\n",
     ),
-    (
+    BeyondSchema(
         "duration: 10s\n",
         "phases: [ { duration: 10s, faults: [ { at: 12s, kill: { target: one } } ] } ]\n",
     ),
-    ("loss: 1%", "zones: 3"),
-    ("loss: 1%", "zones: { between: 1ms }"),
-    ("loss: 1%", "zones: { groups: 3, between: 1ms }"),
-    ("loss: 1%", "zones: { groups: [[n1], [n1]], between: 1ms }"),
-    ("loss: 1%", "zones: { groups: [[n7]], between: 1ms }"),
-    ("loss: 1%", "zones: { groups: [[n1]] }"),
-    ("duration: 10s\n", "duration: 10s\nallow_data_loss: maybe\n"),
-    ("duration: 10s\n", "duration: 10s\ndropped: kill\n"),
-    ("duration: 10s\n", "duration: 10s\ndropped: [[kill]]\n"),
-    ("duration: 10s\n", "duration: 10s\nbites: stale-read\n"),
-    (
+    InSchema("loss: 1%", "zones: 3"),
+    InSchema("loss: 1%", "zones: { between: 1ms }"),
+    InSchema("loss: 1%", "zones: { groups: 3, between: 1ms }"),
+    BeyondSchema("loss: 1%", "zones: { groups: [[n1], [n1]], between: 1ms }"),
+    BeyondSchema("loss: 1%", "zones: { groups: [[n7]], between: 1ms }"),
+    InSchema("loss: 1%", "zones: { groups: [[n1]] }"),
+    InSchema("duration: 10s\n", "duration: 10s\nallow_data_loss: maybe\n"),
+    InSchema("duration: 10s\n", "duration: 10s\ndropped: kill\n"),
+    InSchema("duration: 10s\n", "duration: 10s\ndropped: [[kill]]\n"),
+    InSchema("duration: 10s\n", "duration: 10s\nbites: stale-read\n"),
+    InSchema(
         "duration: 10s\n",
         "duration: 10s\nbites: { violation: raft }\n",
     ),
-    (
+    InSchema(
         "duration: 10s\n",
         "duration: 10s\nbites: { with: stale-read, violation: raft }\n",
     ),
-    (
+    InSchema(
         "duration: 10s\n",
         "duration: 10s\nbites: { with: { bugs: [stale-read] }, violation: rafft }\n",
     ),
-    ("pick: 1..2", "also: [http2], extra_families: [http2]"),
-    ("pick: 1..2", "aimed: { every: 1ms }"),
-    ("pick: 1..2", "aimed: { length: 2..6 }"),
-    ("pick: 1..2", "aimed: { events: [watch-event] }"),
-    ("pick: 1..2", "short_runs: { duration: 0s..1s }"),
-    ("pick: 1..2", "short_runs: { duration: 11s }"),
-    ("pick: 1..2", "short_runs: { duration: 2s..4s }"),
-    ("pick: 1..2", "aimed: { failpoints: [before-vote] }"),
-    ("pick: 1..2", "vary: [sticky]"),
-    ("pick: 1..2", "fault_free: 100%"),
-    (
+    InSchema("pick: 1..2", "also: [http2], extra_families: [http2]"),
+    BeyondSchema("pick: 1..2", "aimed: { every: 1ms }"),
+    BeyondSchema("pick: 1..2", "aimed: { length: 2..6 }"),
+    BeyondSchema("pick: 1..2", "aimed: { events: [watch-event] }"),
+    BeyondSchema("pick: 1..2", "short_runs: { duration: 0s..1s }"),
+    BeyondSchema("pick: 1..2", "short_runs: { duration: 11s }"),
+    BeyondSchema("pick: 1..2", "short_runs: { duration: 2s..4s }"),
+    BeyondSchema("pick: 1..2", "aimed: { failpoints: [before-vote] }"),
+    BeyondSchema("pick: 1..2", "vary: [sticky]"),
+    BeyondSchema("pick: 1..2", "fault_free: 100%"),
+    BeyondSchema(
         "pick: 1..2",
         "short_runs: { share: 100%, duration: 5s }, conditions: [wan]",
     ),
-    ("pick: 1..2", "vary: size"),
-    ("pick: 1..2", "vary: [seize]"),
-    ("swarm: {", "swarm: [] #"),
-    ("pick: 1..2", "pick: 0"),
-    ("families: [network]", "families: network"),
-    ("families: [network]", "families: [netwrk]"),
-    ("families: [network]", "families: [admin]"),
-    ("kinds: [delay]", "kinds: delay"),
-    ("kinds: [delay]", "kinds: [delays]"),
-    ("liveness: {", "liveness: [] #"),
-    ("heal: all", "heal: most"),
-    ("available: {", "available: [] #"),
-    ("max_gap: 3s, ", ""),
-    ("during: faults", "during: lunch"),
-    (
+    InSchema("pick: 1..2", "vary: size"),
+    InSchema("pick: 1..2", "vary: [seize]"),
+    InSchema("swarm: {", "swarm: [] #"),
+    InSchema("pick: 1..2", "pick: 0"),
+    InSchema("families: [network]", "families: network"),
+    InSchema("families: [network]", "families: [netwrk]"),
+    BeyondSchema("families: [network]", "families: [admin]"),
+    InSchema("kinds: [delay]", "kinds: delay"),
+    InSchema("kinds: [delay]", "kinds: [delays]"),
+    InSchema("liveness: {", "liveness: [] #"),
+    InSchema("heal: all", "heal: most"),
+    InSchema("available: {", "available: [] #"),
+    InSchema("max_gap: 3s, ", ""),
+    InSchema("during: faults", "during: lunch"),
+    BeyondSchema(
         "expect: valid",
         "quorum_writes: { within: 0s }\nexpect: valid",
     ),
-    (
+    BeyondSchema(
         "expect: valid",
         "quorum_writes: { within: 5s }\nclients: { sticky: n1 }\nexpect: valid",
     ),
-    ("expect: valid", "failover: 0s\nexpect: valid"),
-    ("expect: valid", "prompt: []\nexpect: valid"),
-    ("expect: valid", "prompt: { lasts: 5s }\nexpect: valid"),
-    ("expect: valid", "prompt: { within: 0s }\nexpect: valid"),
-    ("expect: valid", "prompt: { within: 3s }\nexpect: valid"),
-    (
+    BeyondSchema("expect: valid", "failover: 0s\nexpect: valid"),
+    InSchema("expect: valid", "prompt: []\nexpect: valid"),
+    InSchema("expect: valid", "prompt: { lasts: 5s }\nexpect: valid"),
+    BeyondSchema("expect: valid", "prompt: { within: 0s }\nexpect: valid"),
+    BeyondSchema("expect: valid", "prompt: { within: 3s }\nexpect: valid"),
+    BeyondSchema(
         "expect: valid",
         "prompt: { within: 1s, lasts: 500ms }\nexpect: valid",
     ),
-    (
+    BeyondSchema(
         "expect: valid",
         "prompt: { within: 1s, lasts: 2m }\nexpect: valid",
     ),
-    ("[raft, linearizable]", "raft"),
-    ("[raft, linearizable]", "[]"),
-    ("[raft, linearizable]", "[rafft]"),
-    ("[leader-changed]\nexpect", "leader-changed\nexpect"),
-    ("sometimes: [leader-changed]", "sometimes: [leader-change]"),
-    ("expect: valid", "expect: fine"),
-    ("expect: valid", "expect: [valid]"),
-    ("expect: valid", "expect: {}"),
-    ("expect: valid", "expect: { violation: rafft }"),
-    (
+    InSchema("[raft, linearizable]", "raft"),
+    BeyondSchema("[raft, linearizable]", "[]"),
+    InSchema("[raft, linearizable]", "[rafft]"),
+    InSchema("[leader-changed]\nexpect", "leader-changed\nexpect"),
+    InSchema("sometimes: [leader-changed]", "sometimes: [leader-change]"),
+    InSchema("expect: valid", "expect: fine"),
+    InSchema("expect: valid", "expect: [valid]"),
+    InSchema("expect: valid", "expect: {}"),
+    InSchema("expect: valid", "expect: { violation: rafft }"),
+    InSchema(
         "expect: valid",
         "expect: { violation: raft, within_seeds: 0 }",
     ),
-    ("expect: valid", "expect: { violation: durable }"),
+    BeyondSchema("expect: valid", "expect: { violation: durable }"),
 ];
 
 fn render_diagnostics(source: &str) -> String {
@@ -1086,7 +1099,7 @@ fn render_diagnostics(source: &str) -> String {
 
 fn corpus() -> String {
     let (mut text, mut accepted) = (String::new(), Vec::new());
-    for (from, to) in CASES {
+    for InSchema(from, to) | BeyondSchema(from, to) | NotYaml(from, to) in CASES {
         let source = VALID.replacen(from, to, 1);
         assert_ne!(
             source, VALID,
@@ -1134,7 +1147,6 @@ fn corpus() -> String {
         let source = VALID.replacen("kill: { target: one, power_loss: true }", &restart, 1);
         text.push_str(&format!("## {restart}\n{}\n", render_diagnostics(&source)));
     }
-    write_case_files();
     let deep = format!("format: {}1{}", "[".repeat(60), "]".repeat(60));
     let long = format!("format: 1 # {}", "x".repeat(17 << 20));
     let text_of = |source: &str| {
@@ -1257,22 +1269,24 @@ fn role_corpus() -> String {
 }
 
 /// Writes each case to a file, so that `.ci/schema` can test the JSON Schema with an independent
-/// validator.
+/// validator. The first line is a comment with the case.
 fn write_case_files() {
     let dir = Path::new(env!("CARGO_TARGET_TMPDIR")).join("invalid-scenarios");
+    if dir.exists() {
+        fs::remove_dir_all(&dir).unwrap();
+    }
     fs::create_dir_all(&dir).unwrap();
-    for (i, (from, to)) in CASES.iter().enumerate() {
-        fs::write(
-            dir.join(format!("{i:03}.yaml")),
-            VALID.replacen(from, to, 1),
-        )
-        .unwrap();
+    for (i, case) in CASES.iter().enumerate() {
+        let (InSchema(from, to) | BeyondSchema(from, to) | NotYaml(from, to)) = case;
+        let source = format!("# {case:?}\n{}", VALID.replacen(from, to, 1));
+        fs::write(dir.join(format!("{i:03}.yaml")), source).unwrap();
     }
 }
 
 #[test]
 fn corpus_matches_snapshot() {
     assert_eq!(render_diagnostics(VALID), "(no errors)\n");
+    write_case_files();
     insta::assert_snapshot!(corpus());
 }
 
