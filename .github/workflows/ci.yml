@@ -37,9 +37,12 @@ jobs:
           RUN rustup component add clippy rustfmt && apt-get update && apt-get install -y --no-install-recommends python3-venv npm
           IMAGE
       # Docker's default seccomp profile forbids the fixed addresses that the tests of in-process services need.
+      # Slow stages also mount file systems, some on new loop devices. They never run for a pull request.
       - name: Run the stages
         run: |
-          docker run --rm --init --security-opt seccomp=unconfined --volume "$PWD:/checkout:ro" \
+          access=(--security-opt seccomp=unconfined)
+          [ "$GROUP" != slow ] || access=(--privileged --volume /dev:/dev)
+          docker run --rm --init "${access[@]}" --volume "$PWD:/checkout:ro" \
             --volume "$RUNNER_TEMP/cache/registry:/usr/local/cargo/registry" --volume "$RUNNER_TEMP/cache/target:/squall/target" ci \
             sh -c "cp -r /checkout/. /squall && /squall/.ci/run $GROUP"
           sudo chown -R "$USER" "$RUNNER_TEMP/cache"
