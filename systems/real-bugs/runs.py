@@ -57,13 +57,17 @@ def for_system(scenario: str, system_file: Path) -> str:
 
 
 class Squall:
-    """A Squall executable, which runs in the directory `work`."""
+    """A Squall executable, which runs in the directory `work`. The caller's SQUALL_* variables do not change its defaults."""
 
-    def __init__(self, program: str, work: Path) -> None:
+    def __init__(self, program: str, work: Path, causes: bool = True) -> None:
         self.program = os.path.abspath(shutil.which(program) or sys.exit(f"error: {program} is not an executable"))
         self.work = work
-        # Looking for causes is not part of the search. A cache of its own makes a sweep pay for its calibration.
-        self.env = {"SQUALL_CAUSES": "0", **os.environ, "XDG_CACHE_HOME": str(work / "cache")}
+        self.env = {name: value for name, value in os.environ.items() if not name.startswith("SQUALL_")}
+        # A cache of its own makes a sweep pay for its calibration.
+        self.cache = work / "cache"
+        self.env["XDG_CACHE_HOME"] = str(self.cache)
+        if not causes:
+            self.env["SQUALL_CAUSES"] = "0"
 
     def call(self, *arguments: str | Path) -> str:
         """Returns the output of a command that succeeds, finds a violation or is inconclusive."""
