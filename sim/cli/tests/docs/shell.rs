@@ -118,11 +118,6 @@ impl Shell {
             .env("HOME", self.path("home"))
             .env("TMPDIR", self.path("home"))
             .env("LC_ALL", "C.UTF-8");
-        // Finding a cause takes dozens of runs, so only a page that shows one does it.
-        let shows_cause = |step: &Step| matches!(step, Step::Run(it) if it.output.iter().any(|line| line.contains("  needs:")));
-        if !steps.iter().any(shows_cause) {
-            bash.env("SQUALL_CAUSES", "0");
-        }
         bash.env(
             "PATH",
             format!(
