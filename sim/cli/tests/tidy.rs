@@ -16,13 +16,14 @@ use std::{
 
 /// The layer of each crate. A crate may depend only on crates in lower layers.
 const LAYERS: &[(&str, i32)] = &[
-    ("xtask", 10),
-    ("squall-tests", 10),
-    ("squall", 9),
-    ("squall-harness", 8),
-    ("squall-commands", 7),
+    ("xtask", 11),
+    ("squall-tests", 11),
+    ("squall", 10),
+    ("squall-harness", 9),
+    ("squall-commands", 8),
+    ("squall-binary", 7),
     ("squall-bench", 6),
-    ("squall-binary", 6),
+    ("squall-system-file", 6),
     ("squall-etcd", 5),
     ("squall-primary-backup", 5),
     ("squall-engine", 4),
@@ -503,7 +504,7 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "checks the records of etcd's robustness tests",
     ),
     (
-        "sim/packs/binary/src/file/protocols.rs",
+        "sim/system-file/src/internal/protocols.rs",
         "registers the protocol `etcd`",
     ),
     (

@@ -4,7 +4,7 @@ use crate::{
     harness::Harness,
     operation::{Operation, Response},
 };
-use squall_scenario::{Framing, Profile, Tolerance, faults::REGISTRY, yaml::suggest};
+use squall_scenario::{Framing, Profile, Tolerance, internal::FAULT_KINDS, yaml::suggest};
 use std::time::Duration;
 
 impl<O: Operation, A: Response> Harness<O, A> {
@@ -45,7 +45,7 @@ impl<O: Operation, A: Response> Harness<O, A> {
     /// # Panics
     /// Panics if there is no such kind.
     pub fn unsupported_fault(self, kind: &str) -> Self {
-        let names = Vec::from_iter(REGISTRY.iter().map(|known| known.name));
+        let names = Vec::from_iter(FAULT_KINDS.iter().map(|known| known.name));
         let Some(name) = names.iter().find(|name| **name == kind) else {
             panic!("there is no fault `{kind}`: {}", suggest(kind, &names));
         };

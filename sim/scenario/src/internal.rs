@@ -25,6 +25,10 @@ pub use crate::probe::places::{profile_plan, set_places};
 pub use crate::topology::Topology;
 pub use crate::yaml::tree::{Resolver, parse_documents, split_tag};
 
+/// The same as [`REGISTRY`](crate::faults::REGISTRY). Each crate that names that constant compiles
+/// the code of all faults again.
+pub static FAULT_KINDS: &[crate::faults::FaultKind] = crate::faults::REGISTRY;
+
 /// Returns whether `node` is empty, or an unquoted `~` or `null`.
 pub fn is_null(node: &crate::yaml::Node) -> bool {
     node.is_null()

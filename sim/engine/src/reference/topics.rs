@@ -261,7 +261,7 @@ fn page_of(family: Family) -> FaultPage {
 }
 
 fn kinds_of(family: Family) -> impl Iterator<Item = &'static faults::FaultKind> {
-    faults::REGISTRY
+    squall_scenario::internal::FAULT_KINDS
         .iter()
         .filter(move |kind| kind.family == family)
 }

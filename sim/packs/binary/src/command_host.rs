@@ -16,10 +16,7 @@ use squall_run::{
     BoxFuture, CommandFailure, CommandHost, CommandHostContext, Execution, SimEnv,
     internal::ExecutionEvidence,
 };
-use squall_scenario::{
-    BinarySystem,
-    faults::{Family, REGISTRY},
-};
+use squall_scenario::{BinarySystem, faults::Family, internal::FAULT_KINDS};
 use squall_supervisor::{CommandRunner, Program, RunOptions, Traffic, internal::container_mut};
 use std::{
     collections::BTreeMap,
@@ -51,7 +48,7 @@ pub(crate) fn declare(document: &Document, limits: &mut BinarySystem) {
     if document.templates.is_some() {
         let reason = "test templates do not expect kills, disk faults or clock faults; name it in \
                       `swarm.kinds` if these do";
-        let harsh = REGISTRY
+        let harsh = FAULT_KINDS
             .iter()
             .filter(|it| it.may_kill() || matches!(it.family, Family::Disk | Family::Clock));
         limits

@@ -22,7 +22,6 @@ mod crash;
 mod dead_thread;
 mod disruption;
 mod error;
-mod events;
 mod exception;
 mod executable;
 mod exit;
@@ -51,7 +50,6 @@ mod sdk;
 mod start_order;
 mod startup;
 mod stuck;
-mod template;
 mod test_counts;
 mod test_environment;
 mod test_output;
@@ -62,6 +60,8 @@ mod test_threads;
 #[cfg(test)]
 mod tests;
 mod transcript;
+
+use squall_system_file::internal::{events, template};
 
 pub use error::Error;
 pub use file::SystemFile;

@@ -52,7 +52,9 @@ impl Suite for GenericSuite {
     }
 
     fn codec(&self) -> Codec {
-        Codec::of::<Request, Response, ClientEvent>(&[])
+        // Unlike a constant, a static is not compiled again in the crates that inline this method.
+        static CODEC: Codec = Codec::of::<Request, Response, ClientEvent>(&[]);
+        CODEC
     }
 
     fn events(&self) -> &'static [EventInfo] {

@@ -116,7 +116,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
         ),
         Topic::Faults => {
             println!("{TRIGGERS}");
-            for kind in faults::REGISTRY {
+            for kind in squall_scenario::internal::FAULT_KINDS {
                 print_kind(kind.name, &kind.about(), &kind.arguments(), kind.example);
             }
         }

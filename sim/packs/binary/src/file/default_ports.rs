@@ -1,6 +1,6 @@
 //! Warns about a system file that relies on ports which are meant for another protocol.
 
-use super::{SystemFile, nodes::NodeKind};
+use super::{NodeKind, SystemFile};
 
 /// Returns a warning if a node's program, or its clients, get a port that the file does not state.
 pub fn default_port_warning(file: &SystemFile) -> Option<String> {

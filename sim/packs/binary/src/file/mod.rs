@@ -1,54 +1,14 @@
-//! Reads and validates system files.
+//! Loads system files, which `squall-system-file` parses.
 
-mod client;
-mod client_commands;
-mod commands;
-mod compose;
-mod compose_services;
-mod container;
-mod container_checks;
 mod default_ports;
-mod document;
-mod expected;
-mod files;
-mod guarantees;
-mod http;
-mod lifecycle;
-mod nodes;
-mod params;
-mod ports;
-mod protocols;
-mod sections;
-mod setup;
 mod test_files;
-mod test_program;
-mod test_templates;
-mod topology;
-mod validate;
-mod values;
-mod workloads;
 
-pub(crate) use client_commands::ClientCommand;
-pub(crate) use commands::Command;
-pub(crate) use container::{ContainerKeys, Volume};
 pub use default_ports::default_port_warning;
-pub(crate) use document::Document;
-pub(crate) use expected::ExpectedFailure;
-pub(crate) use http::{Escape, Extractor, Fields, Http, Meaning, RequestTemplate};
-pub(crate) use lifecycle::{Condition, Health, HealthKeys, StopSignal};
-pub(crate) use nodes::NodeKind;
-pub(crate) use params::with_params;
-pub(crate) use sections::{CpuModelName, Restart};
-pub(crate) use setup::insert_waits;
+pub(crate) use squall_system_file::internal::*;
 pub use test_files::test_files;
-pub(crate) use test_program::{TestProgram, TestRunner};
-pub(crate) use topology::{Boot, NodeInfo, SYSTEM_DIR, Topology};
-pub(crate) use values::{HostPath, Map, MountPoint, Pattern};
 
 use crate::error::Error;
-use protocols::ProtocolName;
-use serde_json::json;
-use squall_scenario::{Params, Vocabulary, language::Value};
+use squall_scenario::Params;
 use std::path::{Path, PathBuf};
 
 /// A valid system file: the description of how to run a program as a node.
@@ -81,10 +41,8 @@ impl SystemFile {
     /// Returns all errors in the text, each with its location.
     pub fn parse(path: &Path, source: &str) -> Result<SystemFile, Error> {
         let (name, dir) = (path.display().to_string(), path.parent().unwrap_or(path));
-        let complete = |document: &mut Document| validate::complete(document, dir);
-        let document = squall_scenario::parse_value_with(&name, source, complete);
         Ok(SystemFile {
-            document: document.map_err(Box::new)?,
+            document: parse(&name, dir, source)?,
             dir: dir.to_path_buf(),
             param_overrides: Params::new(),
         })
@@ -138,11 +96,6 @@ impl SystemFile {
 
     /// Returns the JSON Schema (draft-07) of system files, for completion in editors.
     pub fn schema() -> serde_json::Value {
-        let mut schema = Document::schema(&Vocabulary::default());
-        schema["patternProperties"] =
-            json!({ "^x-": { "description": "ignored; use it to define YAML anchors" } });
-        schema["$schema"] = "http://json-schema.org/draft-07/schema#".into();
-        schema["title"] = "a squall system file".into();
-        schema
+        schema()
     }
 }

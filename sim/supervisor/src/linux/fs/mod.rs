@@ -1,4 +1,4 @@
-//! The file system that a program sees. See docs/internals/file-system.md.
+//! The file system that a program sees. See docs/reference/file-system.md.
 
 mod bytecode;
 mod executables;

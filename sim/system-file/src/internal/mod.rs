@@ -1,0 +1,47 @@
+//! Items for Squall's own crates. They are not part of the API, and may change in any release.
+
+mod client;
+mod client_commands;
+mod commands;
+mod compose;
+mod compose_services;
+mod container;
+mod container_checks;
+mod document;
+mod entry;
+pub mod events;
+mod expected;
+mod files;
+mod guarantees;
+mod http;
+mod lifecycle;
+mod nodes;
+mod params;
+mod ports;
+mod protocols;
+mod sections;
+mod setup;
+pub mod template;
+mod test_program;
+mod test_templates;
+mod topology;
+mod validate;
+mod values;
+mod workloads;
+
+pub use client_commands::ClientCommand;
+pub use commands::Command;
+pub use container::{ContainerKeys, Volume};
+pub use document::Document;
+pub use entry::{parse, schema};
+pub use expected::ExpectedFailure;
+pub use http::{Escape, Extractor, Fields, Http, Meaning, RequestTemplate};
+pub use lifecycle::{Condition, Health, HealthKeys, StopSignal};
+pub use nodes::NodeKind;
+pub use params::with_params;
+pub use protocols::ProtocolName;
+pub use sections::{CpuModelName, Restart};
+pub use setup::insert_waits;
+pub use test_program::{TestProgram, TestRunner};
+pub use topology::{Boot, NodeInfo, SYSTEM_DIR, Topology};
+pub use values::{HostPath, Map, MountPoint, Pattern};
