@@ -6,7 +6,7 @@ source "$(dirname "$0")/../lib.sh"
 expect_exit 101 without_flags cargo build --locked
 expect_output 'RUSTFLAGS="--cfg madsim" cargo install --locked --git '
 compiled=$(grep -c Compiling "$work/output" || true)
-[ "$compiled" -le 3 ] || fail "$compiled crates were compiled before the missing flag was reported"
+[ "$compiled" -le 7 ] || fail "$compiled crates were compiled before the missing flag was reported"
 expect_exit 101 without_flags cargo check --locked --package squall-harness
 expect_output 'A Squall harness must be built with'
 

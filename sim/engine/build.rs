@@ -1,82 +1,20 @@
-//! Records the commit and the hashes of the sources, which saved runs and sweeps use to detect a
-//! different build.
+//! Records the commit, the profile and the hash of the lock file. The `squall` binary adds the hash
+//! of the sources, so that an edit elsewhere does not rebuild this crate.
 
 use hmac_sha256::Hash as Sha256;
 use squall_build::Origin;
-use std::{
-    fs, io,
-    path::{Path, PathBuf},
-};
-use walkdir::{DirEntry, WalkDir};
+use std::{env, fs};
 
-/// The extensions of the files that affect the binary.
-const SOURCE_EXTENSIONS: [&str; 4] = ["rs", "proto", "toml", "yaml"];
-
-/// The directory of `sim/` that holds the example services, which are separate workspaces.
-const EXAMPLES_DIR: &str = "examples";
-
-fn main() -> io::Result<()> {
+fn main() {
+    println!("cargo::rerun-if-changed=src");
     let package = squall_build::manifest_dir();
     let workspace = Origin::workspace_of(&package);
-    // A packaged crate cannot see the packs' sources. `SQUALL_SOURCE` is then left unset, and the
-    // program uses its version and commit instead.
-    if let Some(root) = &workspace {
-        println!("cargo::rustc-env=SQUALL_SOURCE={}", hash_sources(root)?);
-    }
     let lock = workspace.unwrap_or(package).join("Cargo.lock");
     println!("cargo::rerun-if-changed={}", lock.display());
     let lock_hash = hex::encode(Sha256::hash(&fs::read(lock).unwrap_or_default()));
     println!("cargo::rustc-env=SQUALL_LOCK={lock_hash}");
 
-    let origin = Origin::of_build();
-    let url = origin.url.as_deref().unwrap_or_default();
-    println!("cargo::rustc-env=SQUALL_ORIGIN_URL={url}");
-    let commit = origin.commit.as_deref().unwrap_or("unknown");
-    println!("cargo::rustc-env=SQUALL_COMMIT={commit}");
-    Ok(())
-}
-
-/// Hashes the path and contents of every source file in the workspace, except tests.
-fn hash_sources(root: &Path) -> io::Result<String> {
-    let is_skipped = |entry: &DirEntry| {
-        entry.file_type().is_dir()
-            && entry.depth() > 0
-            && (entry.file_name() == "tests" || entry.file_name() == "target")
-    };
-    let mut files = Vec::new();
-    for input in inputs(root)?.into_iter().filter(|input| input.exists()) {
-        println!("cargo::rerun-if-changed={}", input.display());
-        for entry in WalkDir::new(input)
-            .into_iter()
-            .filter_entry(|e| !is_skipped(e))
-        {
-            let entry = entry?;
-            let extension = entry.path().extension().unwrap_or_default();
-            if !entry.file_type().is_dir() && SOURCE_EXTENSIONS.iter().any(|e| extension == *e) {
-                files.push(entry.into_path());
-            }
-        }
-    }
-    files.sort();
-    let mut hasher = Sha256::new();
-    for file in &files {
-        let name = file.strip_prefix(root).unwrap_or(file);
-        hasher.update(name.to_string_lossy().as_bytes());
-        hasher.update([0]);
-        hasher.update(fs::read(file)?);
-        hasher.update([0]);
-    }
-    Ok(hex::encode(hasher.finalize()))
-}
-
-/// Returns the workspace's manifest and the directories of its crates.
-fn inputs(root: &Path) -> io::Result<Vec<PathBuf>> {
-    let mut inputs = vec![root.join("Cargo.toml"), root.join("cluster-under-test")];
-    for entry in fs::read_dir(root.join("sim"))? {
-        let path = entry?.path();
-        if path.is_dir() && !path.ends_with(EXAMPLES_DIR) {
-            inputs.push(path);
-        }
-    }
-    Ok(inputs)
+    squall_build::internal::record(&Origin::of_build());
+    let profile = ["PROFILE", "OPT_LEVEL"].map(|name| env::var(name).unwrap_or_default());
+    println!("cargo::rustc-env=SQUALL_PROFILE={}", profile.join(" "));
 }

@@ -3,6 +3,8 @@
 //! This crate has no dependencies, so a build script can report a missing `--cfg madsim` flag
 //! within seconds.
 
+#[doc(hidden)]
+pub mod internal;
 mod origin;
 
 pub use origin::{Origin, portable_url};

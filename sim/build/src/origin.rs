@@ -17,7 +17,7 @@ pub struct Origin {
 
 impl Origin {
     /// Returns the git repository and commit of the package being built, and tells cargo when to
-    /// rerun the build script.
+    /// rerun the build script. A new commit alone reruns it only in a release build.
     ///
     /// The environment variable `SQUALL_GIT_URL` overrides the URL. If the variable is set but
     /// empty, no URL is recorded.
@@ -25,13 +25,8 @@ impl Origin {
         let package = crate::manifest_dir();
         let mut origin = match Origin::workspace_of(&package) {
             Some(root) => {
-                // A commit changes the first of these, and a push the second.
-                for log in ["logs/HEAD", "logs/refs/remotes/origin"] {
-                    let path =
-                        git(&root, &["rev-parse", "--git-path", log]).map(|path| root.join(path));
-                    if let Some(path) = path.filter(|path| path.exists()) {
-                        println!("cargo::rerun-if-changed={}", path.display());
-                    }
+                if crate::internal::is_release() {
+                    watch_commits(&root);
                 }
                 Origin::of_checkout(&root)
             }
@@ -92,6 +87,16 @@ impl Origin {
         Origin {
             url,
             commit: Some(commit),
+        }
+    }
+}
+
+/// Makes cargo rerun the build script after a commit or a push.
+fn watch_commits(root: &Path) {
+    for log in ["logs/HEAD", "logs/refs/remotes/origin"] {
+        let path = git(root, &["rev-parse", "--git-path", log]).map(|path| root.join(path));
+        if let Some(path) = path.filter(|path| path.exists()) {
+            println!("cargo::rerun-if-changed={}", path.display());
         }
     }
 }

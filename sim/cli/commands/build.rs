@@ -18,7 +18,7 @@ const EXTENSIONS: &[&str] = &["yaml", "edn", "py", "sh", "txt", "conf", "patch"]
 
 fn main() -> io::Result<()> {
     println!("cargo::rerun-if-changed=build.rs");
-    if env::var_os("CARGO_FEATURE_ETCD").is_some() {
+    if env::var_os("CARGO_FEATURE_CLUSTER").is_some() {
         let package = squall_build::manifest_dir();
         bundle(&package.join("scenarios"), EXAMPLES, "examples.rs")?;
         bundle(&package.join("systems"), &[""], "systems.rs")?;
@@ -33,13 +33,17 @@ fn main() -> io::Result<()> {
 fn bundle(root: &Path, folders: &[&str], table_name: &str) -> io::Result<()> {
     let mut files = Vec::new();
     for folder in folders {
-        println!("cargo::rerun-if-changed={}", root.join(folder).display());
         let entries = WalkDir::new(root.join(folder)).into_iter();
         // A checkout may have the libraries of a Python client installed next to it.
         // The benchmarks need their sources, which are not bundled.
         let skipped = ["site-packages", "benchmark", "real-bugs"];
         for entry in entries.filter_entry(|e| !skipped.iter().any(|name| e.file_name() == *name)) {
             let path = entry?.into_path();
+            // Cargo watches a directory with all its contents, and the root has the benchmarks and
+            // their documentation. Only a release build notices a new entry there by itself.
+            if path != root || squall_build::internal::is_release() {
+                println!("cargo::rerun-if-changed={}", path.display());
+            }
             let extension = path.extension().unwrap_or_default();
             if EXTENSIONS.iter().any(|known| extension == *known)
                 || path == root.join("schema.json")

@@ -9,6 +9,7 @@
 //! | test an unmodified program with a Rust client and model | `Harness::binary` | `binary` |
 //! | run, sweep, shrink or explain from your own program | [`engine`] | |
 //! | build the `squall` binary for system files only | | `cli` |
+//! | build the `squall` binary for the built-in systems only | | `cluster` |
 //! | control every detail of a system under test | [`Pack`] and [`main`] | |
 //!
 //! The default feature, `etcd`, builds the `squall` binary and its built-in systems. Libraries

@@ -1,15 +1,15 @@
 //! Identifies the running build, so that results of different builds are not mixed.
 
-use crate::process;
+use crate::{process, stamp::Stamp};
 use sha2::{Digest, Sha256};
 use std::{
     fs,
-    path::Path,
     process::{Command, Stdio},
     sync::LazyLock,
 };
 
-/// The commit of Squall that this library was built from, or `unknown`.
+/// The commit of Squall that this library was built from, or `unknown`. Outside release builds, it
+/// is the commit at which this crate's own sources were last compiled after a change.
 pub const COMMIT: &str = env!("SQUALL_COMMIT");
 
 /// The URL of the git repository that this library was built from. It is empty if unknown.
@@ -18,9 +18,8 @@ pub const ORIGIN_URL: &str = env!("SQUALL_ORIGIN_URL");
 /// The SHA-256 hash of Squall's `Cargo.lock`.
 pub(crate) const LOCK_HASH: &str = env!("SQUALL_LOCK");
 
-/// The SHA-256 hash of all of Squall's sources. It is absent if this crate was built from a
-/// package, which cannot see the sources of the other crates.
-const SOURCE_HASH: Option<&str> = option_env!("SQUALL_SOURCE");
+/// The Cargo profile and its optimisation level, on which the cost of a run depends.
+pub(crate) const PROFILE: &str = env!("SQUALL_PROFILE");
 
 /// The identity of a build.
 #[derive(Debug)]
@@ -42,16 +41,17 @@ pub struct BuildInfo {
 /// Returns the identity of the running program. The first call may read the whole executable.
 pub fn current() -> &'static BuildInfo {
     static CURRENT: LazyLock<BuildInfo> = LazyLock::new(|| {
-        let started_as = std::env::args_os().next().unwrap_or_default();
-        let is_squall = Path::new(&started_as).ends_with("squall");
-        if let Some(fingerprint) = source_fingerprint().filter(|_| is_squall) {
+        let stamp = Stamp::of_binary();
+        if let Some(stamp) = stamp
+            && let Some(fingerprint) = source_fingerprint(stamp)
+        {
             return BuildInfo {
                 fingerprint,
-                commit: COMMIT.to_string(),
+                commit: stamp.commit.to_string(),
                 has_fallback_commit: false,
             };
         }
-        let commit = if is_squall {
+        let commit = if stamp.is_some() {
             None
         } else {
             checked_out_commit()
@@ -59,7 +59,7 @@ pub fn current() -> &'static BuildInfo {
         BuildInfo {
             fingerprint: match fs::read(process::executable()) {
                 Ok(bytes) => hex::encode(Sha256::digest(bytes)),
-                Err(_) => SOURCE_HASH.unwrap_or(LOCK_HASH).to_string(),
+                Err(_) => LOCK_HASH.to_string(),
             },
             has_fallback_commit: commit.is_some(),
             commit: commit.unwrap_or_else(|| "unknown".to_string()),
@@ -70,11 +70,15 @@ pub fn current() -> &'static BuildInfo {
 
 /// Returns a hash that identifies Squall's sources. Returns `None` if this crate was built from a
 /// package whose git commit is unknown.
-fn source_fingerprint() -> Option<String> {
+fn source_fingerprint(stamp: Stamp) -> Option<String> {
     // All packages of one version are made from the same commit.
-    let release = format!("{} {COMMIT} {LOCK_HASH}", env!("CARGO_PKG_VERSION"));
-    let of_release = || (COMMIT != "unknown").then(|| hex::encode(Sha256::digest(release)));
-    SOURCE_HASH.map(str::to_string).or_else(of_release)
+    let release = format!("{} {} {LOCK_HASH}", env!("CARGO_PKG_VERSION"), stamp.commit);
+    let of_release = || {
+        stamp
+            .known_commit()
+            .map(|_| hex::encode(Sha256::digest(release)))
+    };
+    stamp.sources.map(str::to_string).or_else(of_release)
 }
 
 /// Returns the git commit that is checked out in the current directory.

@@ -4,3 +4,5 @@ pub mod executor;
 pub mod experiment;
 pub mod further_runs;
 pub mod project;
+
+pub use crate::stamp::Stamp;

@@ -86,6 +86,7 @@ pub mod scaffold;
 pub mod scenario;
 pub mod score;
 pub mod shrink;
+mod stamp;
 pub mod sweep;
 mod systems;
 pub mod test_command;

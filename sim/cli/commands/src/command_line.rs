@@ -95,7 +95,7 @@ pub(crate) enum Command {
     /// Write a starter scenario
     New(commands::new::Args),
     /// Write the bundled scenarios: tutorial, smoke, nightly and more
-    #[cfg(feature = "etcd")]
+    #[cfg(feature = "cluster")]
     Examples(commands::examples::Args),
     /// Write a project that tests your service: a program, Compose files or a Rust harness
     Init(commands::init::Args),
@@ -104,7 +104,7 @@ pub(crate) enum Command {
     /// List faults, workloads, checkers, bugs and more, or print the scenario reference
     List(commands::list::Args),
     /// Benchmark the simulator or the linearizability checker
-    #[cfg(feature = "etcd")]
+    #[cfg(feature = "cluster")]
     Bench(commands::bench::Args),
     /// Check that this computer can run unmodified binaries, and suggest fixes
     #[cfg(feature = "binary")]

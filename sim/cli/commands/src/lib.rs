@@ -216,12 +216,12 @@ fn dispatch(command: Command, options: &SystemOptions, systems: &Systems) -> Res
         Command::Plan(args) => commands::plan::run(&args, systems),
         Command::Lint(args) => commands::lint::run(&args, systems),
         Command::New(args) => commands::new::run(&args, systems),
-        #[cfg(feature = "etcd")]
+        #[cfg(feature = "cluster")]
         Command::Examples(args) => commands::examples::run(&args, systems),
         Command::Init(args) => commands::init::run(&args),
         Command::Schema(args) => commands::schema::run(&args, systems),
         Command::List(args) => commands::list::run(&args, systems),
-        #[cfg(feature = "etcd")]
+        #[cfg(feature = "cluster")]
         Command::Bench(args) => commands::bench::run(&args, systems),
         #[cfg(feature = "binary")]
         Command::Doctor(args) => commands::doctor::run(&args, options, systems),

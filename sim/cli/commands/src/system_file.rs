@@ -21,11 +21,11 @@ use {
 pub(crate) struct SystemOptions {
     /// Use the unmodified binaries that this system file describes as the nodes [default: the
     /// one in squall.toml]
-    #[cfg(feature = "binary")]
+    #[cfg_attr(not(feature = "binary"), arg(hide = true))]
     #[arg(long, value_name = "FILE", help_heading = "Binaries")]
     system: Option<PathBuf>,
     /// Run this executable instead of the system file's `binary`, or of one role's
-    #[cfg(feature = "binary")]
+    #[cfg_attr(not(feature = "binary"), arg(hide = true))]
     #[arg(long, value_name = "[ROLE=]PATH", help_heading = "Binaries")]
     node_binary: Vec<PathBuf>,
     /// Upgrade to this executable instead of the system file's `upgrade.binary`, or of one role's
@@ -77,9 +77,16 @@ impl SystemOptions {
     /// Does nothing, because this build cannot run binaries.
     pub(crate) fn warn_about_project(&self) {}
 
-    /// Returns `builtin`, because this build cannot run binaries.
+    /// Returns `builtin`, or fails if the options name a program, which this build cannot run.
     pub(crate) fn apply(&self, builtin: &Systems, _will_run: bool) -> Result<Systems, Error> {
-        Ok(builtin.clone())
+        match self.system.as_ref().or(self.node_binary.first()) {
+            None => Ok(builtin.clone()),
+            Some(path) => Err(Error::invalid_file(
+                path,
+                "this build cannot run programs: install Squall with its default features, or \
+                 give a harness the feature `binary`",
+            )),
+        }
     }
 }
 

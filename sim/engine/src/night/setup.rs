@@ -7,8 +7,9 @@ use super::{
     warning::{NightWarning, OnWarning},
 };
 use crate::{
-    Error, build_info,
+    Error,
     project::{Project, program_name},
+    stamp::Stamp,
 };
 use squall_report::CommandLine;
 use std::{
@@ -152,18 +153,16 @@ impl Setup {
         is_squall: bool,
         on_warning: OnWarning<'_>,
     ) -> Result<Setup, Error> {
-        let known = |value: &'static str| {
-            Some(value).filter(|value| !value.is_empty() && *value != "unknown")
-        };
+        let stamp = Stamp::current();
         let url = options
             .git
             .as_deref()
-            .or(known(build_info::ORIGIN_URL))
+            .or(stamp.known_url())
             .ok_or(NightError::UnknownOrigin)?;
         let commit = options
             .rev
             .as_deref()
-            .or(known(build_info::COMMIT))
+            .or(stamp.known_commit())
             .ok_or(NightError::UnknownCommit)?;
         let remote = Path::new(url)
             .canonicalize()

@@ -68,7 +68,7 @@ impl<'p> Cache<'p> {
         let (inputs, opened) = (pack.host_inputs().filter(|_| is_enabled)?, clock::now());
         let dir = user_cache()?.join(DIRECTORY);
         // A response includes the probe's cost, which depends on the build's profile.
-        let build = (&build_info::current().fingerprint, cfg!(debug_assertions));
+        let build = (&build_info::current().fingerprint, build_info::PROFILE);
         let environment = environment::of_all([pack].into_iter());
         Some(Cache {
             dir,

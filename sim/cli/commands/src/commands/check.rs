@@ -28,14 +28,14 @@ use std::{
     time::Duration,
 };
 
-#[cfg(feature = "etcd")]
+#[cfg(feature = "cluster")]
 const RECORDS_CHECKER: Option<RecordsChecker> = Some(RecordsChecker {
     input: "a report of etcd's robustness tests",
     model: "kv",
     check: squall_etcd_model::robustness::check,
     describe: squall_etcd_model::robustness::describe_calls,
 });
-#[cfg(not(feature = "etcd"))]
+#[cfg(not(feature = "cluster"))]
 const RECORDS_CHECKER: Option<RecordsChecker> = None;
 
 #[derive(clap::Args)]

@@ -67,8 +67,12 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         (None, Some(checkout)) => {
             Source::path(checkout).and_then(|source| squall_init::create(dir, &source))
         }
-        (None, None) => Source::git(args.git.as_deref(), args.rev.as_deref())
-            .and_then(|source| squall_init::create(dir, &source)),
+        (None, None) => {
+            let stamp = squall_engine::internal::Stamp::current();
+            let url = args.git.as_deref().or(stamp.known_url());
+            let commit = args.rev.as_deref().or(stamp.known_commit());
+            Source::git(url, commit).and_then(|source| squall_init::create(dir, &source))
+        }
     };
     println!(
         "{}",

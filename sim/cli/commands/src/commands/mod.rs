@@ -1,13 +1,13 @@
 //! The subcommands, one module each.
 
-#[cfg(feature = "etcd")]
+#[cfg(feature = "cluster")]
 pub(crate) mod bench;
 pub(crate) mod bisect;
 pub(crate) mod check;
 pub(crate) mod debug;
 #[cfg(feature = "binary")]
 pub(crate) mod doctor;
-#[cfg(feature = "etcd")]
+#[cfg(feature = "cluster")]
 pub(crate) mod examples;
 pub(crate) mod explain;
 pub(crate) mod export;
