@@ -4,30 +4,13 @@ import json
 import os
 import subprocess
 import threading
-from collections import defaultdict
 from collections.abc import Iterator
-from pathlib import Path
 from queue import SimpleQueue
 
+from cpu import tree_cpu_seconds
 from runs import Run, RunError, Squall
 
 POLL_SECONDS = 0.25
-
-
-def tree_cpu_seconds(root: int) -> float:
-    """Returns the CPU time of a process and of its descendants, whether they are running or have been waited for."""
-    ticks, children = {}, defaultdict(list)
-    for pid in filter(str.isdigit, os.listdir("/proc")):
-        try:
-            fields = Path(f"/proc/{pid}/stat").read_bytes().rpartition(b")")[2].split()
-        except OSError:
-            continue
-        ticks[int(pid)] = sum(map(int, fields[11:15]))
-        children[int(fields[1])].append(int(pid))
-    tree = [root]
-    for parent in tree:
-        tree += children[parent]
-    return sum(ticks.get(pid, 0) for pid in tree) / os.sysconf("SC_CLK_TCK")
 
 
 class Sweep:

@@ -1,0 +1,1 @@
+"""The benchmark of whole journeys, from `squall init` to FIXED."""
