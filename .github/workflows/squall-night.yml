@@ -46,7 +46,7 @@ jobs:
       - run: chmod +x target/release/squall
       - name: Sweep
         run: |
-          target/release/squall sweep scenarios/nightly --known-failures nights.jsonl --count 500000 --time-budget 5h --shrink \
+          target/release/squall sweep scenarios/nightly --known-failures nights.jsonl --count 500000 --budget 5h --shrink \
             --seeds-from="$SEEDS" --shard "$SHARD" --reports parts
       - uses: actions/upload-artifact@043fb46d1a93c77aae656e7c1c64a875d1fc6a0a # v7.0.1
         if: always()

@@ -5,7 +5,7 @@ use super::{
     gitlab,
     site::{Program, Site},
 };
-use crate::support::{expect_exit, quick, squall, text};
+use crate::support::{expect_exit, files_below, quick, squall, text};
 use std::{fs, path::Path};
 
 fn site(program: Program) -> Site {
@@ -55,11 +55,8 @@ fn the_committed_workflow_is_up_to_date() {
 #[test]
 fn a_hosted_job_states_its_cost_and_pins_its_runner() {
     let site = site(Program::Installed);
-    for (args, minutes) in [
-        ("gitlab --tasks 3 --time-budget 10m", 30),
-        ("github", 8 * 300),
-    ] {
-        let args = format!("--binary ./squall --scheduler {args}");
+    for (args, minutes) in [("gitlab --tasks 3 --budget 10m", 30), ("github", 8 * 300)] {
+        let args = format!("--squall ./squall --scheduler {args}");
         let shown = expect_exit(&init(&site, &args), 0);
         assert!(shown.contains(&format!(" {minutes} runner-min")), "{shown}");
     }
@@ -68,13 +65,38 @@ fn a_hosted_job_states_its_cost_and_pins_its_runner() {
 }
 
 #[test]
+fn jobs_use_no_deprecated_flag() {
+    let mut commands = vec![squall_commands::internal::command()];
+    let mut deprecated = Vec::new();
+    while let Some(command) = commands.pop() {
+        let arguments = command.get_arguments();
+        let aliases = arguments.flat_map(|it| it.get_aliases().unwrap_or_default());
+        deprecated.extend(aliases.map(|name| format!("--{name}")));
+        commands.extend(command.get_subcommands().cloned());
+    }
+    assert!(deprecated.contains(&"--time-budget".to_string()));
+    for scheduler in ["cron", "slurm", "github", "gitlab", "kubernetes --image x"] {
+        let dir = tempfile::tempdir().unwrap();
+        fs::write(dir.path().join("quick.yaml"), quick("quick", "")).unwrap();
+        let line = format!("night init quick.yaml --squall ./squall --scheduler {scheduler}");
+        expect_exit(&squall(dir.path(), &Vec::from_iter(line.split(' '))), 0);
+        let files = files_below(dir.path());
+        let job = String::from_iter(files.iter().map(|it| fs::read_to_string(it).unwrap()));
+        for word in job.split([' ', '=', '`', '\n']) {
+            assert!(
+                !deprecated.iter().any(|it| it == word),
+                "{scheduler}: {word}"
+            );
+        }
+        assert!(job.contains(" --budget "), "{job}");
+    }
+}
+
+#[test]
 fn an_installed_binary_is_installed_from_its_own_origin() {
     let site = site(Program::Installed);
     let output = init(&site, "--scheduler github");
-    let (url, commit) = (
-        squall_engine::build_info::ORIGIN_URL,
-        squall_engine::build_info::COMMIT,
-    );
+    let (url, commit) = (env!("SQUALL_ORIGIN_URL"), env!("SQUALL_COMMIT"));
     if url.is_empty() {
         expect_exit(&output, 2);
         return assert!(text(&output.stderr).contains("pass --git URL"));
@@ -177,12 +199,12 @@ fn a_job_that_could_not_run_is_not_written() {
         ),
         ("--scheduler cron --image rust", 2, "--image applies only"),
         (
-            "--scheduler cron --binary x --git y",
+            "--scheduler cron --squall x --git y",
             2,
             "--git and --rev install Squall",
         ),
         ("--scheduler gitlab --tasks 201", 2, "at most 200"),
-        ("--scheduler github --time-budget 6h", 2, "at most 315m"),
+        ("--scheduler github --budget 6h", 2, "at most 315m"),
         ("--scheduler github ${{x}}", 2, "job files cannot hold"),
     ] {
         let output = init(&site, args);

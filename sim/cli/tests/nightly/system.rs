@@ -144,7 +144,7 @@ fn a_job_names_what_the_service_would_lack() {
             "move the command into a script",
         ),
     ] {
-        let line = format!("night init --binary ./squall --system bare.yaml --scheduler {args}");
+        let line = format!("night init --squall ./squall --system bare.yaml --scheduler {args}");
         let output = site.squall(&line.split(' ').collect::<Vec<_>>());
         expect_exit(&output, code);
         assert!(
@@ -164,7 +164,7 @@ fn a_compiled_server_that_git_does_not_track_needs_an_install_command() {
     site.write("scenarios/restart.yaml", RESTART);
     fs::copy("/bin/sh", site.project.join("server")).unwrap();
     let warns = |more: &str| {
-        let line = "night init --force --binary ./squall --system system.yaml --scheduler github";
+        let line = "night init --force --squall ./squall --system system.yaml --scheduler github";
         let output = site.squall(&Vec::from_iter(
             line.split(' ').chain(more.split_whitespace()),
         ));

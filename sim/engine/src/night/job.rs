@@ -281,7 +281,7 @@ impl JobOptions {
             paths.push(format!("--known-failures {list}"));
         }
         format!(
-            "{} --count {} --time-budget {budget}{until_quiet} --shrink",
+            "{} --count {} --budget {budget}{until_quiet} --shrink",
             paths.join(" "),
             self.seed_count.unwrap_or(default_count)
         )

@@ -143,7 +143,7 @@ spec:
                   until [ "$(find "$run/done" -type f | wc -l)" = @TASKS@ ] || (($(date +%s) > started + @WAIT_SECONDS@)); do sleep 5; done
                   @PROGRAM@ merge "$run/parts" --reports "$run/merged" --strict --junit "$run/junit.xml" || status=$?
 %if SCHEDULED
-                  if ! { @PROGRAM@ night add "$run/merged" --history "$VOLUME/nights.jsonl" --issues "$VOLUME/issues" --exit-zero &&
+                  if ! { @PROGRAM@ night add "$run/merged" --nights "$VOLUME/nights.jsonl" --issues "$VOLUME/issues" --exit-zero &&
                     @PROGRAM@ night page "$VOLUME/nights.jsonl" --out "$VOLUME/nights.html"; }; then
                     [ "$status" != 0 ] || status=2
                   fi
