@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The frozen programs of earlier releases compile. The stage `test` checks their stored files, flags and JSON keys.
+# The frozen programs of earlier releases compile. The `compat` tests check their stored files, flags and JSON keys.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -24,7 +24,9 @@ rm {template,worked,eedefd9c,3c40734a}/Cargo.toml
 awk -F '"' -v RS= -v ORS='\n\n' '{ split($4, version, ".") } !seen[$2, version[1], version[1] ? "" : version[2]]++' \
   "$root/Cargo.lock" worked/Cargo.lock >Cargo.lock
 
-cargo check --quiet --workspace --lib --bins --examples
+# With the checkout's profile, the macros and most other dependencies are those that the stage `clippy` has compiled.
+awk '/^\[/ { is_dev = /^\[profile\.dev[].]/ } is_dev' "$root/Cargo.toml" >"$work/profile.toml"
+cargo check --quiet --config "$work/profile.toml" --workspace --lib --bins --examples
 echo "checking the frozen services for production"
 without_flags cargo check --quiet --package ledger --package raftkv --package quorumkv
 cargo test --quiet --package linear-docs --doc
