@@ -11,6 +11,7 @@ use squall_cluster::pb::{
     },
 };
 use std::{
+    collections::BTreeSet,
     fs,
     io::{Read as _, Write as _},
     net::{SocketAddr, TcpStream},
@@ -21,7 +22,7 @@ use tempfile::TempDir;
 
 const NODE: &str = env!("CARGO_BIN_EXE_squall-node");
 const CTL: &str = env!("CARGO_BIN_EXE_squall-ctl");
-const RELEASES: [&str; 4] = ["1657bdb", "6ceb66f", "eedefd9c", "3c40734a"];
+const RELEASES: [&str; 5] = ["1657bdb", "6ceb66f", "eedefd9c", "3c40734a", "75e0ba9b"];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -292,6 +293,11 @@ async fn a_data_directory_of_3c40734a_is_served() {
     assert_sessions_and_leases_are_served("3c40734a", 51853).await;
 }
 
+#[tokio::test]
+async fn a_data_directory_of_75e0ba9b_is_served() {
+    assert_sessions_and_leases_are_served("75e0ba9b", 51854).await;
+}
+
 async fn assert_sessions_and_leases_are_served(release: &str, founding_port: u16) {
     let node = Restored::start(release, "node-data", founding_port, &[]).await;
     // The first lease and the first request of session 1 are in the snapshot. The second of each is
@@ -428,6 +434,7 @@ fn released_flags_are_accepted() {
             .output()
             .unwrap()
     };
+    let mut seen = BTreeSet::new();
     for release in RELEASES {
         let flags = fs::read_to_string(fixture(release, "flags.txt")).unwrap();
         let lines: Vec<&str> = flags
@@ -435,7 +442,10 @@ fn released_flags_are_accepted() {
             .filter(|line| line.starts_with("squall-"))
             .collect();
         assert!(lines.len() >= 7, "{release}");
-        for line in lines {
+        for line in lines
+            .into_iter()
+            .filter(|line| seen.insert(line.to_string()))
+        {
             let out = parse(line);
             assert!(
                 out.status.success(),
