@@ -2,7 +2,10 @@
 //! `.ci/fixtures`.
 
 mod binaries;
+mod formats;
 mod interface;
+mod json_keys;
+mod key_listing;
 mod listings;
 mod sweeps;
 
@@ -22,6 +25,9 @@ const FIRST: &str = "1657bdb";
 const SECOND: &str = "6ceb66f";
 const THIRD: &str = "eedefd9c";
 const FOURTH: &str = "3c40734a";
+const FIFTH: &str = "75e0ba9b";
+const RELEASES: [&str; 5] = [FIRST, SECOND, THIRD, FOURTH, FIFTH];
+const LATEST: &str = RELEASES[RELEASES.len() - 1];
 
 fn fixture(release: &str, name: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -47,8 +53,12 @@ fn unpack(release: &str, archive: &str) -> TempDir {
 /// Returns a temporary directory with a release's stored files and inputs.
 fn stored(release: &str) -> TempDir {
     let dir = unpack(release, "stored.tar.gz");
-    for input in fs::read_dir(fixture(release, "inputs"))
-        .unwrap()
+    let inherited = (release == FIFTH).then_some(FOURTH);
+    let inputs = |release| fs::read_dir(fixture(release, "inputs")).unwrap();
+    for input in inherited
+        .into_iter()
+        .chain([release])
+        .flat_map(inputs)
         .map(Result::unwrap)
     {
         fs::copy(input.path(), dir.path().join(input.file_name())).unwrap();
@@ -56,9 +66,9 @@ fn stored(release: &str) -> TempDir {
     dir
 }
 
-/// Compiles the servers and the client program among a release's inputs, if it has them.
+/// Compiles the programs among a release's inputs, if it has them.
 fn compile_programs(dir: &TempDir) {
-    for name in ["server", "client", "values"] {
+    for name in ["server", "client", "values", "files", "race"] {
         let source = dir.path().join(name).with_extension("c");
         let mut cc = Command::new("cc");
         cc.args(["-pthread", "-o", name])
@@ -101,6 +111,7 @@ fn packs() -> [&'static dyn Pack; 3] {
 }
 
 #[test]
+#[ignore = "parses about 1,300 files"]
 fn released_scenarios_and_plans_parse() {
     let vocabulary = Vocabulary {
         services: packs().map(|pack| Arc::new(service(pack))).into(),
@@ -110,6 +121,7 @@ fn released_scenarios_and_plans_parse() {
         (SECOND, 143, 156),
         (THIRD, 185, 223),
         (FOURTH, 194, 236),
+        (FIFTH, 7, 61),
     ] {
         let dir = unpack(release, "scenarios.tar.gz");
         let mut counts = (0, 0);
@@ -120,7 +132,7 @@ fn released_scenarios_and_plans_parse() {
             let source = fs::read_to_string(path).unwrap();
             let name = path.display().to_string();
             // Since 3c40734a, scenarios set parameters that only a pack's profile declares.
-            let scenario = if release == FOURTH {
+            let scenario = if [FOURTH, FIFTH].contains(&release) {
                 squall_scenario::parse_with_profiles(&name, &source, &vocabulary, &|service| {
                     let pack = packs().into_iter().find(|it| it.name() == service.name);
                     pack.unwrap().profile()
@@ -177,6 +189,7 @@ fn released_scenarios_and_plans_parse() {
 }
 
 #[test]
+#[ignore = "checks two histories of every release"]
 fn saved_histories_are_read_whole_and_get_their_recorded_verdicts() {
     // Counts of entries and operations, as the release reported them.
     for (release, run, pack, entries, ops) in [
@@ -188,6 +201,8 @@ fn saved_histories_are_read_whole_and_get_their_recorded_verdicts() {
         (THIRD, "kept-run-primary-backup", 1, 154, 63),
         (FOURTH, "kept-run", 0, 917, 94),
         (FOURTH, "kept-run-primary-backup", 1, 154, 63),
+        (FIFTH, "kept-run", 0, 921, 94),
+        (FIFTH, "kept-run-primary-backup", 1, 158, 63),
     ] {
         let dir = stored(release);
         let history = squall_history::read_jsonl(
@@ -204,6 +219,9 @@ fn saved_histories_are_read_whole_and_get_their_recorded_verdicts() {
             "{release} {run}"
         );
 
+        if pack == 0 {
+            stdout(&dir, &format!("check {run}/history.jsonl --model kv"), 0);
+        }
         let recorded = &documents(&read(&dir, &format!("{run}/verdict.json")))[0];
         let checked = json(
             &dir,
@@ -229,6 +247,7 @@ fn saved_histories_are_read_whole_and_get_their_recorded_verdicts() {
 }
 
 #[test]
+#[ignore = "replays runs of every release"]
 fn saved_runs_and_exports_replay() {
     for (release, run, scenario, seed, fingerprint) in [
         (FIRST, "kept-run", "stored", "1", None),
@@ -257,6 +276,28 @@ fn saved_runs_and_exports_replay() {
         (
             SECOND,
             "exported.zip",
+            "failing",
+            "1",
+            Some("tickets/no-order"),
+        ),
+        (FIFTH, "kept-run", "stored", "1", None),
+        (
+            FIFTH,
+            "exported.zip",
+            "failing",
+            "1",
+            Some("tickets/no-order"),
+        ),
+        (
+            FIFTH,
+            "kept-run-primary-backup/plan.min.yaml",
+            "failing",
+            "1",
+            Some("tickets/no-order"),
+        ),
+        (
+            FOURTH,
+            "kept-run-primary-backup",
             "failing",
             "1",
             Some("tickets/no-order"),
@@ -305,6 +346,7 @@ fn saved_runs_and_exports_replay() {
 }
 
 #[test]
+#[ignore = "simulates and checks hundreds of operations"]
 fn the_old_broken_store_runs_and_is_checked_as_a_register() {
     let dir = stored(FIRST);
     let caught = json(&dir, "run 00-broken-store.yaml --seeds 0..1", 0);

@@ -1,9 +1,12 @@
 //! Tests that released system files, client programs and saved runs of binaries still work.
 
-use super::{FOURTH, THIRD, compile_programs, documents, json, read, stdout, stored, unpack};
+use super::{
+    FIFTH, FOURTH, THIRD, compile_programs, documents, json, read, stdout, stored, unpack,
+};
 use crate::support::{expect_exit, squall, text};
 
 #[test]
+#[ignore = "lints about twenty systems"]
 fn released_system_files_accept_their_scenarios() {
     system_files_accept_their_scenarios(THIRD);
     system_files_accept_their_scenarios(FOURTH);
@@ -12,6 +15,13 @@ fn released_system_files_accept_their_scenarios() {
         let lint = format!("lint systems/{name}/scenarios --system systems/{name}/system.yaml");
         stdout(&dir, &lint, 0);
     }
+    let dir = unpack(FIFTH, "systems.tar.gz");
+    stdout(
+        &dir,
+        "lint systems/nats --system systems/nats/system.yaml",
+        0,
+    );
+    stdout(&dir, "lint systems/seaweedfs", 0);
 }
 
 fn system_files_accept_their_scenarios(release: &str) {
@@ -31,37 +41,44 @@ fn system_files_accept_their_scenarios(release: &str) {
 }
 
 #[test]
+#[ignore = "compiles and sweeps the programs of three releases"]
 fn released_clients_runs_and_regressions_of_a_binary_detect_its_lost_write() {
     lost_write_is_detected(THIRD);
     lost_write_is_detected(FOURTH);
+    lost_write_is_detected(FIFTH);
 }
 
 #[test]
-fn a_saved_run_of_3c40734a_is_replayed_for_its_new_violation() {
-    let dir = stored(FOURTH);
-    compile_programs(&dir);
-    let replay = "replay kept-run-new-violation --system values.yaml";
-    let output = squall(dir.path(), &Vec::from_iter(replay.split(' ')));
-    let report = expect_exit(&output, 1) + &text(&output.stderr);
-    assert!(report.contains("returned 777777,"), "{report}");
-    assert!(!report.contains("cannot read the saved"), "{report}");
+#[ignore = "compiles and replays the programs of two releases"]
+fn a_saved_run_is_replayed_for_its_new_violation() {
+    for dir in [FOURTH, FIFTH].map(stored) {
+        compile_programs(&dir);
+        let replay = "replay kept-run-new-violation --system values.yaml";
+        let output = squall(dir.path(), &Vec::from_iter(replay.split(' ')));
+        let report = expect_exit(&output, 1) + &text(&output.stderr);
+        assert!(report.contains("returned 777777,"), "{report}");
+        assert!(!report.contains("cannot read the saved"), "{report}");
+    }
 }
 
 #[test]
-fn commands_and_assertions_of_3c40734a_keep_their_fingerprint() {
-    let dir = stored(FOURTH);
-    compile_programs(&dir);
-    let recorded = &documents(&read(&dir, "kept-run-commands/verdict.json"))[0];
-    let replayed = json(&dir, "replay kept-run-commands --system commands.yaml", 1);
-    assert_eq!(replayed["fingerprint"], recorded["fingerprint"]);
+#[ignore = "compiles and replays the programs of two releases"]
+fn commands_and_assertions_keep_their_fingerprint() {
+    for dir in [FOURTH, FIFTH].map(stored) {
+        compile_programs(&dir);
+        let recorded = &documents(&read(&dir, "kept-run-commands/verdict.json"))[0];
+        let replayed = json(&dir, "replay kept-run-commands --system commands.yaml", 1);
+        assert_eq!(replayed["fingerprint"], recorded["fingerprint"]);
+    }
 }
 
 #[test]
-fn a_portable_export_of_a_failed_test_of_3c40734a_replays() {
-    let dir = stored(FOURTH);
-    let recorded = &documents(&read(&dir, "kept-run-test/verdict.json"))[0];
-    let replayed = json(&dir, "replay --run-programs portable.zip", 1);
-    assert_eq!(replayed["fingerprint"], recorded["fingerprint"]);
+fn a_portable_export_of_a_failed_test_replays() {
+    for dir in [FOURTH, FIFTH].map(stored) {
+        let recorded = &documents(&read(&dir, "kept-run-test/verdict.json"))[0];
+        let replayed = json(&dir, "replay --run-programs portable.zip", 1);
+        assert_eq!(replayed["fingerprint"], recorded["fingerprint"]);
+    }
 }
 
 fn lost_write_is_detected(release: &str) {
@@ -86,6 +103,7 @@ fn lost_write_is_detected(release: &str) {
 /// The released server lacks `SO_REUSEADDR`, so the connections that HTTP clients keep open would
 /// prevent its restart, as on Linux.
 #[test]
+#[ignore = "compiles and runs a server twice"]
 fn released_http_templates_detect_the_lost_write_once_the_server_reuses_its_address() {
     let dir = stored(THIRD);
     compile_programs(&dir);

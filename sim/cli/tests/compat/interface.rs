@@ -1,12 +1,11 @@
-//! Tests that the flags of earlier releases are still accepted, and that their JSON keys are still
-//! emitted.
+//! Tests that the flags of earlier releases are still accepted.
 
-use super::{FIRST, FOURTH, SECOND, THIRD, compile_programs, documents, fixture, read, stored};
-use crate::support::{expect_exit, root, squall, text};
-use serde_json::{Value, json};
-use std::{fs, path::Path};
+use super::{RELEASES, fixture};
+use crate::support::{expect_exit, squall, text};
+use std::{collections::BTreeSet, fs};
 
 #[test]
+#[ignore = "starts `squall` about 200 times"]
 fn released_flags_are_accepted() {
     let dir = tempfile::tempdir().unwrap();
     // `--help` stops the parser only after it has accepted every earlier flag and value.
@@ -20,14 +19,18 @@ fn released_flags_are_accepted() {
                 .collect::<Vec<_>>(),
         )
     };
-    for release in [FIRST, SECOND, THIRD, FOURTH] {
+    let mut seen = BTreeSet::new();
+    for release in RELEASES {
         let flags = fs::read_to_string(fixture(release, "flags.txt")).unwrap();
         let lines: Vec<&str> = flags
             .lines()
             .filter(|line| line.starts_with("squall "))
             .collect();
         assert!(lines.len() > 25, "{release}");
-        for line in lines {
+        for line in lines
+            .into_iter()
+            .filter(|line| seen.insert(line.to_string()))
+        {
             let out = parse(line);
             assert!(
                 out.status.success(),
@@ -88,104 +91,4 @@ fn renamed_flags_and_commands_keep_their_old_spellings() {
         let help = |command: &str| expect_exit(&run(&format!("{command} --help")), 0);
         assert_eq!(help(old), help(current), "{old}");
     }
-}
-
-/// Returns whether `value` contains a value of the JSON type `kind` at `path`. An example of a path
-/// is `.failures[].kinds.*.ok`.
-fn has_path(value: &Value, path: &str, kind: &str) -> bool {
-    if let Some(rest) = path.strip_prefix("[]") {
-        return value
-            .as_array()
-            .is_some_and(|all| all.iter().any(|item| has_path(item, rest, kind)));
-    }
-    if let Some(path) = path.strip_prefix('.') {
-        let (key, rest) = path.split_at(path.find(['.', '[']).unwrap_or(path.len()));
-        return value.as_object().is_some_and(|all| {
-            all.iter()
-                .any(|(name, item)| (key == "*" || key == name) && has_path(item, rest, kind))
-        });
-    }
-    let actual = match value {
-        Value::Null => "null",
-        Value::Bool(_) => "boolean",
-        Value::Number(_) => "number",
-        Value::String(_) => "string",
-        Value::Array(_) => "array",
-        Value::Object(_) => "object",
-    };
-    kind == "any" || kind == actual
-}
-
-#[test]
-fn a_missing_key_or_another_type_is_noticed() {
-    let value = json!({ "runs": [{ "kinds": { "get": { "ok": 1 } } }], "none": [] });
-    assert!(has_path(&value, ".runs[].kinds.*.ok", "number"));
-    for (path, kind) in [
-        (".runs[].kinds.*.ok", "string"),
-        (".runs[].kinds.*.fail", "any"),
-        (".none[].ok", "any"),
-    ] {
-        assert!(!has_path(&value, path, kind), "{path} {kind}");
-    }
-}
-
-fn keys_are_emitted(release: &str) {
-    let checked = check_keys(release, &fixture(release, "json-keys.txt"));
-    assert!(checked > 200, "{checked} keys of {release} were checked");
-}
-
-/// Runs the steps of `listing` among a release's stored files, and returns the number of its keys,
-/// which must all be present.
-fn check_keys(release: &str, listing: &Path) -> usize {
-    let (dir, steps) = (stored(release), fs::read_to_string(listing).unwrap());
-    compile_programs(&dir);
-    let (mut step, mut output, mut errors, mut values) = ("", String::new(), String::new(), None);
-    let (mut checked, mut missing) = (0, vec![]);
-    for line in steps.lines().filter(|line| !line.starts_with('#')) {
-        if let Some(args) = line.strip_prefix("squall ") {
-            let out = squall(dir.path(), &args.split(' ').collect::<Vec<_>>());
-            (step, output, errors, values) = (line, text(&out.stdout), text(&out.stderr), None);
-        } else if let Some(path) = line.strip_prefix("file ") {
-            (step, output, values) = (line, read(&dir, path), None);
-        } else {
-            let (path, kind) = line.trim().split_once(' ').unwrap();
-            assert!(!output.is_empty(), "{step}: {errors}");
-            checked += 1;
-            if !values
-                .get_or_insert_with(|| documents(&output))
-                .iter()
-                .any(|value| has_path(value, path, kind))
-            {
-                missing.push(format!("{step}: {path} ({kind})"));
-            }
-        }
-    }
-    assert!(missing.is_empty(), "missing:\n{}", missing.join("\n"));
-    checked
-}
-
-#[test]
-fn json_keys_of_1657bdb_are_emitted() {
-    keys_are_emitted(FIRST);
-}
-
-#[test]
-fn json_keys_of_6ceb66f_are_emitted() {
-    keys_are_emitted(SECOND);
-}
-
-#[test]
-fn json_keys_of_eedefd9c_are_emitted() {
-    keys_are_emitted(THIRD);
-}
-
-#[test]
-fn json_keys_of_3c40734a_are_emitted() {
-    keys_are_emitted(FOURTH);
-}
-
-#[test]
-#[ignore = "slow; CI runs it"]
-fn listed_json_keys_are_emitted() {
-    assert!(check_keys(FOURTH, &root().join(".ci/api/json-keys.txt")) > 0);
 }

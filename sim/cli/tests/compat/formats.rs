@@ -1,0 +1,202 @@
+//! Tests that the formats which 75e0ba9b introduced are read without losing anything.
+
+use super::{FIFTH, compile_programs, documents, json, read, stdout, stored, unpack};
+use crate::support::{PACKS, expect_exit, squall, text};
+use serde_json::Value;
+use squall_report::{FailureSummary, internal::RunResult};
+use std::fs;
+
+/// Asserts that `now` has every value of `recorded`. Its objects may have further keys.
+fn assert_contains(now: &Value, recorded: &Value, path: &str) {
+    match (now, recorded) {
+        (Value::Object(_), Value::Object(entries)) => {
+            for (key, value) in entries {
+                assert_contains(&now[key], value, &format!("{path}.{key}"));
+            }
+        }
+        (Value::Array(all), Value::Array(items)) if all.len() == items.len() => {
+            for (index, item) in items.iter().enumerate() {
+                assert_contains(&all[index], item, &format!("{path}[{index}]"));
+            }
+        }
+        _ => assert_eq!(now, recorded, "{path}"),
+    }
+}
+
+fn assert_record_is_read_whole(record: &Value) {
+    let result = RunResult::from_line(record.to_string().as_bytes()).unwrap();
+    let mut expected = record.clone();
+    expected.as_object_mut().unwrap().remove("format");
+    assert_contains(&documents(&result.to_line())[0], &expected, "record");
+}
+
+#[test]
+fn histories_of_version_7_keep_their_notices() {
+    let dir = stored(FIFTH);
+    for (run, system, notices) in [
+        ("kept-run", "etcd", 4),
+        ("kept-run-commands", "generic", 9),
+        ("kept-run-test", "generic", 1),
+    ] {
+        let source = read(&dir, &format!("{run}/history.jsonl"));
+        assert!(source.starts_with("{\"squall_history\":7}\n"));
+        let pack = PACKS.iter().find(|it| it.name() == system).unwrap();
+        let history = squall_history::read_jsonl(source.as_bytes(), pack.dialect()).unwrap();
+        let typed = history
+            .iter()
+            .filter_map(|it| squall_history::internal::Notice::of(&it.what));
+        assert_eq!(typed.count(), notices, "{run}");
+        let mut written = Vec::new();
+        squall_history::write_jsonl(history.iter(), &mut written).unwrap();
+        let entries = |text: &str| Value::from(&documents(text)[1..]);
+        assert_contains(&entries(&text(&written)), &entries(&source), run);
+    }
+}
+
+#[test]
+fn samples_give_the_rate_before_a_fix() {
+    let dir = stored(FIFTH);
+    let store = &documents(&read(&dir, "kept-run-primary-backup/plan.min.samples.json"))[0];
+    let results = store["samples"][0]["sample"]["results"].as_array().unwrap();
+    results.iter().for_each(assert_record_is_read_whole);
+    // The plan's comments have the rate too.
+    let path = "kept-run-primary-backup/plan.min.yaml";
+    let plan = read(&dir, path);
+    fs::write(
+        dir.path().join(path),
+        &plan[plan.find("format: 1").unwrap()..],
+    )
+    .unwrap();
+    let verify = format!("verify {path} --count 1 --jobs 1");
+    let rate = json!({ "failed": 20, "timings": 20 });
+    assert_eq!(json(&dir, &verify, 1)["before"], rate);
+    fs::remove_file(dir.path().join(path).with_extension("samples.json")).unwrap();
+    assert_ne!(json(&dir, &verify, 1)["before"], rate);
+}
+
+#[test]
+fn stored_causes_keep_their_details_and_bug_ids() {
+    let dir = stored(FIFTH);
+    documents(&read(&dir, "sweep-causes/records.jsonl"))
+        .iter()
+        .for_each(assert_record_is_read_whole);
+    let source = read(&dir, "sweep-causes/unsynced/0/cause/failure.json");
+    assert!(source.contains("tested_cause"));
+    let written = FailureSummary::from_json(&source).unwrap().to_json();
+    assert_contains(
+        &documents(&written)[0]["violations"],
+        &documents(&source)[0]["violations"],
+        "violations",
+    );
+
+    let recorded = &documents(&read(&dir, "sweep-causes.json"))[0];
+    let merged = json(&dir, "merge sweep-causes", 1);
+    for index in 0..2 {
+        for key in ["id", "tested", "count", "runs", "cause", "symptoms"] {
+            assert_contains(
+                &merged["bugs"][index][key],
+                recorded["bugs"][index].get(key).unwrap(),
+                key,
+            );
+        }
+    }
+    assert_only_the_marked_bug_is_known(&json(
+        &dir,
+        "merge sweep-causes --known-failures known/causes.yaml",
+        1,
+    ));
+}
+
+#[test]
+#[ignore = "finds two causes, with dozens of runs of a program"]
+fn a_new_sweep_gives_the_released_bug_ids() {
+    let dir = stored(FIFTH);
+    compile_programs(&dir);
+    let sweep = "sweep buffered.yaml unsynced.yaml --count 1 --jobs 1 --system files.yaml \
+        --known-failures known/causes.yaml";
+    assert_only_the_marked_bug_is_known(&json(&dir, sweep, 1));
+}
+
+fn assert_only_the_marked_bug_is_known(sweep: &Value) {
+    let expected = json!({
+        "known_failures": [{ "bug": "missed-write-34534d", "link": "TICKET-5" }],
+        "bugs": [{ "id": "missed-write-d95f76" }],
+    });
+    assert_contains(sweep, &expected, "sweep");
+}
+
+#[test]
+fn a_project_file_supplies_the_system_and_the_scenarios() {
+    let dir = stored(FIFTH);
+    let below = dir.path().join("starter/scenarios");
+    assert_eq!(
+        expect_exit(&squall(&below, &["lint"]), 0),
+        "3 files, 0 errors\n"
+    );
+}
+
+#[test]
+#[ignore = "sweeps a program, and finds a cause"]
+fn a_project_file_enables_cheap_repeats() {
+    let dir = stored(FIFTH);
+    compile_programs(&dir);
+    let project = dir.path().join("starter");
+    for (from, to) in [
+        ("files", "files"),
+        ("files.yaml", "system.yaml"),
+        ("buffered.yaml", "buffered.yaml"),
+    ] {
+        fs::copy(dir.path().join(from), project.join(to)).unwrap();
+    }
+    expect_exit(
+        &squall(&project, &["sweep", "buffered.yaml", "--count", "1"]),
+        1,
+    );
+    let sweep = &documents(&read(&dir, "starter/reports/latest/sweep.json"))[0];
+    assert_eq!(sweep["options"]["causes"]["cheap_repeats"], true);
+}
+
+#[test]
+fn system_files_from_compose_still_match_their_sources() {
+    for (dir, project) in [
+        (stored(FIFTH), "compose"),
+        (unpack(FIFTH, "systems.tar.gz"), "systems/tickets"),
+    ] {
+        let project = dir.path().join(project);
+        let warnings = || text(&squall(&project, &["lint"]).stderr);
+        let linted = squall(&project, &["lint"]);
+        assert_eq!(expect_exit(&linted, 0), "3 files, 0 errors\n");
+        let stale = "Compose files have changed";
+        assert!(!text(&linted.stderr).contains(stale));
+        let path = project.join("compose.yaml");
+        let edited = fs::read_to_string(&path)
+            .unwrap()
+            .replace("cache: true", "cache: false");
+        fs::write(path, edited).unwrap();
+        assert!(warnings().contains(stale));
+    }
+}
+
+#[test]
+fn x_squall_gives_the_released_roles() {
+    let dir = stored(FIFTH);
+    stdout(
+        &dir,
+        "init --compose compose/compose.yaml --test true again",
+        0,
+    );
+    let [now, recorded] = ["again", "compose"].map(|project| {
+        let source = read(&dir, &format!("{project}/system.yaml"));
+        serde_yaml::from_str::<serde_yaml::Value>(&source).unwrap()["nodes"].clone()
+    });
+    let [now, recorded] = [now, recorded].map(|it| serde_json::to_value(it).unwrap());
+    assert_contains(&now, &recorded, "nodes");
+    assert_eq!(
+        json!([
+            now["sessions"]["cache"],
+            now["migrate"]["job"],
+            now["dashboard"]
+        ]),
+        json!([true, true, null])
+    );
+}
