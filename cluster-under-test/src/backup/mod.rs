@@ -13,6 +13,7 @@ use crate::{
 use bolt::{Entries, File};
 use bytes::Bytes;
 use prost::Message;
+use squall_collections::internal::DynSort;
 
 /// etcd's `leasepb.Lease` message, without the field for the remaining TTL. A restored lease
 /// therefore starts with its full TTL.
@@ -125,13 +126,13 @@ impl Backup {
             leases,
             compacted,
         } = self;
-        history.sort_by_key(|(_, version)| (version.mod_revision, version.sub));
+        history.dyn_sort_by_key(|(_, version)| (version.mod_revision, version.sub));
         let mut leases: Vec<_> = leases
             .iter()
             .map(|lease| (lease.id.to_be_bytes().to_vec(), lease.encode_to_vec()))
             .collect();
         // Sorting by the encoded id puts negative ids last, as in etcd.
-        leases.sort();
+        leases.dyn_sort();
         let mut meta = Vec::new();
         if compacted > 0 {
             // Record the compaction as both scheduled and finished.

@@ -6,6 +6,7 @@ use crate::pb::etcdserverpb::{
     range_request::{SortOrder, SortTarget},
 };
 use bytes::Bytes;
+use squall_collections::internal::DynSort;
 
 /// Executes a range request, and returns the response without a header. Revision 0 means the
 /// current revision.
@@ -89,7 +90,7 @@ fn sort(found: &mut [(&Bytes, &Version)], target: SortTarget, order: SortOrder) 
         (_, SortOrder::None) => SortOrder::Ascend,
         (_, order) => order,
     };
-    found.sort_by(|(key_a, a), (key_b, b)| match target {
+    found.dyn_sort_by(|(key_a, a), (key_b, b)| match target {
         SortTarget::Key => key_a.cmp(key_b),
         SortTarget::Version => a.version.cmp(&b.version),
         SortTarget::Create => a.create_revision.cmp(&b.create_revision),

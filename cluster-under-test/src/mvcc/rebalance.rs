@@ -2,6 +2,7 @@
 
 use super::slots::{FIRST_EPOCH, Move, Slots};
 use crate::slot::{SLOTS, Slot, initial_owner};
+use squall_collections::internal::Collect;
 use std::collections::BTreeMap;
 
 impl Slots {
@@ -16,8 +17,9 @@ impl Slots {
         }
         self.rebalanced_at = membership_index;
         // For each group: its slot count after pending moves, and its slots that are free to move.
-        let mut all: BTreeMap<u64, (usize, Vec<Slot>)> =
-            (1..=last_group).map(|group| (group, (0, vec![]))).collect();
+        let mut all: BTreeMap<u64, (usize, Vec<Slot>)> = (1..=last_group)
+            .map(|group| (group, (0, vec![])))
+            .collect_map();
         for slot in (0..SLOTS).map(Slot) {
             let moving = self.moves.get(&slot.0);
             let group = moving.map_or_else(|| self.owner_of(slot, last_group).0, |m| m.to);

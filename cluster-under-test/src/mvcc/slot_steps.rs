@@ -26,6 +26,7 @@ use crate::{
     },
     slot::{Slot, slot_of},
 };
+use squall_collections::internal::{Collect, DynSort};
 use std::collections::BTreeSet;
 
 /// A builder that splits the data of a moving slot into pieces, each small enough for one command.
@@ -99,7 +100,7 @@ impl Store {
             .filter(|(_, versions)| versions.last().is_some_and(|v| v.value.is_some()));
         live.map(|(key, _)| slot_of(key))
             .filter(|slot| self.slot_state(*slot).1)
-            .collect()
+            .collect_set()
     }
 
     /// Returns a counter that increases whenever a slot moves into or out of this store.
@@ -196,7 +197,7 @@ impl Store {
             of_slot.flat_map(|(key, versions)| versions.iter().map(move |version| (key, version)));
         let mut versions: Vec<_> = versions.collect();
         // Keep the write order, so that watches on the target see the same order.
-        versions.sort_by_key(|(_, version)| (version.mod_revision, version.sub));
+        versions.dyn_sort_by_key(|(_, version)| (version.mod_revision, version.sub));
         let lease = |id: &i64| {
             self.leases.get(id).map(|lease| internal::Lease {
                 id: *id,
@@ -205,7 +206,7 @@ impl Store {
             })
         };
         let mut lease_ids: Vec<i64> = versions.iter().map(|(_, version)| version.lease).collect();
-        lease_ids.sort();
+        lease_ids.dyn_sort();
         lease_ids.dedup();
         let leases = lease_ids.iter().filter_map(lease).collect();
         let mut pieces = Pieces {

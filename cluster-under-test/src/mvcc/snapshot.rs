@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{pb::internal, slot::slot_of};
 use bytes::Bytes;
+use squall_collections::internal::Collect;
 use std::collections::{BTreeMap, BTreeSet};
 
 impl Store {
@@ -92,7 +93,7 @@ impl Store {
                     },
                 )
             })
-            .collect();
+            .collect_map();
         for (key, versions) in &keys {
             if let Some(lease) = versions.last().and_then(|v| leases.get_mut(&v.lease)) {
                 lease.keys.insert(key.clone());

@@ -16,6 +16,7 @@ use crate::{
 };
 use openraft::errors::{InitializeError, RaftError};
 use openraft_rt::WatchReceiver as _;
+use squall_collections::internal::Collect;
 use squall_env::{Disk as _, Env};
 use std::{
     collections::BTreeMap,
@@ -111,7 +112,7 @@ impl<E: Env> Group<E> {
                 .members
                 .iter()
                 .map(|(id, urls)| (*id, PeerUrls::new(urls)))
-                .collect();
+                .collect_map();
             match raft.initialize(members).await {
                 // `NotAllowed` means that another founding member's election reached this node
                 // first.

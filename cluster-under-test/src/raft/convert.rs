@@ -11,6 +11,7 @@ use openraft::{
     type_config::alias::{EntryOf, LogIdOf, SnapshotMetaOf, VoteOf},
 };
 use prost::Message;
+use squall_collections::internal::Collect;
 use squall_env::Env;
 use std::collections::{BTreeMap, BTreeSet};
 use tonic::Status;
@@ -86,7 +87,7 @@ pub fn membership_from_pb(
         .nodes
         .iter()
         .map(|n| (n.id, PeerUrls::new(&n.addr)))
-        .collect();
+        .collect_map();
     Membership::new(configs, nodes).map_err(|e| {
         Status::invalid_argument(format!("raft message with an invalid membership: {e}"))
     })

@@ -10,6 +10,7 @@ use crate::{
     pb::internal::{Command, SlotStep, command, slot_step::Step},
     slot::SLOTS,
 };
+use squall_collections::internal::Collect;
 use squall_env::Env;
 use std::{collections::BTreeMap, time::Duration};
 
@@ -27,7 +28,7 @@ type GroupLoad = (u64, usize);
 /// `None` if no transfer would improve the balance. The result is deterministic, so members with
 /// the same inputs agree on it.
 fn next_transfer(groups: &[GroupLoad], voters: &[u64]) -> Option<(usize, u64)> {
-    let mut loads: BTreeMap<u64, usize> = voters.iter().map(|voter| (*voter, 0)).collect();
+    let mut loads: BTreeMap<u64, usize> = voters.iter().map(|voter| (*voter, 0)).collect_map();
     for (leader, slots) in groups {
         *loads.get_mut(leader)? += slots;
     }

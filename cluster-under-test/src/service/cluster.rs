@@ -34,6 +34,7 @@ use openraft::{
 use openraft_rt::{Instant as _, WatchReceiver as _};
 use prost::Message as _;
 use rand::Rng as _;
+use squall_collections::internal::Collect;
 use squall_env::{Env, timeout, timeout_at};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -126,7 +127,7 @@ impl<E: Env> Members<E> {
     pub(crate) fn list(&self) -> Vec<Member> {
         let state = self.replica.machine.state();
         let membership = state.membership.membership();
-        let voters: BTreeSet<u64> = membership.voter_ids().collect();
+        let voters: BTreeSet<u64> = membership.voter_ids().collect_set();
         let members = membership.nodes().map(|(id, node)| {
             let info = state.store.members().get(id).cloned().unwrap_or_default();
             Member {

@@ -41,6 +41,7 @@ use crate::{
 use futures_util::{Stream, StreamExt};
 use prost::Message as _;
 use rand::Rng as _;
+use squall_collections::internal::DynSort;
 use squall_env::{Env, LocalInstant, timeout};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -336,7 +337,7 @@ impl<E: Env> Lessor<E> {
                     .iter()
                     .map(|((id, grant), end)| (*end, *grant, *id))
                     .collect();
-                ends.sort();
+                ends.dyn_sort();
                 return ends.into_iter().map(|(_, _, id)| id).collect();
             }
         }

@@ -15,6 +15,7 @@ use crate::{
     },
     slot::{SLOTS, Slot},
 };
+use squall_collections::internal::Collect;
 use squall_env::{Env, timeout};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -100,7 +101,7 @@ impl<E: Env> Shards<E> {
         }
         self.first().read_barrier().await?;
         let state = self.first().machine.state();
-        let moves: BTreeMap<Slot, u64> = state.store.moves().map(|m| (m.slot, m.to)).collect();
+        let moves: BTreeMap<Slot, u64> = state.store.moves().map(|m| (m.slot, m.to)).collect_map();
         let shard = |slot: Slot| {
             let (group, epoch) = state
                 .store

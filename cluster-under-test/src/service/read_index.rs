@@ -16,6 +16,7 @@ use super::{
 use crate::{bug::Bug, pb::peer::ReadIndexRequest};
 use futures_util::{StreamExt, stream::FuturesUnordered};
 use openraft_rt::WatchReceiver as _;
+use squall_collections::internal::DynSort;
 use squall_env::{Env, timeout};
 use std::{collections::BTreeSet, net::SocketAddr};
 use tonic::Status;
@@ -148,7 +149,7 @@ impl<E: Env> Replica<E> {
         }
         let unresponsive = || self.unresponsive.lock().expect("mutex poisoned");
         // Try members that recently failed to respond last.
-        remaining.sort_by_key(|(id, _)| (unresponsive().contains(id), *id));
+        remaining.dyn_sort_by_key(|(id, _)| (unresponsive().contains(id), *id));
         let confirm = |(id, addr)| async move {
             (
                 id,

@@ -10,6 +10,7 @@ use super::{
 };
 use crate::pb::{internal::SegmentHead, raft as pb};
 use crate::{Failpoint, bug::Bug};
+use squall_collections::internal::DynSort;
 use squall_env::{Disk, Env, File, OpenMode};
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -140,7 +141,7 @@ impl<E: Env> Wal<E> {
             .iter()
             .filter_map(|name| sequence_of(name))
             .collect();
-        sequences.sort();
+        sequences.dyn_sort();
         let mut recovered = Recovered::default();
         let mut segments = VecDeque::new();
         let mut end = 0;

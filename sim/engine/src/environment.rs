@@ -1,5 +1,6 @@
 //! Compares what two runs depend on besides their plans, such as the hashes of binaries.
 
+use squall_collections::internal::Collect;
 use squall_history::DependencyKind;
 use squall_run::Pack;
 use std::{
@@ -70,7 +71,7 @@ pub(crate) fn software_differences(old: &Environment, new: &Environment) -> Opti
 fn differences(old: &Environment, new: &Environment) -> String {
     let printable = |text: &str| text.replace(char::is_control, "\u{fffd}");
     let value = |value: Option<&String>| value.map_or("absent".into(), |value| printable(value));
-    let keys: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
+    let keys: BTreeSet<&String> = old.keys().chain(new.keys()).collect_set();
     keys.into_iter()
         .map(|key| (key, old.get(key), new.get(key)))
         .filter(|(_, old, new)| old != new)

@@ -16,17 +16,14 @@ use crate::{
     sweep::{goals::trigger_name, schedule::ScenarioEntry},
 };
 use repeats::Repeats;
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::stream;
 use squall_report::{
     TestResult,
     internal::{GoalKind, RunResult, UNGUIDED_EVERY},
 };
 use squall_scenario::internal::{CANDIDATES_PER_RUN, Outline, Outliner};
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-    ops::Range,
-};
+use std::{cmp::Reverse, collections::BTreeMap, ops::Range};
 
 /// The number of seeds that are outlined for each run.
 const COMPARED: usize = 10;
@@ -145,7 +142,7 @@ impl Feedback {
         let mut chains = self.outliner.chains();
         rng.shuffle(&mut chains);
         // Among equals, as in the first round, the larger shares come first.
-        chains.sort_by_key(|(_, share)| Reverse(*share));
+        chains.dyn_sort_by_key(|(_, share)| Reverse(*share));
         let progress = |(chain, share): &(&str, u32)| {
             self.turns
                 .get(chain)
@@ -217,7 +214,7 @@ impl Feedback {
         });
         let goals = result.coverage.iter();
         let fired = goals.filter(|it| it.goal == GoalKind::Trigger && it.count > 0);
-        let fired = BTreeSet::from_iter(fired.map(|it| it.name.as_str()));
+        let fired = fired.map(|it| it.name.as_str()).collect_set();
         for (form, is_reached) in forms(&outline, |name| fired.contains(name)) {
             self.aims.entry(form.to_vec()).or_default().missed += u32::from(!is_reached);
         }

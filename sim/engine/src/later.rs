@@ -6,6 +6,7 @@
 //! history stays true without a result, so whatever the checker finds then is a real violation.
 
 use crate::run::CheckedRun;
+use squall_collections::internal::Collect;
 use squall_history::{Entry, EntryKind, Op, OpId};
 use squall_judge::{
     Checker, Verdict, Witness, all_checkers,
@@ -157,10 +158,13 @@ fn restrict(history: &[Entry], ops: &BTreeSet<OpId>) -> Vec<Entry> {
 fn withdraw_result(history: &mut [Entry], witness: &Witness) -> bool {
     let is_independent =
         |request: &Op| !request.may_write() || request.independent_part().is_some();
-    let candidates = BTreeSet::from_iter(history.iter().filter_map(|entry| match &entry.what {
-        EntryKind::Invoke { op, ask, .. } if is_independent(ask) => Some(*op),
-        _ => None,
-    }));
+    let candidates = history
+        .iter()
+        .filter_map(|entry| match &entry.what {
+            EntryKind::Invoke { op, ask, .. } if is_independent(ask) => Some(*op),
+            _ => None,
+        })
+        .collect_set();
     for entry in history.iter_mut().rev() {
         // A witness that was not minimized has only the time of the offending response.
         if let EntryKind::Ok { op, .. } = entry.what

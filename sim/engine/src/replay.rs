@@ -26,6 +26,7 @@ use crate::{
     violation::{Target, saved_target},
 };
 use files::CopyAt;
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::{
     Entry, EntryKind, History, Party, SimTime, digest_of,
     stacks::{DumpReason, StackDump},
@@ -289,7 +290,7 @@ impl<'a> Replay<'a> {
         let log = Arc::new(StackLog::default());
         let snapshot = self.run_to(at, Some(log.clone()))?;
         let mut dumps = log.dumps(&|it| it.reason == DumpReason::Requested);
-        dumps.sort_by_key(|it| (it.host.starts_with('c'), it.host.len(), it.host.clone()));
+        dumps.dyn_sort_by_key(|it| (it.host.starts_with('c'), it.host.len(), it.host.clone()));
         Ok((snapshot, dumps))
     }
 
@@ -316,7 +317,7 @@ impl<'a> Replay<'a> {
             .filter(|index| name(&history[*index]) == Some(event))
             .collect();
         if indexes.is_empty() {
-            let occurred: BTreeSet<&str> = history.iter().filter_map(name).collect();
+            let occurred: BTreeSet<&str> = history.iter().filter_map(name).collect_set();
             return Err(Error::Replay(ReplayError::NoSuchEvent {
                 event: event.to_string(),
                 occurred: occurred.into_iter().map(str::to_string).collect(),

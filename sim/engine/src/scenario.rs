@@ -4,6 +4,7 @@ mod cache;
 pub mod probes;
 
 use crate::{Error, Systems, input};
+use squall_collections::internal::DynSort;
 use squall_report::SelectedScenario;
 use squall_run::RunError;
 use squall_scenario::{Plan, Scenario, probe::Measurements};
@@ -258,7 +259,7 @@ pub fn expectations(scenario: &Scenario, path: &Path, seeds: u64) -> SelectedSce
     let mut faults: Vec<String> = listed
         .chain(swarm.into_iter().map(str::to_string))
         .collect();
-    faults.sort_unstable();
+    faults.dyn_sort();
     faults.dedup();
     let sometimes = scenario.sometimes.iter();
     SelectedScenario {
@@ -311,7 +312,7 @@ fn search(
     let entries: io::Result<Vec<PathBuf>> =
         fs::read_dir(dir).and_then(|entries| entries.map(|entry| Ok(entry?.path())).collect());
     let mut entries = entries.map_err(Error::io(dir))?;
-    entries.sort();
+    entries.dyn_sort();
     for path in entries {
         if path.is_dir() {
             search(&path, visited, files)?;

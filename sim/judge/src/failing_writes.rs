@@ -1,6 +1,7 @@
 //! Finds runs in which nearly all writes fail, although clients reach the service.
 
 use crate::unwritable::unwritable_part;
+use squall_collections::internal::DynSort;
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -77,7 +78,7 @@ pub fn frequent_errors<'e>(errors: impl IntoIterator<Item = &'e str>) -> String 
         groups.entry(shape).or_insert((0, error)).0 += 1;
     }
     let mut groups = Vec::from_iter(groups.into_values());
-    groups.sort_by_key(|(count, _)| std::cmp::Reverse(*count));
+    groups.dyn_sort_by_key(|(count, _)| std::cmp::Reverse(*count));
     let shown = groups.iter().take(ERRORS_SHOWN);
     Vec::from_iter(shown.map(|(count, error)| format!("{error} ({count}x)"))).join("; ")
 }

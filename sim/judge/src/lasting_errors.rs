@@ -5,6 +5,7 @@
 //! the choice of the requests does not bias the test.
 
 use crate::{Verdict, Witness, frequent_errors};
+use squall_collections::internal::Collect;
 use squall_history::{
     NodeId, SimTime, View, format_duration,
     internal::{ErrorCount, ErrorLevel, ErrorSample, Notice},
@@ -103,7 +104,7 @@ impl Levels {
     }
 
     fn at_start(&self, group: &[usize]) -> ErrorCount {
-        let operations = BTreeSet::from_iter(self.samples(group).map(|it| &it.operation));
+        let operations = self.samples(group).map(|it| &it.operation).collect_set();
         let counts = operations.into_iter().map(|it| self.after.at_start.get(it));
         counts.flatten().copied().sum()
     }
@@ -125,13 +126,16 @@ impl Levels {
         let operations = self.failing(group).map(|it| format!("`{}`", it.operation));
         let mut text = list(operations.collect());
         let keys = self.failing(group).map(|it| it.key.clone());
-        let keys = BTreeSet::from_iter(keys.filter(|key| !key.is_empty()));
+        let keys = keys.filter(|key| !key.is_empty()).collect_set();
         match keys.len() {
             0 => {}
             1..=KEYS_SHOWN => text += &format!(" of {}", list(keys)),
             count => text += &format!(" of {count} keys"),
         }
-        let nodes: BTreeSet<&NodeId> = self.failing(group).flat_map(|it| &it.failed_at).collect();
+        let nodes: BTreeSet<&NodeId> = self
+            .failing(group)
+            .flat_map(|it| &it.failed_at)
+            .collect_set();
         if (1..self.after.nodes as usize).contains(&nodes.len()) {
             text += &format!(
                 " on {}",

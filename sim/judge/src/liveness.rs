@@ -7,7 +7,7 @@ use crate::{
     leaderless::no_leader_hint, leadership::check_leadership, no_workload,
     readiness::check_readiness, sink::Sink, tolerance::check_tolerance,
 };
-use squall_collections::{Lookup, LookupSet};
+use squall_collections::{Lookup, LookupSet, internal::Collect};
 use squall_history::{
     ClientId, CommandOp, CompletedOp, DiskHealth, EntryKind, Event, EventKind, NodeId, Observation,
     OpEnd, OpId, SimTime, View, format_duration,
@@ -104,7 +104,7 @@ fn check_recovery(view: &View<'_>) -> Verdict {
     }
     // A command may outlast the deadline by design.
     let requests = ops.iter().filter(|op| !op.ask.is_command());
-    let clients: BTreeSet<ClientId> = requests.map(|op| op.client).collect();
+    let clients: BTreeSet<ClientId> = requests.map(|op| op.client).collect_set();
     if ops.is_empty()
         && !view
             .entries()
@@ -408,7 +408,7 @@ fn final_states(view: &View<'_>, group: u64) -> BTreeMap<NodeId, (SimTime, u64)>
                 None
             }
         })
-        .collect()
+        .collect_map()
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@
 //! longer a member.
 
 use crate::{Checker, Verdict, Witness};
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::Collect};
 use squall_history::{
     ClientId, Entry, EntryKind, NodeId, Observation, OpId, SimTime, View, format_duration,
 };
@@ -138,7 +138,7 @@ impl Tracker {
                 learners,
             } if self.members.as_ref().is_none_or(|(last, ..)| index >= last) => {
                 let all = voters.iter().chain(learners).copied().collect();
-                let voters: BTreeSet<NodeId> = voters.iter().copied().collect();
+                let voters: BTreeSet<NodeId> = voters.iter().copied().collect_set();
                 let is_known = self
                     .members
                     .as_ref()

@@ -11,6 +11,7 @@
 //! system tolerates a smaller one.
 
 use crate::{Checker, Verdict, Witness};
+use squall_collections::internal::Collect;
 use squall_history::{
     ClientId, EntryKind, Event, EventKind, EventSubject, NodeId, Observation, OpId, SimTime, View,
     format_duration,
@@ -129,7 +130,7 @@ impl Period {
             .failed
             .values()
             .copied()
-            .collect::<BTreeSet<_>>()
+            .collect_set()
             .into_iter()
             .collect();
         Some(Verdict::Invalid(Box::new(Witness {

@@ -18,6 +18,7 @@ mod tests;
 use crate::Witness;
 use object::{Object, Proof, Step};
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::DynSort;
 use squall_history::{OpId, internal::Access};
 
 pub use native::{symptom_of, symptom_of_operation};
@@ -114,7 +115,7 @@ impl Symptom {
     }
 
     fn new(kind: SymptomKind, summary: String, mut ops: Vec<u64>) -> Symptom {
-        ops.sort_unstable();
+        ops.dyn_sort();
         ops.dedup();
         Symptom { kind, summary, ops }
     }
@@ -131,7 +132,7 @@ impl Symptom {
             .ops
             .extend(cited.filter(|op| !witness.ops.contains(op)));
         if shown.ops.len() > witness.ops.len() {
-            shown.ops.sort_unstable();
+            shown.ops.dyn_sort();
         }
         shown
     }

@@ -18,6 +18,7 @@ use crate::{
     simplify::with_pairs,
     some_order_exists, unlimited,
 };
+use squall_collections::internal::DynSort;
 use std::sync::Arc;
 
 #[allow(deprecated)]
@@ -456,7 +457,7 @@ fn compare_incremental(
             .filter(|c| c.returned != NEVER)
             .map(|c| (c.returned, true, c)),
     );
-    events.sort_by_key(|(at, ..)| *at);
+    events.dyn_sort_by_key(|(at, ..)| *at);
     let mut stuck = false;
     for (_, returns, call) in events {
         match returns {

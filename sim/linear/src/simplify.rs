@@ -8,6 +8,7 @@ use crate::{
     raw::Value,
 };
 use rustc_hash::FxHashMap;
+use squall_collections::internal::{Collect, DynSort};
 use std::{
     collections::{BTreeMap, BTreeSet},
     sync::Arc,
@@ -121,7 +122,7 @@ pub(crate) fn simplify<'c, M: Model>(
     } else {
         FxHashMap::default()
     };
-    let inside: BTreeSet<usize> = paired.values().copied().collect();
+    let inside: BTreeSet<usize> = paired.values().copied().collect_set();
     let (mut remaining, mut pairs) = (vec![], vec![]);
     for (at, call) in calls.iter().enumerate().filter(|(_, call)| kept(call)) {
         let mut call = call.clone();
@@ -159,7 +160,7 @@ pub(crate) fn simplify<'c, M: Model>(
         }
         remaining.push(call);
     }
-    pairs.sort_by_key(|(_, remover)| remover.invoked);
+    pairs.dyn_sort_by_key(|(_, remover)| remover.invoked);
     Some(SimplifiedHistory {
         calls: remaining,
         pairs,
@@ -182,7 +183,7 @@ fn bounds<M: Model>(
         .collect();
     // An enqueue follows the invocation of every enqueue whose value is removed earlier, and
     // precedes the return of every enqueue whose value is removed later.
-    by_removal.sort_by_key(|(_, remover, _)| remover.returned);
+    by_removal.dyn_sort_by_key(|(_, remover, _)| remover.returned);
     let before: Vec<usize> = by_removal
         .iter()
         .map(|(_, remover, _)| remover.returned)
@@ -192,7 +193,7 @@ fn bounds<M: Model>(
         .iter()
         .for_each(|(insertion, ..)| begins.push(begins[begins.len() - 1].max(insertion.invoked)));
     let mut by_start = by_removal.clone();
-    by_start.sort_by_key(|(_, remover, _)| remover.invoked);
+    by_start.dyn_sort_by_key(|(_, remover, _)| remover.invoked);
     let after: Vec<usize> = by_start
         .iter()
         .map(|(_, remover, _)| remover.invoked)
@@ -380,7 +381,7 @@ pub(crate) fn construct_queue_order<'c, I, O>(
         .into_values()
         .filter(|item| item.remover.is_some() || item.inserted.1 != NEVER)
         .collect();
-    items.sort_by_key(|item| item.inserted.0);
+    items.dyn_sort_by_key(|item| item.inserted.0);
     // A value that was never returned, but is ahead of one that was, must have been taken by an
     // indeterminate dequeue. Assign the earliest such dequeue to the most urgent value.
     let mut needed: Vec<(usize, usize)> = vec![];
@@ -399,8 +400,8 @@ pub(crate) fn construct_queue_order<'c, I, O>(
             needed.push((until, at));
         }
     }
-    needed.sort();
-    indeterminate.sort_by_key(|call| call.invoked);
+    needed.dyn_sort();
+    indeterminate.dyn_sort_by_key(|call| call.invoked);
     for (n, (_, at)) in needed.into_iter().enumerate() {
         let remover = indeterminate.get(n)?;
         (items[at].removed.0, items[at].remover) =
@@ -425,7 +426,7 @@ pub(crate) fn construct_queue_order<'c, I, O>(
             .min(remove_at.get(at).copied().unwrap_or(NEVER));
         insert_at[at] = next;
     }
-    empty.sort_by_key(|call| call.returned);
+    empty.dyn_sort_by_key(|call| call.returned);
     let (mut order, mut enqueued, mut dequeued, mut last) =
         (Vec::with_capacity(calls.len()), 0, 0, 0);
     loop {
@@ -468,7 +469,7 @@ fn sort_fifo(items: Vec<Item>) -> Option<Vec<Item>> {
             .iter()
             .enumerate()
             .map(|(at, item)| (of(item), at))
-            .collect::<BTreeSet<_>>()
+            .collect_set()
     };
     let (mut insert_deadlines, mut remove_deadlines) =
         (ends(|item| item.inserted.1), ends(|item| item.removed.1));

@@ -1,6 +1,7 @@
 //! Computes and draws the interval, or band, in which each fault was active.
 
 use crate::{names::NodeNames, plain::one_line, triggering_calls::TriggeringCalls};
+use squall_collections::internal::DynSort;
 use squall_history::{EffectChange, Entry, EntryKind, SimTime};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
@@ -96,7 +97,7 @@ pub(crate) fn bands(
             .map(|(fault, band)| (fault.to_string(), band.texts.join("; "), band.from, last)),
     );
     bands.retain(|(_, _, from, to)| *from <= last && *to >= first);
-    bands.sort_by_key(|(_, _, from, _)| *from);
+    bands.dyn_sort_by_key(|(_, _, from, _)| *from);
     bands
 }
 

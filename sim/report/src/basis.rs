@@ -2,6 +2,7 @@
 
 use crate::{RunReport, plain::one_line};
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::Collect;
 use squall_history::{
     Entry, EntryKind, Event, NodeId,
     internal::{Loss, LossStep, Notice, command_results},
@@ -68,7 +69,7 @@ pub(crate) fn tests_of(has_faults: bool, history: &[Entry]) -> BTreeMap<String, 
         };
         (it.command, counts)
     });
-    counts.collect()
+    counts.collect_map()
 }
 
 /// Returns the steps of the trials in which the healed cluster lost nodes.
@@ -108,5 +109,5 @@ pub(crate) fn late_of(report: &RunReport, history: &[Entry]) -> BTreeMap<Late, f
     });
     let after_loss = after_loss.max().map(|nanos| (Late::Loss, seconds(nanos)));
     let all = Late::EVENTS.into_iter().filter_map(delay);
-    all.chain(after_loss).collect()
+    all.chain(after_loss).collect_map()
 }

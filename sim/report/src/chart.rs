@@ -12,6 +12,7 @@ use crate::{
     trace::describe_named_event,
 };
 use serde::Serialize;
+use squall_collections::internal::DynSort;
 use squall_history::{
     ClientId, CompletedOp, Entry, EntryKind, NodeId, Observation, OpEnd, Party, SimTime, View,
     target_nodes,
@@ -96,7 +97,7 @@ pub(crate) fn by_time<'v>(
             Verdict::Valid | Verdict::Unknown(_) => None,
         });
     let mut all: Vec<_> = all.collect();
-    all.sort_by_key(|(_, witness)| witness.at);
+    all.dyn_sort_by_key(|(_, witness)| witness.at);
     all
 }
 

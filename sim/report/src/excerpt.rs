@@ -1,6 +1,7 @@
 //! Chooses the messages and log lines that the page of a failed run includes.
 
 use crate::FailureSummary;
+use squall_collections::internal::Collect;
 use squall_history::SimTime;
 use squall_wire::{Destination, TraceEvent};
 use std::{collections::BTreeSet, time::Duration};
@@ -32,7 +33,7 @@ pub fn trace_excerpt(trace: Vec<TraceEvent>) -> Vec<TraceEvent> {
 
 /// Like [`trace_excerpt`], but also keeps the last of the events with the `wanted` indexes.
 pub(crate) fn excerpt_with(trace: Vec<TraceEvent>, wanted: &BTreeSet<usize>) -> Vec<TraceEvent> {
-    let wanted = BTreeSet::from_iter(wanted.iter().rev().take(MESSAGES_MAX));
+    let wanted = wanted.iter().rev().take(MESSAGES_MAX).collect_set();
     let logs = trace
         .iter()
         .filter(|entry| entry.to == Destination::Log)

@@ -17,6 +17,7 @@ use crate::{
     suspects::{Suspect, involved_nodes, suspects},
 };
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::DynSort;
 use squall_history::{
     Entry, LostOperation, SimTime,
     assertions::escape,
@@ -85,7 +86,7 @@ impl Violation {
         };
         text.extend((all > listed).then(|| format!(", including these {listed}")));
         let mut faults = Vec::from_iter(&self.suspects);
-        faults.sort_by_key(|fault| fault.from_ns);
+        faults.dyn_sort_by_key(|fault| fault.from_ns);
         CauseLine::list("faults", text, faults.into_iter().map(describe_fault))
     }
 

@@ -7,7 +7,7 @@ use crate::{
     remarks::Remark,
     tally::Tally,
 };
-use std::collections::BTreeMap;
+use squall_collections::internal::{Collect, DynSort};
 
 /// The minimum number of runs for which the summary gives an upper bound on the failure rate. With
 /// fewer runs, the bound is too high to be useful.
@@ -103,7 +103,7 @@ impl Sweep {
             most.min(samples)
         };
         let all = self.selected.iter().map(|it| (&it.scenario, it.file.1));
-        let all = BTreeMap::from_iter(all).into_iter();
+        let all = all.into_iter().collect_map().into_iter();
         all.map(|(name, is_plan)| of_scenario(name, is_plan)).sum()
     }
 
@@ -174,7 +174,7 @@ impl Sweep {
         });
         let mut missed = self.goals();
         missed.retain(|it| it.standing == Standing::Warning);
-        missed.sort_by_key(|it| it.goal);
+        missed.dyn_sort_by_key(|it| it.goal);
         let missed = missed
             .iter()
             .map(|it| flat(&format!("{}: {}", it.scenario, it.message)));

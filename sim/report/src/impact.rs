@@ -1,6 +1,7 @@
 //! Works out which nodes and clients each fault affected, in what way and for how long.
 
 use crate::triggering_calls::TriggeringCalls;
+use squall_collections::internal::Collect;
 use squall_history::{
     Effect, EffectChange, EffectResult, Entry, EntryKind, FaultRef, LEADER_INFERRED, NodeId,
     Observation, Party, Role, SimTime,
@@ -243,7 +244,7 @@ fn isolated(links: &[(Party, Party)]) -> Vec<Party> {
         .iter()
         .filter(|(_, set)| Some(set.len()) == most)
         .map(|(party, _)| *party)
-        .collect();
+        .collect_set();
     parties.extend(sides(peers, true).into_iter().flat_map(|(left, _)| left));
     parties.into_iter().collect()
 }
@@ -264,7 +265,7 @@ pub(crate) fn describe(effect: &Effect) -> String {
     else {
         return effect.to_string();
     };
-    let all: BTreeSet<(Party, Party)> = links.iter().copied().collect();
+    let all: BTreeSet<(Party, Party)> = links.iter().copied().collect_set();
     let phrases = |is_symmetric: bool, phrase: &dyn Fn(String, String) -> String| -> Vec<String> {
         let links = all
             .iter()

@@ -13,7 +13,8 @@ use crate::{
     result::{FindingClass, KNOWN_FAILURES, RunFinding, RunResult, UNEXAMINED},
 };
 use attribution::{Attributed, attribute};
-use std::collections::{BTreeMap, BTreeSet};
+use squall_collections::internal::{Collect, DynSort};
+use std::collections::BTreeMap;
 
 /// Returns the last part of the fingerprint of a crash with this summary.
 pub fn crash_cause(summary: &str) -> String {
@@ -63,7 +64,7 @@ impl RunResult {
             .filter(|entry| entry.resembles(&self.scenario, self.group(), main))
             .flat_map(|entry| &entry.witnesses)
             .filter(|text| !self.findings.first().is_some_and(|it| it.mentions(text)));
-        Vec::from_iter(BTreeSet::from_iter(texts.cloned()))
+        Vec::from_iter(texts.cloned().collect_set())
     }
 }
 
@@ -223,7 +224,7 @@ impl KnownFailures {
     #[doc(hidden)]
     pub fn bugs(&self) -> Vec<BugKey> {
         let bugs = self.current().filter_map(|entry| entry.bug.clone());
-        Vec::from_iter(BTreeSet::from_iter(bugs))
+        Vec::from_iter(bugs.into_iter().collect_set())
     }
 
     /// Returns the entries that have not expired.
@@ -382,7 +383,7 @@ fn symptoms(result: &RunResult) -> Vec<RunFinding> {
     let time = |it: &RunFinding| it.at_s.filter(|_| !it.is_later).unwrap_or(f64::INFINITY);
     let mut all = result.findings.clone();
     if let Some(rest) = all.get_mut(1..) {
-        rest.sort_by(|a, b| {
+        rest.dyn_sort_by(|a, b| {
             let by_time = time(a).total_cmp(&time(b));
             rank(a)
                 .cmp(&rank(b))

@@ -5,6 +5,7 @@ use crate::{
     plain::{escape_line, one_line},
 };
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::DynSort;
 use squall_history::{Entry, FileChange, LossCause, LostOperation, OpEnd, SimTime, View};
 use squall_judge::Witness;
 use std::{cmp::Reverse, collections::BTreeMap};
@@ -47,7 +48,7 @@ impl LostOperations {
         let end = ends.fold(witness.at, SimTime::max);
         let can_matter = |it: &&LostOperation| it.at <= witness.at && it.power_loss <= end;
         let mut latest = Vec::from_iter(all.iter().filter(can_matter));
-        latest.sort_by_key(|it| Reverse((it.power_loss, it.at)));
+        latest.dyn_sort_by_key(|it| Reverse((it.power_loss, it.at)));
         LostOperations::select(latest, false)
     }
 
@@ -64,9 +65,9 @@ impl LostOperations {
             (*earlier, lost)
         };
         let mut all = Vec::from_iter(all.into_iter().map(number));
-        all.sort_by_key(|(number, _)| *number);
+        all.dyn_sort_by_key(|(number, _)| *number);
         let mut listed = Vec::from_iter(all.iter().take(LISTED_MAX).map(|it| it.1.clone()));
-        listed.sort_by_key(|it| (it.at, it.power_loss));
+        listed.dyn_sort_by_key(|it| (it.at, it.power_loss));
         (!listed.is_empty()).then(|| LostOperations {
             listed,
             omitted: all.iter().skip(LISTED_MAX).map(|it| it.1.count).sum(),

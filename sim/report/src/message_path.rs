@@ -6,6 +6,7 @@ use crate::{
     narrative::{LineKind, StoryLine},
     values::{find, shorten, written},
 };
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::{CompletedOp, Party, SimTime};
 use squall_wire::{
     Destination, TraceEvent,
@@ -133,7 +134,7 @@ impl<'t> Graph<'t> {
             });
             if is_request {
                 self.exchanges[owner].requests.push(index);
-                for word in BTreeSet::from_iter(words(&turn.content)) {
+                for word in words(&turn.content).collect_set() {
                     *self.counts.entry(word).or_default() += 1;
                 }
             } else {
@@ -154,7 +155,7 @@ impl<'t> Graph<'t> {
         let own = requests
             .iter()
             .flat_map(|it| words(&self.turn(*it).content));
-        let own = BTreeSet::from_iter(own.filter(|word| word.len() > 1));
+        let own = own.filter(|word| word.len() > 1).collect_set();
         let rank = |input: &usize| {
             let context = &self.exchanges[self.owners[input]].requests;
             let texts = context.iter().chain([input]);
@@ -347,7 +348,7 @@ impl MessagePath {
             .iter()
             .take_while(|_| carriers.len() <= 2 * RARE_MAX);
         let carried = carriers.flat_map(|it| it.requests.iter().chain(&it.responses));
-        let mut events = BTreeSet::from_iter(carried.copied());
+        let mut events = carried.copied().collect_set();
         for (op, ended) in ops {
             let (marks, ids) = graph.follow(op, *ended);
             for exchange in graph.requests_by_key(op, *ended, &marks) {
@@ -370,10 +371,10 @@ impl MessagePath {
             let line = graph.line(exchange, &chosen, &values);
             lines.extend(line.map(|line| (is_minor, line)));
         }
-        lines.sort_by_key(|(is_minor, line)| (*is_minor, line.at_ns));
+        lines.dyn_sort_by_key(|(is_minor, line)| (*is_minor, line.at_ns));
         lines.truncate(LINES_MAX);
         let mut lines = Vec::from_iter(lines.into_iter().map(|(_, line)| line));
-        lines.sort_by_key(|line| line.at_ns);
+        lines.dyn_sort_by_key(|line| line.at_ns);
         MessagePath { events, lines }
     }
 }

@@ -9,6 +9,7 @@ use crate::{
     trace::describe_event,
 };
 use serde_json::{Map, Value, json};
+use squall_collections::internal::DynSort;
 use squall_history::{
     Entry, EntryKind, NodeId, Observation, OpId, ProbedState, Role, SimTime, internal::Notice,
 };
@@ -341,7 +342,7 @@ fn write_service_states(services: &BTreeMap<NodeId, Value>, out: &mut String) {
         }
     }
     // The sort is stable, so ties go to the group with the lowest node id.
-    groups.sort_by_key(|(_, nodes)| std::cmp::Reverse(nodes.len()));
+    groups.dyn_sort_by_key(|(_, nodes)| std::cmp::Reverse(nodes.len()));
     let Some((most, _)) = groups.first().cloned() else {
         return;
     };

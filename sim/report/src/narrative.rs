@@ -9,7 +9,7 @@ use crate::{
     values::response,
 };
 use serde::{Deserialize, Serialize};
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::DynSort};
 use squall_history::{
     CompletedOp, Entry, EntryKind, Event, NodeId, Observation, OpEnd, OpId, Party, Role, SimTime,
     View, internal::Notice, target_nodes,
@@ -375,7 +375,7 @@ fn fault_candidates<'h>(
 
 /// Keeps the most important candidates, and returns them in the order of the history.
 fn select<'h>(mut candidates: Vec<Candidate<'h>>, history: &[Entry]) -> Vec<Candidate<'h>> {
-    candidates.sort_by_key(|candidate| (candidate.reason, Reverse(candidate.index)));
+    candidates.dyn_sort_by_key(|candidate| (candidate.reason, Reverse(candidate.index)));
     let mut chosen: Vec<Candidate<'h>> = Vec::new();
     for candidate in candidates {
         let is_in_quota = chosen
@@ -396,7 +396,7 @@ fn select<'h>(mut candidates: Vec<Candidate<'h>>, history: &[Entry]) -> Vec<Cand
         }
     }
     // A fault may be recorded just after its consequences.
-    chosen.sort_by_key(|candidate| {
+    chosen.dyn_sort_by_key(|candidate| {
         (
             history[candidate.index].t,
             candidate.reason != Reason::Fault,

@@ -7,6 +7,7 @@ use crate::{
     plain::{count, log_line, one_line},
 };
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::DynSort;
 use squall_history::{NodeId, Party, SimTime};
 use squall_wire::TraceEvent;
 use std::{
@@ -148,7 +149,7 @@ impl NewLines {
             _ => alarming.min(ALARMING_MAX),
         };
         let omitted = all.split_off(shown).len();
-        all.sort_by_key(|(_, first, _)| *first);
+        all.dyn_sort_by_key(|(_, first, _)| *first);
         let lines = Vec::from_iter(all.into_iter().map(|it| it.0));
         (!lines.is_empty()).then_some(NewLines {
             baseline,

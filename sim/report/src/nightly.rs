@@ -22,6 +22,7 @@ pub use tracks::findings;
 use crate::{CommandLine, KnownFailure, KnownFailures, ParseError, cause::NOT_CAUGHT, renamed};
 use marks::StoredMark;
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::DynSort;
 use squall_judge::current_fingerprint;
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -442,9 +443,9 @@ pub fn sort_nightly_entries(
             NightlyEntry::Known(one) => known.push(one),
         }
     }
-    nights.sort_by(|a, b| (a.at, &a.digest).cmp(&(b.at, &b.digest)));
+    nights.dyn_sort_by(|a, b| (a.at, &a.digest).cmp(&(b.at, &b.digest)));
     nights.dedup_by(|a, b| (a.at, &a.digest) == (b.at, &b.digest));
-    known.sort_by(|a, b| (&a.fingerprint, a.until).cmp(&(&b.fingerprint, b.until)));
+    known.dyn_sort_by(|a, b| (&a.fingerprint, a.until).cmp(&(&b.fingerprint, b.until)));
     known.dedup();
     (nights, known)
 }

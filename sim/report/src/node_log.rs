@@ -1,6 +1,7 @@
 //! The log of one node, derived from its observations and the faults that hit it.
 
 use crate::plain::{log_line, printable};
+use squall_collections::internal::DynSort;
 use squall_history::{
     BootData, DiskHealth, Entry, EntryKind, FileLoss, NodeId, Observation, Party, Role,
     calls::parse_trigger, internal::Notice,
@@ -43,7 +44,7 @@ pub(crate) fn host_log(history: &[Entry], output: &[TraceEvent], host: Party) ->
         };
         lines.push((entry.t, printable(&line).replace('\n', " ")));
     }
-    lines.sort_by_key(|(at, _)| *at);
+    lines.dyn_sort_by_key(|(at, _)| *at);
     lines
         .iter()
         .map(|(at, line)| format!("{:>14}  {line}\n", at.to_string()))

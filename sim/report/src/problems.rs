@@ -9,6 +9,7 @@ use crate::{
     plain::count,
     sweep::SEEDS_FOR_SOMETIMES,
 };
+use squall_collections::internal::DynSort;
 
 /// A reason, other than a failed run, for which a sweep exits with a nonzero code.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -125,7 +126,7 @@ impl Sweep {
         let single = strict.chain(self.standing(Standing::Advisory));
         let mut gaps = Vec::from_iter(single.map(|it| (it.scenario, it.message)));
         let mut grouped = Vec::from_iter(self.standing(Standing::ByChance));
-        grouped.sort_by_key(|it| it.scenario);
+        grouped.dyn_sort_by_key(|it| it.scenario);
         grouped.extend(self.standing(Standing::Pending));
         for group in grouped.chunk_by(|a, b| (a.scenario, a.standing) == (b.scenario, b.standing)) {
             let names = Vec::from_iter(group.iter().map(|it| it.name)).join("`, `");

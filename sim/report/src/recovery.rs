@@ -1,6 +1,7 @@
 //! Aggregates recovery times over many runs.
 
 use serde_json::{Value, json};
+use squall_collections::internal::DynSort;
 use squall_history::Recovery;
 
 /// The measured recovery times in milliseconds, with one list for each kind in [`KINDS`].
@@ -49,7 +50,7 @@ fn spread<'t>(all: impl Iterator<Item = &'t RecoveryTimes>, kind: usize) -> Opti
     let mut times: Vec<u32> = all
         .flat_map(|times| times.0[kind].iter().copied())
         .collect();
-    times.sort();
+    times.dyn_sort();
     let at =
         |percent: usize| f64::from(times[(times.len() * percent / 100).min(times.len() - 1)]) / 1e3;
     (!times.is_empty()).then(|| [times.len() as f64, at(50), at(90), at(100)])

@@ -8,6 +8,7 @@ use crate::{
     seed::Seed,
 };
 use serde_json::{Value, json};
+use squall_collections::internal::Collect;
 use squall_history::{NodeId, internal::list_nodes};
 use std::collections::BTreeMap;
 
@@ -224,7 +225,7 @@ impl Basis {
                 let all = json!({ "runs": all.runs, "max_s": all.longest_s, "seed": seed });
                 (late, all)
             });
-            scenario["late"] = json!(BTreeMap::from_iter(late));
+            scenario["late"] = json!(late.into_iter().collect_map());
         }
     }
 }

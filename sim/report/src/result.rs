@@ -10,12 +10,13 @@ use crate::{
     fingerprint, renamed,
 };
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::{Entry, Latency, NodeId, OpCounts, Recovery, internal::Subject};
 use squall_judge::{
     EARLY_FAULTS, EMPTY_RUN, Verdict,
     internal::{Finding, Symptom, finding_of, row_of},
 };
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// The label of a finding or a note that comes from Squall instead of a checker.
 pub(crate) const HARNESS: &str = "harness";
@@ -305,7 +306,7 @@ impl RunResult {
             }
         });
         let (mut findings, main) = (Vec::from_iter(findings), fingerprint(&report.verdicts));
-        findings.sort_by_key(|it| Some(it.violation()) != main);
+        findings.dyn_sort_by_key(|it| Some(it.violation()) != main);
         let status = RunStatus::of(report);
         let mut result = RunResult::new(&report.scenario, &report.seed, status, findings);
         for fault in facts.faults.keys() {
@@ -314,11 +315,11 @@ impl RunResult {
                 *result.named.entry(fault.name().to_string()).or_default() += 1;
             }
         }
-        for event in BTreeSet::from_iter(&report.sometimes) {
+        for event in report.sometimes.iter().collect_set() {
             let count = facts.events.get(event).copied().unwrap_or(0);
             result.note_goal(GoalKind::Event, event.name(), count);
         }
-        let missed = BTreeSet::from_iter(facts.missed.iter().map(|fault| fault.name()));
+        let missed = facts.missed.iter().map(|fault| fault.name()).collect_set();
         let (events, servers) = (facts.events.iter(), facts.answered_by.iter());
         RunResult {
             canary: canary.map(|checker| CanaryResult {

@@ -1,6 +1,7 @@
 //! Ranks the stalls of threads by how likely they are to have exposed a violation.
 
 use crate::{plain::one_line, suspects::Suspect};
+use squall_collections::internal::Collect;
 use squall_history::{Entry, EntryKind, NodeId, SimTime, Stall, internal::stalls};
 use squall_judge::Witness;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,7 +20,7 @@ pub(crate) fn suspect_stalls(
     let before = history.iter().take_while(|entry| entry.t <= witness.at);
     let mut stalls = Vec::from_iter(stalls(before.clone()));
     let (mut successes, mut spans) = (Vec::new(), BTreeMap::new());
-    let involved = BTreeSet::from_iter(&witness.ops);
+    let involved = witness.ops.iter().collect_set();
     for entry in before {
         match &entry.what {
             EntryKind::Invoke { op, .. } if involved.contains(op) => {

@@ -1,7 +1,7 @@
 //! Draws the states of nodes and the outcomes of clients' operations as rows of a text timeline.
 
 use crate::names::NodeNames;
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::Collect};
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Observation, OpEnd, Role, SimTime, View};
 use squall_linear::Lanes;
 use std::collections::BTreeMap;
@@ -160,7 +160,7 @@ pub(crate) fn client_lanes(
     lanes
         .into_iter()
         .map(|(client, lane)| (client, lane.into_iter().collect()))
-        .collect()
+        .collect_map()
 }
 
 #[cfg(test)]

@@ -3,6 +3,7 @@
 
 use crate::{impact::Impact, plain::one_line};
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::DynSort;
 use squall_history::{Entry, NodeId, OpEnd, Party, SimTime, View, target_nodes};
 use squall_judge::{
     Witness,
@@ -87,6 +88,6 @@ pub(crate) fn suspects(impacts: &[Impact<'_>], at: SimTime) -> Vec<Suspect> {
         }
     };
     let mut all = Vec::from_iter(by_fault.into_values().map(summarize));
-    all.sort_by_key(|it| Reverse((it.to_ns.unwrap_or(u64::MAX), it.from_ns)));
+    all.dyn_sort_by_key(|it| Reverse((it.to_ns.unwrap_or(u64::MAX), it.from_ns)));
     all
 }

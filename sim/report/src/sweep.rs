@@ -13,6 +13,7 @@ use crate::{
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::{Entry, assertions::AssertionSummary};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -321,7 +322,9 @@ impl Sweep {
 
     /// Returns the name and the label of each system that was tested.
     pub(crate) fn systems(&self) -> BTreeSet<&(String, String)> {
-        self.tallies().flat_map(|tally| &tally.systems).collect()
+        self.tallies()
+            .flat_map(|tally| &tally.systems)
+            .collect_set()
     }
 
     /// Returns the end of a headline, such as ` on store`. It is empty if no run names its system.
@@ -388,7 +391,7 @@ impl Sweep {
         // Use the order of selection, and put scenarios that were not selected last.
         let position = |name: &str| self.selected.iter().position(|it| it.scenario == name);
         let mut all = Vec::from_iter(&self.tallies);
-        all.sort_by_key(|(name, _)| position(name).unwrap_or(usize::MAX));
+        all.dyn_sort_by_key(|(name, _)| position(name).unwrap_or(usize::MAX));
         all.into_iter()
             .flat_map(|(_, tally)| tally.full_runs())
             .filter(|run| run.result.test_result() == TestResult::Failed)
@@ -436,7 +439,7 @@ impl Sweep {
             let idle = tally.missed.iter().filter(|id| tally.effects(id) == 0);
             idle.map(|id| (scenario.as_str(), id.as_str()))
         });
-        idle.collect()
+        idle.collect_set()
     }
 
     /// Returns each checker's verdict counts over all runs, excluding canaries.
@@ -487,7 +490,7 @@ impl Sweep {
             }
         }
         let mut groups = Vec::from_iter(groups.into_values());
-        groups.sort_by_key(|group| std::cmp::Reverse(group.count));
+        groups.dyn_sort_by_key(|group| std::cmp::Reverse(group.count));
         groups
     }
 
@@ -517,7 +520,7 @@ impl Sweep {
                 after: after(before),
             })
             .collect();
-        all.sort_by_key(|broken| std::cmp::Reverse(broken.runs));
+        all.dyn_sort_by_key(|broken| std::cmp::Reverse(broken.runs));
         all
     }
 

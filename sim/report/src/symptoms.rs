@@ -1,6 +1,7 @@
 //! Shows the symptoms of wrong results, and counts them in the runs of a bug.
 
 use crate::{bugs::Bug, plain::count, result::RunResult};
+use squall_collections::internal::DynSort;
 use squall_history::Entry;
 use squall_judge::{
     Verdict,
@@ -42,7 +43,7 @@ pub(crate) fn symptom_counts<'r>(
         *counts.entry(symptom.kind).or_default() += 1;
     }
     let mut counts = Vec::from_iter(counts);
-    counts.sort_by_key(|(_, runs)| Reverse(*runs));
+    counts.dyn_sort_by_key(|(_, runs)| Reverse(*runs));
     counts
 }
 

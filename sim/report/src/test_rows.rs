@@ -2,6 +2,7 @@
 
 use crate::escape_line;
 use serde::Serialize;
+use squall_collections::internal::DynSort;
 
 /// The result of one test.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize)]
@@ -56,7 +57,7 @@ impl TestRow {
     /// left out.
     pub fn table(rows: &[TestRow]) -> String {
         let mut rows = Vec::from_iter(rows);
-        rows.sort_by_key(|it| it.result);
+        rows.dyn_sort_by_key(|it| it.result);
         let line = |row: &TestRow| {
             let word = match row.result {
                 TestVerdict::SingleThreaded | TestVerdict::Unfinished => return None,

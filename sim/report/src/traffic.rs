@@ -1,7 +1,7 @@
 //! Lists the client traffic of a small run, and what happened to the nodes meanwhile.
 
 use crate::{format_trace, plain::one_line};
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::DynSort};
 use squall_history::{EffectChange, Entry, EntryKind, Observation, OpId, Party, SimTime};
 use squall_wire::{Destination, TraceEvent};
 
@@ -74,7 +74,7 @@ pub fn format_client_traffic(history: &[Entry], events: &[TraceEvent]) -> String
             .map(|event| (event.at, format_trace([event]))),
     );
     // The sort is stable, so an invocation precedes the message that it sends at the same time.
-    lines.sort_by_key(|(at, _)| *at);
+    lines.dyn_sort_by_key(|(at, _)| *at);
     lines.into_iter().map(|(_, line)| line).collect()
 }
 

@@ -1,6 +1,7 @@
 //! Finds the values of operations in text, and shortens text without hiding them.
 
 use crate::plain::{count, one_line};
+use squall_collections::internal::DynSort;
 use squall_history::{CompletedOp, Output, abbreviate, internal::Access};
 use std::collections::BTreeMap;
 
@@ -74,7 +75,7 @@ pub(crate) fn response(op: &CompletedOp, output: &Output, others: &[&CompletedOp
             notable.push(value);
         }
     }
-    notable.sort_by_key(|value| copies.get(value) == Some(&1));
+    notable.dyn_sort_by_key(|value| copies.get(value) == Some(&1));
     let describe = |value: &&str| match copies.get(value) {
         None => format!("without {}", abbreviate(value)),
         Some(1) => format!("with {}", abbreviate(value)),

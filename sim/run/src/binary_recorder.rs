@@ -4,6 +4,7 @@ use crate::{
     call_log::{CallLogWriter, LOG_MAX},
     node_output::NodeOutput,
 };
+use squall_collections::internal::DynSort;
 use squall_history::{ClientId, Party, SimTime};
 use squall_machine::{DeviceEvent, HostId, PacketEvent, StackLog, Tap, Wire};
 use squall_wire::{Destination, TraceEvent};
@@ -102,7 +103,7 @@ impl BinaryRecorder {
                 because: None,
             }));
         }
-        events.sort_by_key(|event| event.at);
+        events.dyn_sort_by_key(|event| event.at);
         events
     }
 }

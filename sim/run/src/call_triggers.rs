@@ -2,6 +2,7 @@
 //! affect the run until it fires.
 
 use crate::{call_survey::CallSurvey, context::RunContext, membership::Membership};
+use squall_collections::internal::DynSort;
 use squall_history::{
     EntryKind, NodeId, Party, SimTime,
     calls::{
@@ -216,7 +217,7 @@ impl CallTriggers {
             fired.extend(group.count(context, it));
             !group.members.is_empty()
         });
-        fired.sort_by_key(|(index, _)| *index);
+        fired.dyn_sort_by_key(|(index, _)| *index);
         let Some((_, first)) = fired.first() else {
             return false;
         };

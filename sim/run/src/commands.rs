@@ -5,6 +5,7 @@ use crate::{
     assertions::invalid_message, command_failure::CommandFailure, context::RunContext,
     membership::Membership,
 };
+use squall_collections::internal::DynSort;
 use squall_effect::Party;
 use squall_history::{
     EffectChange, EffectResult, EntryKind, FaultRef, Incident, IncidentKind, NodeId, Observation,
@@ -377,7 +378,7 @@ impl Commands<'_> {
         // The awaited nodes may in turn wait for any other.
         let mut broken = self.membership.founders();
         broken.retain(|it| self.stays_down(*it) || !self.is_ready(*it));
-        broken.sort_by_key(|node| {
+        broken.dyn_sort_by_key(|node| {
             let state = self.membership.state(*node);
             let exits = (state.isolated_failed_starts == 0, state.failed_starts == 0);
             let is_waiting = state.launches.is_none();

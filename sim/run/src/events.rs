@@ -1,7 +1,7 @@
 //! Derives named events, such as `leader-changed`, from history entries.
 
 use crate::service_events::ServiceEvents;
-use squall_collections::{Lookup, LookupSet};
+use squall_collections::{Lookup, LookupSet, internal::Collect};
 use squall_effect::{Party, budget::Configurations};
 use squall_history::{
     ClientId, DiskHealth, EntryKind, Event, EventSubject, Failure, NodeId, Observation, OpId, Role,
@@ -304,7 +304,7 @@ impl EventDeriver {
         voters: &[NodeId],
         learners: &[NodeId],
     ) -> Option<(Event, Option<NodeId>)> {
-        let now: BTreeSet<NodeId> = voters.iter().chain(learners).copied().collect();
+        let now: BTreeSet<NodeId> = voters.iter().chain(learners).copied().collect_set();
         let Some((known, before)) = &self.members else {
             self.members = Some((index, now));
             self.voters = voters.iter().copied().collect();

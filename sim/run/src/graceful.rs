@@ -8,6 +8,7 @@
 mod tests;
 
 use crate::{context::RunContext, membership::Membership};
+use squall_collections::internal::Collect;
 use squall_history::{
     Effect, EffectChange as Change, Entry, EntryKind, NodeId, Observation, OpId, Party, SimTime,
     internal::Notice, target_nodes,
@@ -61,7 +62,11 @@ struct Failure {
 pub(crate) fn record_restarts(context: &RunContext, membership: &Membership) {
     let (plan, nodes) = (&context.plan, membership.founders());
     let select = |is_wanted: &dyn Fn(NodeId) -> bool| -> BTreeSet<NodeId> {
-        nodes.iter().copied().filter(|id| is_wanted(*id)).collect()
+        nodes
+            .iter()
+            .copied()
+            .filter(|id| is_wanted(*id))
+            .collect_set()
     };
     let guaranteed = select(&|id| plan.profile().restarts_gracefully(id, plan.nodes()));
     if guaranteed.is_empty() {

@@ -8,6 +8,7 @@ use crate::{
     pack::{CommandHandler, NodeContext, NodeHooks, Pack, Reporter},
     restarts::RestartQueue,
 };
+use squall_collections::internal::Collect;
 use squall_effect::{Admin, Party, budget::Voters};
 use squall_history::{
     Effect, EffectChange as Change, EffectResult, EntryKind, FaultRef, NodeId, Observation,
@@ -76,7 +77,7 @@ impl Membership {
         let hosts: BTreeMap<NodeId, SocketAddr> = ids
             .clone()
             .map(|id| (id, machine.addr(machine.node(id), PORT)))
-            .collect();
+            .collect_map();
         let founders = hosts
             .iter()
             .filter(|(id, _)| id.0 <= size)

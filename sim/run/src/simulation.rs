@@ -24,6 +24,7 @@ use crate::{
     trial::Trial,
     warm_up::end_unused_clients,
 };
+use squall_collections::internal::Collect;
 use squall_history::{ProbedState, SimTime, digest_of, stacks::DumpReason};
 use squall_machine::{
     AbortKind, BusyWaits, DiskProfile, LinkProfile, Machine, MachineConfig, StackLog, Tap,
@@ -169,7 +170,7 @@ fn limits(plan: &Plan) -> BTreeMap<String, usize> {
     let params = plan.params().iter();
     params
         .filter_map(|(name, value)| Some((name.clone(), value.parse().ok()?)))
-        .collect()
+        .collect_map()
 }
 
 /// Runs `branch` on a new machine. Also returns the nodes' state, if the observer stopped the run.

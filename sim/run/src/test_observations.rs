@@ -1,5 +1,6 @@
 //! Records the facts about a test that do not decide its run, but matter in comparison with others.
 
+use squall_collections::internal::Collect;
 use squall_history::{Entry, Observation, View};
 use std::collections::BTreeSet;
 
@@ -64,5 +65,5 @@ fn recorded(history: &[Entry], prefix: &str) -> BTreeSet<String> {
         };
         place.strip_prefix(prefix).map(String::from)
     });
-    calls.collect()
+    calls.collect_set()
 }

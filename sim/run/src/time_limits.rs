@@ -1,6 +1,7 @@
 //! Records a plan's time limits in the history, where checkers can read them.
 
 use crate::history_sink::HistorySink;
+use squall_collections::internal::DynSort;
 use squall_history::{Entry, EntryKind, OpId, SimTime};
 use squall_judge::DEADLINE_SLACK;
 use squall_scenario::Plan;
@@ -17,7 +18,7 @@ pub async fn record_time_limits<F: Future<Output = ()>>(
     let workloads = plan.planned_workloads().iter();
     let mut limits: Vec<_> = workloads.filter_map(|it| it.time_limit()).collect();
     limits.extend((!slack.is_zero()).then_some((slack, DEADLINE_SLACK)));
-    limits.sort();
+    limits.dyn_sort();
     for (limit, event) in limits {
         sleep_until(SimTime(0) + limit).await;
         history.write(EntryKind::Event { event, node: None });

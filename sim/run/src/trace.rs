@@ -1,5 +1,6 @@
 //! Records the messages, syncs, timers and log lines in a time window of a run.
 
+use squall_collections::internal::DynSort;
 use squall_effect::Party;
 use squall_history::{ClientId, SimTime};
 use squall_machine::{DeviceEvent, HostId, PacketEvent, Tap, Wire, WireEvent};
@@ -69,7 +70,7 @@ impl Trace {
             all.extend(events.into_iter().map(|(event, _)| event));
         }
         all.extend(state.datagrams.into_values());
-        all.sort_by_key(|event| event.at);
+        all.dyn_sort_by_key(|event| event.at);
         all
     }
 

@@ -18,6 +18,7 @@ use crate::{
     target::{PlannedTarget, Target},
     workloads::PlannedWorkload,
 };
+use squall_collections::internal::{Collect, DynSort};
 use squall_effect::{
     Party,
     budget::{Budget, Voters},
@@ -275,7 +276,7 @@ fn finish(draft: Draft<'_>, workloads: Vec<Box<dyn PlannedWorkload>>) -> Plan {
     (plan.swarm, plan.swarm_shape, plan.calibration) = (None, SwarmShape::default(), None);
     plan.places = None;
     // Sort by start time, with event-triggered faults first.
-    drawn.sort_by_key(|fault| match fault.start {
+    drawn.dyn_sort_by_key(|fault| match fault.start {
         PlannedStart::At(at) => at,
         PlannedStart::On(_) => Duration::ZERO,
     });
@@ -370,7 +371,7 @@ fn remove_orphans(plan: &mut Scenario, faults: &mut Vec<PlannedFault>) {
 /// Makes the faults' ids unique. A fault without an id gets one made of its kind and a sequence
 /// number.
 fn assign_ids(drawn: Vec<Occurrence>) -> Vec<PlannedFault> {
-    let taken: BTreeSet<String> = drawn.iter().filter_map(|f| f.id.clone()).collect();
+    let taken: BTreeSet<String> = drawn.iter().filter_map(|f| f.id.clone()).collect_set();
     let (mut counts, mut used) = (BTreeMap::<&str, u32>::new(), BTreeSet::new());
     let name = |it: Occurrence| {
         let (bind, start, fault) = (it.bind, it.start, it.fault);

@@ -14,6 +14,7 @@
 mod tests;
 
 use crate::{NodeRole, Scenario};
+use squall_collections::internal::Collect;
 use squall_history::{NodeId, Party};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -136,7 +137,7 @@ impl Topology {
 
     fn update(&mut self) {
         let replicated = (0..self.roles.len()).filter(|role| self.sent(*role, *role) > 0);
-        let mut groups = BTreeMap::from_iter(replicated.map(|role| (role, role)));
+        let mut groups = replicated.map(|role| (role, role)).collect_map();
         for &(caller, callee) in &self.calls {
             if self.calls.contains(&(callee, caller)) || self.is_standby(caller, callee) {
                 let [old, new] = [caller, callee].map(|it| *groups.entry(it).or_insert(it));

@@ -4,6 +4,7 @@
 //! latest input: a message, a completed sync or a timer.
 
 use crate::{Destination, TraceEvent};
+use squall_collections::internal::DynSort;
 use squall_history::{Party, SimTime};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -24,14 +25,14 @@ impl TraceEvent {
 
 /// Sorts trace events by time and links each to its cause. Timers that caused nothing are removed.
 pub fn link_causes(mut all: Vec<TraceEvent>) -> Vec<TraceEvent> {
-    all.sort_by_key(|event| event.at);
+    all.dyn_sort_by_key(|event| event.at);
     let mut reached: BTreeMap<Party, Vec<(SimTime, usize)>> = BTreeMap::new();
     for (i, event) in all.iter().enumerate() {
         if let (Some(party), Some(at)) = (event.receiver(), event.arrived) {
             reached.entry(party).or_default().push((at, i));
         }
     }
-    reached.values_mut().for_each(|list| list.sort());
+    reached.values_mut().for_each(|list| list.dyn_sort());
     let cause = |(i, event): (usize, &TraceEvent)| {
         let list = reached.get(&event.from)?;
         let before = &list[..list.partition_point(|(at, _)| *at <= event.at)];

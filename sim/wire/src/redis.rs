@@ -10,6 +10,7 @@ use redis_protocol::{
     resp2::{self, types::RangeFrame as Frame2},
     resp3::{self, types::RangeFrame as Frame3},
 };
+use squall_collections::internal::DynSort;
 
 /// The maximum number of collections in a message. The parser recurses into each, so a message with
 /// more could overflow the stack.
@@ -80,7 +81,7 @@ fn array(items: impl Iterator<Item = String>) -> String {
 /// Formats the items of a hash table in an order that is the same in every process.
 fn unordered(items: impl Iterator<Item = String>) -> String {
     let mut items = Vec::from_iter(items);
-    items.sort();
+    items.dyn_sort();
     format!("{{{}}}", items.join(", "))
 }
 

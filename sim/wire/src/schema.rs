@@ -4,7 +4,7 @@ use crate::message::ConnectionEnd;
 use prost_reflect::{
     DescriptorPool, DynamicMessage, FieldDescriptor, Kind, MapKey, MessageDescriptor, Value,
 };
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::DynSort};
 use std::{
     fmt,
     sync::{Mutex, MutexGuard},
@@ -112,7 +112,7 @@ impl Schema {
                     .iter()
                     .map(|(key, value)| format!("{}: {}", map_key(key), self.value(field, value)))
                     .collect();
-                all.sort();
+                all.dyn_sort();
                 format!("{{{}}}", all.join(", "))
             }
             Value::EnumNumber(number) => match field.kind() {

@@ -7,6 +7,7 @@ use crate::{
     protocol::{StreamDecoder, Write},
     trace_event::TEXT_SHOWN,
 };
+use squall_collections::internal::DynSort;
 use squall_history::Party;
 
 /// The purpose of a message on its connection.
@@ -49,7 +50,7 @@ pub struct Traffic {
 impl Traffic {
     /// Sorts and links events as [`link_causes`] does.
     pub fn new(mut all: Vec<(TraceEvent, Option<Turn>)>) -> Traffic {
-        all.sort_by_key(|(event, _)| event.at);
+        all.dyn_sort_by_key(|(event, _)| event.at);
         // Linking keeps this order, and removes only timers.
         let is_timer = |event: &TraceEvent| event.to == Destination::Clock;
         let (mut events, mut turns) = (Vec::new(), Vec::new());

@@ -10,6 +10,7 @@ use super::{
     signature::{class_of, is_on_ladder, rank, replaced, weakened, without},
 };
 use crate::experiment::{Experiment, Tally, Timings};
+use squall_collections::internal::Collect;
 use squall_history::{SimTime, calls::Period};
 use squall_report::internal::{Cause, NeededFault, Trials};
 use squall_scenario::{
@@ -17,11 +18,7 @@ use squall_scenario::{
     internal::need::{KILL, LOAD, POWER_LOSS},
     shrink::cut_off,
 };
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    rc::Rc,
-    time::Duration,
-};
+use std::{collections::BTreeMap, rc::Rc, time::Duration};
 
 /// The time for which a shortened plan runs after its violation.
 const MARGIN: Duration = Duration::from_millis(50);
@@ -145,7 +142,11 @@ impl Inquiry {
             // Most failures need one class, and a rare one takes many timings to show that.
             if !self.by_class.is_empty() && !std::mem::replace(&mut has_tried_rest, true) {
                 let is_rest = |it: &str| it != LOAD && !self.by_class.contains_key(it);
-                let rest = BTreeSet::from_iter(self.fired().map(class_of).filter(|it| is_rest(it)));
+                let rest = self
+                    .fired()
+                    .map(class_of)
+                    .filter(|it| is_rest(it))
+                    .collect_set();
                 if !rest.is_empty() {
                     let smaller = self.without(|it| rest.contains(class_of(it)));
                     self.search(bench, smaller, JOINT_TIMINGS_MAX)?;
@@ -204,7 +205,7 @@ impl Inquiry {
     }
 
     fn untested_class(&self) -> Option<&'static str> {
-        let all = BTreeSet::from_iter(self.fired().map(class_of)).into_iter();
+        let all = self.fired().map(class_of).collect_set().into_iter();
         all.filter(|class| *class != LOAD && !self.by_class.contains_key(class))
             .max_by_key(|class| rank(class))
     }

@@ -6,6 +6,7 @@ use super::{
     signature::without,
 };
 use crate::experiment::{Experiment, Timings};
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::{
     LostOperation, SimTime,
     calls::{CallFilter, CallPoint, Callers, Side, site_pattern},
@@ -37,8 +38,8 @@ pub(super) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s Fil
             FileSite::Name(pattern) => what_if.names.push(pattern.clone()),
         }
     }
-    what_if.contents.sort();
-    what_if.names.sort();
+    what_if.contents.dyn_sort();
+    what_if.names.dyn_sort();
     with_what_if(plan, what_if)
 }
 
@@ -76,7 +77,7 @@ pub(super) fn find_cure(
         return Ok(());
     }
     let (plan, run) = (&inquiry.plan, bench.observe_losses(&inquiry.plan)?);
-    let sites = Vec::from_iter(BTreeSet::from_iter(run.lost.iter().map(|it| it.0.clone())));
+    let sites = Vec::from_iter(run.lost.iter().map(|it| it.0.clone()).collect_set());
     if sites.is_empty() {
         return Ok(());
     }
@@ -140,7 +141,7 @@ pub(super) fn guilty_in(
     let run = bench.observe_losses(plan)?;
     let guilty = run.lost.iter().filter(|(site, _)| sites.contains(site));
     let mut lost = Vec::from_iter(guilty);
-    lost.sort_by_key(|(_, it)| (Reverse(it.power_loss), it.at));
+    lost.dyn_sort_by_key(|(_, it)| (Reverse(it.power_loss), it.at));
     // Each site must be listed, however many operations the others have.
     let mut counts = BTreeMap::new();
     lost.retain(|(site, _)| {

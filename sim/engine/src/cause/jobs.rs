@@ -9,6 +9,7 @@ use crate::{
     violation::Target,
 };
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::Collect;
 use squall_history::{Entry, EntryKind, LostOperation, SimTime, calls::site_pattern};
 use squall_report::internal::{
     Cause, FileSite, FiredFault, LogTemplates, RunResult, fired_faults, stalled_functions,
@@ -48,7 +49,7 @@ fn key_patterns(history: &[Entry]) -> BTreeSet<String> {
         };
         Some(site_pattern(ask.independent_part()?.rsplit('/').next()?))
     };
-    history.iter().filter_map(key).collect()
+    history.iter().filter_map(key).collect_set()
 }
 
 /// Returns the site of `lost`. The files in a directory that are named after keys have one purpose.

@@ -8,6 +8,7 @@ use super::{
 };
 use crate::{clock::unix_ms, executor::Executor, violation::Target};
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::SimTime;
 use squall_report::{
     KnownFailures, TestResult,
@@ -89,7 +90,7 @@ fn signatures<'b>(bugs: impl IntoIterator<Item = &'b BugKey>, of: &RunFinding) -
         .into_iter()
         .filter(|it| it.manifestation == of.manifestation());
     let mut all = Vec::from_iter(alike.filter_map(|it| it.signature.clone()));
-    all.sort_by_key(order);
+    all.dyn_sort_by_key(order);
     all
 }
 
@@ -169,7 +170,7 @@ impl Ledger {
     /// Returns the manifestation of a failure, and all checkers that report it. A further checker is
     /// a sign of another bug, whose run should be saved even if no experiment tests it.
     pub(crate) fn appearance(result: &RunResult) -> String {
-        let checkers = BTreeSet::from_iter(result.findings.iter().map(|it| &it.checker));
+        let checkers = result.findings.iter().map(|it| &it.checker).collect_set();
         format!("{} {checkers:?}", result.bug().manifestation)
     }
 

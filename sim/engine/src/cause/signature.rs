@@ -1,5 +1,6 @@
 //! Reduces the faults that a run needs to the classes that all runs with its bug share.
 
+use squall_collections::internal::Collect;
 use squall_scenario::{
     Plan, ScheduledFault,
     faults::Fault,
@@ -42,7 +43,7 @@ pub(super) fn classes<'n>(needs: impl IntoIterator<Item = &'n str>) -> BTreeSet<
         .into_iter()
         .chain(highest)
         .map(String::from)
-        .collect()
+        .collect_set()
 }
 
 pub(super) fn class_of(fault: &ScheduledFault) -> &'static str {

@@ -2,6 +2,7 @@
 //! fails without each fault, and with that fault alone.
 
 use crate::experiment::Tally;
+use squall_collections::internal::DynSort;
 
 /// The minimum number of runs that must support a conclusion. With fewer, it is reported as
 /// uncertain.
@@ -69,7 +70,7 @@ impl FaultResult {
 
 /// Sorts the most important fault first. Faults of equal importance keep their order.
 pub(super) fn rank(results: &mut [FaultResult]) {
-    results.sort_by_key(|result| {
+    results.dyn_sort_by_key(|result| {
         let Tally { failed, total } = result.without;
         (result.role(), failed * 1_000 / total.max(1))
     });

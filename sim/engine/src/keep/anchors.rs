@@ -4,6 +4,7 @@ use crate::regression::{
     nearby::{is_crash, validated},
     survey::{Call, Survey},
 };
+use squall_collections::internal::DynSort;
 use squall_history::{
     Event, LostOperation, NodeId,
     calls::{CallFilter, CallPoint, Callers, FileCall, Period, Side, site_pattern},
@@ -32,7 +33,7 @@ pub(super) fn groups(plan: &Plan) -> Vec<Group> {
         PlannedStart::At(at) => Some((index, at)),
         PlannedStart::On(_) => None,
     }));
-    timed.sort_by_key(|(_, at)| *at);
+    timed.dyn_sort_by_key(|(_, at)| *at);
     let (mut all, mut end) = (Vec::<Group>::new(), Duration::ZERO);
     for (index, at) in timed {
         match all.last_mut() {

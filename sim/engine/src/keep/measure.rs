@@ -8,6 +8,7 @@ use crate::{
     regression::survey::Survey,
     violation::Target,
 };
+use squall_collections::internal::DynSort;
 use squall_report::internal::Cause;
 use squall_scenario::{ATTEMPTS_MAX, Plan, shrink::with_faults};
 
@@ -187,7 +188,7 @@ impl Measurement<'_, '_> {
         let (budget, jobs) = (self.budget.share(SEARCH_SHARE), self.lab.executor.jobs());
         let mut numbers = SEARCH_START..SEARCH_START + RUNS_MAX;
         while !budget.is_spent() && all.iter().all(|(tally, _)| tally.failed < FAILURES_MIN) {
-            all.sort_by(|(a, _), (b, _)| b.estimate().total_cmp(&a.estimate()));
+            all.dyn_sort_by(|(a, _), (b, _)| b.estimate().total_cmp(&a.estimate()));
             let leaders = all.iter().take(jobs).zip(&mut numbers);
             let round = Vec::from_iter(leaders.map(|((_, leader), number)| {
                 Experiment::from(leader.plan.clone()).under(Timings::Whole, number)

@@ -1,6 +1,7 @@
 //! Describes the runs that a sweep lacks.
 
 use crate::sweep::{Shard, manifest::Manifest, records::is_done};
+use squall_collections::internal::Collect;
 use squall_report::Sweep;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -56,7 +57,7 @@ pub(crate) fn describe_missing(manifest: &Manifest, sweep: &Sweep) -> Option<Str
 
 /// Returns the names of the shards that were not among the inputs.
 fn absent_shards(manifest: &Manifest) -> Vec<String> {
-    let present: BTreeSet<Shard> = manifest.merged.iter().filter_map(|m| m.shard).collect();
+    let present: BTreeSet<Shard> = manifest.merged.iter().filter_map(|m| m.shard).collect_set();
     let count = present.iter().map(|shard| shard.count()).max().unwrap_or(1);
     (1..=count)
         .filter_map(|index| Shard::new(index, count))

@@ -2,6 +2,7 @@
 
 use super::subject::Subject;
 use crate::{Error, artifacts::SavedRun, known::KnownSources};
+use squall_collections::internal::DynSort;
 use squall_report::{KnownFailures, RunStatus, TestResult, internal::RunResult};
 use std::{
     cmp::Reverse,
@@ -47,7 +48,7 @@ pub fn latest_failure(reports: &Path, needs_history: bool) -> Result<PathBuf, Er
 fn subdirectories(dir: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(dir).into_iter().flatten().flatten();
     let mut all = Vec::from_iter(entries.map(|it| it.path()).filter(|it| it.is_dir()));
-    all.sort();
+    all.dyn_sort();
     all
 }
 

@@ -5,6 +5,7 @@
 //! those that most often succeed.
 
 use crate::experiment::{Experiment, Timings};
+use squall_collections::internal::DynSort;
 use squall_history::{
     SeededStream,
     calls::{CallFilter, CallPoint, Callers, FileCall, Period, Side},
@@ -358,7 +359,7 @@ fn move_crash(
     plan.profile().binary.as_ref()?;
     let duration = plan.duration;
     let mut crashes = Vec::from_iter((0..plan.faults.len()).filter(|i| is_crash(&plan.faults[*i])));
-    crashes.sort_by_key(|index| start(&plan.faults[*index]));
+    crashes.dyn_sort_by_key(|index| start(&plan.faults[*index]));
     if !is_first {
         rng.shuffle(&mut crashes);
     }

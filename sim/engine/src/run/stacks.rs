@@ -1,5 +1,6 @@
 //! Selects the captured stacks that explain a run's verdict.
 
+use squall_collections::internal::DynSort;
 use squall_history::{
     Entry, Incident, IncidentKind, SimTime,
     stacks::{DumpReason, StackDump},
@@ -26,7 +27,7 @@ pub(super) fn explaining(report: &RunReport, history: &[Entry], log: &StackLog) 
             _ => {}
         }
     }
-    dumps.sort_by_key(|it| it.reason != DumpReason::Crash);
+    dumps.dyn_sort_by_key(|it| it.reason != DumpReason::Crash);
     if report
         .verdicts
         .iter()
@@ -69,7 +70,7 @@ fn stuck(log: &StackLog, at: SimTime, summary: &str) -> Vec<StackDump> {
         .filter(|it| it.reason == DumpReason::Stuck);
     let closest = headers.map(|it| it.at).min_by_key(|it| it.0.abs_diff(at.0));
     let mut dumps = log.dumps(&|it| it.reason == DumpReason::Stuck && Some(it.at) == closest);
-    dumps.sort_by_key(|dump| {
+    dumps.dyn_sort_by_key(|dump| {
         let is_named = named_hosts(summary).any(|host| host.to_string() == dump.host);
         (
             !is_named,

@@ -7,6 +7,7 @@
 use crate::{build_info, clock, environment};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
+use squall_collections::internal::DynSort;
 use squall_input::internal::atomic;
 use squall_run::{Pack, internal::HostInputs};
 use std::{
@@ -135,7 +136,7 @@ fn trim(dir: &Path, size_max: u64) -> io::Result<()> {
         Some((file.modified().ok()?, file.len(), entry.path()))
     };
     let mut files = Vec::from_iter(fs::read_dir(dir)?.flatten().filter_map(describe));
-    files.sort();
+    files.dyn_sort();
     let mut size = 0;
     for (_, len, path) in files.into_iter().rev() {
         size += len;

@@ -3,8 +3,9 @@
 use super::{FailedRun, Trial, classes::Classes, selection::ScenarioSet, store::Store};
 use crate::Exit;
 use serde::Serialize;
+use squall_collections::internal::{Collect, DynSort};
 use squall_report::RunStatus;
-use std::{collections::BTreeSet, time::Duration};
+use std::time::Duration;
 
 /// The result of [`score`](super::score). It serializes to the object that `--json` prints.
 #[derive(Clone, Debug, Serialize)]
@@ -180,7 +181,7 @@ impl ScoreReport {
             .trials()
             .flat_map(|trial| &trial.failed_controls)
             .collect();
-        runs.sort_by_key(|run| &run.command);
+        runs.dyn_sort_by_key(|run| &run.command);
         runs.dedup_by_key(|run| run.command.clone());
         runs
     }
@@ -237,7 +238,7 @@ impl Score {
         for bug in &mut self.bugs {
             bug.class = classes.get(&bug.name).cloned();
         }
-        for name in BTreeSet::from_iter(classes.values().cloned()) {
+        for name in classes.values().cloned().collect_set() {
             let summary = Summary::of(
                 self.bugs
                     .iter()
@@ -312,7 +313,7 @@ impl Spread {
     /// Computes the statistics of `costs`, in which `None` is infinite.
     fn of(costs: impl Iterator<Item = Option<f64>>) -> Spread {
         let mut costs: Vec<f64> = costs.map(|cost| cost.unwrap_or(f64::INFINITY)).collect();
-        costs.sort_by(f64::total_cmp);
+        costs.dyn_sort_by(f64::total_cmp);
         let count = costs.len();
         let median = (count > 0).then(|| f64::midpoint(costs[(count - 1) / 2], costs[count / 2]));
         Spread {

@@ -6,6 +6,7 @@
 //! Throughout this file, a *slot* is an index into the oracle's list of timing seeds.
 
 use crate::{budget::Budget, executor::Pool};
+use squall_collections::internal::DynSort;
 use squall_scenario::{
     Plan,
     shrink::{FailingRun, Oracle, in_order},
@@ -150,7 +151,7 @@ impl<'a> TrialOracle<'a> {
         let candidate = Candidate::new(plan);
         let mut slots = self.all_slots();
         if self.required_failures == 1 {
-            slots.sort_by_key(|slot| *slot != self.failing_slot);
+            slots.dyn_sort_by_key(|slot| *slot != self.failing_slot);
         }
         for slot in slots {
             self.run_all(&[&candidate], &[slot]);
@@ -303,10 +304,10 @@ impl Oracle for TrialOracle<'_> {
         let candidates: Vec<_> = candidates.iter().map(Candidate::new).collect();
         let mut slots = self.all_slots();
         if self.required_failures > 1 {
-            slots.sort_by_key(|slot| Reverse(self.passes[*slot]));
+            slots.dyn_sort_by_key(|slot| Reverse(self.passes[*slot]));
             return self.first_accepted(&candidates, &slots, self.required_failures);
         }
-        slots.sort_by_key(|slot| *slot != self.failing_slot);
+        slots.dyn_sort_by_key(|slot| *slot != self.failing_slot);
         slots.truncate(self.attempts);
         let index = self.first_accepted(&candidates, &slots, 1)?;
         let fails = |slot: &usize| self.result(&candidates[index], *slot) == Some(true);
@@ -385,7 +386,7 @@ impl Oracle for TrialOracle<'_> {
                 |index: &usize| self.count_failures(&variations[*index], &slots[..count]);
             remaining.retain(|index| failures(index) > 0);
             // Ties go to the earlier variation, which changes the plan less.
-            remaining.sort_by_key(|index| (Reverse(failures(index)), *index));
+            remaining.dyn_sort_by_key(|index| (Reverse(failures(index)), *index));
             if remaining.len() <= FINALISTS {
                 break;
             }

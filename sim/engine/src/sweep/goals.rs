@@ -1,5 +1,6 @@
 //! Notes what a run reached, so that a sweep can report what no run did.
 
+use squall_collections::internal::Collect;
 use squall_history::{
     Entry, EntryKind, Event, LEADER_INFERRED,
     assertions::quote,
@@ -7,7 +8,7 @@ use squall_history::{
 };
 use squall_report::internal::{GoalKind, RunResult};
 use squall_scenario::{Plan, Scenario, Site, SiteCause};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// Adds the coverage of a run to its result: its writes, assertions and commands and, if the
 /// scenario is a search, its triggers, file sites and situations.
@@ -61,7 +62,7 @@ pub(crate) fn trigger_name(filter: &CallFilter) -> String {
 }
 
 fn note_sites(result: &mut RunResult, sites: &[Site], history: &[Entry]) {
-    let calls = BTreeSet::from_iter(fired_calls(history).map(|(_, call)| call));
+    let calls = fired_calls(history).map(|(_, call)| call).collect_set();
     for site in sites {
         let hits = calls.iter().filter(|it| is_at(site.call, &site.path, it));
         let name = format!("{} {}", site.call.name(), site.path);
@@ -97,7 +98,7 @@ fn fired_calls(history: &[Entry]) -> impl Iterator<Item = (&str, &str)> {
 
 /// Returns the plan's call triggers, each with whether it fired.
 fn triggers(plan: &Plan, history: &[Entry]) -> Vec<(&'static CallFilter, bool)> {
-    let fired = BTreeSet::from_iter(fired_calls(history).map(|(id, _)| id));
+    let fired = fired_calls(history).map(|(id, _)| id).collect_set();
     let faults = plan.faults.iter().zip(plan.planned_faults());
     faults
         .filter_map(|(entry, planned)| {

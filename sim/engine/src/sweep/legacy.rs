@@ -6,6 +6,7 @@
 
 use super::schedule::ScenarioEntry;
 use crate::Error;
+use squall_collections::internal::DynSort;
 use squall_report::{CanaryResult, Record, RunStatus, SelectedScenario, internal::RunResult};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -158,7 +159,7 @@ fn match_files(
             is_regression(path).then(String::new),
         )
     }));
-    entries.sort_by_key(|entry| files.iter().position(|path| *path == entry.path));
+    entries.dyn_sort_by_key(|entry| files.iter().position(|path| *path == entry.path));
     entries
 }
 

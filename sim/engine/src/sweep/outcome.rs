@@ -5,6 +5,7 @@ use super::{
     shard::Shard,
 };
 use crate::{Aborted, Error, Exit, artifacts::SavedRun};
+use squall_collections::internal::Collect;
 use squall_input::internal::atomic;
 use squall_report::{FailureSummary, Format, RunStatus, ShrunkRun, Sweep, internal::Cause};
 use std::{
@@ -94,7 +95,7 @@ fn example_dirs(sweep: &Sweep) -> BTreeSet<String> {
     let of_bugs = sweep.bugs().into_iter().map(|bug| bug.record);
     let of_groups = sweep.groups().into_iter().map(|group| group.cheapest);
     let all = of_bugs.chain(of_groups);
-    all.filter_map(|record| record.kept.clone()).collect()
+    all.filter_map(|record| record.kept.clone()).collect_set()
 }
 
 /// Loads `failure.json` for each example, for its shrunk run, and for its run with only the needed

@@ -14,6 +14,7 @@ use super::{
 use crate::{
     Error, feedback::Feedback, known::KnownSources, project::relocate, violation::save_target,
 };
+use squall_collections::internal::DynSort;
 use squall_report::{
     AddResult, KnownFailures, RECORD_FORMAT, Sweep,
     internal::{RunResult, SweepResults},
@@ -35,7 +36,7 @@ pub(crate) fn record_files(dir: &Path) -> Result<Vec<PathBuf>, Error> {
             files.push(entry.path());
         }
     }
-    files.sort();
+    files.dyn_sort();
     Ok(files)
 }
 
@@ -135,7 +136,7 @@ impl RecordLog {
         let mut paths = record_files(self.path.parent().unwrap_or(Path::new(".")))?;
         paths.retain(|path| *path != self.path);
         // Oldest first: records.jsonl, records-2.jsonl, and so on.
-        paths.sort_by_key(|path| path.as_os_str().len());
+        paths.dyn_sort_by_key(|path| path.as_os_str().len());
         for path in paths {
             let offset = self.read_offsets.entry(path.clone()).or_default();
             let mut file = File::open(&path).map_err(Error::io(&path))?;

@@ -1,5 +1,6 @@
 //! Tracks how close a sweep is to its `time_budget` and `until_quiet` limits.
 
+use squall_collections::internal::DynSort;
 use squall_report::internal::RunResult;
 use std::collections::BTreeSet;
 
@@ -51,7 +52,7 @@ impl Usage {
     /// Returns the milliseconds during which at least one run was in progress, counting the runs
     /// that started at `since` or later.
     pub(super) fn busy_ms(&mut self, since: u64) -> u64 {
-        self.intervals.sort_unstable();
+        self.intervals.dyn_sort();
         let (mut busy, mut covered) = (0, since);
         for (start, end) in self.intervals.iter().filter(|(start, _)| *start >= since) {
             busy += end.saturating_sub(covered.max(*start));

@@ -17,10 +17,10 @@ use crate::{
 };
 use paths::{beside_copy, between, in_copy, is_in_project, project_root, relative, text_of};
 use serde_json::{Map, Value, json};
+use squall_collections::internal::Collect;
 use squall_input::internal::atomic;
 use squall_scenario::format_duration;
 use std::{
-    collections::BTreeMap,
     fs,
     path::{Path, PathBuf},
 };
@@ -170,7 +170,10 @@ impl TestCommand {
             workdir,
             self.check.as_ref().map(portable),
             self.prepare.as_ref().map(portable),
-            BTreeMap::from_iter(self.env.iter().map(|(name, it)| (name, portable(it)))),
+            self.env
+                .iter()
+                .map(|(name, it)| (name, portable(it)))
+                .collect_map(),
             self.is_like_ext4,
             times
         ]);

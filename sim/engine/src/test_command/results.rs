@@ -8,6 +8,7 @@ use super::{
     unit::{Scope, Stage, Unit},
 };
 use crate::{Error, Exit, artifacts::link_latest, plural::plural, sweep::runner::StopReason};
+use squall_collections::internal::DynSort;
 use squall_report::{
     Record, RunStatus, Sweep, escape_line,
     internal::{TestRow, TestVerdict},
@@ -345,7 +346,7 @@ pub(super) fn conclude(
             None => builds.push(build),
         }
     }
-    builds.sort_by_key(|it| it.exit.is_some());
+    builds.dyn_sort_by_key(|it| it.exit.is_some());
     let mut totals = Totals::default();
     builds.iter().for_each(|it| totals.add(it));
     let failed = combined_exit(builds.iter().filter_map(|it| it.exit));

@@ -9,6 +9,7 @@ mod nextest;
 use super::runner::Runner;
 use crate::Error;
 use serde::de::DeserializeOwned;
+use squall_collections::internal::DynSort;
 use std::{
     collections::BTreeMap,
     fs,
@@ -262,7 +263,7 @@ fn calls_in(dir: &Path) -> Result<Vec<Program>, Error> {
     let mut all = calls
         .map(|it| recorded(&it))
         .collect::<Result<Vec<_>, _>>()?;
-    all.sort();
+    all.dyn_sort();
     Ok(all)
 }
 

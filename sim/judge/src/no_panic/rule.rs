@@ -1,6 +1,7 @@
 //! The interface of a rule about programs, and the evidence that rules read.
 
 use crate::{Witness, finding::Finding};
+use squall_collections::internal::DynSort;
 use squall_history::{
     Incident, IncidentKind, Party, SimTime, View,
     internal::{ExecutionStatus, Identity, Notice, conclusion_of, identity_of},
@@ -132,7 +133,7 @@ impl<'v> Evidence<'v> {
         for rule in rules {
             (rule.find)(self, &mut all);
         }
-        all.sort_by_key(|(index, it)| (it.kind != IncidentKind::Assertion.name(), *index));
+        all.dyn_sort_by_key(|(index, it)| (it.kind != IncidentKind::Assertion.name(), *index));
         all.into_iter().map(|(_, finding)| finding)
     }
 

@@ -5,6 +5,7 @@ use super::{
     object::{Initial, Object, Proof, Step},
     register,
 };
+use squall_collections::internal::DynSort;
 use squall_history::internal::Access;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -60,7 +61,7 @@ pub(super) fn diagnose<V: Clone + Ord>(object: &Object<'_, V>, read: &Step<V>) -
     }
     let mut missing: Vec<(&V, bool)> = expected.into_iter().collect();
     missing.retain(|(value, _)| !counts.contains_key(value));
-    missing.sort_by_key(|(value, is_preferred)| (!is_preferred, removed.contains(value)));
+    missing.dyn_sort_by_key(|(value, is_preferred)| (!is_preferred, removed.contains(value)));
     let present = counts.keys().copied();
     let unexpected = present.clone().filter(|it| !adds.contains_key(it));
     let suspects = unexpected.chain(missing.iter().map(|it| it.0));

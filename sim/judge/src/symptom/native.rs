@@ -5,8 +5,8 @@ use super::{
     object::{FinalReads, Initial, Object, Operation, Outcome, Step},
 };
 use crate::Witness;
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::{CompletedOp, Entry, EntryKind, OpEnd, OpId, View, abbreviate};
-use std::collections::BTreeSet;
 
 /// The number of a witness's operations whose results are examined.
 const SUSPECTS_MAX: usize = 8;
@@ -30,7 +30,7 @@ pub fn symptom_of(checker: &str, witness: &Witness, history: &[Entry]) -> Option
     let mut suspects = Vec::from_iter(view.ops().iter().filter(|op| op.output().is_some()));
     // A witness that was not minimized has only the time of the offending response.
     suspects.retain(|op| witness.ops.contains(&op.id) || (witness.ops.is_empty() && ends_at(op)));
-    suspects.sort_by_key(|op| (!ends_at(op), std::cmp::Reverse(op.ended_at)));
+    suspects.dyn_sort_by_key(|op| (!ends_at(op), std::cmp::Reverse(op.ended_at)));
     let preferred = Vec::from_iter(witness.ops.iter().map(|op| op.0));
     let fits = |kind| match checker {
         "isolation" => explains(witness.kind, kind),
@@ -65,10 +65,10 @@ fn examine(
     let mut entries = view.entries();
     let marker = entries.find(|(_, entry)| matches!(entry.what, EntryKind::FinalReads));
     let final_reads = FinalReads::After(marker.map_or(usize::MAX, |(position, _)| position));
-    let keys = BTreeSet::from_iter(ops.iter().flat_map(|op| op.ask.named_keys()));
+    let keys = ops.iter().flat_map(|op| op.ask.named_keys()).collect_set();
     // Only the keys of a range read can be too many, and a counterexample names the likeliest.
     let cited = ops.iter().filter(|op| preferred.contains(&op.id.0));
-    let cited = BTreeSet::from_iter(cited.flat_map(|op| op.ask.named_keys()));
+    let cited = cited.flat_map(|op| op.ask.named_keys()).collect_set();
     let keys = cited.iter().chain(keys.difference(&cited));
     let keys = keys.filter(|key| !suspect.ask.accesses_to(key, suspect.output()).is_empty());
     let describe = |id: u64| {

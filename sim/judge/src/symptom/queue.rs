@@ -4,6 +4,7 @@ use super::{
     SymptomKind,
     object::{Object, Outcome, Proof, Step, UNDECIDED},
 };
+use squall_collections::internal::DynSort;
 use squall_history::internal::Access;
 use std::collections::BTreeMap;
 
@@ -82,7 +83,7 @@ fn undelivered<'s, V>(
     let missing = missing.flat_map(|it| it.enqueues.iter().copied());
     let mut missing =
         Vec::from_iter(missing.filter(|it| it.op.is_ok() && it.op.precedes(&dequeue.op)));
-    missing.sort_by_key(|it| (!object.is_preferred(it), it.op.invoked));
+    missing.dyn_sort_by_key(|it| (!object.is_preferred(it), it.op.invoked));
     let unknown = object.steps.iter().filter(|it| {
         matches!(it.access, Access::Dequeue(_))
             && it.op.outcome == Outcome::Unknown

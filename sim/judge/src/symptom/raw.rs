@@ -4,6 +4,7 @@ use super::{
     Symptom, SymptomKind, diagnose, explains,
     object::{FinalReads, Initial, Object, Operation, Outcome, Step},
 };
+use squall_collections::internal::Collect;
 use squall_history::internal::Access;
 use squall_linear::{
     CallId, HistoryVerdict, InitialState, NilReads, RawCall, RawHistory, RawOutcome, Value,
@@ -43,7 +44,11 @@ pub fn symptom_of_model(
     suspects
         .filter_map(|id| history.call(*id))
         .find_map(|suspect| {
-            let keys = BTreeSet::from_iter(reader.accesses(suspect).into_iter().map(|it| it.0));
+            let keys = reader
+                .accesses(suspect)
+                .into_iter()
+                .map(|it| it.0)
+                .collect_set();
             keys.iter().find_map(|key| {
                 let is_evident = keys.len() == 1 && suspect.key.is_none();
                 let object = Object {

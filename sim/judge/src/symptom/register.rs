@@ -8,6 +8,7 @@ use super::{
     SymptomKind,
     object::{Initial, Object, Proof, Step, UNDECIDED},
 };
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::internal::Access;
 use std::collections::BTreeMap;
 
@@ -207,7 +208,7 @@ impl<'s, V: Clone + Ord> Register<'s, V> {
             .iter()
             .filter(|it| it.op.precedes(&read.op));
         let mut newer = Vec::from_iter(earlier.filter(differs).filter(is_newer));
-        newer.sort_by_key(|it| (!is_read(it), self.object.is_preferred(it), it.op.invoked));
+        newer.dyn_sort_by_key(|it| (!is_read(it), self.object.is_preferred(it), it.op.invoked));
         let source = last.into_iter().flat_map(|it| [it, self.completion(it)]);
         let source = source.collect();
         (!newer.is_empty()).then_some(Miss {
@@ -225,7 +226,7 @@ impl<'s, V: Clone + Ord> Register<'s, V> {
 
     /// A later read returned a missed value, which was not written again in between.
     fn stale(&self, miss: &Miss<'s, V>) -> Option<Proof> {
-        let newer = BTreeMap::from_iter(miss.newer.iter().map(|it| (state(it), *it)));
+        let newer = miss.newer.iter().map(|it| (state(it), *it)).collect_map();
         let is_later = |it: &&Step<V>| is_read(it) && self.object.is_later(it, miss.read);
         let mut later = self.object.steps.iter().filter(is_later);
         let (survivor, missed) = later.find_map(|later| {

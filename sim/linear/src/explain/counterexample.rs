@@ -7,6 +7,7 @@ use crate::{
     model::{CallOf, Model, Refutation},
     raw::Value,
 };
+use squall_collections::internal::Collect;
 use std::collections::BTreeSet;
 
 /// The evidence that a history is not linearizable.
@@ -147,7 +148,12 @@ pub fn describe_dead_ends<M: Model>(
     calls: &[CallOf<M>],
     stuck: &NotLinearizable<M::State>,
 ) -> Vec<String> {
-    let wanted: BTreeSet<CallId> = stuck.open.iter().chain([&stuck.call]).copied().collect();
+    let wanted: BTreeSet<CallId> = stuck
+        .open
+        .iter()
+        .chain([&stuck.call])
+        .copied()
+        .collect_set();
     let found: std::collections::BTreeMap<CallId, &CallOf<M>> = calls
         .iter()
         .filter(|c| wanted.contains(&c.id))

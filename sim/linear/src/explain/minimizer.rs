@@ -8,6 +8,7 @@ use crate::{
     model::{CallOf, Model, OpKind},
     raw::Value,
 };
+use squall_collections::internal::{Collect, DynSort};
 use std::collections::{BTreeSet, VecDeque};
 
 /// The maximum number of attempts to restrict the history to a single part of the state, such as
@@ -64,7 +65,7 @@ impl<M: Model> Minimizer<'_, '_, M> {
             ..self.calls[*i].clone()
         });
         let mut some: Vec<CallOf<M>> = kept.chain(relaxed).collect();
-        some.sort_by_key(|c| c.invoked);
+        some.dyn_sort_by_key(|c| c.invoked);
         some
     }
 
@@ -125,7 +126,7 @@ impl<M: Model> Minimizer<'_, '_, M> {
         };
         let at = self.calls.iter().position(|c| c.id == last);
         let mut all: Vec<Value> = at.map_or(vec![], |at| parts[at].clone());
-        let mut known: BTreeSet<Value> = all.iter().cloned().collect();
+        let mut known: BTreeSet<Value> = all.iter().cloned().collect_set();
         // Add the parts of the other calls, latest first.
         all.extend(
             parts
@@ -152,7 +153,7 @@ impl<M: Model> Minimizer<'_, '_, M> {
                     .enumerate()
                     .filter(|(i, _)| !(at..at + chunk).contains(i))
                     .map(|(_, part)| part.clone())
-                    .collect();
+                    .collect_set();
                 if !fewer.is_empty() && self.is_invalid_for_parts(&fewer) {
                     kept.drain(at..(at + chunk).min(kept.len()));
                 } else {
@@ -370,7 +371,7 @@ impl<M: Model> Minimizer<'_, '_, M> {
     /// removed call. Returns `None` if `last` has too many dependencies before `from`.
     pub(super) fn window(&self, from: usize, last: CallId) -> Option<Vec<usize>> {
         if let Some(groups) = &self.groups {
-            let wanted: BTreeSet<usize> = groups[from..].iter().copied().collect();
+            let wanted: BTreeSet<usize> = groups[from..].iter().copied().collect_set();
             return Some(
                 (0..self.calls.len())
                     .filter(|i| wanted.contains(&groups[*i]))
@@ -386,7 +387,7 @@ impl<M: Model> Minimizer<'_, '_, M> {
         };
         // The dependencies must be complete before anything is dropped: without its own, a needed
         // call could fail for no real reason.
-        let mut needed: BTreeSet<usize> = last.into_iter().collect();
+        let mut needed: BTreeSet<usize> = last.into_iter().collect_set();
         let mut others: Vec<usize> = (0..self.calls.len())
             .filter(|i| !self.observes(*i) && Some(*i) != last)
             .collect();
@@ -412,14 +413,14 @@ impl<M: Model> Minimizer<'_, '_, M> {
             removed.extend(out.into_iter().filter(|j| !self.observes(*j)));
         }
         kept.extend(needed);
-        kept.sort();
+        kept.dyn_sort();
         Some(kept)
     }
 
     /// Returns `subset` without the calls in `removed` and without all calls that depend on them.
     pub(super) fn without(&self, subset: &Subset, removed: &[usize]) -> Subset {
         if let Some(groups) = &self.groups {
-            let out: BTreeSet<usize> = removed.iter().map(|i| groups[*i]).collect();
+            let out: BTreeSet<usize> = removed.iter().map(|i| groups[*i]).collect_set();
             let rest = |all: &[usize]| {
                 all.iter()
                     .copied()
@@ -432,7 +433,7 @@ impl<M: Model> Minimizer<'_, '_, M> {
             };
         }
         let mut removed: Vec<usize> = removed.to_vec();
-        let out: BTreeSet<usize> = removed.iter().copied().collect();
+        let out: BTreeSet<usize> = removed.iter().copied().collect_set();
         let rest = |all: &[usize], relaxed| {
             all.iter()
                 .filter(|i| !out.contains(i))
@@ -442,7 +443,7 @@ impl<M: Model> Minimizer<'_, '_, M> {
         let mut left: Vec<(usize, bool)> =
             [rest(&subset.kept, false), rest(&subset.relaxed, true)].concat();
         // A relaxed call has no observed response.
-        let relaxed: BTreeSet<usize> = subset.relaxed.iter().copied().collect();
+        let relaxed: BTreeSet<usize> = subset.relaxed.iter().copied().collect_set();
         let seen = |i: usize, relaxed: bool| {
             (
                 &self.calls[i].input,

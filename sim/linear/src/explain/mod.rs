@@ -35,6 +35,7 @@ pub(crate) use minimizer::suffix;
 use minimizer::{Minimizer, Subset};
 pub use partial_linearization::PartialLinearization;
 use partial_linearization::surviving;
+use squall_collections::internal::DynSort;
 
 /// The total number of configurations that minimization may visit with [`Effort::Bounded`].
 const VISITS_MAX: u64 = 400_000;
@@ -230,7 +231,7 @@ fn minimal_core<M: Model>(
         }
     };
     search.calls = calls.iter().filter(|c| c.invoked < end).map(cut).collect();
-    search.calls.sort_by_key(|c| c.invoked);
+    search.calls.dyn_sort_by_key(|c| c.invoked);
     let about = search.restrict_to_few_parts(last);
     // A few calls are easier to understand than an intermediate state. Use a suffix only if the
     // counterexample would otherwise be long, or if the history is too long to minimize whole.
@@ -263,7 +264,7 @@ fn minimal_core<M: Model>(
         .missed_write(&subset, last, !from.is_empty())
         .map(|write| {
             let mut shown = [&subset.kept[..], &[write]].concat();
-            shown.sort();
+            shown.dyn_sort();
             (
                 shown.iter().map(|i| search.calls[*i].id).collect(),
                 subset.relaxed.iter().filter(|i| **i != write).count(),
@@ -299,7 +300,7 @@ pub(crate) fn stays_linearizable<M: Model>(
         visits_left: visits,
         watchdog,
     };
-    search.calls.sort_by_key(|call| call.invoked);
+    search.calls.dyn_sort_by_key(|call| call.invoked);
     search.groups = model.groups(&search.calls);
     let mut subset = Subset::new(&search.calls, (0..calls.len()).collect());
     let (more, kept) = subset

@@ -5,6 +5,7 @@ use crate::{
     model::{CallOf, Model},
 };
 use rustc_hash::FxHashSet;
+use squall_collections::internal::DynSort;
 use std::collections::VecDeque;
 
 /// A partial linearization that explains every response before the violation.
@@ -45,7 +46,7 @@ pub(super) fn surviving<M: Model>(
     let mut returns: Vec<usize> = (0..calls.len())
         .filter(|i| calls[*i].returned != NEVER)
         .collect();
-    returns.sort_by_key(|i| calls[*i].returned);
+    returns.dyn_sort_by_key(|i| calls[*i].returned);
     let mut candidates: Vec<Candidate<M::State>> = initial_states
         .iter()
         .map(|state| Candidate {
@@ -93,7 +94,7 @@ pub(super) fn surviving<M: Model>(
         }
         if next.is_empty() {
             let mut left: Vec<Candidate<M::State>> = Vec::new();
-            candidates.sort_by_key(|candidate| candidate.order.len());
+            candidates.dyn_sort_by_key(|candidate| candidate.order.len());
             for candidate in candidates {
                 if left.len() < STATES_MAX
                     && left.iter().all(|known| known.state != candidate.state)

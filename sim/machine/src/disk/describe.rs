@@ -1,6 +1,7 @@
 //! Describes a disk's state for traces and reports.
 
 use super::{DiskState, SyncTarget, tree::Node};
+use squall_collections::internal::Collect;
 use std::collections::BTreeMap;
 
 impl DiskState {
@@ -30,6 +31,6 @@ impl DiskState {
             .files()
             .into_iter()
             .filter_map(at_risk)
-            .collect()
+            .collect_map()
     }
 }

@@ -11,8 +11,9 @@ use super::{
     posix::{FileStatus, node_of},
     tree::{Entry, Node},
 };
+use squall_collections::internal::Collect;
 use squall_history::stream;
-use std::{collections::BTreeSet, io};
+use std::io;
 
 /// The lowest id of an adopted file. Ids follow from names, so that they do not affect other files.
 pub const FIRST_ADOPTED_ID: u64 = 1 << 45;
@@ -155,7 +156,7 @@ impl SimDisk {
     #[doc(hidden)]
     pub fn read_dir_with(&self, dir: &str, others: Vec<String>) -> io::Result<Vec<String>> {
         let own = self.read_dir(dir)?.into_iter().map(|(name, _)| name);
-        Ok(self.in_hash_order(BTreeSet::from_iter(own.chain(others))))
+        Ok(self.in_hash_order(own.chain(others).collect_set()))
     }
 
     /// Sets the user and the group of a file or directory. They are durable at once.

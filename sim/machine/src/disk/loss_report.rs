@@ -5,6 +5,7 @@ use super::{
     inode::{Comparison, Inode},
     tree::Node,
 };
+use squall_collections::internal::Collect;
 use squall_effect::PowerLoss;
 use squall_history::{FileLoss, LostOperation, SimTime};
 use std::collections::BTreeMap;
@@ -25,7 +26,7 @@ impl DiskState {
                 .then(|| (*id, (path.clone(), file.clone())))
         };
         let files: BTreeMap<u64, (String, Inode)> =
-            paths.iter().rev().filter_map(at_risk).collect();
+            paths.iter().rev().filter_map(at_risk).collect_map();
         // Syncs in flight never complete.
         let syncs = std::mem::take(&mut self.syncs);
         let syncs = Vec::from_iter(syncs.values().filter(|sync| !sync.done).map(|sync| &**sync));
@@ -79,7 +80,7 @@ impl DiskState {
             .keys()
             .filter(|path| !before.contains_key(*path))
             .map(|path| (path.clone(), FileLoss::Back));
-        let mut lost: BTreeMap<String, FileLoss> = back.collect();
+        let mut lost: BTreeMap<String, FileLoss> = back.collect_map();
         for (path, node) in before {
             if after.get(&path) != Some(&node) {
                 lost.insert(path, FileLoss::Gone);

@@ -2,6 +2,7 @@
 //! holds the entry.
 
 use super::tree::{Entry, Node, Tree, components, error};
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::{FileChange, LossCause, LostOperation, SimTime};
 use std::{
     collections::BTreeSet,
@@ -325,7 +326,7 @@ impl Names {
     /// Moves the pending changes that survive before the others, and returns their number.
     fn move_to_front(&mut self, survives: Vec<bool>) -> usize {
         let mut changes = Vec::from_iter(self.pending.drain(..).zip(&survives));
-        changes.sort_by_key(|(_, survives)| !**survives);
+        changes.dyn_sort_by_key(|(_, survives)| !**survives);
         self.pending
             .extend(changes.into_iter().map(|(change, _)| change));
         survives.into_iter().filter(|survives| *survives).count()
@@ -408,7 +409,7 @@ impl Names {
             .pending
             .iter()
             .filter_map(|change| change.to.as_ref().or(change.from.as_ref()));
-        entries.map(|(dir, _)| *dir).collect()
+        entries.map(|(dir, _)| *dir).collect_set()
     }
 
     /// Returns the number of changes that are not durable.
@@ -427,7 +428,7 @@ impl Names {
         let removed = lost.iter().filter(|it| it.to.is_none()).map(|it| it.node);
         let mut temporary: BTreeSet<Node> = removed
             .filter(|node| self.current.links(*node) + self.durable.links(*node) == 0)
-            .collect();
+            .collect_set();
         for change in surviving {
             temporary.remove(&change.node);
         }
@@ -478,7 +479,7 @@ impl Names {
         if self.unlinked.is_empty() {
             return Vec::new();
         }
-        let pending: BTreeSet<Node> = self.pending.iter().map(|change| change.node).collect();
+        let pending: BTreeSet<Node> = self.pending.iter().map(|change| change.node).collect_set();
         let is_unreachable = |id: &u64| {
             let node = Node::File(*id);
             !is_open(*id) && self.durable.links(node) == 0 && !pending.contains(&node)

@@ -1,5 +1,6 @@
 //! One version of the directory tree, with indexes that keep lookups independent of its size.
 
+use squall_collections::internal::Collect;
 use std::{
     collections::{BTreeMap, BTreeSet},
     io::{self, ErrorKind},
@@ -165,7 +166,7 @@ impl Tree {
     /// Removes the entries of the directories that no path leads to.
     pub(super) fn remove_unreachable(&mut self) {
         let dirs = self.paths().into_values().filter_map(Node::dir);
-        let reachable: BTreeSet<u64> = dirs.chain([ROOT]).collect();
+        let reachable: BTreeSet<u64> = dirs.chain([ROOT]).collect_set();
         let lost = self
             .entries
             .keys()

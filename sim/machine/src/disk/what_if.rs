@@ -1,6 +1,7 @@
 //! Changes to the effect of a power loss, with which experiments find the cause of a failure.
 
 use super::{DiskGuarantees, DiskState, tree::Node};
+use squall_collections::internal::Collect;
 use squall_history::calls::matches_pattern;
 use std::collections::BTreeSet;
 
@@ -50,6 +51,9 @@ impl DiskState {
             node.inode()
                 .filter(|_| matches_any(&self.safer.contents, &path))
         };
-        all.into_iter().flatten().filter_map(protected).collect()
+        all.into_iter()
+            .flatten()
+            .filter_map(protected)
+            .collect_set()
     }
 }

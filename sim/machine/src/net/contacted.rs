@@ -6,6 +6,7 @@ use crate::{
     machine::Machine,
     process::Process,
 };
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::{NodeId, SimTime};
 use std::{collections::BTreeMap, net::IpAddr};
 
@@ -29,9 +30,9 @@ impl Process {
     pub fn take_contacts(&self) -> BTreeMap<NodeId, Contact> {
         let mut contacts = Vec::from_iter(self.boot.contacts.take());
         // If a node was tried at both of its addresses, the one that responded counts.
-        contacts.sort_by_key(|(_, contact)| contact.exchange);
+        contacts.dyn_sort_by_key(|(_, contact)| contact.exchange);
         let with_node = |(ip, contact)| Some((self.other_node_at(ip)?, contact));
-        contacts.into_iter().filter_map(with_node).collect()
+        contacts.into_iter().filter_map(with_node).collect_map()
     }
 
     /// Returns how other nodes have responded since the first call of [`Self::take_contacts`].

@@ -16,6 +16,7 @@ use crate::{
     queue::{Queue, TimerEvent},
     tap::{Corruption, PacketEvent, WireEvent},
 };
+use squall_collections::internal::DynSort;
 use squall_history::SimTime;
 use std::{collections::BTreeMap, io};
 
@@ -498,7 +499,7 @@ impl Traffic<'_> {
                 }
             }
         }
-        delayed.sort_by_key(|(arrives, ..)| *arrives);
+        delayed.dyn_sort_by_key(|(arrives, ..)| *arrives);
         self.net.link(from, to).free_at = now;
         for (before, id, end, index, size) in delayed {
             let link = self.net.link(from, to);

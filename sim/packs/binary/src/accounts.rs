@@ -1,5 +1,6 @@
 //! Looks up a container's user in its `/etc/passwd` and `/etc/group`, as Docker does.
 
+use squall_collections::internal::DynSort;
 use squall_image::internal::Image;
 use squall_supervisor::internal::User;
 
@@ -76,7 +77,7 @@ impl Accounts {
         for name in further {
             groups.push(self.id_of(name, &self.groups, "group")?);
         }
-        groups.sort_unstable();
+        groups.dyn_sort();
         groups.dedup();
         let home = entry.and_then(|it| it.home).unwrap_or("/");
         Ok((User { id, group, groups }, home.to_string()))

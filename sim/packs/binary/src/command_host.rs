@@ -9,6 +9,7 @@ use crate::{
     protocol::nodes_variable,
     transcript::Transcript,
 };
+use squall_collections::internal::Collect;
 use squall_env::Env;
 use squall_history::{CommandOp, Dependency, NodeId, OpId};
 use squall_machine::{AbortKind, Process, host_ipv6};
@@ -155,7 +156,7 @@ fn addresses(topology: &Topology) -> BTreeMap<IpAddr, NodeId> {
         };
         [(node.ip, node.id), (other, node.id)]
     });
-    all.collect()
+    all.collect_map()
 }
 
 /// Runs the host's main program, which must outlive all commands.

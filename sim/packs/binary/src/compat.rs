@@ -1,6 +1,7 @@
 //! Deprecated names from earlier releases.
 
 use crate::nodes::BinaryNodes;
+use squall_collections::internal::Collect;
 use squall_history::{Dependency, Event, NodeId};
 use squall_run::{BoxFuture, EventInfo, NodeContext, Nodes, ServiceEvents, with_reported_events};
 use squall_scenario::BinarySystem;
@@ -36,7 +37,7 @@ impl BinaryNodes {
 
     pub fn environment(&self) -> BTreeMap<String, String> {
         let all = self.dependencies().into_iter();
-        all.map(Dependency::into_stored).collect()
+        all.map(Dependency::into_stored).collect_map()
     }
 
     pub fn boot(&self, node: NodeContext) -> BoxFuture<'static, Result<(), String>> {

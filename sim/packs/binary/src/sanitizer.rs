@@ -2,6 +2,7 @@
 
 use crate::{crash::pattern, output::generalize};
 use regex_lite::Regex;
+use squall_collections::internal::DynSort;
 use squall_history::{
     Incident, IncidentKind,
     internal::{Identity, error_incident},
@@ -81,7 +82,7 @@ impl Reports {
         };
         // The order of two racing accesses varies between seeds.
         let mut functions = Vec::from_iter(paragraphs.clone().filter_map(function).take(stacks));
-        functions.sort_unstable();
+        functions.dyn_sort();
         let message = match functions.is_empty() {
             true => format!("{error} in unknown code"),
             false => format!("{error} in {}", functions.join(" and ")),

@@ -1,17 +1,17 @@
 //! Describes the threads that can never finish: those in a deadlock or in an endless loop.
 
+use squall_collections::internal::Collect;
 use squall_history::{
     Incident, IncidentKind,
     internal::{Identity, error_incident},
 };
-use std::collections::BTreeSet;
 
 /// `places` has the function and the source line of each goroutine.
 pub(crate) fn deadlock(places: &[(String, String)]) -> Incident {
     let function = places.iter().map(|it| it.0.clone()).min();
     let mut message = "goroutines wait for ever".to_string();
     let identity = Identity::error(message.clone(), None, function);
-    let lines = Vec::from_iter(BTreeSet::from_iter(places.iter().map(|it| it.1.as_str())));
+    let lines = Vec::from_iter(places.iter().map(|it| it.1.as_str()).collect_set());
     message.extend((!lines.is_empty()).then(|| format!(" at {}", lines.join(" and "))));
     let mut incident = error_incident(IncidentKind::Deadlock, identity, vec![]);
     incident.message = message;

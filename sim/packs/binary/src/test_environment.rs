@@ -7,8 +7,9 @@ use crate::{
     python_installation::{directories, is_virtual, prefix_of, user_base},
 };
 use sha2::{Digest, Sha256};
+use squall_collections::internal::Collect;
 use squall_supervisor::{DATA_DIR, Program, host, internal::Secrets};
-use std::{collections::BTreeSet, env, ffi::OsString, path::PathBuf};
+use std::{env, ffi::OsString, path::PathBuf};
 
 /// The usual names of a project's virtual environment, which a script may use without activating it.
 const VENV_NAMES: [&str; 3] = [".venv", "env", "venv"];
@@ -89,8 +90,9 @@ impl TestEnvironment {
         let programs = [&found.path, &found.real, &program.executable]
             .into_iter()
             .chain(&self.python);
-        let mut prefixes =
-            BTreeSet::from_iter(programs.filter_map(|it| Some(prefix_of(it)?.to_path_buf())));
+        let mut prefixes = programs
+            .filter_map(|it| Some(prefix_of(it)?.to_path_buf()))
+            .collect_set();
         if !prefixes.is_empty()
             && let Some(base) = user_base()
         {
@@ -104,7 +106,7 @@ impl TestEnvironment {
             .into_iter()
             .flat_map(|dir| VENV_NAMES.map(|it| dir.join(it)));
         prefixes.extend(local.filter(|it| is_virtual(it)));
-        for dir in BTreeSet::from_iter(prefixes.iter().flat_map(|it| directories(it))) {
+        for dir in prefixes.iter().flat_map(|it| directories(it)).collect_set() {
             let is_visible = is_system_path(&dir) || dir.starts_with(&self.root);
             let covers = |it: &&str| PathBuf::from(it).starts_with(&dir);
             if !is_visible && !OWN_DIRS.iter().any(covers) {

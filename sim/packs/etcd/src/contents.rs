@@ -5,6 +5,7 @@ use squall_cluster::{
     mvcc::{Store, range},
     pb::{KeyValue, etcdserverpb::RangeRequest},
 };
+use squall_collections::internal::DynSort;
 use std::collections::BTreeMap;
 
 fn abbreviate(bytes: &[u8]) -> String {
@@ -40,7 +41,7 @@ pub(crate) fn contents(applied: u64, store: &Store) -> Value {
         (abbreviate(&kv.key), entry)
     };
     let keys: Map<String, Value> = kvs.iter().map(describe_key).collect();
-    kvs.sort_by_key(|kv| kv.create_revision);
+    kvs.dyn_sort_by_key(|kv| kv.create_revision);
     let mut queues: BTreeMap<String, Vec<String>> = BTreeMap::new();
     for (name, kv) in kvs.iter().filter_map(|kv| Some((wait_queue_name(kv)?, kv))) {
         let queue = queues.entry(name).or_default();

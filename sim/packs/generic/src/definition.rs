@@ -6,6 +6,7 @@ use crate::{
     response::Response,
     spec::WorkloadSpec,
 };
+use squall_collections::internal::Collect;
 use squall_history::View;
 use squall_judge::{Checker, Verdict, internal::Sink};
 use squall_linear::RawCall;
@@ -48,7 +49,7 @@ impl Definition {
             durable: None,
             linearizable: None,
             is_complete: |writes, _, values| {
-                let present: BTreeSet<&String> = values.iter().collect();
+                let present: BTreeSet<&String> = values.iter().collect_set();
                 writes
                     .acknowledged()
                     .all(|(value, _)| present.contains(value))

@@ -11,8 +11,9 @@ use serde::{
     de::{Error, MapAccess, Visitor},
     ser::SerializeStruct,
 };
+use squall_collections::internal::Collect;
 use squall_scenario::yaml::suggest;
-use std::{collections::BTreeSet, fmt};
+use std::fmt;
 
 fn put<S: SerializeStruct, T>(out: &mut S, name: &'static str, value: &T) -> Result<(), S::Error>
 where
@@ -72,7 +73,7 @@ fn find<T, E: Error>(
 ) -> Result<T, E> {
     let names = items.clone().map(|item| name_of(&item));
     items.find(|item| name_of(item) == name).ok_or_else(|| {
-        let names = Vec::from_iter(BTreeSet::from_iter(names));
+        let names = Vec::from_iter(names.into_iter().collect_set());
         E::custom(format!("{problem} `{name}`: {}", suggest(name, &names)))
     })
 }

@@ -3,6 +3,7 @@
 use crate::{request::Request, spec::Returns};
 use serde::{Deserialize, Serialize};
 use serde_json::Value as Json;
+use squall_collections::internal::DynSort;
 use squall_history::abbreviate;
 use std::{collections::BTreeMap, fmt};
 
@@ -146,7 +147,7 @@ impl Response {
 /// Puts the members of a set in numeric order, which makes a gap visible.
 fn sort_if_set(values: &mut [String], request: &Request) {
     if request.operation().returns == Returns::Set {
-        values.sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
+        values.dyn_sort_by(|a, b| (a.len(), a).cmp(&(b.len(), b)));
     }
 }
 

@@ -7,6 +7,7 @@ use crate::{
     seed::Seed,
     tally::FullRun,
 };
+use squall_collections::internal::DynSort;
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
@@ -56,7 +57,7 @@ impl<'s> Bug<'s> {
     fn of(key: BugKey, all: &[&'s FullRun]) -> Option<Bug<'s>> {
         let example = all.iter().min_by_key(|it| rank(&it.result))?;
         let mut runs = Vec::from_iter(all.iter().map(|it| &it.result));
-        runs.sort_by_key(|it| identity(it));
+        runs.dyn_sort_by_key(|it| identity(it));
         Some(Bug {
             key,
             runs,
@@ -110,7 +111,7 @@ impl<'s> Bug<'s> {
             *counts.entry(run.group()).or_default() += 1;
         }
         let mut counts = Vec::from_iter(counts);
-        counts.sort_by_key(|(_, runs)| Reverse(*runs));
+        counts.dyn_sort_by_key(|(_, runs)| Reverse(*runs));
         counts
     }
 
@@ -138,7 +139,7 @@ impl Sweep {
         let all = by_key.into_iter();
         let all = all.filter_map(|(key, runs)| Bug::of(key, &runs));
         let (mut bugs, untested): (Vec<_>, Vec<_>) = all.partition(Bug::is_tested);
-        bugs.sort_by_key(|bug| Reverse(bug.count()));
+        bugs.dyn_sort_by_key(|bug| Reverse(bug.count()));
         for group in untested {
             let is_alike = |bug: &&mut Bug<'_>| bug.key.manifestation == group.key.manifestation;
             match bugs.iter_mut().find(is_alike) {
@@ -146,7 +147,7 @@ impl Sweep {
                 None => bugs.push(group),
             }
         }
-        bugs.sort_by_key(|bug| Reverse(bug.count()));
+        bugs.dyn_sort_by_key(|bug| Reverse(bug.count()));
         bugs
     }
 }

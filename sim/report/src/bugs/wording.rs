@@ -6,8 +6,9 @@ use crate::{
     narrative::seconds,
     plain::{count, flat, one_line},
 };
+use squall_collections::internal::Collect;
 use squall_history::{FileChange, LossCause, LostOperation, SimTime};
-use std::{collections::BTreeSet, fmt};
+use std::{fmt};
 
 /// The most lost operations that a cause shows.
 const LOST_MAX: usize = 3;
@@ -154,8 +155,9 @@ impl Cause {
         let mut signature = self.signature.clone();
         // The faults show which of the two it was.
         let needs = self.faults.iter().map(|it| &it.need);
-        let restarts =
-            BTreeSet::from_iter(needs.filter(|it| matches!(it.as_str(), "kill" | "stop")));
+        let restarts = needs
+            .filter(|it| matches!(it.as_str(), "kill" | "stop"))
+            .collect_set();
         if restarts.len() == 1 && signature.needs.remove("restart") {
             signature.needs.extend(restarts.into_iter().cloned());
         }

@@ -12,6 +12,7 @@ use crate::{
     result::{HARNESS, RunFinding, RunResult, UNEXAMINED},
 };
 use serde::Serialize;
+use squall_collections::internal::DynSort;
 use squall_history::{
     NodeId,
     assertions::{Facts, Property, quote, unquote},
@@ -205,7 +206,7 @@ fn take_findings(record: &Record, reasons: &mut BTreeMap<String, String>) -> Vec
             _ => RunFinding::undecided(name, take(name)),
         });
     }
-    all.sort_by_key(|it| (it.label != main, it.fingerprint != main));
+    all.dyn_sort_by_key(|it| (it.label != main, it.fingerprint != main));
     all
 }
 

@@ -8,6 +8,7 @@ use crate::{
     sweep::SEEDS_FOR_SOMETIMES,
     tally::Tally,
 };
+use squall_collections::internal::DynSort;
 use squall_history::assertions::Facts;
 use squall_judge::{FAULTS_UNNOTICED, NEVER_RESPONDED};
 
@@ -159,7 +160,7 @@ impl Sweep {
                     Some(_) => Standing::Pending,
                 };
         }
-        list.sort_by_key(|it| it.goal.max(GoalKind::NoticedFault));
+        list.dyn_sort_by_key(|it| it.goal.max(GoalKind::NoticedFault));
         list
     }
 

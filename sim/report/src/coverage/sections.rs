@@ -7,6 +7,7 @@ use crate::{
     sweep::SEEDS_FOR_SOMETIMES,
 };
 use serde_json::{Value, json};
+use squall_collections::internal::DynSort;
 use squall_history::assertions::{AssertionSummary, Facts, Property, quote};
 use std::collections::BTreeMap;
 
@@ -143,7 +144,7 @@ impl Sweep {
     pub(crate) fn unreached(&self) -> impl Iterator<Item = Unreached<'_>> {
         let mut missed = self.goals();
         missed.retain(|it| it.count == 0 && !it.is_command_operation());
-        missed.sort_by_key(|it| it.name);
+        missed.dyn_sort_by_key(|it| it.name);
         self.ordinary_scenarios().filter_map(move |scenario| {
             let reach = &self.tally(scenario).reach;
             let is_search = !reach.goals.is_empty() || self.context.swarms.contains_key(scenario);

@@ -4,6 +4,7 @@ use crate::{
     bugs::BugKey,
     result::{FindingClass, RunFinding, RunResult},
 };
+use squall_collections::internal::Collect;
 use std::collections::BTreeSet;
 
 /// A finding, and the tested bugs that explain it.
@@ -29,7 +30,7 @@ pub(super) fn attribute(findings: Vec<RunFinding>) -> Vec<Attributed> {
     // Each tested bug, with the fingerprints under which checkers report its manifestation.
     let with_fingerprints = |bug: BugKey| {
         let same = (findings.iter()).filter(|it| it.manifestation() == bug.manifestation);
-        let fingerprints = BTreeSet::from_iter(same.map(|it| it.fingerprint.clone()));
+        let fingerprints = same.map(|it| it.fingerprint.clone()).collect_set();
         (bug, fingerprints)
     };
     let all = Vec::from_iter(findings.iter().filter_map(tested).map(with_fingerprints));

@@ -9,6 +9,7 @@ use crate::{
     renamed,
 };
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::Collect;
 use std::collections::{BTreeMap, BTreeSet};
 
 const FAILED_CHECK: &str = "no-panic/failed-check";
@@ -84,7 +85,7 @@ pub struct Marking {
 /// that look the same, so that a rate is never too low.
 fn candidates<'n>(entry: &KnownFailure, all: &[Occurrence<'n>]) -> Vec<Occurrence<'n>> {
     let own = all.iter().filter(|it| it.details.bug == entry.bug);
-    let fingerprints = BTreeSet::from_iter(own.map(|it| &it.found.fingerprint));
+    let fingerprints = own.map(|it| &it.found.fingerprint).collect_set();
     let fits = |it: &&Occurrence<'_>| {
         let has_bug = match (&entry.bug, &it.details.bug) {
             (None, _) => true,
@@ -111,7 +112,7 @@ fn rates_in<'n>(
         let (failed, runs) = (failed.min(totals.runs), totals.runs);
         (name.as_str(), FailureRate { failed, runs })
     });
-    rates.collect()
+    rates.collect_map()
 }
 
 /// Sets the rates of `entry` to those of its latest occurrence in each scenario.
@@ -125,7 +126,10 @@ fn with_rates(
     let counted = covered
         .iter()
         .filter(|it| it.found.fingerprint != NOT_CAUGHT);
-    for (scenario, index) in BTreeMap::from_iter(counted.map(|it| (&it.found.scenario, it.night))) {
+    for (scenario, index) in counted
+        .map(|it| (&it.found.scenario, it.night))
+        .collect_map()
+    {
         let rate = rates_in(nights, index, &covered).remove(scenario.as_str());
         (entry.rates).extend(
             rate.filter(|it| it.runs > 0)
@@ -173,7 +177,10 @@ impl NightlyHistory {
         let nights = self.sorted().0;
         let mut own = candidates(cause, &self.occurrences(&nights));
         own.retain(Occurrence::is_tested);
-        let with = BTreeSet::from_iter(own.iter().map(|it| it.found.fingerprint.clone()));
+        let with = own
+            .iter()
+            .map(|it| it.found.fingerprint.clone())
+            .collect_set();
         let followers = own
             .iter()
             .flat_map(|it| (it.details.consequences.iter()).map(|kind| (&it.found.scenario, kind)));
@@ -206,7 +213,7 @@ impl NightlyHistory {
                 false => name.to_string(),
             });
             entries.push(KnownFailure {
-                fingerprints: Vec::from_iter(BTreeSet::from_iter(fingerprints)),
+                fingerprints: Vec::from_iter(fingerprints.into_iter().collect_set()),
                 ..template.clone()
             });
         } else {
@@ -216,7 +223,7 @@ impl NightlyHistory {
             let is_open =
                 |it: &&&Occurrence<'_>| open.iter().any(|open| std::ptr::eq(open.last, it.found));
             let bug = |it: &&Occurrence<'_>| it.details.bug.clone();
-            let mut bugs = BTreeSet::from_iter(named.iter().filter(is_open).filter_map(bug));
+            let mut bugs = named.iter().filter(is_open).filter_map(bug).collect_set();
             if bugs.is_empty() {
                 bugs.extend(latest().filter_map(bug));
             }
@@ -227,7 +234,7 @@ impl NightlyHistory {
                     let own = named
                         .iter()
                         .filter(|it| it.details.bug.as_ref() == Some(&bug));
-                    let scenarios = BTreeSet::from_iter(own.map(|it| it.found.scenario.clone()));
+                    let scenarios = own.map(|it| it.found.scenario.clone()).collect_set();
                     entry.scenarios = scenarios.into_iter().collect();
                 }
                 entry.bug = Some(bug);

@@ -14,6 +14,7 @@ use crate::{
     tally::{FullRun, list_systems},
 };
 use serde_json::json;
+use squall_collections::internal::Collect;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The runs of one scenario with one tested bug, or the untested ones with one fingerprint.
@@ -260,17 +261,17 @@ impl NightlyHistory {
         let consequences = results().flat_map(|it| {
             consequences(it, it.findings.clone()).map(move |kind| (&it.scenario, it.group(), kind))
         });
-        line["night"]["consequences"] = json!(BTreeSet::from_iter(consequences));
+        line["night"]["consequences"] = json!(consequences.into_iter().collect_set());
         let known = sweep.tallies().flat_map(|tally| tally.known.values());
         let violations = results()
             .chain(known.map(|runs| &runs.example.result))
             .flat_map(|it| first_violations(it).map(|found| (&it.scenario, &found.fingerprint)));
-        line["night"]["violations"] = json!(BTreeSet::from_iter(violations));
+        line["night"]["violations"] = json!(violations.into_iter().collect_set());
         let systems = night
             .scenarios
             .keys()
             .filter_map(|name| Some((name, list_systems(&sweep.tally(name).systems)?)));
-        line["night"]["systems"] = json!(BTreeMap::from_iter(systems));
+        line["night"]["systems"] = json!(systems.into_iter().collect_map());
         if let Some(missing) = &sweep.context.incomplete {
             line["night"]["incomplete"] = missing.as_str().into();
         }

@@ -8,6 +8,7 @@ use super::{
     key,
 };
 use crate::cause::{NOT_CAUGHT, covers};
+use squall_collections::internal::{Collect, DynSort};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
@@ -65,7 +66,11 @@ impl<'n> Track<'n> {
         for it in &tested {
             bugs.entry(&it.details.bug).or_default().push(*it);
         }
-        for fingerprint in BTreeSet::from_iter(untested.iter().map(|it| &it.found.fingerprint)) {
+        for fingerprint in untested
+            .iter()
+            .map(|it| &it.found.fingerprint)
+            .collect_set()
+        {
             let exact = || (untested.iter()).filter(|it| it.found.fingerprint == *fingerprint);
             let is_refined = |it: &&Occurrence<'_>| covers(fingerprint, &it.found.fingerprint);
             let heir = (tested.iter().filter(is_refined))
@@ -86,12 +91,12 @@ impl<'n> Track<'n> {
                 .iter()
                 .filter(|it| covers(&it.found.fingerprint, fingerprint));
             let mut own = Vec::from_iter(own.copied());
-            own.sort_by_key(|it| (it.night, Reverse(it.found.fingerprint.len())));
+            own.dyn_sort_by_key(|it| (it.night, Reverse(it.found.fingerprint.len())));
             own.dedup_by_key(|it| it.night);
             tracks.push(Track::new(fingerprint, own, all));
         }
         for mut own in bugs.into_values() {
-            own.sort_by_key(|it| (it.night, !it.is_tested()));
+            own.dyn_sort_by_key(|it| (it.night, !it.is_tested()));
             own.dedup_by_key(|it| it.night);
             let fingerprint = &own[own.len() - 1].found.fingerprint;
             tracks.push(Track::new(fingerprint, own, all));
@@ -234,7 +239,7 @@ impl NightlyHistory {
 
     fn tracks<'n>(&'n self, nights: &'n [NightlyRun]) -> Vec<Track<'n>> {
         let mut all = self.occurrences(nights);
-        all.sort_by_key(|it| &it.found.scenario);
+        all.dyn_sort_by_key(|it| &it.found.scenario);
         let scenarios = all.chunk_by(|a, b| a.found.scenario == b.found.scenario);
         let tracks = scenarios.flat_map(|all| Track::of_scenario(all, nights.len() - 1));
         tracks.collect()
@@ -253,7 +258,7 @@ impl NightlyHistory {
             Some((finding, track))
         };
         let mut all = Vec::from_iter(self.tracks(nights).into_iter().filter_map(with_finding));
-        all.sort_by_key(|(it, _)| (it.known.is_some(), it.status, Reverse(it.count)));
+        all.dyn_sort_by_key(|(it, _)| (it.known.is_some(), it.status, Reverse(it.count)));
         all
     }
 
@@ -281,6 +286,6 @@ pub fn findings<'n>(
 ) -> Vec<Finding<'n>> {
     static EMPTY: LazyLock<NightlyHistory> = LazyLock::new(NightlyHistory::default);
     let mut all = EMPTY.findings(nights, known, now);
-    all.sort_by_key(|it| (it.status, Reverse(it.count)));
+    all.dyn_sort_by_key(|it| (it.status, Reverse(it.count)));
     all
 }

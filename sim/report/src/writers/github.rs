@@ -6,6 +6,7 @@ use crate::{
     check::DetailedCheck,
     plain::{count, one_line, printable},
 };
+use squall_collections::internal::DynSort;
 use squall_judge::VerdictKind;
 
 pub(super) const FORMAT: Format = Format {
@@ -92,7 +93,7 @@ fn sweep(sweep: &Sweep) -> String {
         )
     });
     let mut gaps = Vec::from_iter(sweep.strict_gaps().filter(|_| !sweep.context.strict));
-    gaps.sort_by_key(|(scenario, _)| scenario.is_some());
+    gaps.dyn_sort_by_key(|(scenario, _)| scenario.is_some());
     let gaps = gaps
         .into_iter()
         .map(|(scenario, gap)| (scenario.unwrap_or("assertions"), gap));

@@ -12,6 +12,7 @@ use crate::{
     tally::Frequency,
 };
 use serde_json::{Map, Value, json};
+use squall_collections::internal::Collect;
 use squall_history::Entry;
 use squall_judge::{Verdict, former_fingerprint, former_kind};
 use squall_linear::{
@@ -271,7 +272,7 @@ fn sweep(sweep: &Sweep) -> String {
         "idle_checkers": Value::from_iter(idle_checkers),
         "operations_without_success": Value::from_iter(failing_verbs),
         "unfired_faults": Value::from_iter(unfired_faults),
-        "coverage": sweep.coverage().into_iter().collect::<BTreeMap<_, _>>(),
+        "coverage": sweep.coverage().into_iter().collect_map(),
         "failures": Value::from_iter(sweep.failed_runs().map(|run| run.result.to_json())),
         "empty_runs": sweep.empty_runs(),
         "coverage_gaps": Value::from_iter(gaps),

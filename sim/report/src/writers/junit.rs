@@ -13,6 +13,7 @@ use crate::{
     result::RunResult,
 };
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
+use squall_collections::internal::Collect;
 use squall_judge::{VerdictKind, former_fingerprint};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -237,7 +238,10 @@ fn add_suites(report: &mut Report, sweep: &Sweep) {
     }
     let (unreached, remarks) = (Vec::from_iter(sweep.unreached()), sweep.remarks());
     let bugs = sweep.bugs();
-    let texts = BTreeMap::from_iter(bugs.iter().map(|bug| (&bug.key, describe_bug(sweep, bug))));
+    let texts = bugs
+        .iter()
+        .map(|bug| (&bug.key, describe_bug(sweep, bug)))
+        .collect_map();
     for name in names {
         let mut suite = TestSuite::new(name.to_string());
         let systems = sweep.tally(name).systems.iter();

@@ -29,6 +29,7 @@ use crate::{
     BinaryDetails, CheckReport, FailureSummary, Record, RunReport, Sweep, check::DetailedCheck,
     node_log::host_log, symptoms::Symptoms,
 };
+use squall_collections::internal::Collect;
 use squall_history::{Entry, NodeId, Party};
 use squall_wire::TraceEvent;
 use std::{collections::BTreeSet, fmt};
@@ -386,7 +387,7 @@ pub fn saved_run_files_detailed(
             SavedFiles::EachNode(_) => {
                 let nodes = nodes_of(report, history).into_iter().map(Party::Node);
                 let printers = details.output.iter().map(|line| line.from);
-                let hosts: BTreeSet<Party> = nodes.chain(printers).collect();
+                let hosts: BTreeSet<Party> = nodes.chain(printers).collect_set();
                 let logs = hosts.into_iter();
                 files.extend(logs.map(|host| log_file(history, &details.output, host)));
             }
@@ -399,7 +400,7 @@ pub fn saved_run_files_detailed(
 /// Returns the name and content of each node's log for a run that has `output` but no history,
 /// because it was aborted.
 pub fn node_log_files(output: &[TraceEvent]) -> Vec<(String, String)> {
-    let hosts: BTreeSet<Party> = output.iter().map(|line| line.from).collect();
+    let hosts: BTreeSet<Party> = output.iter().map(|line| line.from).collect_set();
     let file = |host| log_file(&[], output, host);
     hosts.into_iter().map(file).collect()
 }
@@ -419,5 +420,5 @@ fn nodes_of(report: &RunReport, history: &[Entry]) -> BTreeSet<NodeId> {
     });
     (1..=observed.max().unwrap_or(0).max(report.nodes))
         .map(NodeId)
-        .collect()
+        .collect_set()
 }

@@ -5,6 +5,7 @@
 
 use super::Format;
 use crate::{RunReport, plain::one_line, trace::describe_event};
+use squall_collections::internal::DynSort;
 use squall_history::{Entry, SimTime};
 use squall_wire::Destination;
 use std::{collections::BTreeMap, fmt::Write as _, time::Duration};
@@ -28,7 +29,7 @@ fn write(report: &RunReport, _: &[Entry]) -> String {
             events.push((arrived.max(event.at + Duration::from_nanos(1)), false, i));
         }
     }
-    events.sort();
+    events.dyn_sort();
     let (mut clocks, mut sent): (BTreeMap<String, Clock>, BTreeMap<usize, Clock>) =
         Default::default();
     let mut out = String::new();

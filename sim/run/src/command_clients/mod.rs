@@ -15,6 +15,7 @@ use crate::{
 };
 use executor::{Ending, Executor};
 use futures_util::{StreamExt, stream::FuturesUnordered};
+use squall_collections::internal::DynSort;
 use squall_history::{
     ClientId, CommandOp, Entry, EntryKind, Event, EventKind, Schedule, SimTime,
     internal::executions, stream,
@@ -376,7 +377,7 @@ impl CommandClients {
             return;
         }
         let mut last = self.commands(Schedule::is_final);
-        last.sort_by_key(|it| it.phase != Schedule::After);
+        last.dyn_sort_by_key(|it| it.phase != Schedule::After);
         for command in last {
             if command.phase == Schedule::Finally && self.state().was_any_killed {
                 self.executor

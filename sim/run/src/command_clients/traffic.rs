@@ -1,6 +1,7 @@
 //! Summarizes the requests and the tests of an execution for its record.
 
 use crate::command_host::evidence::{ExecutionEvidence, Request};
+use squall_collections::internal::DynSort;
 use squall_history::{
     NodeId, SimTime,
     internal::{ErrorCount, FailedTest, OutageSign, Period, Reply, SlowResponses},
@@ -146,7 +147,7 @@ pub(super) fn passed_across(
     };
     let timed = evidence.tests.iter();
     let mut timed = Vec::from_iter(timed.filter_map(|it| Some((it.ended?, it.has_failed))));
-    timed.sort_unstable();
+    timed.dyn_sort();
     let (mut from, mut count) = (SimTime(0), 0);
     for (until, has_failed) in timed {
         count += u64::from(!has_failed && spans_a_fault(from, until));

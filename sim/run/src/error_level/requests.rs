@@ -6,6 +6,7 @@ use crate::{
     servers::{Servers, repeated_operations},
     service_events::Repetition,
 };
+use squall_collections::internal::DynSort;
 use squall_history::{Entry, EntryKind, Observation, internal::Notice, stream};
 use squall_machine::SimEnv;
 use std::{
@@ -31,10 +32,10 @@ pub(super) fn choose(context: &RunContext, driver: &Driver<SimEnv>) -> Vec<Repet
     }
     let mut merged = Vec::new();
     for mut list in by_operation.into_values() {
-        list.sort_by_key(|(order, _)| *order);
+        list.dyn_sort_by_key(|(order, _)| *order);
         merged.extend(list.into_iter().map(|(_, request)| request).enumerate());
     }
-    merged.sort_by_key(|(turn, _)| *turn);
+    merged.dyn_sort_by_key(|(turn, _)| *turn);
     merged.into_iter().map(|(_, request)| request).collect()
 }
 

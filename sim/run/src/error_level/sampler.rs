@@ -5,6 +5,7 @@ use crate::{
     pack::{Client, StreamSink},
     service_events::Repetition,
 };
+use squall_collections::internal::DynSort;
 use squall_env::Env;
 use squall_history::{NodeId, Outcome, internal::ErrorSample};
 use squall_machine::SimEnv;
@@ -193,7 +194,7 @@ impl Sampler {
             return Some(self.suspect(request, None));
         };
         let mut nodes = self.nodes.clone();
-        nodes.sort_by_key(|node| *node != own);
+        nodes.dyn_sort_by_key(|node| *node != own);
         for &node in &nodes {
             // One error may be chance, and would hide a node that always rejects the request.
             if self.attempt(request, node).await.is_err()

@@ -2,6 +2,7 @@
 
 use super::evidence::{exposures, last_writer};
 use crate::interpreter::Interpreter;
+use squall_collections::internal::DynSort;
 use squall_history::{
     NodeId,
     internal::{Loss, LossRun},
@@ -73,7 +74,7 @@ impl Peers {
     /// Returns the loss that corresponds to one in another run, which may have had another leader.
     fn equivalent(&self, loss: &Loss) -> Option<Loss> {
         let mut all = [&loss.lost[..], &loss.needed[..]].concat();
-        all.sort();
+        all.dyn_sort();
         let rename = |id: NodeId| match (self.leader, loss.leader) {
             (Some(own), Some(other)) if id == other => own,
             (Some(own), Some(other)) if id == own => other,

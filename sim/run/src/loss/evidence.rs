@@ -1,5 +1,6 @@
 //! Reads from a history what the faults have shown about the nodes.
 
+use squall_collections::internal::Collect;
 use squall_history::{EffectChange as Change, Entry, EntryKind, NodeId, Party, target_nodes};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +27,7 @@ pub(super) fn exposures(history: &[Entry], nodes: Vec<NodeId>) -> BTreeMap<NodeI
         });
         (node, weights.sum())
     };
-    nodes.into_iter().map(exposure).collect()
+    nodes.into_iter().map(exposure).collect_map()
 }
 
 /// Returns the node that acknowledged the last write, if that is known.

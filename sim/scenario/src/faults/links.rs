@@ -6,6 +6,7 @@ use crate::{
     language::{Check, arguments, words},
     target::{PlannedTarget, Target},
 };
+use squall_collections::internal::Collect;
 use squall_history::SeededStream;
 use std::collections::BTreeSet;
 
@@ -112,7 +113,7 @@ impl LinkSelector {
     /// Returns the directed links of `target` that this selector matches in the current state of
     /// the cluster.
     pub(super) fn pairs(&self, target: &PlannedTarget, view: &ClusterView) -> Vec<Link> {
-        let inside: BTreeSet<Party> = target.resolve(view).into_iter().collect();
+        let inside: BTreeSet<Party> = target.resolve(view).into_iter().collect_set();
         let mut pairs = BTreeSet::new();
         for &one in &inside {
             let is_client = matches!(one, Party::Client(_));

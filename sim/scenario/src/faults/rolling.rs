@@ -13,6 +13,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_collections::internal::DynSort;
 use squall_history::{NodeId, SeededStream};
 use std::time::Duration;
 
@@ -184,7 +185,7 @@ impl PlannedEffects for PlannedRollingRestart {
                     .filter(|id| view.nodes.contains(id))
                     .collect()
             }
-            PlannedOrder::LeaderLast(_) => ids.sort_by_key(|id| Some(*id) == view.leader),
+            PlannedOrder::LeaderLast(_) => ids.dyn_sort_by_key(|id| Some(*id) == view.leader),
             PlannedOrder::Ascending(_) => {}
         }
         let mut at = Duration::ZERO;

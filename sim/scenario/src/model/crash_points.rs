@@ -10,6 +10,7 @@ use crate::{
 use serde::{Deserialize, Serialize};
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_collections::internal::Collect;
 use squall_history::{
     NodeId,
     calls::{CallFilter, CallPoint, Callers, Period},
@@ -85,7 +86,10 @@ impl Cue {
     pub(crate) const EXIT: &str = "test-passed";
 
     fn decode(text: &str) -> Option<Cue> {
-        let keys = BTreeMap::from_iter(text.split(", ").filter_map(|it| it.split_once(": ")));
+        let keys = text
+            .split(", ")
+            .filter_map(|it| it.split_once(": "))
+            .collect_map();
         let event = *keys.get("event")?;
         if event == Cue::EXIT {
             return Some(Cue::Exit);

@@ -11,6 +11,7 @@ use crate::{
     language::PlanRng,
     values::format_duration,
 };
+use squall_collections::internal::DynSort;
 use squall_history::calls::Callers;
 use std::time::Duration;
 
@@ -72,7 +73,7 @@ impl Growth {
                 }));
             }
         }
-        joins.sort_unstable();
+        joins.dyn_sort();
         joins.truncate(JOINING_NODES_MAX as usize);
         Growth { initial, joins }
     }

@@ -1,6 +1,7 @@
 //! The places of a test program, and the choice of those at which a seed holds threads.
 
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::Collect;
 use squall_history::{
     Entry, SeededStream,
     internal::{EXIT_PLACE, Hold, Notice, Place, PlaceProfile, Sharing, stalls},
@@ -48,7 +49,7 @@ fn share(place: &Place) -> u64 {
 /// Returns the names of the places at which a run has held a thread.
 pub fn held_places(history: &[Entry]) -> BTreeSet<String> {
     let all = stalls(history).filter_map(|(.., stall)| stall.place);
-    all.filter(|it| it != EXIT_PLACE).collect()
+    all.filter(|it| it != EXIT_PLACE).collect_set()
 }
 
 impl Places {
@@ -71,7 +72,12 @@ impl Places {
         own.is_concurrent |= other.is_concurrent;
         own.is_interpreted |= other.is_interpreted;
         own.unexplored_runtime = own.unexplored_runtime.take().or(other.unexplored_runtime);
-        let indexes = BTreeMap::from_iter(own.places.iter().map(|it| it.name.clone()).zip(0..));
+        let indexes = own
+            .places
+            .iter()
+            .map(|it| it.name.clone())
+            .zip(0..)
+            .collect_map();
         for place in other.places {
             let Some(&index) = indexes.get(&place.name) else {
                 own.places.push(place);

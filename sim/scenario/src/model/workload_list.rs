@@ -9,6 +9,7 @@ use crate::{
 };
 use serde_json::{Map, Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_collections::internal::DynSort;
 
 impl Value for Box<dyn Workload> {
     as_written!();
@@ -25,9 +26,9 @@ impl Value for Box<dyn Workload> {
             )
             .collect();
         let mut names: Vec<&'static str> = kinds.iter().map(|kind| kind.name).collect();
-        names.sort_unstable();
+        names.dyn_sort();
         names.dedup();
-        names.sort_by_key(|name| kinds.iter().position(|kind| kind.name == *name));
+        names.dyn_sort_by_key(|name| kinds.iter().position(|kind| kind.name == *name));
         let known = decoder.mistakes.len();
         let found = fields.one_of(decoder, &names);
         if let (None, Some((name, _)), Some(error)) = (

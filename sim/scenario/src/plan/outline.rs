@@ -7,6 +7,7 @@ use crate::{
     strategy::{REGISTRY, Rotation},
     workloads::{value_size, weights},
 };
+use squall_collections::internal::Collect;
 use std::{collections::BTreeSet, ops::Range};
 
 /// The name under which the seeds that have only unseen restarts take their turn.
@@ -65,7 +66,7 @@ impl Outliner {
         strategies().for_each(|it| it.draw_settings(&mut draft));
         let chain = self.rotation.chains_of(seed..seed + 1).next();
         // A kind of fault that chains rarely draw is worth a run by itself.
-        let kinds = BTreeSet::from_iter(draft.pending.iter().map(|it| it.fault.kind()));
+        let kinds = draft.pending.iter().map(|it| it.fault.kind()).collect_set();
         let aim = |kind| Aim {
             parts: vec![format!("fault {kind}")],
             trigger: None,
@@ -86,7 +87,7 @@ fn name(chain: Option<Chain>) -> &'static str {
 
 fn features(draft: &Draft<'_>) -> BTreeSet<String> {
     let needs = draft.pending.iter().map(|it| it.fault.need());
-    let mut names = BTreeSet::from_iter(needs.filter(|it| *it != LOAD));
+    let mut names = needs.filter(|it| *it != LOAD).collect_set();
     if names.contains(POWER_LOSS) {
         names.insert(KILL);
     }
@@ -103,5 +104,5 @@ fn features(draft: &Draft<'_>) -> BTreeSet<String> {
         .map(String::from)
         .chain(places)
         .chain(operations);
-    all.chain([format!("{} nodes", draft.nodes)]).collect()
+    all.chain([format!("{} nodes", draft.nodes)]).collect_set()
 }

@@ -18,6 +18,7 @@ use crate::{
     model::RoleName,
     workloads::SharedArgument::Think,
 };
+use squall_collections::internal::DynSort;
 use squall_history::{NodeId, Op};
 use std::time::Duration;
 
@@ -206,7 +207,7 @@ impl Probes<'_, '_> {
         let first = run.acknowledged(1)?;
         let writes = run.writes.iter().take(self.first_writes() as usize);
         let mut latencies: Vec<Duration> = writes.map(|(start, end)| *end - *start).collect();
-        latencies.sort_unstable();
+        latencies.dyn_sort();
         self.values.startup = rounded(first);
         self.values.latency = rounded(latencies[latencies.len() / 2]);
         if let Some((at, _)) = run.effect("idle") {

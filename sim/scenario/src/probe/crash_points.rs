@@ -14,6 +14,7 @@ use crate::{
     plan::plan,
     strategy::crash_points::add_first_crash,
 };
+use squall_collections::internal::DynSort;
 use squall_history::{
     NodeId,
     calls::{CallFilter, CallPoint, Callers, Period, Side},
@@ -202,7 +203,7 @@ impl Finder<'_> {
     fn sampled(&self, warm: Duration) -> Vec<Point> {
         let sample = |(name, all): (&String, &Vec<Occurrence>)| {
             let mut all = Vec::from_iter(all);
-            all.sort_by_key(|it| (it.at < warm, it.at.abs_diff(warm)));
+            all.dyn_sort_by_key(|it| (it.at < warm, it.at.abs_diff(warm)));
             let occurrences = spread(&all, OCCURRENCES_MAX).into_iter().cloned().collect();
             Point {
                 name: name.clone(),
@@ -210,7 +211,7 @@ impl Finder<'_> {
             }
         };
         let mut points: Vec<Point> = self.points.iter().map(sample).collect();
-        points.sort_by_key(|point| (point.occurrences[0].at < warm, point.occurrences[0].at));
+        points.dyn_sort_by_key(|point| (point.occurrences[0].at < warm, point.occurrences[0].at));
         points
     }
 

@@ -7,6 +7,7 @@ use crate::{
     values::Number,
 };
 use serde::{Deserialize, Serialize};
+use squall_collections::internal::DynSort;
 use squall_history::NodeId;
 use std::collections::BTreeMap;
 
@@ -36,7 +37,7 @@ impl Stack {
         }
         let summarize = |(roles, mut lengths): ([&str; 2], Vec<u64>)| {
             // The longest ones include a handshake.
-            lengths.sort_unstable();
+            lengths.dyn_sort();
             let usual = lengths.get(lengths.len() * 3 / 4).copied().unwrap_or(1);
             (roles.map(str::to_string), usual.clamp(1, REQUESTS_MAX))
         };

@@ -1,5 +1,6 @@
 //! Recognizes temporary files, whose random names would otherwise become sites that no run reaches.
 
+use squall_collections::internal::Collect;
 use squall_history::{
     NodeId,
     calls::{CallRecord, FileCall, site_pattern},
@@ -51,7 +52,7 @@ pub(super) fn scratch_files(records: &[CallRecord]) -> BTreeSet<(NodeId, &str)> 
         }
         _ => false,
     });
-    files.into_keys().collect()
+    files.into_keys().collect_set()
 }
 
 #[cfg(test)]

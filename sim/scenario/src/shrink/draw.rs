@@ -14,6 +14,7 @@ use crate::{
     values::Number,
     workloads::with_number,
 };
+use squall_collections::internal::DynSort;
 use squall_history::{NodeId, SeededStream};
 use std::time::Duration;
 
@@ -61,7 +62,7 @@ pub(super) fn draw(
         starts.push((firing.at, length_of(&fault)));
         candidate.faults.push(fault);
     }
-    candidate.faults.sort_by_key(|fault| match fault.when {
+    candidate.faults.dyn_sort_by_key(|fault| match fault.when {
         When::At(at) => at,
         _ => Duration::ZERO,
     });
@@ -88,7 +89,7 @@ pub(super) fn draw(
     if limits.nodes < plan.cluster.smallest() {
         rng.shuffle(&mut order);
         if rng.ratio(2, 3) {
-            order.sort_by_key(|node| !evidence.nodes.contains(node));
+            order.dyn_sort_by_key(|node| !evidence.nodes.contains(node));
         }
     }
     let nodes = limits.nodes.min(plan.cluster.smallest());
@@ -129,7 +130,7 @@ fn choose_suspects<'e>(
         }
         chosen.push(&all[next]);
     }
-    chosen.sort_by_key(|suspect| suspect.index);
+    chosen.dyn_sort_by_key(|suspect| suspect.index);
     chosen
 }
 
@@ -248,7 +249,7 @@ impl Timeline {
         ready: Duration,
         rng: &mut SeededStream,
     ) -> Timeline {
-        faults.sort_unstable();
+        faults.dyn_sort();
         faults.push((end, Duration::ZERO));
         let quiet_max = Duration::from_millis(*rng.pick(&[500, 1_000, 1_000, 2_500]));
         let gap_max = *rng.pick(&[ready + Duration::from_secs(3), Duration::MAX]);

@@ -6,6 +6,7 @@ use crate::{
     model::{Scenario, ScheduledFault, When, after_warm_up},
     plan::Plan,
 };
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::{
     ClientId, Effect, EffectChange, EffectResult, EntryKind, Event, NodeId, Observation, Party,
     Role, target_nodes,
@@ -77,7 +78,7 @@ impl Evidence {
     pub(super) fn new(plan: &Plan, run: &FailingRun) -> Evidence {
         let violated = Duration::from_nanos(run.at.0);
         let served_by = target_nodes(&run.history);
-        let mut involved: BTreeSet<Party> = run.hosts.iter().copied().collect();
+        let mut involved: BTreeSet<Party> = run.hosts.iter().copied().collect_set();
         let servers = run.ops.iter().filter_map(|op| served_by.get(op));
         involved.extend(servers.map(|node| Party::Node(*node)));
 
@@ -198,7 +199,7 @@ fn suspects(plan: &Plan, run: &FailingRun, involved: &BTreeSet<Party>) -> Vec<Su
             });
         }
     }
-    all.sort_by_key(|suspect| suspect.firings[0].at);
+    all.dyn_sort_by_key(|suspect| suspect.firings[0].at);
     all
 }
 
@@ -206,7 +207,7 @@ fn suspects(plan: &Plan, run: &FailingRun, involved: &BTreeSet<Party>) -> Vec<Su
 /// if the history has no effects.
 fn recorded_firings(plan: &Plan, run: &FailingRun) -> Option<BTreeMap<usize, Vec<Firing>>> {
     let faults = plan.planned_faults();
-    let indexes: BTreeMap<&str, usize> = faults.iter().map(|f| &*f.id).zip(0..).collect();
+    let indexes: BTreeMap<&str, usize> = faults.iter().map(|f| &*f.id).zip(0..).collect_map();
     let (mut all, mut has_effects) = (BTreeMap::<usize, Vec<Firing>>::new(), false);
     let (mut leader, mut leader_before) = (None, None);
     let mut now = None;
@@ -264,7 +265,7 @@ fn recorded_firings(plan: &Plan, run: &FailingRun) -> Option<BTreeMap<usize, Vec
         firing.severity = firing.severity.max(severity(effect));
         if at == firing.at {
             firing.hosts.extend(hosts_of(effect));
-            firing.hosts.sort_unstable();
+            firing.hosts.dyn_sort();
             firing.hosts.dedup();
         }
     }

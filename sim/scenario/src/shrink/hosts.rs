@@ -8,6 +8,7 @@ use crate::{
     target::{PlannedTarget, Target},
     workloads::{Commands, with_number},
 };
+use squall_collections::internal::DynSort;
 use squall_history::{ClientId, NodeId};
 
 /// Returns the number of clients in each of the plan's workloads.
@@ -92,7 +93,7 @@ fn rename(plan: &mut Scenario, new_name: impl Fn(Party) -> Option<Party>) {
                 let was_sorted = parties.is_sorted();
                 rename_list(parties, &mut vec![], &new_name);
                 if was_sorted {
-                    parties.sort_unstable();
+                    parties.dyn_sort();
                 }
                 has_target &= !parties.is_empty();
             }

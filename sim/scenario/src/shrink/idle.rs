@@ -2,6 +2,7 @@
 
 use super::{Shrinker, edits::without_orphans, oracle::FailingRun, to_candidate};
 use crate::plan::Plan;
+use squall_collections::internal::Collect;
 use squall_history::{Entry, EntryKind};
 use std::collections::BTreeSet;
 
@@ -43,7 +44,7 @@ fn idle_faults(plan: &Plan, history: &[Entry]) -> Vec<usize> {
         EntryKind::Effect(effect) if effect.took_effect() => Some(&*effect.fault.id),
         _ => None,
     });
-    let active: BTreeSet<&str> = effects.collect();
+    let active: BTreeSet<&str> = effects.collect_set();
     let is_idle = |index: &usize| {
         !active.is_empty()
             && !active.contains(&*plan.planned_faults()[*index].id)

@@ -46,6 +46,7 @@ pub use edits::with_faults;
 use edits::{script_of, validated, with_nodes, with_script, without_orphans};
 use hosts::with_client_counts;
 pub use oracle::{FailingRun, Oracle, PlanSize};
+use squall_collections::internal::DynSort;
 use squall_history::{ClientId, Entry, EntryKind, SimTime};
 use std::time::Duration;
 pub use times::cut_off;
@@ -153,7 +154,7 @@ pub fn shrink_run(plan: &Plan, run: &FailingRun, oracle: &mut dyn Oracle) -> Pla
 /// This does not change the run.
 pub fn in_order(plan: Plan) -> Plan {
     let mut sorted = plan.clone().into_scenario();
-    sorted.faults.sort_by_key(|fault| match fault.when {
+    sorted.faults.dyn_sort_by_key(|fault| match fault.when {
         When::At(at) => Some(at),
         _ => None,
     });
@@ -343,7 +344,7 @@ impl Shrinker<'_> {
         .collect();
         ends.extend([whole / 8, whole / 4, whole / 2, whole * 3 / 4].map(round_up));
         ends.retain(|end| *end < whole && !end.is_zero());
-        ends.sort_unstable();
+        ends.dyn_sort();
         for end in ends {
             let candidate = cut(&self.best, end);
             if self.offer(candidate) {

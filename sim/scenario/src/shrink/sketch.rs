@@ -12,6 +12,7 @@ use crate::{
     values::{SampledSpan, Span},
     workloads::{Script, ScriptOp},
 };
+use squall_collections::internal::DynSort;
 use std::{collections::BTreeMap, time::Duration};
 
 /// The numbers of faults that a sketch (a small trial plan) may have. `OPS` lists the numbers of
@@ -82,7 +83,7 @@ pub(super) fn sketches(plan: &Scenario, violated: Duration, size_max: usize) -> 
             );
         }
     }
-    all.sort_by_key(|(size, _)| *size);
+    all.dyn_sort_by_key(|(size, _)| *size);
     all.into_iter()
         .take_while(|(size, _)| *size <= size_max)
         .map(|(_, sketch)| sketch)
@@ -158,7 +159,7 @@ fn simplest_writes(
         .copied()
         .filter(|line| line.op.may_write() && line.at <= until)
         .collect();
-    writes.sort_by_key(|line| (length(line), line.at));
+    writes.dyn_sort_by_key(|line| (length(line), line.at));
     let sizes = OPS
         .into_iter()
         .enumerate()

@@ -8,6 +8,7 @@ use crate::{
     plan::Plan,
     workloads::ScriptOp,
 };
+use squall_collections::internal::DynSort;
 use std::time::Duration;
 
 /// Rounds up to a multiple of 100 ms.
@@ -137,7 +138,7 @@ pub(super) fn round_times(plan: &Scenario, step: Duration) -> Scenario {
             *at = round(*at, step);
         }
     }
-    plan.faults.sort_by_key(|f| {
+    plan.faults.dyn_sort_by_key(|f| {
         if let When::At(at) = f.when {
             at
         } else {

@@ -39,6 +39,7 @@ use crate::{
     plan::Draft,
     yaml::SourceLocation,
 };
+use squall_collections::internal::DynSort;
 use squall_history::{SeededStream, stream};
 use timeline::Timeline;
 
@@ -81,7 +82,7 @@ fn main_chain(scenario: &Scenario, nodes: u32, seed: u64) -> Option<Chain> {
 pub(super) fn order(mut turns: Vec<(Chain, u32)>, round: u64) -> Vec<Chain> {
     stream(round, "swarm order of chains").shuffle(&mut turns);
     // Each chain has a turn before any has its second.
-    turns.sort_by_key(|(_, turn)| *turn);
+    turns.dyn_sort_by_key(|(_, turn)| *turn);
     turns.into_iter().map(|(chain, _)| chain).collect()
 }
 

@@ -9,6 +9,7 @@ use crate::{
     model::{Condition, KindCount, Nodes, Scenario, ShortRuns, Vary},
     plan::Draft,
 };
+use squall_collections::internal::DynSort;
 
 pub(super) struct VariedSettings;
 
@@ -22,7 +23,7 @@ impl Strategy for VariedSettings {
         draw_params(draft);
         let mut words = Vec::from_iter(draft.plan.swarm.iter().flat_map(|it| it.vary.0.clone()));
         // The client timeout depends on the latency and the sync time.
-        words.sort_by_key(|word| (*word >= Vary::ClientTimeout).then_some(*word));
+        words.dyn_sort_by_key(|word| (*word >= Vary::ClientTimeout).then_some(*word));
         for word in words {
             let mut rng = draft.stream(&format!("swarm varies {}", word.name()));
             let workloads = draft.plan.workloads.clone();

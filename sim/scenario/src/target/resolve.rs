@@ -3,6 +3,7 @@
 
 use super::role::RoleTarget;
 use crate::effect::{ClusterView, Party, RunSize};
+use squall_collections::internal::DynSort;
 use squall_history::{ClientId, NodeId, SeededStream};
 
 /// The target of a fault as written in a scenario. It may be a random choice.
@@ -151,16 +152,16 @@ impl Target {
                 if let Target::SomeClients(n) = self {
                     rng.shuffle(&mut clients);
                     clients.truncate(*n as usize);
-                    clients.sort_unstable();
+                    clients.dyn_sort();
                 }
                 return PlannedTarget::Named(clients);
             }
         };
         let mut ids: Vec<Party> = (1..=nodes).map(|id| Party::Node(NodeId(id))).collect();
         rng.shuffle(&mut ids);
-        ids.sort_by_key(|it| matches!(it, Party::Node(id) if idle.contains(id)));
+        ids.dyn_sort_by_key(|it| matches!(it, Party::Node(id) if idle.contains(id)));
         ids.truncate(count as usize);
-        ids.sort_unstable();
+        ids.dyn_sort();
         PlannedTarget::Named(ids)
     }
 

@@ -3,6 +3,7 @@
 mod syntax;
 
 use crate::{NodeRole, vocabulary::assign_roles};
+use squall_collections::internal::DynSort;
 use squall_history::{NodeId, SeededStream};
 
 /// The part of a role's nodes that a target selects.
@@ -69,7 +70,7 @@ impl RoleTarget {
             Share::Majority => nodes.len() / 2 + 1,
             Share::Count(count) => count as usize,
         });
-        nodes.sort_unstable();
+        nodes.dyn_sort();
         nodes
     }
 }

@@ -17,6 +17,7 @@ use crate::{
 };
 use serde_json::{Map, Value as Json};
 use serde_yaml::{Mapping, Value as Yaml};
+use squall_collections::internal::DynSort;
 use squall_history::{Op, OpResponse};
 use std::{fmt::Debug, time::Duration};
 
@@ -242,7 +243,7 @@ impl PlannedKind for Scripted {
             .filter(|line| line.client == client)
             .cloned()
             .collect();
-        lines.sort_by_key(|line| line.at);
+        lines.dyn_sort_by_key(|line| line.at);
         let all: Vec<&Op> = self.ops.all.iter().map(|line| &line.op).collect();
         let probe = (self.ops.lines.probe)(&all);
         Box::new(Source {

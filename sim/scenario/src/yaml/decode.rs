@@ -5,6 +5,7 @@ use super::{
     Alias, Diagnostic, Kind, Node, SourceLocation,
     hints::{closest, is_same_word, lookalike, meant, quoted, suggest},
 };
+use squall_collections::internal::DynSort;
 use squall_input::excerpt;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -393,7 +394,7 @@ impl<'n> Fields<'n> {
                 Some((key, self.take(key)?, spelling, place?))
             })
             .collect();
-        found.sort_by_key(|(.., place)| (place.line, place.column));
+        found.dyn_sort_by_key(|(.., place)| (place.line, place.column));
         match found[..] {
             [(key, node, ..)] => Some((key, node)),
             [] => decoder.error(self.missing(keys)),

@@ -1,5 +1,6 @@
 //! Errors in a file, shown with their source lines.
 
+use squall_collections::internal::DynSort;
 use squall_input::{escape, needs_escape};
 use std::{collections::BTreeSet, fmt};
 
@@ -80,7 +81,7 @@ pub struct Diagnostics {
 
 impl Diagnostics {
     pub(crate) fn new(name: &str, source: &str, mut all: Vec<Diagnostic>) -> Diagnostics {
-        all.sort_by_key(Diagnostic::position);
+        all.dyn_sort_by_key(Diagnostic::position);
         // An error inside an anchored value is found once for each alias.
         let mut seen = BTreeSet::new();
         all.retain(|error| seen.insert((error.position(), error.message.clone())));

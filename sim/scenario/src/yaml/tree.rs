@@ -7,6 +7,7 @@ use super::{
     spaces::{Position, with_spaces},
 };
 use saphyr_parser::{Event, Marker, Parser, ScalarStyle, ScanError, Span};
+use squall_collections::internal::Collect;
 use std::{
     borrow::Cow,
     collections::{BTreeMap, BTreeSet},
@@ -462,7 +463,7 @@ impl Builder<'_> {
                 .filter_map(|(key, _)| key.as_text().map(str::to_string))
                 .collect::<Vec<_>>()
         };
-        let mut taken: BTreeSet<String> = names(&entries).into_iter().collect();
+        let mut taken: BTreeSet<String> = names(&entries).into_iter().collect_set();
         for merge in merges {
             let Kind::Map(mut more) = merge.kind else {
                 let error =

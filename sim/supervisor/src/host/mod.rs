@@ -15,6 +15,7 @@ pub use image::{Image, Metadata};
 
 use recorder::Recorder;
 use replica::Replica;
+use squall_collections::internal::DynSort;
 use std::{
     ffi::OsString,
     fs::{self, File},
@@ -130,7 +131,7 @@ pub fn list(dir: &Path) -> io::Result<Vec<String>> {
 fn names_in(dir: &Path) -> io::Result<Vec<String>> {
     let entries = fs::read_dir(dir)?.flatten();
     let mut names = Vec::from_iter(entries.filter_map(|it| it.file_name().into_string().ok()));
-    names.sort();
+    names.dyn_sort();
     Ok(names)
 }
 

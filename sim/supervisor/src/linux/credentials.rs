@@ -4,6 +4,7 @@
 use crate::container::User;
 use libc::{SECBIT_KEEP_CAPS, SECBIT_NO_SETUID_FIXUP, SECBIT_NOROOT};
 use nix::errno::Errno;
+use squall_collections::internal::DynSort;
 use std::sync::Arc;
 
 /// The argument -1, which leaves an id as it is.
@@ -204,7 +205,7 @@ impl Credentials {
     }
 
     pub(crate) fn set_groups(&mut self, mut groups: Vec<u32>) {
-        groups.sort_unstable();
+        groups.dyn_sort();
         self.groups = groups.into();
     }
 

@@ -27,6 +27,7 @@ use super::{
 };
 use serde_yaml::Value as Yaml;
 use sha2::{Digest, Sha256};
+use squall_collections::internal::DynSort;
 use squall_generic::WorkloadSpec;
 use squall_scenario::{
     AllowedParams, CommandPhase, CommandSpec, Framing, Number, Placement, Profile, Tolerance,
@@ -248,7 +249,7 @@ fn check_compose(document: &Document, check: &mut Check<'_>) {
         check.error("compose", "`compose` has no effect here").help = Some(help.into());
     }
     let mut ports = Vec::from_iter(roles().flat_map(|it| &it.publish.0).map(|it| &it.0));
-    ports.sort();
+    ports.dyn_sort();
     if let Some(pair) = ports.windows(2).find(|it| it[0] == it[1]) {
         let message = format!("the port {} is published twice", pair[0]);
         check.error("nodes", message).help = Some("change it in one role".into());

@@ -6,6 +6,7 @@ use super::{
     commands::Command,
     values::{HostPath, List},
 };
+use squall_collections::internal::DynSort;
 use squall_history::Schedule;
 use squall_scenario::{
     Decoder,
@@ -36,7 +37,7 @@ type Problem = (String, String);
 
 /// The value of `templates`, its location, and the contents of that directory.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Templates(pub(super) HostPath, SourceLocation, Contents);
+pub struct Templates(pub HostPath, SourceLocation, Contents);
 
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Contents {
@@ -123,7 +124,7 @@ fn entries(dir: &Path) -> Result<(Vec<String>, Vec<String>), Problem> {
         )
     })?;
     names.retain(|it| !it.starts_with("helper_") && !it.starts_with('.'));
-    names.sort();
+    names.dyn_sort();
     Ok(names
         .into_iter()
         .partition(|it| host::metadata(&dir.join(it)).is_ok_and(|it| it.is_dir())))

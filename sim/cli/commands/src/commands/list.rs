@@ -6,7 +6,7 @@ use squall_history::Event;
 use squall_judge::Checker;
 use squall_report::{Format, REGISTRY, ReportKind};
 use squall_run::Pack;
-use squall_scenario::{TARGET_WORDS, faults, language::Argument};
+use squall_scenario::{TARGET_WORDS, language::Argument};
 use std::{path::PathBuf, sync::Arc};
 use tabled::{
     builder::Builder,

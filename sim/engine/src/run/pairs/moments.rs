@@ -1,6 +1,7 @@
 //! Finds the moments of an execution from which an experiment can differ, and the cuts that
 //! reproduce an outage without its fault.
 
+use squall_collections::internal::DynSort;
 use squall_history::{
     SimTime,
     internal::{ExecutionRecord, Period, Reply},
@@ -100,7 +101,7 @@ pub(super) fn moments<'e>(
         }
         previous = Some(period);
     }
-    all.sort_by_key(|it| it.at);
+    all.dyn_sort_by_key(|it| it.at);
     all.dedup_by_key(|it| (it.at, it.next));
     all
 }

@@ -1,6 +1,7 @@
 //! Finds the names of variables in a project's code.
 
 use memchr::memmem;
+use squall_collections::internal::Collect;
 use std::{collections::BTreeSet, fs, path::Path};
 use walkdir::{DirEntry, WalkDir};
 
@@ -54,7 +55,7 @@ pub(super) fn in_program(names: &[&String], path: &Path) -> BTreeSet<String> {
         true => is_in_code(name, &bytes),
         false => name.contains('_') && memmem::find(&bytes, name.as_bytes()).is_some(),
     };
-    names.iter().copied().filter(has).cloned().collect()
+    names.iter().copied().filter(has).cloned().collect_set()
 }
 
 fn is_foreign(entry: &DirEntry) -> bool {

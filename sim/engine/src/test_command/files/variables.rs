@@ -11,6 +11,7 @@ use crate::{
     sweep::seed_from_text,
     test_command::{options::TestCommand, toolchain::Program},
 };
+use squall_collections::internal::Collect;
 use std::{
     collections::{BTreeMap, BTreeSet},
     env,
@@ -125,12 +126,14 @@ impl Shell {
         };
         let all = env::vars_os()
             .filter_map(|(name, value)| name.into_string().ok().zip(value.into_string().ok()));
-        let candidates = BTreeMap::from_iter(all.filter(|(name, value)| {
-            !is_among(name, SESSION)
-                && !command.env.contains_key(name)
-                && (value.is_empty()
-                    || !value.split_terminator(':').all(|it| is_hidden(it.as_ref())))
-        }));
+        let candidates = all
+            .filter(|(name, value)| {
+                !is_among(name, SESSION)
+                    && !command.env.contains_key(name)
+                    && (value.is_empty()
+                        || !value.split_terminator(':').all(|it| is_hidden(it.as_ref())))
+            })
+            .collect_map();
         let names = Vec::from_iter(candidates.keys());
         let is_used = |name: &&String| {
             let mut words = command
@@ -142,7 +145,7 @@ impl Shell {
                 || is_among(name, SETTINGS)
                 || words.any(|it| mentions::is_in_code(name, it.as_bytes()))
         };
-        let mut used = BTreeSet::from_iter(candidates.keys().filter(is_used).cloned());
+        let mut used = candidates.keys().filter(is_used).cloned().collect_set();
         // The search of a large project may not reach the current directory.
         for dir in BTreeSet::from([root, dir]) {
             used.extend(mentions::in_sources(&names, dir));

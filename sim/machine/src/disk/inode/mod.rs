@@ -26,6 +26,7 @@ use holes::Holes;
 use journal::Positions;
 use layer::{CutBlock, Layer, OldSector, OldSectors, Truncation};
 use operations::{Operation, Operations};
+use squall_collections::internal::Collect;
 use squall_history::{FileChange, SeededStream, SimTime};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -121,7 +122,7 @@ impl Inode {
 
     /// Returns the size in bytes of the sectors whose changes are not durable.
     pub(crate) fn unsynced_bytes(&self) -> usize {
-        let mut sectors: BTreeSet<usize> = self.failed.keys().copied().collect();
+        let mut sectors: BTreeSet<usize> = self.failed.keys().copied().collect_set();
         for layer in &self.layers {
             sectors.extend(layer.before.keys());
             if let Some(truncation) = &layer.truncation {

@@ -1,6 +1,7 @@
 //! Warns about a system file that relies on ports which are meant for another protocol.
 
 use super::{NodeKind, SystemFile};
+use squall_collections::internal::DynSort;
 
 /// Returns a warning if a node's program, or its clients, get a port that the file does not state.
 pub fn default_port_warning(file: &SystemFile) -> Option<String> {
@@ -23,7 +24,7 @@ pub fn default_port_warning(file: &SystemFile) -> Option<String> {
         ports.filter(move |(port, _)| relies_on(kind, port))
     });
     let mut ports = Vec::from_iter(used.map(|(port, number)| format!("{port}: {number}")));
-    ports.sort();
+    ports.dyn_sort();
     ports.dedup();
     (!ports.is_empty()).then(|| {
         format!(

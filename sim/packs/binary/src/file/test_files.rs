@@ -1,6 +1,7 @@
 //! Lists the files of a system file that belong to the test, as opposed to the service.
 
 use super::SystemFile;
+use squall_collections::internal::Collect;
 use std::{
     collections::BTreeSet,
     path::{Path, PathBuf},
@@ -52,5 +53,5 @@ pub fn test_files(file: &SystemFile) -> BTreeSet<PathBuf> {
         .into_iter()
         .map(PathBuf::from)
         .filter(is_of_test)
-        .collect()
+        .collect_set()
 }

@@ -8,7 +8,7 @@ use crate::{
         WaitQueueOutput,
     },
 };
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::DynSort};
 use squall_history::Ownership;
 use std::collections::BTreeMap;
 
@@ -61,7 +61,7 @@ fn lock_ownerships(
             _ => {}
         }
     }
-    held.sort_by_key(|(_, ownership)| ownership.from);
+    held.dyn_sort_by_key(|(_, ownership)| ownership.from);
     for i in 0..held.len() {
         let (ticket, ownership) = &held[i];
         let next = held[i + 1..]

@@ -2,6 +2,7 @@
 
 use super::api::Api;
 use squall_cluster::pb::etcdserverpb as pb;
+use squall_collections::internal::DynSort;
 use squall_env::Env;
 use squall_history::{NodeId, Observation};
 use squall_run::{
@@ -145,7 +146,7 @@ impl MemberMonitor {
             let mut nodes: Vec<NodeId> = members
                 .filter_map(|member| self.api.node_of(member))
                 .collect();
-            nodes.sort_unstable();
+            nodes.dyn_sort();
             nodes
         };
         Some((nodes(false), nodes(true)))

@@ -5,6 +5,7 @@ use crate::{
     response::Response,
     spec::{Guarantee, OpSpec, WorkloadSpec},
 };
+use squall_collections::internal::Collect;
 use squall_history::{CompletedOp, EntryKind, NodeId, OpEnd, SimTime, View};
 use squall_judge::{Verdict, Witness};
 use std::{collections::BTreeMap, fmt};
@@ -122,7 +123,7 @@ impl<'v> Object<'v> {
         let by_node = self
             .reads()
             .filter_map(|read| Some((read.call.request.replica?, read)));
-        BTreeMap::from_iter(by_node).into_values().collect()
+        by_node.into_iter().collect_map().into_values().collect()
     }
 }
 

@@ -9,6 +9,7 @@ use crate::{
     response::{Response, show},
     spec::{Action, Returns, WorkloadSpec},
 };
+use squall_collections::internal::Collect;
 use squall_history::{ClientId, EntryKind, Observation, OpId, OpRequest, View};
 use squall_judge::{Checker, PRECONDITION, Verdict, frequent_errors};
 use std::collections::{BTreeMap, BTreeSet};
@@ -56,7 +57,7 @@ fn problem(view: &View<'_>) -> Option<String> {
 
 /// Describes the most frequent errors of `calls`.
 fn errors(view: &View<'_>, calls: &[Call<'_>]) -> String {
-    let ids: BTreeSet<OpId> = calls.iter().map(|call| call.op.id).collect();
+    let ids: BTreeSet<OpId> = calls.iter().map(|call| call.op.id).collect_set();
     let shown = frequent_errors(view.entries().filter_map(|(_, entry)| match &entry.what {
         EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } => {
             ids.contains(op).then_some(why.as_str())
@@ -141,7 +142,10 @@ fn mixes_guarantees(calls: &[Call<'_>]) -> Option<String> {
 /// Finds evidence that reads do not return what the service stores.
 fn misreads(view: &View<'_>, objects: &[Object<'_>]) -> Option<String> {
     let writes = objects.iter().flat_map(Object::writes);
-    let written: BTreeSet<&str> = writes.map(|w| w.value).filter(|v| !v.is_empty()).collect();
+    let written: BTreeSet<&str> = writes
+        .map(|w| w.value)
+        .filter(|v| !v.is_empty())
+        .collect_set();
     for object in objects {
         let first_write = object.writes().find(|write| write.call.may_have_applied());
         let first_write = first_write.map_or(usize::MAX, |write| write.call.op.invoked_at);

@@ -15,6 +15,7 @@ use super::{
     raw::{from_calls, model},
     unknown_writes::UNOBSERVED,
 };
+use squall_collections::internal::DynSort;
 use squall_linear::{
     CallId, CheckResult, Effort, HistoryVerdict, Options, RawCall, RawHistory, RawOutcome,
     UnsupportedCall, Value,
@@ -166,7 +167,7 @@ impl<'c> Approximation<'c> {
             !removed.contains(&call.id) && expected(call).is_none_or(|it| !renamed.contains(it))
         });
         calls.extend(kept.cloned());
-        calls.sort_by_key(|call| call.invoked);
+        calls.dyn_sort_by_key(|call| call.invoked);
         from_calls(calls)
     }
 

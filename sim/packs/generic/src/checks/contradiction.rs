@@ -1,6 +1,7 @@
 //! A violation of linearizability that was found without a search.
 
 use super::calls::Object;
+use squall_collections::internal::DynSort;
 use squall_history::OpId;
 use squall_judge::{Verdict, Witness};
 use squall_linear::RawCall;
@@ -33,7 +34,7 @@ impl Contradiction<'_> {
             culprit.response.expect("the call has succeeded"),
         );
         let mut ops = Vec::from_iter(self.others.into_iter().chain([self.culprit]).map(op_id));
-        ops.sort_unstable();
+        ops.dyn_sort();
         ops.dedup();
         let mut witness = Witness::new("no-order", culprit.ended(), ops, summary);
         witness.details = self.reasons;

@@ -2,6 +2,7 @@
 
 use super::calls::{Call, Object, any_request, calls, objects, violation, worst};
 use crate::response::{Response, show};
+use squall_collections::internal::Collect;
 use squall_judge::{CONVERGENCE, Checker, Verdict, internal::Sink};
 use std::collections::BTreeSet;
 
@@ -67,7 +68,7 @@ fn difference(a: Read<'_>, b: Read<'_>) -> String {
         let (Response::List(own), Response::List(other)) = (own, other) else {
             return None;
         };
-        let other: BTreeSet<&String> = other.iter().collect();
+        let other: BTreeSet<&String> = other.iter().collect_set();
         let member = show(own.iter().find(|member| !other.contains(member))?);
         Some(format!("{has} returned {member}, but {lacks} did not"))
     };

@@ -4,6 +4,7 @@
 //! other read. Each step in turn takes the increment that ends first among those that begin in time.
 
 use super::contradiction::{Contradiction, op_id};
+use squall_collections::internal::DynSort;
 use squall_linear::{RawCall, RawOutcome, Value};
 use std::{cmp::Reverse, collections::BinaryHeap};
 
@@ -31,7 +32,7 @@ pub(crate) fn contradiction(calls: &[RawCall]) -> Option<Contradiction<'_>> {
             _ => {}
         }
     }
-    reads.sort_by_key(|read| read.0);
+    reads.dyn_sort_by_key(|read| read.0);
     Counter { reads, increments }.contradiction()
 }
 
@@ -73,7 +74,7 @@ impl<'c> Counter<'c> {
     /// Finds the read, or the initial count, from which the counter cannot have reached `read`.
     fn explain(&self, read: Read<'c>) -> Contradiction<'c> {
         let mut bases = self.reads.clone();
-        bases.sort_by_key(|base| base.1.returned.abs_diff(read.1.invoked));
+        bases.dyn_sort_by_key(|base| base.1.returned.abs_diff(read.1.invoked));
         let mut bases = bases.into_iter().map(Some).chain([None]);
         let found = bases.find_map(|base| self.compare(base, read));
         found.unwrap_or(Contradiction {

@@ -4,6 +4,7 @@ use super::{
     comparisons, counter_order, queue_order,
     raw::{from_calls, model},
 };
+use squall_collections::internal::DynSort;
 use squall_history::{SeededStream, stream};
 use squall_linear::{
     CallId, Effort, HistoryVerdict, NEVER, Options, RawCall, RawHistory, RawOutcome, Value,
@@ -44,7 +45,7 @@ fn history(perform: Perform, count: usize, is_faulty: bool, rng: &mut SeededStre
             times: (0, 0),
         });
     }
-    calls.sort_by_key(|call| call.invoked);
+    calls.dyn_sort_by_key(|call| call.invoked);
     from_calls(calls)
 }
 

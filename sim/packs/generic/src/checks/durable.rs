@@ -7,6 +7,7 @@ use super::{
     raw::{check_model, from_calls, list, raw_call},
 };
 use crate::response::show;
+use squall_collections::internal::DynSort;
 use squall_history::{EntryKind, View};
 use squall_judge::{Checker, Verdict, internal::Sink};
 use squall_linear::{RawCall, RawOutcome, Value};
@@ -61,7 +62,7 @@ fn why_no_final_read(view: &View<'_>, object: &Object<'_>) -> String {
 pub(crate) fn check_collection(view: &View<'_>, object: &Object<'_>, last: &Access<'_>) -> Verdict {
     let convert = |access: &Access<'_>| {
         let mut members = access.observed.to_vec();
-        members.sort_unstable();
+        members.dyn_sort();
         members.dedup();
         let whole = raw_call(access.call, Value::Nil);
         let (kind, input, result) = match access.op.observes() {

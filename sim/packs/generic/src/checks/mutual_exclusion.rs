@@ -12,6 +12,7 @@ use crate::{
     response::{ClientEvent, Response, show},
     spec::{Action, Returns},
 };
+use squall_collections::internal::{Collect, DynSort};
 use squall_history::{ClientId, OpId, Ownership, View};
 use squall_judge::{Checker, Verdict, internal::Sink};
 use squall_linear::{CallId, RawCall, RawOutcome, Value};
@@ -47,7 +48,7 @@ struct Hold<'v> {
 fn holds<'v>(view: &'v View<'_>) -> Vec<Hold<'v>> {
     let events = view.stream_events();
     let starts = events.filter(|(.., event)| event.get() == Some(&ClientEvent::ProgramStarted));
-    let starts: BTreeSet<OpId> = starts.map(|(_, _, op, _)| op).collect();
+    let starts: BTreeSet<OpId> = starts.map(|(_, _, op, _)| op).collect_set();
     let mut holds: Vec<Hold<'v>> = Vec::new();
     // The indexes in `holds` of the locks that each client holds.
     let mut held: BTreeMap<ClientId, Vec<usize>> = BTreeMap::new();
@@ -114,7 +115,7 @@ fn check(view: &View<'_>) -> Verdict {
 
 fn check_holds(view: &View<'_>, holds: &[Hold<'_>]) -> Verdict {
     let mut raw: Vec<RawCall> = holds.iter().flat_map(raw_calls).collect();
-    raw.sort_by_key(|call| call.invoked);
+    raw.dyn_sort_by_key(|call| call.invoked);
     let history = from_calls(raw);
     let (kind, mut witness) = match check_model(view, "mutex", &history) {
         Verdict::Invalid(witness) => ("two-holders", witness),

@@ -9,6 +9,7 @@
 //! takes the first of these values, and so on.
 
 use super::contradiction::{Contradiction, op_id};
+use squall_collections::internal::DynSort;
 use squall_linear::{NEVER, RawCall, RawOutcome, Value};
 use std::collections::BTreeMap;
 
@@ -123,7 +124,7 @@ fn items(calls: &[RawCall]) -> Result<Vec<Item<'_>>, Contradiction<'_>> {
     }
     let mut items = Vec::from_iter(by_value.into_values());
     items.retain(|item| item.dequeue.is_some() || item.enqueue.end != RawOutcome::Unknown);
-    items.sort_by_key(|item| item.enqueue.returned);
+    items.dyn_sort_by_key(|item| item.enqueue.returned);
     let mut unknown = of_kind("dequeue").filter(|call| call.end == RawOutcome::Unknown);
     for (rank, item) in (1..).zip(items.iter_mut().filter(|item| item.dequeue.is_none())) {
         (item.dequeue, item.missing_rank) = (unknown.next(), Some(rank));

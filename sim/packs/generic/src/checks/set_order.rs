@@ -5,6 +5,7 @@
 //! further adds that the next read contains, and so on. The history is linearizable exactly if real
 //! time agrees with these stages. A search would try every subset of the concurrent adds.
 
+use squall_collections::internal::Collect;
 use squall_linear::{RawCall, RawOutcome, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -35,8 +36,7 @@ pub(crate) fn without_irrelevant_adds(calls: &[RawCall]) -> Option<Vec<RawCall>>
     let mut reduced = (values.len() > AFFORDABLE).then(|| calls.to_vec())?;
     let mut groups = vec![&values[..]];
     while let Some(group) = groups.pop() {
-        let (removed, mut candidate) =
-            (BTreeSet::from_iter(group.iter().copied()), reduced.clone());
+        let (removed, mut candidate) = (group.iter().copied().collect_set(), reduced.clone());
         candidate.retain(|call| !removed.contains(&call.input));
         for call in &mut candidate {
             if let RawOutcome::Ok(Some(Value::List(members))) = &mut call.end {

@@ -13,6 +13,7 @@ use crate::{
     response::show,
     spec::{Action, Guarantee, OpSpec, Returns, WorkloadSpec},
 };
+use squall_collections::internal::Collect;
 use squall_history::View;
 use squall_judge::Verdict;
 use squall_scenario::{
@@ -115,7 +116,7 @@ const LOST_SHOWN: usize = 5;
 fn durable(_: &View<'_>, queue: &Object<'_>, last: &Access<'_>) -> Verdict {
     let acknowledged = queue.acknowledged();
     let delivered = queue.reads().flat_map(|read| read.observed);
-    let delivered: BTreeSet<&str> = delivered.map(String::as_str).collect();
+    let delivered: BTreeSet<&str> = delivered.map(String::as_str).collect_set();
     let missing = acknowledged
         .iter()
         .filter(|add| !delivered.contains(add.value));

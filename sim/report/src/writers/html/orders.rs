@@ -3,7 +3,7 @@
 
 use crate::plain::one_line;
 use maud::{Markup, html};
-use squall_collections::LookupSet;
+use squall_collections::{LookupSet, internal::Collect};
 use squall_history::{CompletedOp, OpEnd, OpId};
 use squall_judge::Witness;
 use squall_linear::PartialLinearization;
@@ -89,7 +89,7 @@ fn picture(ops: &[&CompletedOp], surviving: &PartialLinearization) -> Markup {
         .flat_map(ends)
         .flatten()
         .map(|index| (index, 0))
-        .collect();
+        .collect_map();
     moments
         .values_mut()
         .enumerate()

@@ -24,13 +24,13 @@ use crate::{
     writers::replay_field,
 };
 use maud::{Markup, PreEscaped, html};
+use squall_collections::internal::Collect;
 use squall_history::{CompletedOp, Entry, OpEnd, SimTime, View, target_nodes};
 use squall_judge::{
     Verdict, Witness,
     internal::{row_of, rows},
 };
 use squall_wire::{Destination, TraceEvent};
-use std::collections::BTreeSet;
 
 /// The maximum number of characters shown of a log line, or of one line of a violation's details.
 const DETAIL_MAX: usize = 600;
@@ -42,10 +42,7 @@ const LOGS_AFTER: usize = 5;
 
 /// Renders the client operations that `witness` lists as evidence of a violation.
 fn operations(history: &[Entry], witness: &Witness, names: &NodeNames) -> Markup {
-    let (wanted, nodes) = (
-        witness.ops.iter().collect::<BTreeSet<_>>(),
-        target_nodes(history),
-    );
+    let (wanted, nodes) = (witness.ops.iter().collect_set(), target_nodes(history));
     let view = View::new(history);
     let ops: Vec<&CompletedOp> = view
         .ops()

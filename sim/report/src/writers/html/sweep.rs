@@ -13,7 +13,8 @@ use crate::{
     tally::{RunSummary, Tally},
 };
 use maud::{Markup, html};
-use std::collections::{BTreeMap, BTreeSet};
+use squall_collections::internal::Collect;
+use std::collections::BTreeMap;
 
 /// The size of the mark that represents one run in the chart of runs, in pixels.
 const MARK_SIZE: usize = 8;
@@ -278,7 +279,10 @@ fn verdict_table(sweep: &Sweep) -> Markup {
     let mut rows = BTreeMap::<_, u64>::new();
     for run in sweep.failed_runs() {
         let split = run.result.violations().filter(|it| it.row() != it.checker);
-        for key in BTreeSet::from_iter(split.map(|it| (it.checker.as_str(), it.row()))) {
+        for key in split
+            .map(|it| (it.checker.as_str(), it.row()))
+            .collect_set()
+        {
             *rows.entry(key).or_default() += 1;
         }
     }

@@ -6,6 +6,7 @@ use crate::{
     coverage::{assessment::Shortfall, sections::totals},
     plain::flat,
 };
+use squall_collections::internal::DynSort;
 use squall_history::{Entry, internal::assertions};
 use squall_judge::{
     Witness,
@@ -45,7 +46,7 @@ fn other_failures(report: &RunReport, history: &[Entry]) -> String {
             .iter()
             .all(|(_, first)| first.summary != it.witness.summary)
     });
-    all.sort_by_key(|it| it.witness.at);
+    all.dyn_sort_by_key(|it| it.witness.at);
     let line = |it: &Witness| format!("also        at {}: {}\n", it.at, flat(&it.summary));
     let mut lines = all.iter().map(|it| line(&it.witness));
     let listed: String = lines.by_ref().take(LINES_MAX).collect();

@@ -6,6 +6,7 @@ use crate::{
     plain::{flat, printable},
     symptoms::with_symptoms,
 };
+use squall_collections::internal::DynSort;
 use squall_judge::{Verdict, internal::Symptom};
 use squall_linear::{
     Anomaly, Counterexample, HistoryVerdict, RawCall, RawHistory, RawOutcome, Value, draw_calls,
@@ -175,7 +176,7 @@ fn anomaly(out: &mut String, found: &Anomaly, history: Option<&RawHistory>) {
     if let Some(history) = history {
         out.push('\n');
         let mut calls = found.calls.clone();
-        calls.sort();
+        calls.dyn_sort();
         out.push_str(&draw_calls(history, &calls, describe_call));
     }
 }

@@ -11,6 +11,7 @@ use crate::{
     stacks::{StackLimits, format_stacks},
     tally::Tally,
 };
+use squall_collections::internal::DynSort;
 use squall_history::Event;
 use std::collections::BTreeMap;
 use tabled::{builder::Builder, settings::Style};
@@ -213,7 +214,7 @@ pub(super) fn runs(sweep: &Sweep) -> String {
             .unwrap_or(usize::MAX)
     };
     let mut coverage: Vec<(&str, u64)> = happened.into_iter().filter(|(_, n)| *n > 0).collect();
-    coverage.sort_by_key(|(event, _)| general(event));
+    coverage.dyn_sort_by_key(|(event, _)| general(event));
     let coverage: Vec<String> = coverage
         .into_iter()
         .map(|(event, n)| format!("{event} {n}"))

@@ -10,6 +10,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::{Mapping, Value as Yaml};
+use squall_collections::internal::DynSort;
 use squall_history::NodeId;
 
 /// The keys that specify a shape. A partition has exactly one of them.
@@ -209,7 +210,7 @@ impl Arguments for Shape {
             ids
         };
         let sorted = |mut ids: Vec<NodeId>| {
-            ids.sort_unstable();
+            ids.dyn_sort();
             ids
         };
         let split = |count: u32| {

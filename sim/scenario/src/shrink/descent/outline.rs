@@ -15,6 +15,7 @@ use crate::{
     },
     workloads::Commands,
 };
+use squall_collections::internal::DynSort;
 use squall_history::{EntryKind, NodeId};
 use std::time::Duration;
 
@@ -193,7 +194,7 @@ impl Survey {
         }
         // The final reads show a violation long after its cause.
         moments.retain(|at| *at < plan.duration);
-        moments.sort_unstable();
+        moments.dyn_sort();
 
         let mut events = events(original, plan, &evidence, &moments, end);
         let rate = measure_rates(&mut events, &ops, end);
@@ -483,14 +484,14 @@ impl Survey {
             }
             faults.push((event.index, fault));
         }
-        faults.sort_by_key(|(index, _)| *index);
+        faults.dyn_sort_by_key(|(index, _)| *index);
         let mut candidate = plan.clone().into_scenario();
         candidate.faults = faults.into_iter().map(|(_, fault)| fault).collect();
         let candidate = with_client_counts(&candidate, &outline.clients);
 
         let mut order = Vec::from_iter(nodes_of(plan));
         if outline.nodes < plan.nodes() {
-            order.sort_by_key(|node| !self.evidence.nodes.contains(node));
+            order.dyn_sort_by_key(|node| !self.evidence.nodes.contains(node));
         }
         if may_differ && !knows_leader {
             order[..outline.nodes as usize].rotate_left(turn % outline.nodes as usize);
@@ -509,7 +510,7 @@ fn nodes_of(plan: &Plan) -> impl Iterator<Item = NodeId> {
 /// Returns the indexes, sorted by their numbers.
 fn ascending(rated: impl Iterator<Item = (usize, f64)>) -> Vec<usize> {
     let mut rated = Vec::from_iter(rated);
-    rated.sort_by(|a, b| a.1.total_cmp(&b.1));
+    rated.dyn_sort_by(|a, b| a.1.total_cmp(&b.1));
     rated.into_iter().map(|(index, _)| index).collect()
 }
 

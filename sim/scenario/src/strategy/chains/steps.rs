@@ -8,6 +8,7 @@ use crate::{
     target::{PlannedTarget, RoleTarget, Target},
     values::{Probability, Span},
 };
+use squall_collections::internal::DynSort;
 use std::time::Duration;
 
 impl Timeline<'_> {
@@ -26,7 +27,7 @@ impl Timeline<'_> {
             self.plan.finished_jobs(self.nodes),
             Vec::from_iter(1..=self.nodes),
         );
-        all.sort_by_key(|id| jobs.iter().any(|it| it.0 == *id));
+        all.dyn_sort_by_key(|id| jobs.iter().any(|it| it.0 == *id));
         Target::node(all[index as usize])
     }
 

@@ -11,12 +11,12 @@ use crate::{
     target::Target,
     values::Span,
 };
+use squall_collections::internal::Collect;
 use squall_history::{
     Event, NodeId, SeededStream,
     calls::{CallFilter, CallPoint, Callers},
 };
 use std::{
-    collections::BTreeSet,
     fmt::{Debug, Display},
     time::Duration,
 };
@@ -159,7 +159,7 @@ impl<'p> Timeline<'p> {
             self.plan.client_options.sticky.is_some(),
         );
         // A place that was tried under one load is worth trying under another.
-        let kinds = BTreeSet::from_iter(self.plan.workloads.iter().map(|it| it.kind()));
+        let kinds = self.plan.workloads.iter().map(|it| it.kind()).collect_set();
         let load = format!("{kinds:?}, large {is_large}, pinned {is_pinned}");
         parts.insert(1, format!("{} nodes, {load}", self.nodes));
         self.aims.push(Aim {

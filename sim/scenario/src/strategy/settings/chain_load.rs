@@ -11,6 +11,7 @@ use crate::{
         Commands, SharedArgument, Workload, may_hold, may_write, value_size, weights, with_weights,
     },
 };
+use squall_collections::internal::DynSort;
 use squall_history::Op;
 
 /// The number of bytes whose storage and checking cost about as much as one system call.
@@ -50,10 +51,10 @@ pub(super) fn subset(focus: &mut Focus<'_>) {
     focus.rng.shuffle(all);
     if focus.chain == Chain::TornWrite {
         let padding = SharedArgument::ValueSize(700, 700);
-        all.sort_by_key(|it| padding.apply(&**it, &plan.service, &plan.profile).is_none());
+        all.dyn_sort_by_key(|it| padding.apply(&**it, &plan.service, &plan.profile).is_none());
     }
     if focus.chain == Chain::AbsentClient {
-        all.sort_by_key(|it| !may_hold(&**it, &plan.service));
+        all.dyn_sort_by_key(|it| !may_hold(&**it, &plan.service));
     }
     // Each of many workloads would otherwise meet few chains.
     if all.len() > 2 && focus.nodes > 1 && shares_run(focus.chain) && focus.rng.ratio(1, 2) {

@@ -9,6 +9,7 @@ use crate::linux::{
 };
 use libc::timespec;
 use nix::errno::Errno;
+use squall_collections::internal::DynSort;
 
 const ALL_BITS: u32 = u32::MAX;
 
@@ -62,7 +63,7 @@ fn waiters(k: &Kernel, futex: Futex, bits: u32, count: i32) -> Result<Vec<usize>
             found.push((wait.since, index));
         }
     }
-    found.sort_unstable();
+    found.dyn_sort();
     found.truncate(count.max(0) as usize);
     Ok(found.into_iter().map(|(_, index)| index).collect())
 }

@@ -4,11 +4,9 @@ use crate::linux::{
     kernel::Kernel,
     objects::{Address, Socket},
 };
+use squall_collections::internal::{Collect, DynSort};
 use squall_machine::{TcpInfo, TcpState};
-use std::{
-    collections::BTreeSet,
-    net::{IpAddr, SocketAddr},
-};
+use std::net::{IpAddr, SocketAddr};
 
 /// The files that this module generates.
 pub(super) const NAMES: [&str; 5] = ["tcp", "tcp6", "udp", "udp6", "unix"];
@@ -68,7 +66,7 @@ pub(super) fn tcp(k: &mut Kernel, is_ipv6: bool) -> Vec<u8> {
         .filter(|(_, info)| info.state != TcpState::Closed)
         .collect();
     let ends = |info: &TcpInfo| (info.local, info.peer);
-    let open: BTreeSet<_> = all.iter().map(|(_, info)| ends(info)).collect();
+    let open = all.iter().map(|(_, info)| ends(info)).collect_set();
     let others = k.net.tcp_sockets().into_iter();
     all.extend(
         others
@@ -76,7 +74,7 @@ pub(super) fn tcp(k: &mut Kernel, is_ipv6: bool) -> Vec<u8> {
             .map(|info| ((0, 0), info)),
     );
     all.retain(|(_, info)| info.options.is_ipv6 == is_ipv6);
-    all.sort_by_key(|(_, info)| info.state != TcpState::Listen);
+    all.dyn_sort_by_key(|(_, info)| info.state != TcpState::Listen);
     let rows = all.into_iter().map(|((inode, owner), info)| Row {
         owner,
         local: info.local,

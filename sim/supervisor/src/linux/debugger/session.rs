@@ -10,6 +10,7 @@ use super::{
 use crate::linux::end::End;
 use gdbstub::common::Signal;
 use nix::sys::signal::Signal as HostSignal;
+use squall_collections::internal::DynSort;
 use squall_history::SimTime;
 use squall_machine::Process;
 use std::{io, sync::Arc, time::Duration};
@@ -309,7 +310,7 @@ impl Session {
     pub(super) fn stop(&mut self, thread: u32, reason: Reason) -> Result<(), End> {
         self.target
             .threads
-            .sort_by_key(|it| (it.id != thread, it.id));
+            .dyn_sort_by_key(|it| (it.id != thread, it.id));
         let process = self.process.clone().expect("a stop follows an observation");
         self.link = match process.unwatched(|| self.converse(reason)) {
             Ok(Departure::Resume(gdb)) => Link::Attached(gdb),

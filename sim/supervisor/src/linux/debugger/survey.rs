@@ -9,6 +9,7 @@ use crate::{
     program::Exit,
 };
 use nix::sys::signal::Signal;
+use squall_collections::internal::DynSort;
 use squall_history::SimTime;
 use std::{
     collections::BTreeMap,
@@ -230,7 +231,7 @@ impl Survey {
         let programs = self.executables(|it| it.host == host);
         if programs.is_empty() {
             let mut hosts = Vec::from_iter(self.processes.keys().map(|it| it.host.as_str()));
-            hosts.sort_by_key(|name| (name.len(), *name));
+            hosts.dyn_sort_by_key(|name| (name.len(), *name));
             hosts.dedup();
             let (host, hosts) = (host.escape_debug(), hosts.join(", "));
             return format!("no program runs on `{host}`: set --node to one of {hosts}");

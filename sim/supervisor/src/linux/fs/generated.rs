@@ -9,6 +9,7 @@ use crate::{
     },
     program::{DATA_DIR, Program},
 };
+use squall_collections::internal::Collect;
 use squall_machine::{BACKLOG, Process};
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
@@ -197,5 +198,5 @@ pub(super) fn files(
     let cgroup = cgroup.filter(|_| program.container.image.is_some());
     let files = files
         .chain(cgroup.map(|(name, text)| (format!("/sys/fs/cgroup/{name}"), text.to_string())));
-    files.chain((0..cpus).flat_map(cpu_topology)).collect()
+    files.chain((0..cpus).flat_map(cpu_topology)).collect_map()
 }

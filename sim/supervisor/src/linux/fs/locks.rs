@@ -1,6 +1,7 @@
 //! Advisory file locks.
 
 use crate::linux::objects::FileId;
+use squall_collections::internal::DynSort;
 use std::ops::Range;
 
 /// The holder of a lock.
@@ -73,7 +74,7 @@ impl Locks {
             own.extend(rest.map(|range| Lock { range, ..held }));
         }
         add(&mut own);
-        own.sort_by_key(|held| held.range.start);
+        own.dyn_sort_by_key(|held| held.range.start);
         own.dedup_by(|next, last| {
             let merges =
                 last.range.end == next.range.start && last.is_exclusive == next.is_exclusive;

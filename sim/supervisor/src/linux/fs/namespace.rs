@@ -12,12 +12,13 @@ use crate::{
     linux::objects::{DataFile, Directory, NamedPipes, Notifier, Object, Status, errno_of},
 };
 use nix::errno::Errno;
+use squall_collections::internal::Collect;
 use squall_env::WallTime;
 use squall_machine::{
     FileAttributes, SimDisk,
     internal::{Adoption, AnyOrigin, LayerLookup, Store, is_in_root_layer},
 };
-use std::{collections::BTreeSet, sync::Arc};
+use std::sync::Arc;
 
 /// The place that has an existing file's metadata.
 enum Holder {
@@ -258,9 +259,9 @@ impl FileSystem {
     pub(crate) fn names(&self, path: &str) -> Result<Vec<String>, Errno> {
         let (holder, status) = self.find(path)?;
         let required = self.outside.mounts.required_below(path);
-        let mut names = BTreeSet::from_iter(
-            required.filter_map(|it| Some(it.split_terminator('/').next()?.to_string())),
-        );
+        let mut names = required
+            .filter_map(|it| Some(it.split_terminator('/').next()?.to_string()))
+            .collect_set();
         if let Some(origin) = self.origin(&holder, status) {
             names.extend(origin.names(&self.outside)?);
         }

@@ -22,6 +22,7 @@ use crate::{
     program::{PROJECT_DIR, PYTHON_HOOK_DIR, Program, Project},
 };
 use nix::errno::Errno;
+use squall_collections::internal::Collect;
 use squall_history::stream;
 use squall_machine::{Process, SimDisk, internal::adopted_id};
 use std::{
@@ -269,7 +270,7 @@ impl Outside {
         let children = self
             .fixed_paths()
             .filter_map(|other| below(other, path)?.split_terminator('/').next());
-        let mut names: BTreeSet<String> = children.map(String::from).collect();
+        let mut names: BTreeSet<String> = children.map(String::from).collect_set();
         if let Ok(Entry::Host(real, _)) = self.find(path) {
             names.extend(host::list(&real).map_err(errno_of)?);
         }

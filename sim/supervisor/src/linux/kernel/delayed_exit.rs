@@ -6,6 +6,7 @@
 //! locked has no holder, and a holder that sleeps or works is not among the blocked goroutines.
 
 use crate::linux::tracee::{Blocked, GoLock, Memory};
+use squall_collections::internal::DynSort;
 
 /// The sleeps before a lock is opened, in microseconds. Their sum is not a round number, at which
 /// a sleeping holder would be likely to wake.
@@ -63,7 +64,7 @@ impl DelayedExit {
                 || (waiters.peek().is_some() && waiters.all(|it| self.blocked.contains(it)))
         };
         let mut locks = Vec::from_iter(self.blocked.iter().filter_map(|it| it.lock));
-        locks.sort();
+        locks.dyn_sort();
         locks.dedup();
         // A writer that still waits for readers does not hold its lock.
         let is_held =

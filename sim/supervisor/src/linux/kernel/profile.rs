@@ -6,6 +6,7 @@ use super::{
     sharing::SharedData,
 };
 use crate::linux::tracee::{SiteKind, Use};
+use squall_collections::internal::DynSort;
 use squall_effect::StallPoint;
 use squall_history::internal::{Place, PlaceProfile, Sharing};
 use std::collections::{BTreeMap, BTreeSet};
@@ -100,7 +101,7 @@ impl Profiler {
         let mut profile = self.profile;
         let places = &mut profile.places;
         for (index, (sharing, mut rivals)) in self.sharing.places {
-            rivals.sort_by_key(|it| places[*it].is_library);
+            rivals.dyn_sort_by_key(|it| places[*it].is_library);
             places[index].rivals = rivals
                 .iter()
                 .take(RIVALS_MAX)
@@ -112,7 +113,7 @@ impl Profiler {
         profile.is_concurrent |= self.actors.len() > 1;
         places.retain(|it| !it.is_library || it.sharing > Sharing::Private);
         if places.len() > PLACES_MAX {
-            places.sort_by_key(|it| (std::cmp::Reverse(it.sharing), it.is_library));
+            places.dyn_sort_by_key(|it| (std::cmp::Reverse(it.sharing), it.is_library));
             places.truncate(PLACES_MAX);
         }
         profile

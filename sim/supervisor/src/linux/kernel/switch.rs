@@ -15,6 +15,7 @@ use crate::{
     },
     program::Exit,
 };
+use squall_collections::internal::Collect;
 use std::collections::BTreeSet;
 
 impl Kernel {
@@ -142,7 +143,7 @@ impl Kernel {
 
     /// Asserts that the processes, their relations, their threads and their files agree.
     pub(crate) fn audit(&self) {
-        let live: BTreeSet<u32> = self.processes.keys().copied().collect();
+        let live: BTreeSet<u32> = self.processes.keys().copied().collect_set();
         let mut members = self.family.clone();
         members.retain(|_, member| !matches!(member.change, Some(Change::Exited(_))));
         assert_eq!(live, members.into_keys().collect(), "live relatives");

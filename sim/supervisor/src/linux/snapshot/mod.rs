@@ -13,9 +13,9 @@ use super::{
 };
 use backup::Backup;
 use running::Group;
+use squall_collections::internal::Collect;
 use std::{
     cell::RefCell,
-    collections::BTreeMap,
     fs::File,
     io,
     os::{fd::AsRawFd, unix::fs::MetadataExt},
@@ -139,7 +139,11 @@ impl Snapshot {
         let pages = kernel.processes.values().map(|it| it.tracee.pages.file());
         let segments = kernel.segments.by_id.values().map(|it| &it.memory);
         let files = pages.chain(segments).chain(mappings.mirror_files());
-        for file in BTreeMap::from_iter(files.map(|file| (file.as_raw_fd(), file))).values() {
+        for file in files
+            .map(|file| (file.as_raw_fd(), file))
+            .collect_map()
+            .values()
+        {
             self.backups.push(Backup::new(file.try_clone()?)?);
         }
         Ok(())

@@ -12,6 +12,7 @@ use super::{
 };
 use crate::linux::{end::End, sys::pages::PAGE};
 use nix::sys::ptrace;
+use squall_collections::internal::DynSort;
 use squall_effect::StallPoint;
 use std::{
     hash::{DefaultHasher, Hash, Hasher},
@@ -130,7 +131,7 @@ impl Breakpoints {
     pub(crate) fn arm(&self, tracee: &Tracee, addresses: &[u64]) -> Result<(), End> {
         for image in &self.images {
             let mut indexes = Vec::from_iter(addresses.iter().filter_map(|it| image.index_at(*it)));
-            indexes.sort_unstable();
+            indexes.dyn_sort();
             image
                 .patch(tracee, &indexes, true)
                 .map_err(End::failed("set breakpoints"))?;

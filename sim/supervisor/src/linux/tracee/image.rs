@@ -9,6 +9,7 @@ use super::{
 };
 use crate::linux::sys::pages::PAGE;
 use regex_lite::Regex;
+use squall_collections::internal::DynSort;
 use squall_effect::StallPoint;
 use std::{
     fs::{self, File},
@@ -174,7 +175,7 @@ impl Image {
                 .address
                 .wrapping_add(self.bias)
         };
-        all.sort_unstable();
+        all.dyn_sort();
         all.dedup_by_key(|it| address(*it));
         all.retain(|it| self.contains(address(*it)));
         self.selected = all;

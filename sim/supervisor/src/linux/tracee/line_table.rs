@@ -8,8 +8,8 @@ use super::code::{LineSites, Module, is_runtime_file};
 use crate::linux::sys::{file_view::map_code_file, shared_bytes::SharedBytes};
 use memmap2::Mmap;
 use sha2::{Digest, Sha256};
+use squall_collections::internal::Collect;
 use std::{
-    collections::BTreeMap,
     fs::{self, File},
     io,
     ops::Range,
@@ -64,7 +64,7 @@ fn key_of(file: &File) -> io::Result<String> {
 
 /// Returns an LCOV file in which no line has been reached, and the probes that point into it.
 fn encode(found: &LineSites) -> (String, Vec<u8>) {
-    let mut counts = BTreeMap::from_iter(found.sites.iter().map(|it| (it.line, 0)));
+    let mut counts = found.sites.iter().map(|it| (it.line, 0)).collect_map();
     let (mut text, mut current) = (String::new(), None);
     for ((file, line), position) in &mut counts {
         if current != Some(*file) {

@@ -22,6 +22,7 @@ use nix::{
     time::ClockId,
     unistd::{Pid, gettid},
 };
+use squall_collections::internal::DynSort;
 use std::{
     cell::RefCell,
     os::{
@@ -63,7 +64,7 @@ thread_local! {
 /// the kernel releases even if a run is killed. Returns the claim.
 fn pin_to_core(allowed: &[usize]) -> Option<UnixDatagram> {
     let (mut cores, current) = (allowed.to_vec(), sched_getcpu().ok()?);
-    cores.sort_by_key(|core| *core != current);
+    cores.dyn_sort_by_key(|core| *core != current);
     let claim = |round: usize, core: usize| {
         let name = SocketAddr::from_abstract_name(format!("squall-core-{core}-{round}")).ok()?;
         Some((core, UnixDatagram::bind_addr(&name).ok()?))

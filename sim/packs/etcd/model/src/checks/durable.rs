@@ -11,7 +11,7 @@ use crate::checks::{
     Checker, Verdict, Witness, applies, check_each_shard, out_of_model::OutOfModel,
 };
 use crate::ops::{Changes as _, CompletedOp, EntryKind, OpEnd, Output, SimTime, View};
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::Collect};
 use std::collections::BTreeSet;
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -52,7 +52,7 @@ fn check(view: &View<'_>) -> Verdict {
         }
     }
     let mut unknown = None;
-    let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect();
+    let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect_set();
     let out_of_model = OutOfModel::in_view(view);
     for key in keys
         .into_iter()

@@ -43,7 +43,7 @@ use crate::ops::{
     OpEnd, OpId, Output, Role, SimTime, StreamEvent, View, WaitQueueOp, call::Family,
     format_duration,
 };
-use squall_collections::{Lookup, LookupSet};
+use squall_collections::{Lookup, LookupSet, internal::Collect};
 use squall_history::Ownership;
 use squall_judge::{internal::Sink, time_until};
 use std::{
@@ -251,7 +251,7 @@ pub(crate) fn lease_ownerships(view: &View<'_>, end: SimTime) -> BTreeMap<LeaseI
     lease_histories(view, view.ops())
         .into_iter()
         .filter_map(of)
-        .collect()
+        .collect_map()
 }
 
 /// Checks the keys that time-to-live queries list. Assumes that each key is attached to only one

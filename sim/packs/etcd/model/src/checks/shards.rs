@@ -15,7 +15,7 @@ use crate::{
     checks::{Checker, Verdict, Witness},
     ops,
 };
-use squall_collections::LookupSet;
+use squall_collections::{LookupSet, internal::Collect};
 use squall_history::{EntryKind, Observation, OpId, Ownership, SimTime, View};
 use std::{collections::BTreeMap, time::Duration};
 
@@ -186,7 +186,7 @@ fn check(view: &View<'_>) -> Verdict {
     let last: BTreeMap<u64, &Move> = known
         .iter()
         .map(|((shard, ..), event)| (*shard, event))
-        .collect();
+        .collect_map();
     let limit = Slack::of(view.entries()).recovery(MAX_TRANSFER_TIME);
     if let Some((healed, end)) = healed.zip(end)
         && let Some(lost) = last

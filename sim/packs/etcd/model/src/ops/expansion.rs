@@ -10,12 +10,13 @@
 //! A range expands to the keys that the history names, since no other key can exist.
 
 use super::{CompletedOp, KeyValue, Op, OpEnd, Output, Put, Read, TxnStep};
+use squall_collections::internal::Collect;
 use std::collections::BTreeSet;
 
 /// Returns every key that a key-value operation in `ops` names.
 pub(crate) fn keys_of(ops: &[CompletedOp]) -> BTreeSet<String> {
-    let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect();
-    keys.into_iter().map(str::to_string).collect()
+    let keys: BTreeSet<&str> = ops.iter().flat_map(|op| op.ask.keys()).collect_set();
+    keys.into_iter().map(str::to_string).collect_set()
 }
 
 /// Replaces a session request and its response with the plain operation and response that they
@@ -51,7 +52,7 @@ pub(crate) fn expand_ranges(op: &mut CompletedOp, keys: &BTreeSet<String>) {
                 .filter(|key| (from.as_str()..to.as_str()).contains(key));
             let all: BTreeSet<&str> = named
                 .chain(shown.iter().map(|kv| kv.key.as_str()))
-                .collect();
+                .collect_set();
             let mut results = Vec::new();
             for key in &all {
                 let previous = value_of(shown, key);
@@ -188,7 +189,7 @@ fn reads_as_gets(
             .filter(|key| key.starts_with(read.prefix.as_str()));
         let all: BTreeSet<&str> = named
             .chain(shown.iter().map(|kv| kv.key.as_str()))
-            .collect();
+            .collect_set();
         results.extend(all.iter().map(|key| Output::Got {
             value: value_of(shown, key),
         }));

@@ -12,6 +12,7 @@ use super::{
     Entry, EntryKind, LeaseOp, LeaseOutput, Observation, Op, OpId, Output, WaitQueueOp, call::Call,
     work_key,
 };
+use squall_collections::internal::Collect;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The number of shards.
@@ -213,9 +214,11 @@ pub(super) fn split_by_shard(entries: &[Entry]) -> Option<BTreeMap<u64, Vec<Entr
                 None
             }
         })
-        .collect();
-    let mut all: BTreeMap<u64, Vec<Entry>> =
-        used.into_iter().map(|shard| (shard, Vec::new())).collect();
+        .collect_set();
+    let mut all: BTreeMap<u64, Vec<Entry>> = used
+        .into_iter()
+        .map(|shard| (shard, Vec::new()))
+        .collect_map();
     for Entry { t, what } in entries {
         let op = match what {
             EntryKind::Invoke { op, .. }

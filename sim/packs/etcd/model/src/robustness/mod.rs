@@ -16,7 +16,7 @@ mod tests;
 pub use generate::{ReportSpec, generate};
 
 use revisions::{Stop, Violation};
-use squall_collections::{Lookup, LookupSet};
+use squall_collections::{Lookup, LookupSet, internal::DynSort};
 use squall_linear::{
     CheckResult, Effort, HistoryVerdict, Model, NEVER, Options, RawCall, RawHistory, RawOutcome,
     Remark, UnsupportedCall, Value, check_history,
@@ -87,7 +87,7 @@ fn parse(history: &RawHistory) -> Result<Vec<Record>, UnsupportedCall> {
             returned: call.returned,
         }));
     }
-    records.sort_by_key(|record| record.invoked);
+    records.dyn_sort_by_key(|record| record.invoked);
     Ok(records)
 }
 

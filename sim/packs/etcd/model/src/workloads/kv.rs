@@ -12,6 +12,7 @@ use super::{
     values::{PREFIX, ValueSize, ValueSizes},
 };
 use crate::ops::{Answer, Compare, Op, Output, Put, Read, SeededStream, TxnStep};
+use squall_collections::internal::DynSort;
 use squall_scenario::{
     language::arguments,
     values::{Number, Probability, Seed},
@@ -296,7 +297,7 @@ impl Source {
         let mut keys: Vec<String> = (1..=self.load.keys.0)
             .map(|n| format!("{}{n}", self.prefix))
             .collect();
-        keys.sort();
+        keys.dyn_sort();
         let first = rng.below(keys.len() as u64) as usize;
         let after = first + rng.in_range(1..=3) as usize;
         let to = keys

@@ -1,6 +1,7 @@
 //! Separates the instructions of a function from the data between them.
 
 use iced_x86::{Decoder, DecoderOptions, Instruction, Mnemonic, OpKind};
+use squall_collections::internal::DynSort;
 
 pub(super) fn decoder(code: &[u8]) -> Decoder<'_> {
     Decoder::new(64, code, DecoderOptions::NONE)
@@ -28,7 +29,7 @@ pub(super) fn instructions(function: &[u8]) -> Vec<Instruction> {
 /// Like [`instructions`], but in ascending order, and with the handlers of exceptions.
 pub(super) fn all_instructions(function: &[u8]) -> Vec<Instruction> {
     let mut all = with_unreached(function, reachable(function));
-    all.sort_by_key(Instruction::ip);
+    all.dyn_sort_by_key(Instruction::ip);
     all
 }
 

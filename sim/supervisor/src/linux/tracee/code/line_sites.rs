@@ -8,6 +8,7 @@ use super::{
     source_filter::{SourceFilter, go_project, normalize},
 };
 use iced_x86::{Instruction, Mnemonic, OpKind};
+use squall_collections::internal::DynSort;
 use std::collections::BTreeMap;
 
 pub(crate) struct LineSite {
@@ -108,7 +109,7 @@ fn scan(module: &Module, selection: &str) -> Option<LineSites> {
             continue;
         }
         starts.extend(jump_targets(&all));
-        starts.sort_unstable();
+        starts.dyn_sort();
         let (segment, _) = file
             .loaded()
             .find(|(it, _)| start.wrapping_sub(it.p_vaddr) < it.p_filesz)?;
@@ -126,7 +127,7 @@ fn scan(module: &Module, selection: &str) -> Option<LineSites> {
             }
         }
     }
-    sites.sort_by_key(|it| it.offset);
+    sites.dyn_sort_by_key(|it| it.offset);
     Some(LineSites {
         files: files.accepted,
         sites,

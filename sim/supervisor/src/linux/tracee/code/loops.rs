@@ -5,6 +5,7 @@ use super::{
     operand::is_shared_access,
 };
 use iced_x86::{Code, Instruction, Mnemonic, OpKind, Register};
+use squall_collections::internal::DynSort;
 use std::ops::Range;
 
 /// The length of a jump or a call with a 32-bit distance.
@@ -230,7 +231,7 @@ pub(super) fn loops(
         })
     };
     let mut found = Vec::from_iter(flow.closing_edges().into_iter().filter_map(of_edge));
-    found.sort_by_key(|it| (it.address, it.nanos));
+    found.dyn_sort_by_key(|it| (it.address, it.nanos));
     found.dedup_by(|next, kept| next.address < kept.end());
     found
 }

@@ -14,6 +14,7 @@ use super::{
 };
 use iced_x86::{Instruction, Mnemonic, OpKind, Register};
 use once_cell::race::OnceBox;
+use squall_collections::internal::DynSort;
 use squall_effect::StallPoint;
 use std::{collections::BTreeMap, fs::File, io, sync::Arc};
 
@@ -332,7 +333,7 @@ impl Scan<'_> {
             );
         }
         // Of two sites at one address, a selection keeps the first.
-        self.sites.sort_by_key(|it| {
+        self.sites.dyn_sort_by_key(|it| {
             (
                 it.address,
                 it.kind != SiteKind::Spawn,
@@ -343,7 +344,7 @@ impl Scan<'_> {
 
     /// Removes the loops in whose group of instructions a thread can arrive from elsewhere, or stop.
     fn remove_entered_loops(&mut self) {
-        self.entries.sort_unstable();
+        self.entries.dyn_sort();
         let (entries, sites) = (&self.entries, &self.sites);
         self.loops.retain(|it| {
             let entry = entries.get(entries.partition_point(|at| *at <= it.address));

@@ -6,6 +6,7 @@ use super::{
 };
 use elf::abi;
 use memchr::memmem;
+use squall_collections::internal::{Collect, DynSort};
 use std::{collections::BTreeMap, ops::Range};
 
 pub(crate) struct Function {
@@ -47,7 +48,7 @@ impl<'a> CodeFile<'a> {
             addresses,
             is_go: false,
         }));
-        all.sort_by_key(|it| it.addresses.start);
+        all.dyn_sort_by_key(|it| it.addresses.start);
         all.dedup_by(|next, kept| next.addresses.start < kept.addresses.end);
         all
     }
@@ -97,7 +98,7 @@ impl<'a> CodeFile<'a> {
             functions
                 .filter_map(move |it| Some((it.st_value, names.get(it.st_name as usize).ok()?)))
         });
-        named.collect()
+        named.collect_map()
     }
 
     /// Returns the symbol of the function that contains `address`, or the shortest of its aliases.
@@ -140,6 +141,6 @@ impl<'a> CodeFile<'a> {
             };
             Some((it.r_offset, slot))
         });
-        slots.collect()
+        slots.collect_map()
     }
 }

@@ -2,6 +2,7 @@
 
 use super::unwind::{Backtrace, Code};
 use crate::linux::tracee::code::{Module, SourceLine, SourceMap, Sources};
+use squall_collections::internal::DynSort;
 use squall_history::stacks::{Frame, Stack, ThreadState};
 use std::{cell::RefCell, collections::BTreeMap, sync::Arc};
 
@@ -147,7 +148,7 @@ impl<'a> Resolver<'a> {
 
 /// Returns the distinct stacks of `samples`, with the most informative ones first.
 pub(crate) fn resolve(mut samples: Vec<Sample>) -> Vec<Stack> {
-    samples.sort_by_key(|it| !it.is_culprit);
+    samples.dyn_sort_by_key(|it| !it.is_culprit);
     let (mut groups, mut indexes) = (Vec::<Vec<&Sample>>::new(), BTreeMap::new());
     for sample in &samples {
         let key = (
@@ -161,7 +162,7 @@ pub(crate) fn resolve(mut samples: Vec<Sample>) -> Vec<Stack> {
     }
     let mut resolver = Resolver::new(Sources::Installed);
     let mut stacks = Vec::from_iter(groups.iter().map(|it| resolver.stack(it)));
-    stacks.sort_by_key(|it| it.0);
+    stacks.dyn_sort_by_key(|it| it.0);
     stacks.into_iter().map(|it| it.1).collect()
 }
 

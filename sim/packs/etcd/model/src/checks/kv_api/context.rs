@@ -6,7 +6,10 @@ use crate::ops::{
     Observation, Op, OpEnd, OpId, Output, Role, SimTime, View,
     kv::{KeyRange, KvRequest, KvResponse},
 };
-use squall_collections::Lookup;
+use squall_collections::{
+    Lookup,
+    internal::{Collect, DynSort},
+};
 use std::{collections::BTreeSet, time::Duration};
 
 /// An [`Op::Kv`] operation.
@@ -29,7 +32,7 @@ pub(super) struct Highest<T> {
 impl<T: Copy> Highest<T> {
     pub(super) fn of(values: impl IntoIterator<Item = (usize, i64, T)>) -> Highest<T> {
         let mut steps: Vec<_> = values.into_iter().collect();
-        steps.sort_by_key(|(at, ..)| *at);
+        steps.dyn_sort_by_key(|(at, ..)| *at);
         steps.dedup_by(|next, kept| next.1 <= kept.1);
         Highest { steps }
     }
@@ -199,7 +202,7 @@ impl<'h> Context<'h> {
     pub(super) fn interfering_write(&self) -> Option<&'h CompletedOp> {
         let ranges = self.calls.iter().flat_map(|call| call.request.key_ranges());
         let ranges: BTreeSet<(String, String)> =
-            ranges.map(|range| (range.key, range.end)).collect();
+            ranges.map(|range| (range.key, range.end)).collect_set();
         let ranges: Vec<_> = ranges
             .into_iter()
             .map(|(key, end)| KeyRange { key, end })

@@ -27,6 +27,7 @@ mod timeline;
 use crate::checks::{Checker, Verdict, Witness, applies, check_each_shard};
 use crate::ops::{CompletedOp, Op, OpEnd, OpId, View};
 use context::Context;
+use squall_collections::internal::DynSort;
 
 pub(crate) const CHECKER: Checker = Checker {
     name: "kv-api",
@@ -53,7 +54,7 @@ fn violation(kind: &'static str, op: &CompletedOp, others: &[OpId], problem: &st
             .map(|output| format!("its response is {output}")),
     );
     let mut ops = [others, &[op.id]].concat();
-    ops.sort();
+    ops.dyn_sort();
     ops.dedup();
     Box::new(Witness {
         kind,

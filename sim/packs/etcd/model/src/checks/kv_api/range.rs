@@ -2,6 +2,7 @@
 
 use super::timeline::State;
 use crate::ops::kv::{RangeRequest, SortOrder, SortTarget, StoredKey};
+use squall_collections::internal::DynSort;
 use std::cmp::Ordering;
 
 /// The keys in a range, in order, with their states.
@@ -162,7 +163,7 @@ pub(super) fn check_result(
     let expected_more = matching.len() > limit;
     let first = |candidates: &[&StoredKey]| {
         let mut sorted: Vec<StoredKey> = candidates.iter().copied().cloned().collect();
-        sorted.sort_by(|a, b| compare(request, a, b));
+        sorted.dyn_sort_by(|a, b| compare(request, a, b));
         sorted.truncate(limit);
         sorted
     };

@@ -12,7 +12,7 @@ use crate::ops::{
     Op, OpEnd, OpId, Output,
     kv::{KvRequest, KvResponse, PutRequest},
 };
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::Collect};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::RangeInclusive,
@@ -110,7 +110,7 @@ fn group_by_revision<'c>(
 /// Returns the revisions that are known to have written other keys, each with the operation that
 /// shows this.
 fn foreign_revisions(context: &Context<'_>, timeline: &Timeline) -> BTreeMap<i64, OpId> {
-    let own_keys: BTreeSet<&str> = timeline.keys().collect();
+    let own_keys: BTreeSet<&str> = timeline.keys().collect_set();
     let mut revisions = BTreeMap::new();
     for op in context.ops.iter().filter(|op| !matches!(op.ask, Op::Kv(_))) {
         if let Some(revision) = op.position.filter(|_| !writes::acknowledged(op).is_empty()) {

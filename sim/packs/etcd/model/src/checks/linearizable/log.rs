@@ -8,6 +8,7 @@
 use crate::ops::{CompletedOp, Op, OpEnd, Output, TxnStep};
 use hashbrown::{HashTable, hash_table::Entry};
 use rustc_hash::FxHasher;
+use squall_collections::internal::DynSort;
 use std::hash::Hasher;
 
 use super::store::modified;
@@ -179,7 +180,7 @@ impl Log {
             .iter()
             .filter_map(|op| Some((op.ended_at, op.position?)))
             .collect();
-        ends.sort_unstable();
+        ends.dyn_sort();
         let (mut next, mut floor) = (0, 0);
         for (index, op) in ops.iter().enumerate() {
             while let Some((_, revision)) = ends.get(next).filter(|(end, _)| *end < op.invoked_at) {

@@ -11,7 +11,10 @@
 
 use super::store::{State, modified};
 use crate::ops::{Changes as _, CompletedOp, Op, Output, TxnStep};
-use squall_collections::{Lookup, LookupSet};
+use squall_collections::{
+    Lookup, LookupSet,
+    internal::{Collect, DynSort},
+};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Bound,
@@ -49,7 +52,7 @@ impl<'o> Lookahead<'o> {
             .iter()
             .flat_map(|op| op.changes())
             .map(|c| c.key)
-            .collect();
+            .collect_set();
         for op in ops {
             let (Some(output), Some(revision)) = (op.output(), op.position) else {
                 continue;
@@ -268,7 +271,7 @@ impl<'o> Lookahead<'o> {
                     })
                 },
             );
-        needed.sort();
+        needed.dyn_sort();
         let (mut gaps, mut number) = (self.gaps.range(now + 1..).peekable(), 0);
         each && needed.iter().enumerate().all(|(before, until)| {
             while gaps.next_if(|gap| *gap <= until).is_some() {

@@ -45,6 +45,7 @@ use crate::checks::{
 use crate::ops::{Answer, CompletedOp, Op, OpEnd, OpId, Output, View};
 use minimal::{Effort, MinimalCore, minimize};
 use revision::{CheckFailure, Contradiction};
+use squall_collections::internal::DynSort;
 use squall_linear::{
     Call, CallId, CallOf, Counterexample, Decision, ErasedHistory, NotLinearizable, Opaque,
     Progress, RawCall, RawHistory, RawOutcome, Register, RegisterOp, RegisterResponse, Value,
@@ -86,7 +87,7 @@ fn check(view: &View<'_>) -> Verdict {
                 .modelled_ops(view.historical_reads())
                 .into_owned(),
         );
-        ops.sort_by_key(|op| op.invoked_at);
+        ops.dyn_sort_by_key(|op| op.invoked_at);
     }
     let spans_keys = |op: &CompletedOp| {
         matches!(

@@ -15,7 +15,10 @@ use crate::ops::{
     CompletedOp, MemberId, MemberOp, MemberOutput, Op, OpEnd, OpId, Output, SimTime, View,
     call::Call,
 };
-use squall_collections::Lookup;
+use squall_collections::{
+    Lookup,
+    internal::{Collect, DynSort},
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 pub(crate) const CHECKER: Checker = Checker {
@@ -91,11 +94,11 @@ fn check_lists(ops: &[CompletedOp]) -> Verdict {
         .iter()
         .filter_map(|op| Some((op, listed(op)?)))
         .collect();
-    lists.sort_by_key(|(op, _)| op.ended_at);
+    lists.dyn_sort_by_key(|(op, _)| op.ended_at);
     let all_members: BTreeSet<MemberId> = lists
         .iter()
         .flat_map(|(_, members)| members.iter().copied())
-        .collect();
+        .collect_set();
     for member in all_members
         .into_iter()
         .filter(|member| member.0 > u64::from(u32::MAX))

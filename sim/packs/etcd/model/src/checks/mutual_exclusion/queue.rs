@@ -4,7 +4,7 @@ use crate::{
     checks::Witness,
     ops::{OpId, SimTime},
 };
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::DynSort};
 use squall_judge::internal::Sink;
 use std::collections::BTreeMap;
 
@@ -81,7 +81,7 @@ impl LockQueue {
             .iter()
             .map(|(revision, usage)| ((*revision, 0), usage, "wrote under"));
         let mut steps: Vec<((u64, u8), &TokenUse, &str)> = grants.chain(worked).collect();
-        steps.sort_by_key(|(position, usage, _)| (*position, usage.token));
+        steps.dyn_sort_by_key(|(position, usage, _)| (*position, usage.token));
         for ((revision, is_grant), usage, action) in steps {
             if let Some((token, by, earlier)) = highest.filter(|(token, ..)| usage.token < *token) {
                 let text = format!(
@@ -171,14 +171,14 @@ impl LockQueue {
             .map(|(usage, ..)| usage)
             .chain(&self.leaders)
             .collect();
-        grants.sort_by_key(|usage| usage.returned_at);
+        grants.dyn_sort_by_key(|usage| usage.returned_at);
         let works = self
             .work
             .values()
             .map(|usage| (usage, "wrote under"))
             .chain(self.held.iter().map(|(usage, ..)| (usage, "acquired")));
         let mut works: Vec<(&TokenUse, &str)> = works.collect();
-        works.sort_by_key(|(usage, _)| usage.invoked_at);
+        works.dyn_sort_by_key(|(usage, _)| usage.invoked_at);
         let (mut next, mut latest): (usize, Option<&TokenUse>) = (0, None);
         for (work, action) in works {
             while let Some(end) = grants
@@ -203,9 +203,9 @@ impl LockQueue {
             .iter()
             .chain(self.held.iter().map(|(usage, ..)| usage))
             .collect();
-        ends.sort_by_key(|usage| usage.returned_at);
+        ends.dyn_sort_by_key(|usage| usage.returned_at);
         let mut queries: Vec<&TokenUse> = self.leaders.iter().collect();
-        queries.sort_by_key(|usage| usage.invoked_at);
+        queries.dyn_sort_by_key(|usage| usage.invoked_at);
         let (mut next, mut latest): (usize, Option<&TokenUse>) = (0, None);
         for request in queries {
             while let Some(end) = ends

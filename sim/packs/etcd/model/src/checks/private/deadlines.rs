@@ -15,6 +15,7 @@ use crate::{
         format_duration,
     },
 };
+use squall_collections::internal::{Collect, DynSort};
 use std::{collections::BTreeMap, time::Duration};
 
 /// The time that a healthy cluster has to delete the key of a cancelled call. It covers the call's
@@ -207,10 +208,10 @@ pub(super) fn check_calls_return(rounds: &[Round<'_>]) -> Option<Witness> {
         let positions = (0..round.ops.len()).filter(is_stuck);
         let by_call: BTreeMap<usize, &CompletedOp> = positions
             .filter_map(|at| Some((round.acquire_of(at)?.0, round.ops[at].0)))
-            .collect();
+            .collect_map();
         stuck.extend(by_call.into_values());
     }
-    stuck.sort_by_key(|op| op.ended_at);
+    stuck.dyn_sort_by_key(|op| op.ended_at);
     let stuck = stuck.get(..MAX_STUCK_CALLS)?;
     let summary = format!(
         "{MAX_STUCK_CALLS} calls kept waiting although their keys were at the head of their \

@@ -19,6 +19,7 @@ use crate::ops::{
     call::{Body, Family, PrivateCall, PrivateRequest, Rejection, Reply, queue_key},
 };
 use responses::{Match, Step};
+use squall_collections::internal::Collect;
 use state::{Phase, State};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -258,7 +259,7 @@ impl<'v> Round<'v> {
         now: SimTime,
         check: impl Fn(&mut State) -> Match,
     ) -> Option<Result<Vec<State>, String>> {
-        let mut seen: BTreeSet<State> = states.iter().cloned().collect();
+        let mut seen: BTreeSet<State> = states.iter().cloned().collect_set();
         let mut next = 0;
         while let Some(state) = states.get(next) {
             let successors = self.successors(state, now).into_iter();

@@ -11,6 +11,7 @@ use crate::ops::{
     CompletedOp, LeaseId, SimTime, WaitQueueKind,
     call::{Body, LeaderKey, PrivateCall, PrivateRequest, Rejection, Reply, StoredKey, queue_key},
 };
+use squall_collections::internal::{Collect, DynSort};
 use std::{collections::BTreeSet, time::Duration};
 
 /// A description of the expected response, if the actual one differs.
@@ -151,15 +152,15 @@ impl Step<'_> {
         let attached = state.keys.iter().filter(|it| with_keys && it.lease == id);
         let mut expected: Vec<&str> = attached.map(|it| &*it.key).collect();
         let mut found: Vec<&str> = keys.iter().map(String::as_str).collect();
-        expected.sort_unstable();
-        found.sort_unstable();
+        expected.dyn_sort();
+        found.dyn_sort();
         require(found == expected, || {
             format!("keys [{}]", expected.join(", "))
         })
     }
 
     fn leases(&self, state: &State, found: &[LeaseId]) -> Match {
-        let listed: BTreeSet<&LeaseId> = found.iter().collect();
+        let listed: BTreeSet<&LeaseId> = found.iter().collect_set();
         require(listed.len() == found.len(), || "each lease once".into())?;
         // etcd lists the leases of one node, which may lag. In a sharded cluster, a lease leaves
         // the list before its keys are deleted.

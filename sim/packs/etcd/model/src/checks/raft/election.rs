@@ -2,7 +2,7 @@
 //! and none of that majority had a more up-to-date log (section 5.4.1).
 
 use super::{Violation, node::NodeState};
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::Collect};
 use squall_history::NodeId;
 use std::collections::BTreeSet;
 
@@ -48,8 +48,8 @@ impl Elections {
             return Ok(());
         };
         let valid = votes.iter().filter(|(_, end)| *end <= last_entry);
-        let supporters: BTreeSet<u64> = valid.map(|(voter, _)| *voter).collect();
-        let all: BTreeSet<u64> = votes.iter().map(|(voter, _)| *voter).collect();
+        let supporters: BTreeSet<u64> = valid.map(|(voter, _)| *voter).collect_set();
+        let all: BTreeSet<u64> = votes.iter().map(|(voter, _)| *voter).collect_set();
         let ahead = &all - &supporters;
         for set in &voters {
             let names = |nodes: &BTreeSet<u64>| -> Vec<String> {

@@ -5,7 +5,7 @@
 //! how the node's log has changed since.
 
 use super::{Violation, node::describe_voters};
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::Collect};
 use squall_history::{EffectiveMembership, NodeId};
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -37,7 +37,7 @@ impl MembershipEntry {
     /// members that are nodes of the run.
     fn as_applied(&self) -> MembershipEntry {
         let is_node = |id: &u64| u32::try_from(*id).is_ok();
-        let voters: BTreeSet<u64> = self.voters.iter().flatten().copied().collect();
+        let voters: BTreeSet<u64> = self.voters.iter().flatten().copied().collect_set();
         MembershipEntry {
             index: self.index,
             voters: vec![voters.into_iter().filter(is_node).collect()],

@@ -38,7 +38,7 @@ use crate::ops::{
     abbreviate,
     call::{Call, PRIVATE_PREFIX, WatchCreate},
 };
-use squall_collections::LookupSet;
+use squall_collections::{LookupSet, internal::Collect};
 use squall_judge::internal::Sink;
 use std::collections::BTreeMap;
 
@@ -558,7 +558,7 @@ impl<'h> Watches<'h> {
             .iter()
             .filter(|(_, (value, _))| value.is_none())
             .map(|((at, key), (_, op))| ((key.as_str(), *at), *op));
-        let deleted: BTreeMap<(&str, u64), OpId> = event.chain(done).collect();
+        let deleted: BTreeMap<(&str, u64), OpId> = event.chain(done).collect_map();
         for ((revision, key), Delivery { event, by, .. }) in self
             .deliveries
             .iter()
@@ -601,7 +601,7 @@ impl<'h> Watches<'h> {
             .deliveries
             .iter()
             .map(|(change, known)| (*change, (known.event.value.as_deref(), known.by)));
-        let mut all: BTreeMap<(u64, &str), (Option<&str>, OpId)> = known.collect();
+        let mut all: BTreeMap<(u64, &str), (Option<&str>, OpId)> = known.collect_map();
         all.extend(written.iter().map(|((revision, key), (value, op))| {
             ((*revision, key.as_str()), (value.as_deref(), *op))
         }));

@@ -8,6 +8,7 @@ use super::{
 use crate::robustness::store::{
     Entry, KeyRange, Operation, OperationResult, Record, Request, Response,
 };
+use squall_collections::internal::DynSort;
 use squall_linear::Value;
 use std::{collections::BTreeMap, ops::Range};
 
@@ -125,7 +126,7 @@ impl<'r> Evidence<'r> {
             }
         }
         for changes in &mut evidence.changes {
-            changes.sort_by_key(|change| change.revision);
+            changes.dyn_sort_by_key(|change| change.revision);
         }
         evidence.check_sightings()?;
         Ok(evidence)
@@ -136,7 +137,7 @@ impl<'r> Evidence<'r> {
         let mut tests = self.tests[key].clone();
         let absences = self.absences.iter().filter(|it| it.what.contains(&key));
         tests.extend(absences.map(|it| it.with(Test::exists(false))));
-        tests.sort_by_key(|test| test.revision);
+        tests.dyn_sort_by_key(|test| test.revision);
         tests
     }
 

@@ -7,7 +7,7 @@ use super::{
     stop::{Meter, Stop},
 };
 use crate::robustness::store::{Operation, Record, Request};
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::Collect};
 use squall_linear::NEVER;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -303,6 +303,6 @@ impl<'r> Gaps<'r> {
             used[class] += 1;
             (self.classes[class].members[used[class] - 1].1, gap.revision)
         };
-        self.all.iter().zip(choices).map(writer).collect()
+        self.all.iter().zip(choices).map(writer).collect_map()
     }
 }

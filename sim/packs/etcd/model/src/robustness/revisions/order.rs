@@ -2,6 +2,7 @@
 
 use super::real_time::{created, named_if, reported};
 use crate::robustness::store::{Record, Rejection, Request};
+use squall_collections::internal::Collect;
 use squall_linear::CallId;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,7 +24,7 @@ pub(super) fn build(records: &[Record], writers: &BTreeMap<usize, i64>) -> Vec<C
         Some(revision) => Some((revision, false, call)),
         None => Some((reported(&records[call])?, true, call)),
     };
-    let mut by_revision: BTreeSet<_> = (0..records.len()).filter_map(position).collect();
+    let mut by_revision = (0..records.len()).filter_map(position).collect_set();
     let (mut order, mut waiting) = (Order::new(records), vec![]);
     for (invoked, record) in records.iter().enumerate() {
         let may_help = matches!(record.input, Request::LeaseGrant(_) | Request::Compact(_));

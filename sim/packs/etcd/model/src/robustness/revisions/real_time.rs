@@ -2,6 +2,7 @@
 
 use super::stop::Stop;
 use crate::robustness::store::{Operation, Record, Rejection, Request};
+use squall_collections::internal::DynSort;
 use std::collections::BTreeMap;
 
 /// Returns the store's revision after the call, if the response reports it.
@@ -44,7 +45,7 @@ fn floors(
     value: fn(&Record) -> Option<i64>,
 ) -> Vec<(i64, usize)> {
     let mut returns: Vec<usize> = (0..records.len()).collect();
-    returns.sort_by_key(|call| records[*call].returned);
+    returns.dyn_sort_by_key(|call| records[*call].returned);
     let (mut returns, mut highest, mut source) = (returns.into_iter().peekable(), initial, None);
     let floor = |(call, record): (usize, &Record)| {
         while let Some(earlier) = returns.next_if(|it| records[*it].returned < record.invoked) {

@@ -11,6 +11,7 @@ use super::{
     keys::Key,
     stop::{Meter, Stop},
 };
+use squall_collections::internal::DynSort;
 use std::{cmp::Reverse, collections::BTreeMap};
 
 /// A situation before a gap from which the remaining gaps cannot be filled.
@@ -258,7 +259,7 @@ impl<'a> Search<'a> {
                 .collect()
         };
         let mut all: Vec<Vec<DeadEnd>> = candidates.iter().map(obstacles).collect();
-        all.sort_by_key(Vec::len);
+        all.dyn_sort_by_key(Vec::len);
         let mut union = DeadEnd::default();
         for obstacles in all {
             let additions = |it: &DeadEnd| {

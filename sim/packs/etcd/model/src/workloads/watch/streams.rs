@@ -11,6 +11,7 @@ use crate::{
     },
     workloads::{Requests, calls::Weights, random::op_stream},
 };
+use squall_collections::internal::DynSort;
 use squall_scenario::workloads::OpTiming;
 use std::time::Duration;
 
@@ -380,7 +381,7 @@ impl Source {
         let mut times: Vec<(u64, bool)> = (times.into_iter().map(|at| (at, false)))
             .chain(regular.map(|at| (at, true)))
             .collect();
-        times.sort_unstable();
+        times.dyn_sort();
         for (at_ms, is_regular) in times {
             match is_regular {
                 true => script.push(at_ms, WatchRequest::Progress),

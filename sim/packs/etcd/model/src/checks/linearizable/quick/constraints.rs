@@ -6,6 +6,7 @@ use super::{
     replay::{Constraint, FxMap, Impossible, Replay, ReplayFailure, RevisionIndex},
 };
 use crate::checks::out_of_model::OutOfModel;
+use squall_collections::internal::DynSort;
 use std::cmp::Reverse;
 
 impl Replay<'_> {
@@ -50,7 +51,7 @@ impl Replay<'_> {
     pub(super) fn collect_constraints(&mut self) {
         let log = self.log;
         self.changeable = self.constraints.keys().copied().collect();
-        self.changeable.sort_unstable();
+        self.changeable.dyn_sort();
         let known = &mut self.constraints;
         let mut add = |key: u32, revision: u64, what: Constraint| {
             if let Some((all, _)) = known.get_mut(&key) {
@@ -137,7 +138,7 @@ impl Replay<'_> {
         }
         // Within a revision, sort the write before the observations of its result.
         for (all, _) in self.constraints.values_mut() {
-            all.sort_by_key(|(revision, known)| (*revision, *known != Constraint::Written));
+            all.dyn_sort_by_key(|(revision, known)| (*revision, *known != Constraint::Written));
             // A later read of the same value may report the revision that wrote it.
             let mut later = (NONE, 0);
             for (revision, known) in all.iter_mut().rev() {

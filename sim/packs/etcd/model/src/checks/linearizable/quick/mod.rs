@@ -30,6 +30,7 @@ pub(super) use replay::{Filled, Impossible, ReplayFailure};
 use super::log::{Kind, Log, NONE};
 use crate::checks::out_of_model::OutOfModel;
 use replay::{Replay, RevisionIndex};
+use squall_collections::internal::DynSort;
 use squall_linear::{Progress, frontier::Watchdog};
 
 /// If a history has at most this many responses, they are all checked for impossible values before
@@ -124,7 +125,7 @@ pub(super) fn find_linearization(
             Kind::Put | Kind::Swap | Kind::Delete | Kind::Txn
         )
     });
-    indeterminate.sort_by_key(|i| log.rows[*i as usize].floor);
+    indeterminate.dyn_sort_by_key(|i| log.rows[*i as usize].floor);
 
     let order = RevisionIndex {
         claims,

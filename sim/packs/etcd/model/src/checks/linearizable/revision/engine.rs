@@ -12,7 +12,10 @@ use super::{
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Changes as _, CompletedOp, KeyValue, Op, OpEnd, OpId, Output};
 use rustc_hash::FxHashMap;
-use squall_collections::Lookup;
+use squall_collections::{
+    Lookup,
+    internal::{Collect, DynSort},
+};
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet},
@@ -196,11 +199,11 @@ impl<'o> Engine<'o> {
         };
         let mut ends: Vec<(usize, usize, u64)> =
             completed().map(|(i, op, r)| (op.ended_at, i, r)).collect();
-        ends.sort();
+        ends.dyn_sort();
         let mut begins: Vec<(usize, usize, u64)> = completed()
             .map(|(i, op, r)| (op.invoked_at, i, r))
             .collect();
-        begins.sort();
+        begins.dyn_sort();
         let (mut next, mut latest): (usize, Option<(u64, usize)>) = (0, None);
         for (begun, i, revision) in begins {
             while let Some((_, j, r)) = ends.get(next).filter(|(end, ..)| *end < begun) {
@@ -237,7 +240,7 @@ impl<'o> Engine<'o> {
         let mut first = usize::MAX;
         let mut by_revision: Vec<(u64, usize)> =
             completed().map(|(_, op, r)| (r, op.ended_at)).collect();
-        by_revision.sort();
+        by_revision.dyn_sort();
         for (revision, end) in by_revision.into_iter().rev() {
             first = first.min(end);
             self.seen_by.insert(revision, first);
@@ -343,7 +346,7 @@ impl<'o> Engine<'o> {
                 );
             }
         }
-        let pinned: BTreeSet<usize> = self.pinned.values().copied().collect();
+        let pinned: BTreeSet<usize> = self.pinned.values().copied().collect_set();
         let mut classes: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for i in open.into_iter().filter(|i| !pinned.contains(i)) {
             let same = format!("{:?}", self.mask_unseen(&self.ops[i].ask));
@@ -351,7 +354,7 @@ impl<'o> Engine<'o> {
         }
         self.classes = classes.into_values().collect();
         for class in &mut self.classes {
-            class.sort_by_key(|i| self.ops[*i].invoked_at);
+            class.dyn_sort_by_key(|i| self.ops[*i].invoked_at);
         }
         let pinned = self
             .pinned

@@ -9,7 +9,7 @@ use super::{
 };
 use crate::checks::out_of_model::OutOfModel;
 use crate::ops::{Answer, Changes as _, CompletedOp, Op, OpEnd, OpId, Output};
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::Collect};
 use squall_linear::Model;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -138,17 +138,17 @@ impl Explainer<'_> {
             .range(prefix)
             .into_iter()
             .map(|kv| (kv.key, kv.value))
-            .collect();
+            .collect_map();
         let shown: BTreeMap<String, String> = kvs
             .iter()
             .map(|kv| (kv.key.clone(), kv.value.clone()))
-            .collect();
-        let all: BTreeSet<&String> = held.keys().chain(shown.keys()).collect();
+            .collect_map();
+        let all: BTreeSet<&String> = held.keys().chain(shown.keys()).collect_set();
         let differing: BTreeSet<String> = all
             .iter()
             .filter(|key| held.get(**key) != shown.get(**key))
             .map(|key| (*key).clone())
-            .collect();
+            .collect_set();
         if differing.is_empty() {
             all.into_iter().cloned().collect()
         } else {

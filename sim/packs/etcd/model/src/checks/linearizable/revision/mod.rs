@@ -45,6 +45,7 @@ use crate::ops::{Changes as _, CompletedOp, Op, OpEnd, OpId, Output, SimTime};
 pub(super) use budget::WATCHDOG_INTERVAL;
 use engine::Engine;
 pub(super) use explanation::explanation;
+use squall_collections::internal::DynSort;
 use squall_linear::frontier::Watchdog;
 
 /// One choice on a search path: the write of unknown outcome that is assumed to have created a
@@ -167,7 +168,7 @@ pub(super) fn order(ops: &[CompletedOp], fills: &Fills) -> Vec<OpId> {
         .iter()
         .filter_map(|(revision, index)| Some(((*revision, false, 0), ops[(*index)?].id)));
     let mut all: Vec<_> = completed.chain(filled).collect();
-    all.sort();
+    all.dyn_sort();
     all.into_iter().map(|(_, id)| id).collect()
 }
 

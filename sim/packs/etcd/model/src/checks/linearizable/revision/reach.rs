@@ -17,7 +17,7 @@
 
 use super::{candidate::Slot, state::SearchState};
 use crate::ops::{Changes as _, CompletedOp, Op, TxnStep};
-use squall_collections::Lookup;
+use squall_collections::{Lookup, internal::Collect};
 use std::{collections::BTreeMap, ops::Range};
 
 /// The revision that means "never": it marks a fact that cannot become true, or a write that cannot
@@ -90,7 +90,7 @@ pub(super) fn writes_of(op: &Op, succeeded: bool) -> BTreeMap<&str, Option<&str>
     steps
         .iter()
         .filter_map(|step| Some((step.key(), TxnStep::written_value(step)?)))
-        .collect()
+        .collect_map()
 }
 
 /// Returns the keys and the expected values in the condition of `op`.

@@ -22,6 +22,7 @@ use super::{
     reach::{Reach, compares, writes_of},
     state::SearchState,
 };
+use squall_collections::internal::DynSort;
 use std::collections::{BTreeMap, BTreeSet, btree_map::Entry};
 
 /// The maximum number of required writes (those that later reads depend on) that are examined to
@@ -328,7 +329,7 @@ impl<'r> Requirements<'r, '_> {
     /// write created) no later than its deadline.
     fn check_enough_gaps(&self) -> Result<(), Contradiction> {
         let mut by: Vec<u64> = self.actions.iter().map(|action| action.latest).collect();
-        by.sort();
+        by.dyn_sort();
         let (mut gaps, mut number) = (
             self.gaps.range(self.store.state.revision + 1..).peekable(),
             0,

@@ -14,6 +14,7 @@ use super::{
     state::SearchState,
 };
 use crate::ops::stream;
+use squall_collections::internal::DynSort;
 use squall_linear::frontier::Watchdog;
 use std::{cell::OnceCell, collections::BTreeSet};
 
@@ -212,14 +213,14 @@ impl<'o> Engine<'o> {
                     budget.candidates += self.classes.len() + store.state.keys.len();
                     let mut choices = self.choices(revision, &store, invoked_at);
                     match order {
-                        Order::ByInvocation => choices.sort_by_key(|choice| {
+                        Order::ByInvocation => choices.dyn_sort_by_key(|choice| {
                             (
                                 choice.invoked_at < invoked_at,
                                 choice.invoked_at.abs_diff(invoked_at),
                             )
                         }),
                         Order::LatestFirst => {
-                            choices.sort_by_key(|choice| std::cmp::Reverse(choice.invoked_at))
+                            choices.dyn_sort_by_key(|choice| std::cmp::Reverse(choice.invoked_at))
                         }
                         Order::Needed => choices.sort_by_cached_key(|choice| {
                             let next = self.apply_choice(choice, revision, &store);

@@ -1,0 +1,3 @@
+//! Items for Squall's own crates. They are not part of the API, and may change in any release.
+
+pub use crate::{collect::Collect, sort::DynSort};
