@@ -59,7 +59,7 @@ pub(crate) fn printable(text: &str) -> String {
 
 /// Replaces all control characters, including newlines, so that the text stays on one line.
 pub(crate) fn flat(text: &str) -> String {
-    // Fast path for printable ASCII. An iterator would be eight times slower at this crate's
+    // Fast path for printable ASCII. An iterator would be much slower at this crate's
     // optimization level (ADR 22).
     let mut rest = text.as_bytes();
     while let [b' '..=b'~', further @ ..] = rest {

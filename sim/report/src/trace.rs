@@ -44,8 +44,7 @@ pub fn format_trace<'t>(all: impl IntoIterator<Item = &'t TraceEvent>) -> String
     lines(&Vec::from_iter(all))
 }
 
-/// Implements [`format_trace`] without generics, so that the code is compiled and optimized in this crate
-/// (ADR 22).
+/// Implements [`format_trace`] without generics, so that the code is compiled only once.
 fn lines(all: &[&TraceEvent]) -> String {
     let width = all
         .iter()

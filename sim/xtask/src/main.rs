@@ -44,7 +44,10 @@ fn main() -> ExitCode {
 /// Runs the `protogen` binary. It is separate so that other tasks need not build its dependencies.
 fn protogen() -> Result {
     let mut command = cargo(&["run", "--quiet", "--locked", "--package", "xtask"]);
-    print!("{}", output(command.args(["--bin", "protogen"]))?);
+    print!(
+        "{}",
+        output(command.args(["--features", "protogen", "--bin", "protogen"]))?
+    );
     Ok(())
 }
 

@@ -8,6 +8,7 @@ use squall_scenario::{
     parse_for_binaries,
     testing::{parse, service},
 };
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 const SITES: usize = 20;

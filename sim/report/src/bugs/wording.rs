@@ -8,7 +8,7 @@ use crate::{
 };
 use squall_collections::internal::Collect;
 use squall_history::{FileChange, LossCause, LostOperation, SimTime};
-use std::{fmt};
+use std::fmt;
 
 /// The most lost operations that a cause shows.
 const LOST_MAX: usize = 3;
