@@ -69,7 +69,7 @@ fn a_run_without_workloads_is_valid_only_if_an_assertion_was_evaluated() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn nothing_that_follows_erases_a_failure() {
     let command = "{ run: [sh, -c, '. /opt/system/sdk.sh; always false a; exit 1'] }";
     for (script, system, scenario) in [
@@ -97,7 +97,7 @@ fn nothing_that_follows_erases_a_failure() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn an_expected_or_known_failure_hides_no_other() {
     let script = "always false 'rule 1'; always false 'rule 2'; always false 'rule 3'";
     let project = Project::new(
@@ -135,7 +135,7 @@ fn an_expected_or_known_failure_hides_no_other() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn merged_shards_list_what_no_run_reached() {
     let script = "assertion always false false '<b>\\u001b[1m'; assertion sometimes true false rare\n\
     assertion always false false met; always true met";
@@ -173,7 +173,7 @@ fn merged_shards_list_what_no_run_reached() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_fault_fires_before_the_program_continues() {
     for (keys, code, part) in [
         (
@@ -196,7 +196,7 @@ fn a_fault_fires_before_the_program_continues() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn the_search_aims_at_assertions() {
     let project = Project::new(
         TWO_STEPS,
@@ -215,7 +215,7 @@ fn the_search_aims_at_assertions() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn the_setup_waits_for_its_message() {
     let script = "sleep 9; : >done; setup_complete; always true a";
     for (system, code, part) in [
@@ -241,7 +241,7 @@ fn the_setup_waits_for_its_message() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_bad_message_fails_a_sweep() {
     for (script, part) in [
         ("always 1 b", "`antithesis_assert.condition` is 1"),
@@ -259,7 +259,7 @@ fn a_bad_message_fails_a_sweep() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn templates_wait_for_the_setup_message_and_trigger_faults() {
     let scenario = "workloads: [commands: { clients: 1, think: 5s }]\n\
         faults: [{ when: { event: reached, message: late, count: 2 }, pause: { target: subject, for: 1s } }]";

@@ -42,12 +42,13 @@ fn canaries_pass_without_their_bug(seeds: u64) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_connected_quorum_serves_writes() {
     canaries_pass_without_their_bug(1);
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_a_connected_quorum_serves_writes() {
     canaries_pass_without_their_bug(5);
 }
@@ -126,6 +127,7 @@ fn assert_detects(keys: &str, bug: &str, checker: &str) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_quorum_must_serve_writes_over_a_limited_link() {
     let keys = "cluster: { nodes: 3 }
 clients: { timeout: 2s }
@@ -140,6 +142,7 @@ quorum_writes: { within: 10s }";
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_replica_must_catch_up_over_links_that_stay_slow() {
     let keys = "cluster: { nodes: 3, snapshot_every: 50, network: { bandwidth: 1Mbit/s } }
 workloads: [register: { clients: 2, keys: 200, think: 20ms, value_size: 4KiB, mix: { put: 1 } }]
@@ -149,6 +152,7 @@ faults: [{ at: 2s, kill: { target: { follower: 1 } } }]";
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_load_that_exceeds_the_links_or_disks_is_no_violation() {
     let scenario = |cluster: &str, fault: &str| {
         outcome(&format!(

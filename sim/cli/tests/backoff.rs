@@ -19,6 +19,7 @@ fn plan_with(rest: &str, seed: u64) -> Plan {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn leader_backs_off_from_a_follower_with_a_full_disk() {
     // With `prompt_elections`, n1 is the first leader.
     let plan = plan_with(
@@ -47,7 +48,7 @@ fn waiting_requests_resume_as_soon_as_a_leader_is_known() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_waiting_requests_resume_as_soon_as_a_leader_is_known() {
     wait_for_a_leader(4);
 }

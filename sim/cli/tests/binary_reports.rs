@@ -95,6 +95,7 @@ fn an_identical_replay_prints_no_warning() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn replaying_an_export_with_another_binary_shows_the_first_differing_call() {
     let project = Project::with_saved_run();
     project.expect(&format!("export {SAVED} --out run.zip"), 0, &[]);
@@ -115,6 +116,7 @@ fn replaying_an_export_with_another_binary_shows_the_first_differing_call() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_replay_that_diverges_in_the_same_environment_is_nondeterministic() {
     let project = Project::with_saved_run();
     let parts = ["s n2 read(3) = v1\n  + ", "squall doctor"];
@@ -124,6 +126,7 @@ fn a_replay_that_diverges_in_the_same_environment_is_nondeterministic() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_missing_or_damaged_call_log_does_not_prevent_a_replay() {
     let project = Project::with_saved_run();
     let log = project.0.path().join(SAVED).join("calls.log.gz");
@@ -139,6 +142,7 @@ fn a_missing_or_damaged_call_log_does_not_prevent_a_replay() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn rechecks_compare_calls_even_if_the_histories_are_equal() {
     let project = Project::new();
     for command in [
@@ -157,6 +161,7 @@ fn rechecks_compare_calls_even_if_the_histories_are_equal() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn replay_shows_the_calls_in_an_interval() {
     let project = Project::with_saved_run();
     let calls = project.expect(
@@ -195,6 +200,7 @@ fn an_aborted_run_is_saved_with_its_output_and_calls() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn commands_that_rerun_a_failure_warn_about_the_environment() {
     let project = Project::new();
     project.expect(
@@ -210,6 +216,7 @@ fn commands_that_rerun_a_failure_warn_about_the_environment() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn sweeps_may_span_kernels_but_not_binaries() {
     let project = Project::new();
     let sweep = "sweep mock.yaml --count 2 --shard";

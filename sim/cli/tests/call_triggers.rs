@@ -113,6 +113,7 @@ fn every_route_to_a_call_counts_once_on_each_side() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_crash_between_two_calls_is_found_reported_and_shrunk() {
     let store = Store::new();
     let repeated = &format!("{KILL}, repeat: 9")[..];

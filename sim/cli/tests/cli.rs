@@ -362,6 +362,7 @@ fn replay_stops_steps_traces_and_diffs() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_saved_run_has_all_its_files() {
     let dir = tempfile::tempdir().unwrap();
     expect_exit(
@@ -535,6 +536,7 @@ fn explain_times(plan: &[&str]) -> impl Fn(&str) -> f64 {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_violation_after_the_plans_duration_becomes_certain_within_it() {
     let at = explain_times(&[
         "format: 1",
@@ -556,6 +558,7 @@ fn a_violation_after_the_plans_duration_becomes_certain_within_it() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn explain_dates_the_damage_by_the_response_not_the_request() {
     let at = explain_times(&[
         "format: 1",
@@ -617,7 +620,7 @@ fn an_exported_run_replays_in_another_directory() {
         } else {
             dir.path().join("reports/latest/first/3").join(file)
         };
-        let mut command = Command::new(env!("CARGO_BIN_EXE_squall"));
+        let mut command = crate::support::command(crate::support::binary());
         let out = command
             .args(["replay", "-", "--json"])
             .current_dir(other_dir.path())
@@ -651,7 +654,7 @@ fn colours_follow_the_environment_variables() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("quick.yaml"), quick("quick", "")).unwrap();
     for (name, value, coloured) in [("CLICOLOR_FORCE", "1", true), ("NO_COLOR", "1", false)] {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_squall"));
+        let mut command = crate::support::command(crate::support::binary());
         let out = command
             .args(["run", "quick.yaml"])
             .env(name, value)
@@ -668,11 +671,12 @@ fn colours_follow_the_environment_variables() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn the_committed_gallery_is_current() {
     let fresh = tempfile::tempdir().unwrap();
     let gallery = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/gallery");
     let output = Command::new(gallery.join("make"))
-        .arg(env!("CARGO_BIN_EXE_squall"))
+        .arg(crate::support::binary())
         .arg(fresh.path())
         .output()
         .unwrap();
@@ -695,7 +699,7 @@ fn the_committed_gallery_is_current() {
 #[test]
 fn a_broken_pipe_does_not_end_a_recording() {
     let node = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let mut command = Command::new(env!("CARGO_BIN_EXE_squall"));
+    let mut command = crate::support::command(crate::support::binary());
     command
         .arg("record")
         .arg(scenarios().join("smoke/first.yaml"))

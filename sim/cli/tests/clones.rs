@@ -11,7 +11,6 @@ use std::{
     fs,
     mem::MaybeUninit,
     path::Path,
-    process::Command,
 };
 
 const LOAD: &str =
@@ -46,11 +45,10 @@ pub(crate) fn opens_and_output(dir: &Path, line: &str, clones: &str, code: i32) 
     let watcher = inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC).unwrap();
     let file = dir.join("shared/counted");
     inotify::add_watch(&watcher, file, WatchFlags::OPEN | WatchFlags::CLOSE).unwrap();
-    let mut command = Command::new(binary());
+    let mut command = crate::support::command(binary());
     command.args(line.split(' ')).arg("--system=system.yaml");
     let output = command
         .env("SQUALL_CLONES", clones)
-        .env("SQUALL_CAUSES", "0")
         .current_dir(dir)
         .output()
         .unwrap();
@@ -77,6 +75,7 @@ fn records(project: &Project, reports: &str) -> BTreeMap<String, Record> {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_sweep_sets_up_once_and_has_the_digests_of_runs_from_scratch() {
     let project = project(HARMLESS);
     let sweep = |name: &str, jobs: u32, clones: &str| {
@@ -103,6 +102,7 @@ fn the_files_of_the_setup_phase_survive_an_immediate_power_loss() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_failure_is_confirmed_from_scratch_and_shrinks_in_clones() {
     let project = project(LOSSY);
     let sweep = "sweep s.yaml --count 20 --recheck 0% --jobs 1 --max-fail 1 --reports r";
@@ -122,12 +122,12 @@ fn a_failure_is_confirmed_from_scratch_and_shrinks_in_clones() {
         ),
         2
     );
-    assert!(
-        opens(
-            &project,
-            &format!("explain {saved} --jobs 1 --budget 1s"),
-            "1",
-            0
-        ) <= 3
+    // One of these setups is for saving the run that shows the cause.
+    let setups = opens(
+        &project,
+        &format!("explain {saved} --jobs 1 --budget 1s"),
+        "1",
+        0,
     );
+    assert!(setups <= 4, "{setups}");
 }

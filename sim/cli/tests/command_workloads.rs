@@ -106,7 +106,7 @@ fn a_final_command_reads_the_files_of_earlier_ones() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn only_evidence_of_an_outage_excuses_a_failure() {
     let project = Project::new("");
     let pause = "faults: [{ at: 1s, pause: { target: n1, for: 1s } }]";
@@ -206,7 +206,7 @@ fn only_evidence_of_an_outage_excuses_a_failure() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn the_work_of_one_command_does_not_hide_an_idle_one() {
     let project = Project::new("");
     project.write("sdk.sh", include_str!("assertions/sdk.sh"), 0o644);
@@ -229,7 +229,7 @@ fn the_work_of_one_command_does_not_hide_an_idle_one() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_go_test_passes_only_if_it_runs() {
     let project = Project::new("workloads: []");
     project.write(
@@ -292,7 +292,7 @@ fn a_go_test_passes_only_if_it_runs() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn commands_run_with_built_in_workloads() {
     let project = Project::new("");
     project.compile(include_str!("empty_runs/register.c"));
@@ -315,7 +315,7 @@ fn commands_run_with_built_in_workloads() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_failed_command_is_swept_replayed_and_shrunk() {
     let project = Project::new(KILL);
     // A strict command needs no experiments, which would multiply the cost of shrinking.
@@ -339,7 +339,7 @@ fn a_failed_command_is_swept_replayed_and_shrunk() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn templates_follow_their_schedules() {
     let project = Project::new("");
     project.system(&format!(
@@ -388,7 +388,7 @@ fn templates_follow_their_schedules() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_command_can_stop_the_faults() {
     let project = Project::new(
         "faults: [{ at: 200ms, kill: { target: n1 } }, { at: 300ms, refuse: { target: n1, for: 2s } },\n  \
@@ -458,7 +458,7 @@ fn a_timeout_that_commands_would_ignore_is_refused() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn init_writes_a_project_for_an_existing_test() {
     let project = Project::new("");
     project.write("my test.sh", "\"$1\" $HOST", 0o644);

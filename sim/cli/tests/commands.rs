@@ -7,6 +7,7 @@ mod availability;
 mod backoff;
 mod binary_reports;
 mod budgets;
+mod builds;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod call_triggers;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

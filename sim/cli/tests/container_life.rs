@@ -60,6 +60,7 @@ fn assert_has(output: &str, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn sixty_four_nodes_have_names_and_aliases() {
     let project = Project::new(
         r#"binary: sleep
@@ -130,6 +131,7 @@ fn a_failed_job_or_health_check_is_named() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_node_must_be_healthy_again_after_a_restart() {
     let project = Project::new(&format!(
         "binary: sh\nargs: [-c, 'test -e used && : > broken; : > used; sleep 9999']\n\

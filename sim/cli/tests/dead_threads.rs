@@ -78,7 +78,7 @@ fn a_rust_thread_fails_only_if_nothing_catches_its_panic() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_stripped_rust_program_needs_no_symbols() {
     let node = Node::build("rustc --edition 2021 -O -C lto -C strip=symbols node.rs");
     let modes = [
@@ -106,7 +106,7 @@ fn a_stripped_rust_program_needs_no_symbols() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_python_thread_fails_unless_it_logs_its_exception_itself() {
     let (node, modes) = (Node::build("true"), ["dies", "noisy", "main", "catches"]);
     let results = node.results("/usr/bin/python3 {system_dir}/node.py", &modes);
@@ -121,7 +121,7 @@ fn a_python_thread_fails_unless_it_logs_its_exception_itself() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_java_thread_fails_unless_it_logs_its_exception_itself() {
     let node = Node::build("javac Node.java");
     let java = "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp {system_dir} Node";

@@ -35,7 +35,7 @@ impl Counter {
     }
 
     fn command(&self, args: &str) -> Command {
-        let mut command = Command::new(binary());
+        let mut command = crate::support::command(binary());
         command
             .args(args.split_whitespace())
             .args(["--system", "system.yaml"]);
@@ -259,6 +259,7 @@ fn a_breakpoint_on_a_blocking_call_does_not_hide_others() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn an_editor_can_connect_and_interrupt() {
     let counter = Counter::build(C);
     assert!(

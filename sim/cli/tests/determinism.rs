@@ -5,7 +5,7 @@ use crate::support::{in_parallel, parse};
 use squall_history::{Entry, EntryKind, SimTime, digest_of};
 use squall_run::{Destination, Overrides, run, run_to, run_traced, run_with_overrides};
 use squall_scenario::{Plan, Scenario, plan};
-use std::{process::Command, sync::Arc};
+use std::sync::Arc;
 
 /// A swarm of faults under a steady load.
 fn scenario() -> Scenario {
@@ -29,13 +29,8 @@ fn digest(plan: &Plan) -> String {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn the_same_plan_gives_the_same_digest_everywhere() {
-    same_digest_everywhere(1);
-}
-
-#[test]
-#[ignore = "exhaustive; CI runs it"]
-fn full_the_same_plan_gives_the_same_digest_everywhere() {
     let digests: std::collections::BTreeSet<String> = in_parallel(0..3, same_digest_everywhere)
         .into_iter()
         .collect();
@@ -71,7 +66,7 @@ fn same_digest_everywhere(seed: u64) -> String {
 
     let file = dir.path().join(format!("plan-{seed}.yaml"));
     std::fs::write(&file, printed).unwrap();
-    let out = Command::new(env!("CARGO_BIN_EXE_squall"))
+    let out = crate::support::command(crate::support::binary())
         .args(["replay", "--json"])
         .arg(&file)
         .current_dir(dir.path())
@@ -88,6 +83,7 @@ fn same_digest_everywhere(seed: u64) -> String {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn tracing_keeps_the_digest_and_records_every_write() {
     let plan = plan(&scenario(), 1);
     let (run, trace) =
@@ -139,6 +135,7 @@ fn tracing_keeps_the_digest_and_records_every_write() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_stopped_run_is_a_prefix_and_reports_node_state() {
     let plan = plan(&scenario(), 1);
     let whole = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
@@ -173,7 +170,7 @@ fn a_stopped_run_is_a_prefix_and_reports_node_state() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn reseeding_changes_only_later_entries() {
     let plan = plan(&scenario(), 2);
     let whole = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;
@@ -205,6 +202,7 @@ fn reseeding_changes_only_later_entries() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn only_final_reads_are_invoked_after_the_clients_leave() {
     let plan = plan(&scenario(), 2);
     let whole = run(&plan, Arc::new(squall_etcd::Etcd)).unwrap().history;

@@ -6,7 +6,7 @@ use std::{fs, process::Command};
 use tempfile::TempDir;
 
 const RUN: &str = "run s.yaml --system system.yaml";
-const SWEEP: &str = "sweep s.yaml --system system.yaml --count 2 --jobs 1 --recheck 0%";
+const SWEEP: &str = "sweep s.yaml --system system.yaml --count 2 --jobs 1";
 const LOAD: &str = "workloads: [register: { clients: 1, keys: 1, think: 200ms }]\n";
 const RESTART: &str = "faults: [{ at: 1s, kill: { target: { role: b }, restart_after: 10ms } }]\n";
 
@@ -87,6 +87,7 @@ fn a_sweep_lists_the_triggers_that_never_fired() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn every_node_must_become_ready() {
     let project = Project::new();
     project.replicas("args: [hangs]");
@@ -104,6 +105,7 @@ fn every_node_must_become_ready() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_restarted_node_must_rejoin() {
     let project = Project::new();
     project.scenario(2, &[LOAD, RESTART]);
@@ -121,6 +123,7 @@ fn a_restarted_node_must_rejoin() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn an_open_port_is_not_enough_if_the_other_nodes_serve() {
     let project = Project::new();
     let load = LOAD.replace("clients: 1", "clients: 3");
@@ -139,7 +142,7 @@ fn an_open_port_is_not_enough_if_the_other_nodes_serve() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_node_that_serves_nothing_is_reported_unless_it_may_be_a_standby() {
     let project = Project::new();
     for (clients, working, others, mode, code, expected) in [
@@ -195,6 +198,7 @@ fn a_workload_without_reads_also_tests_each_node() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_limit_of_the_host_never_becomes_a_verdict() {
     let project = Project::new();
     project.scenario(1, &[LOAD]);
@@ -227,6 +231,7 @@ fn a_limit_of_the_host_never_becomes_a_verdict() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn faults_that_nothing_notices_are_a_gap() {
     let project = Project::new();
     project.replicas("clients: false");
@@ -258,6 +263,7 @@ fn faults_that_nothing_notices_are_a_gap() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_slower_startup_does_not_make_a_kept_bug_look_fixed() {
     let project = Project::new();
     let system =
@@ -296,6 +302,7 @@ fn a_slower_startup_does_not_make_a_kept_bug_look_fixed() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn faults_must_reach_a_working_service() {
     let (project, early) = (
         Project::new(),
@@ -402,6 +409,7 @@ fn a_key_that_accepts_no_write_is_a_coverage_gap() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_shard_without_keys_is_ready_and_loss_on_its_idle_links_is_a_gap() {
     let project = Project::new();
     let shards =
@@ -418,7 +426,7 @@ fn a_scenario_whose_only_fault_has_no_effect_is_a_coverage_gap() {
     let project = Project(tempfile::tempdir().unwrap());
     let fault = "faults: [{ at: 0s, reset-connections: { target: all, links: all } }]";
     project.write("s.yaml", &quick("s", fault));
-    let line = "sweep s.yaml --count 20 --jobs 1 --recheck 0% --strict";
+    let line = "sweep s.yaml --count 20 --jobs 1 --strict";
     project.expect(line, 4, &["no fault had an effect in 20 runs"]);
 }
 
@@ -474,6 +482,7 @@ fn empty_runs_fail_a_sweep_only_if_they_are_typical() {
 
 /// Only n1 works, and the other nodes reject every request.
 #[test]
+#[ignore = "slow; CI runs it"]
 fn quorum_properties_follow_tolerates() {
     let project = Project::new();
     let run = |tolerates: &str, target: &str, keys: &str, code, parts: &[&str]| {

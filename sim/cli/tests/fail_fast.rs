@@ -24,6 +24,7 @@ fn violated_in_prefix(history: &[Entry]) -> BTreeSet<&'static str> {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_violation_in_a_prefix_is_also_found_in_the_whole_history() {
     let sample = [
         "canary/txn-revision-per-op.yaml",
@@ -38,7 +39,7 @@ fn a_violation_in_a_prefix_is_also_found_in_the_whole_history() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_a_violation_in_a_prefix_is_also_found_in_the_whole_history() {
     let canaries = std::fs::read_dir(scenarios().join("canary"))
         .unwrap()
@@ -111,6 +112,7 @@ fn history(dir: &Path, name: &str) -> Vec<Entry> {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_stopped_run_is_a_prefix_of_the_whole_run() {
     let dir = tempfile::tempdir().unwrap();
     let canary = scenario("canary/watch-resume-off-by-one.yaml");

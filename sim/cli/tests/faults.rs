@@ -109,6 +109,7 @@ fn a_paused_client_invokes_nothing_until_it_resumes() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn sticky_clients_do_not_fail_over_before_the_heal() {
     let source = "format: 1\nname: x\ncluster: { nodes: 3 }\n\
          workloads: [ kv: { clients: 3, think: 10ms } ]\nduration: 6s\n\
@@ -198,6 +199,7 @@ fn ending_a_fault_undoes_only_its_own_effects() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_stopped_leader_hands_over_and_is_killed_only_after_the_grace_period() {
     let lifecycle = |history: &[Entry], node: NodeId, from: SimTime| {
         let transition = |e: &Entry| match &e.what {
@@ -438,6 +440,7 @@ fn a_rolling_restart_takes_one_node_at_a_time_and_a_crash_loop_the_same_one() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_replica_that_is_still_booting_is_waited_for_and_a_dead_minority_is_not() {
     // The heal restarts n1 shortly before the run finishes.
     let history = history(
@@ -745,6 +748,7 @@ fn the_lease_holder_and_the_subject_of_a_lock_are_clients() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn failpoints_are_reachable() {
     let all = squall_run::Pack::failpoints(&squall_etcd::Etcd);
     assert_failpoints_are_hit([false, true].map(|only_moves| {
@@ -755,7 +759,7 @@ fn failpoints_are_reachable() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_every_failpoint_is_reachable() {
     assert_failpoints_are_hit(squall_run::Pack::failpoints(&squall_etcd::Etcd));
 }
@@ -787,6 +791,7 @@ fn assert_failpoints_are_hit<'a>(points: impl IntoIterator<Item = &'a squall_run
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_failpoint_kills_at_once_and_restarts_after_the_delay() {
     for (action, loses_power) in [("kill", false), ("power-loss", true)] {
         let history = history(
@@ -824,6 +829,7 @@ fn a_failpoint_kills_at_once_and_restarts_after_the_delay() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_full_disk_stops_writes_and_not_reads_and_recovers() {
     let history = run_valid(
         "format: 1\nname: x\ncluster: { nodes: 3, snapshot_every: 5000 }\nworkloads:\n\
@@ -856,6 +862,7 @@ fn a_full_disk_stops_writes_and_not_reads_and_recovers() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_wiped_member_does_not_rejoin_and_can_be_replaced() {
     let history = run_valid(
         "format: 1\nname: x\ncluster: { nodes: 3 }\n\
@@ -942,6 +949,7 @@ fn latency_is_higher_between_zones() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn corrupted_duplicated_and_reordered_links_are_survived() {
     for fault in [
         "corrupt: { target: all, rate: 20%, links: all, for: 4s }",

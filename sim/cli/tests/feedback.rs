@@ -71,7 +71,7 @@ fn resuming_does_not_change_the_chosen_seeds() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
     fs::write(dir.join("s.yaml"), SEARCH).unwrap();
-    let sweep = "sweep s.yaml --count 5 --jobs 1 --recheck 0% --reports";
+    let sweep = "sweep s.yaml --count 5 --jobs 1 --reports";
     command(dir, &format!("{sweep} whole"), 0);
     command(dir, &format!("{sweep} parts --budget 1ms"), 0);
     assert!(digests(dir, "parts").len() < 3);
@@ -80,6 +80,7 @@ fn resuming_does_not_change_the_chosen_seeds() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_spike_with_a_timeout_keeps_sending_to_a_silent_node() {
     let temporary = tempfile::tempdir().unwrap();
     let unknown = |timeout: &str| {
@@ -90,7 +91,7 @@ fn a_spike_with_a_timeout_keeps_sending_to_a_silent_node() {
              - {{ at: 2s, load: {{ spike: {{ times: 100, {timeout}for: 100ms }} }} }}\n"
         );
         fs::write(temporary.path().join("s.yaml"), text).unwrap();
-        command(temporary.path(), "sweep s.yaml --count 1 --recheck 0%", 0);
+        command(temporary.path(), "sweep s.yaml --count 1", 0);
         let record = fs::read_to_string(temporary.path().join("reports/latest/records.jsonl"));
         let record: Value = serde_json::from_str(&record.unwrap()).unwrap();
         record["ops"]["info"].as_u64().unwrap()

@@ -6,11 +6,7 @@ mod sweeps;
 
 use crate::support::{binary, broken_store, expect_exit, quick, squall, text, write_short_first};
 use squall_report::{REGISTRY, ReportKind};
-use std::{
-    fs,
-    path::Path,
-    process::{Command, Output},
-};
+use std::{fs, path::Path, process::Output};
 
 /// Creates a directory with the scenario `quick.yaml`, its plan `plan.yaml`, and `h.jsonl`, a
 /// history of the built-in cluster.
@@ -35,10 +31,7 @@ const COMMANDS: [(ReportKind, &[&str]); 5] = [
     (ReportKind::Run, &["run", "quick.yaml"]),
     (ReportKind::Runs, &["run", "quick.yaml", "--seeds", "0..3"]),
     (ReportKind::Run, &["replay", "plan.yaml"]),
-    (
-        ReportKind::Sweep,
-        &["sweep", "quick.yaml", "--count", "2", "--recheck", "0%"],
-    ),
+    (ReportKind::Sweep, &["sweep", "quick.yaml", "--count", "2"]),
     (ReportKind::Check, &["check", "h.jsonl"]),
 ];
 
@@ -57,6 +50,7 @@ fn with_format(dir: &Path, args: &[&str], format: &str) -> Output {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn every_command_writes_supported_formats_and_rejects_the_others() {
     let dir = prepared();
     for (kind, args) in COMMANDS {
@@ -206,6 +200,7 @@ fn help_lists_the_formats_and_a_typo_gets_a_suggestion() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn shorthand_flags_equal_their_formats() {
     let dir = prepared();
     let record = |args: &[&str]| {
@@ -324,11 +319,12 @@ fn a_violation_is_written_in_every_format_with_hints_on_stderr() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn github_annotations_are_written_once() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("s.yaml"), broken_store("s", "")).unwrap();
     let annotated = |format: &str| {
-        let mut command = Command::new(binary());
+        let mut command = crate::support::command(binary());
         command
             .env("GITHUB_ACTIONS", "true")
             .env("GITHUB_STEP_SUMMARY", dir.path().join("summary.md"))

@@ -6,7 +6,7 @@ use crate::support::parse;
 use squall_history::{Codec, Op, Outcome};
 use squall_run::{BoxFuture, Checker, Client, ClientContext, NodeContext, Pack, RunError, run};
 use squall_scenario::{plan, workloads::WorkloadKind};
-use std::{path::Path, process::Command, sync::Arc};
+use std::{path::Path, sync::Arc};
 
 /// A system under test whose nodes do nothing and whose clients panic.
 struct PanickingPack;
@@ -67,6 +67,7 @@ fn a_client_panic_is_a_harness_failure() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_canary_runs_at_most_within_seeds() {
     let dir = tempfile::tempdir().unwrap();
     let canary =
@@ -76,7 +77,7 @@ fn a_canary_runs_at_most_within_seeds() {
         .replace("bugs: [forget-vote]\n", "")
         .replace("within_seeds: 100", "within_seeds: 2");
     std::fs::write(dir.path().join("healthy.yaml"), healthy).unwrap();
-    let out = Command::new(env!("CARGO_BIN_EXE_squall"))
+    let out = crate::support::command(crate::support::binary())
         .args(["run", "healthy.yaml", "--seeds", "0..50"])
         .current_dir(dir.path())
         .output()

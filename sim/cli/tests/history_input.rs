@@ -1,11 +1,7 @@
 //! The encodings and layouts of histories that `squall check` reads.
 
 use crate::support::{binary, expect_exit, squall, text};
-use std::{
-    fs,
-    io::Write,
-    process::{Command, Stdio},
-};
+use std::{fs, io::Write, process::Stdio};
 
 const STALE_READ: &str = "0 :invoke :write :red\n0 :ok :write :red\n0 :invoke :write :green\n\
      0 :ok :write :green\n\
@@ -24,7 +20,7 @@ const NATIVE: &str = r#"{"squall_history":6}
 
 /// Pipes `input` to `squall check`, and returns the exit code and all output.
 fn check(input: impl AsRef<[u8]>, args: &str) -> (i32, String) {
-    let mut command = Command::new(binary());
+    let mut command = crate::support::command(binary());
     command
         .arg("check")
         .args(args.split(' '))

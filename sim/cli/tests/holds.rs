@@ -23,11 +23,8 @@ impl Cases {
 
     #[track_caller]
     fn squall<'a>(&self, args: impl IntoIterator<Item = &'a str>, code: i32) -> String {
-        let mut squall = Command::new(binary());
-        squall
-            .args(args)
-            .current_dir(&self.0)
-            .env_remove("SQUALL_CAUSES");
+        let mut squall = crate::support::command(binary());
+        squall.args(args).current_dir(&self.0);
         expect_exit(&squall.output().unwrap(), code)
     }
 
@@ -47,7 +44,7 @@ impl Cases {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn each_kind_of_race_fails_and_its_locked_form_passes() {
     let (cases, all) = (Cases::new(), ["late", "crowd", "loads", "update", "exit"]);
     for case in all {
@@ -78,7 +75,7 @@ fn a_schedule_shrinks_to_its_source_lines() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_regression_follows_its_place_through_an_edit() {
     let cases = Cases::new();
     let report = cases.test("--count=60", "ticket", 1);
@@ -94,7 +91,7 @@ fn a_regression_follows_its_place_through_an_edit() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn holds_outlast_a_sleep_only_on_request() {
     let cases = Cases::new();
     cases.test("--count=80", "deadline", 0);
@@ -106,7 +103,7 @@ fn holds_outlast_a_sleep_only_on_request() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn busy_threads_take_turns_and_are_not_charged_as_polling() {
     let cases = Cases::new();
     for (options, case) in [

@@ -86,14 +86,12 @@ impl Project {
 
     /// Returns a command that can find no real container tool.
     fn command(&self, args: &str) -> Command {
-        let mut command = Command::new(binary());
+        let mut command = crate::support::command(binary());
         command.args(args.split(' ')).current_dir(&self.dir);
         if !args.contains("--run-programs") {
             command.args(["--system", "system.yaml"]);
         }
-        command
-            .env("PATH", self.at("tools"))
-            .env("SQUALL_CAUSES", "0");
+        command.env("PATH", self.at("tools"));
         command
             .env("SQUALL_IMAGE_CACHE", self.at("unpacked"))
             .env("SQUALL_IMAGES", "elsewhere");
@@ -115,6 +113,7 @@ fn expect(command: &mut Command, code: i32, part: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_saved_run_depends_on_the_digest_and_on_no_location() {
     let project = Project::new();
     let old = project.save_image("images/app.tar", "crashes");
@@ -163,6 +162,7 @@ fn a_saved_run_depends_on_the_digest_and_on_no_location() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_portable_archive_needs_no_image_and_starts_no_tool() {
     let project = Project::new();
     let digest = project.save_image("images/app.tar", "crashes");
@@ -183,6 +183,7 @@ fn a_portable_archive_needs_no_image_and_starts_no_tool() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_tool_is_asked_once_for_each_command_and_exports_each_version_once() {
     let project = Project::new();
     project.write("tools/skopeo", TOOL);

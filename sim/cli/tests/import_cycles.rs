@@ -84,7 +84,7 @@ fn cyclic_edges(modules: &Modules) -> BTreeSet<String> {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn modules_have_no_import_cycles() {
     let mut crates: BTreeMap<&str, Modules> = BTreeMap::new();
     for (name, source) in SOURCES.iter() {

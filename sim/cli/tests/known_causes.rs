@@ -34,7 +34,8 @@ fn each_bug_gets_one_draft_and_an_entry_that_covers_only_its_cause() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();
     fs::write(dir.join("red.yaml"), broken_store("red", "world_seed: 1\n")).unwrap();
-    expect(dir, "sweep red.yaml --count 1 --recheck 0%", 1);
+    // This test starts with an untested cause, and then supplies its own.
+    expect(dir, "sweep red.yaml --count 1 --cause-share 0%", 1);
     let records = fs::read_to_string(dir.join("reports/latest/records.jsonl")).unwrap();
     let record: Value = serde_json::from_str(&records).unwrap();
     let mark = |name: &str, code| {

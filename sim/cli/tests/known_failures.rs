@@ -253,6 +253,7 @@ fn set_store_bugs(dir: &Path, bugs: &str) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_bug_behind_many_known_violations_is_found_replayed_kept_and_verified() {
     let project = store_project(1);
     let dir = project.path();
@@ -311,7 +312,7 @@ fn a_misspelt_entry_or_file_name_is_pointed_out() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_frequent_known_failure_neither_hides_nor_replaces_one_on_another_key() {
     let project = store_project(2);
     let dir = project.path();
@@ -510,6 +511,7 @@ fn marking_a_finding_covers_its_consequences_but_no_crash_or_earlier_violation()
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_crash_behind_a_known_one_is_a_new_finding_with_working_commands() {
     let temporary = tempfile::tempdir().unwrap();
     let dir = temporary.path();

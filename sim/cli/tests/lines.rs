@@ -94,7 +94,7 @@ impl Server {
 
     /// Checks the lines of a sweep with stalls and clones, and that measuring changes no digest.
     fn check_sweep(&self) {
-        self.sweep("a.yaml --count 3 --jobs 1 --recheck=0%", 0);
+        self.sweep("a.yaml --count 3 --jobs 1", 0);
         let digests = self.digests();
         let [output, _] = self.sweep("a.yaml --count 3 --jobs 2 --lines", 0);
         assert!(output.contains("%) in 1 file; see reports/"), "{output}");
@@ -104,6 +104,7 @@ impl Server {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_sweep_lists_unreached_lines_and_keeps_its_digests() {
     let server = Server::in_c("-g");
     server.check_sweep();
@@ -125,7 +126,7 @@ fn a_resumed_sweep_adds_the_lines_of_a_run_that_crashes() {
 #[test]
 fn a_program_without_line_tables_is_named_with_the_fix() {
     let server = Server::in_c("-s");
-    let [_, errors] = server.sweep("a.yaml --count 1 --recheck=0% --lines", 0);
+    let [_, errors] = server.sweep("a.yaml --count 1 --lines", 0);
     assert!(
         errors.contains("in server. Build with line tables"),
         "{errors}"
@@ -149,7 +150,7 @@ fn merging_adds_the_lines_of_all_shards() {
     let server = Server::in_c("-g");
     for shard in 1..=2 {
         let args = format!(
-            "sweep a.yaml b.yaml --system system.yaml --count 1 --recheck=0% --lines \
+            "sweep a.yaml b.yaml --system system.yaml --count 1 --lines \
              --reports parts --shard {shard}/2"
         );
         squall(server.dir.path(), &Vec::from_iter(args.split(' ')));

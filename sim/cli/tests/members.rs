@@ -61,6 +61,7 @@ fn learner_catches_up_but_is_not_promoted() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn removed_node_restarts_only_with_return_after() {
     for kind in ["shrink", "replace"] {
         for (option, returns) in [("", false), (", return_after: 1500ms", true)] {

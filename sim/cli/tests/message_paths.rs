@@ -9,6 +9,7 @@ use std::fs;
 const RUN: &str = "run s.yaml --system system.yaml";
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_failure_is_shown_with_roles_messages_and_new_log_lines() {
     let project = Project::with_program(include_str!("message_paths/tiers.c"));
     project.system(

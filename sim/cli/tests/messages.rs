@@ -174,12 +174,13 @@ fn check_messages_contain_no_debug_output() {
 
 /// The report of a violation has no `Debug` output and includes a timeline.
 #[test]
+#[ignore = "slow; CI runs it"]
 fn reports_are_readable() {
     check_report("txn-revision-per-op");
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_reports_are_readable() {
     in_parallel(
         [

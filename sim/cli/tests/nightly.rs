@@ -165,12 +165,13 @@ fn three_nights_with_cron() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn three_nights_on_github() {
     check("github", Program::Installed, Defect::UncaughtCanary);
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_three_nights_with_an_installed_binary() {
     SCHEDULERS
         .iter()
@@ -178,7 +179,7 @@ fn full_three_nights_with_an_installed_binary() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_three_nights_in_a_checkout() {
     SCHEDULERS
         .iter()
@@ -186,7 +187,7 @@ fn full_three_nights_in_a_checkout() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_three_nights_in_a_project_with_a_harness() {
     SCHEDULERS
         .iter()
@@ -194,7 +195,7 @@ fn full_three_nights_in_a_project_with_a_harness() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_three_nights_with_the_workflow_of_a_new_project() {
     let site = Site::new(Program::Harness);
     let mut github = github::GitHub::new(&site, "squall.yml", "reports");
@@ -203,7 +204,7 @@ fn full_three_nights_with_the_workflow_of_a_new_project() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_a_lost_runner_fails_the_nightly_run() {
     let site = Site::new(Program::Checkout);
     commit_scenarios(&site, None);

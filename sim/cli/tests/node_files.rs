@@ -103,6 +103,7 @@ fn durable_files_are_those_that_a_power_loss_leaves() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn every_report_names_the_lost_operations() {
     let (project, report) = failed_restart("setup: [{ run: [sleep, '0.2'] }]");
     for part in [
@@ -136,8 +137,10 @@ fn every_report_names_the_lost_operations() {
         );
     }
     let sweep = "sweep s.yaml --system system.yaml --count 1 --jobs 1";
+    let cure = "lost:   the failure does not occur if this survives";
+    project.expect(sweep, 1, &[cure, "rename next to state"]);
     project.expect(
-        sweep,
+        &format!("{sweep} --cause-share 0%"),
         1,
         &["lost:   undone by a power loss: ", "rename next to state"],
     );

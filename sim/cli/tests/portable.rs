@@ -70,7 +70,7 @@ impl Project {
     /// Runs a command, which must print `part` and leave no temporary files.
     #[track_caller]
     fn expect(&self, args: &str, code: i32, part: &str) -> String {
-        let mut command = Command::new(binary());
+        let mut command = crate::support::command(binary());
         command.args(args.split(' ')).env("TMPDIR", self.at("tmp"));
         let output = command.current_dir(&self.0).output().unwrap();
         let output = expect_exit(&output, code) + &text(&output.stderr);
@@ -87,6 +87,7 @@ impl Project {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn an_archive_replaces_the_installation() {
     let project = Project::failing(SCRIPT);
     let saved = fs::read(project.at("reports/latest/x/0/run.json")).unwrap();
@@ -128,6 +129,7 @@ fn an_archive_replaces_the_installation() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn explain_does_not_take_a_missing_file_for_a_pass() {
     // Each other timing seed looks for another name.
     let project =

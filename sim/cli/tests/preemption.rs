@@ -40,7 +40,7 @@ impl Counter {
         );
         fs::write(self.0.path().join("system.yaml"), system).unwrap();
         fs::write(self.0.path().join("x.yaml"), scenario).unwrap();
-        let mut squall = Command::new(env!("CARGO_BIN_EXE_squall"));
+        let mut squall = crate::support::command(crate::support::binary());
         squall.args(["run", "x.yaml", "--system", "system.yaml", "--save"]);
         squall.current_dir(&self.0).env("SQUALL_WATCHDOG", "1");
         squall.env("SQUALL_TIMER_STRESS", log);
@@ -65,6 +65,7 @@ fn line<'r>(report: &'r str, label: &str) -> &'r str {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn each_kind_of_place_exposes_its_race_and_names_the_function() {
     let counter = Counter::new(&["-o server", "-shared -fPIC -o late.so"]);
     counter.run("sections", "", 0);
@@ -85,7 +86,7 @@ fn each_kind_of_place_exposes_its_race_and_names_the_function() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn coverage_callbacks_expose_a_lost_update_repeatably() {
     let counter = Counter::new(&["-o server"]);
     for (mode, function) in [
@@ -134,6 +135,7 @@ fn a_fault_that_stalls_nothing_is_reported() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn spin_locks_survive_stalls_which_end_with_the_fault() {
     let counter = Counter::new(&["-o server"]);
     for mode in ["spin", "spin-pause", "spin-count"] {
@@ -148,6 +150,7 @@ fn spin_locks_survive_stalls_which_end_with_the_fault() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn timers_that_fire_at_random_do_not_change_the_digest() {
     let counter = Counter::new(&["-o server"]);
     let log = counter.0.path().join("checks");
@@ -167,6 +170,7 @@ fn timers_that_fire_at_random_do_not_change_the_digest() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_busy_wait_that_counts_is_passed_repeatably() {
     let counter = Counter::new(&["-o server"]);
     let [first, second] = [(); 2].map(|()| counter.run("busy", "", 0));

@@ -137,8 +137,6 @@ fn check_every_output(file: &str, reports: &str, shrink: bool) {
         BUG,
         "--seeds",
         "3..4",
-        "--recheck",
-        "0%",
         "--junit",
         "sweep.junit",
         &reports_option,
@@ -201,18 +199,19 @@ fn check_every_output(file: &str, reports: &str, shrink: bool) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn every_output_of_a_sweep_reproduces_a_planted_bug() {
     check_every_output("-it's a \"test\" $x.yaml", "rep dir; `x` & 50%", false);
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_commands_survive_control_characters_and_shrinking() {
     check_every_output("a\n::error::b\x1b[31m  |<c>.yaml", "-rep\tdir", true);
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_the_commands_of_run_and_replay_reproduce_a_planted_bug() {
     let dir = tempfile::tempdir().unwrap();
     fs::write(dir.path().join("a b.yaml"), SCENARIO).unwrap();
@@ -281,10 +280,7 @@ fn plans_that_share_a_name_and_uncaught_canaries_get_their_own_commands() {
         quick("mute", "expect: { violation: tickets, within_seeds: 1 }\n"),
     )
     .unwrap();
-    expect_exit(
-        &squall(dir, &["sweep", ".", "--seeds", "7..8", "--recheck", "0%"]),
-        1,
-    );
+    expect_exit(&squall(dir, &["sweep", ".", "--seeds", "7..8"]), 1);
     expect_exit(&squall(dir, &["night", "add"]), 1);
     expect_exit(&squall(dir, &["night", "page"]), 0);
     let mut printed = Printed::default();
@@ -300,7 +296,7 @@ fn plans_that_share_a_name_and_uncaught_canaries_get_their_own_commands() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_runs_without_a_verdict_are_reproduced_with_their_limits() {
     let dir = tempfile::tempdir().unwrap();
     for (system, option, code) in [
@@ -354,7 +350,7 @@ fn a_program_that_is_not_on_path_prints_its_own_path() {
     fs::create_dir(dir.path().join("my bin")).unwrap();
     std::os::unix::fs::symlink(binary(), dir.path().join("my bin/squall")).unwrap();
     let sweep = format!(
-        "PATH=/usr/bin; 'my bin/squall' sweep s.yaml --seeds 3..4 --bug {BUG} --recheck 0% \
+        "PATH=/usr/bin; 'my bin/squall' sweep s.yaml --seeds 3..4 --bug {BUG} \
          --format junit"
     );
     let junit = decode("junit", &expect_exit(&shell(dir.path(), &sweep), 1));
@@ -371,19 +367,7 @@ fn drafts_and_tables_escape_untrusted_text() {
     let dir = temporary.path();
     fs::write(dir.join("s.yaml"), SCENARIO).unwrap();
     expect_exit(
-        &squall(
-            dir,
-            &[
-                "sweep",
-                "s.yaml",
-                "--seeds",
-                "3..4",
-                "--bug",
-                BUG,
-                "--recheck",
-                "0%",
-            ],
-        ),
+        &squall(dir, &["sweep", "s.yaml", "--seeds", "3..4", "--bug", BUG]),
         1,
     );
     let (hostile, records) = (

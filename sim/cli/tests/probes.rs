@@ -58,13 +58,14 @@ impl Project {
         let files = files_below(&self.0.path().join("reports"));
         let mut of_seeds = files
             .iter()
-            .filter(|it| !it.to_string_lossy().contains("/probe-"));
+            .filter(|it| !it.to_string_lossy().contains("/probe-"))
+            .filter(|it| !it.parent().unwrap().ends_with("cause"));
         fs::read_to_string(of_seeds.find(|it| it.ends_with(name)).unwrap()).unwrap()
     }
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_slow_service_gets_longer_deadlines_whether_measured_or_pinned() {
     let rest = "duration: 31s\nfaults: [{ at: 30900ms, restart: { target: all } }]";
     let project = Project::new("args: [slow]", &format!("{AUTO}\n{rest}"));
@@ -95,7 +96,7 @@ fn a_slow_service_gets_longer_deadlines_whether_measured_or_pinned() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn chains_keep_to_the_keys_that_the_service_has() {
     for (options, notes) in [
         ("", &["limited to 1"][..]),
@@ -133,6 +134,7 @@ fn a_burst_ends_the_clients_pauses() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn the_runs_report_a_bug_that_disturbs_the_probes() {
     let scenario =
         format!("{AUTO}\nduration: 1s\nfaults: [{{ at: 500ms, restart: {{ target: all }} }}]");
@@ -151,7 +153,7 @@ fn the_runs_report_a_bug_that_disturbs_the_probes() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_the_built_in_cluster_has_a_leader_and_a_failover() {
     let dir = tempfile::tempdir().unwrap();
     let keys = "format: 1\nname: s\ncluster: { nodes: 3 }\nworkloads: [register: {}]\nduration: 1s";
@@ -165,7 +167,7 @@ fn full_the_built_in_cluster_has_a_leader_and_a_failover() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_chains_find_windows_that_the_calibration_reveals() {
     for (mode, code) in [("correct", 0), ("crash-window", 1), ("recovery-window", 1)] {
         let project = Project::new(&format!("args: [{mode}]"), "");
@@ -181,7 +183,7 @@ fn full_chains_find_windows_that_the_calibration_reveals() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn crash_points_find_windows_in_service_and_in_recovery() {
     // With one key, a read must precede the next write to show a loss.
     for (mode, load, end) in [
@@ -213,7 +215,7 @@ fn crash_points_find_windows_in_service_and_in_recovery() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_shards_together_cover_all_crash_points() {
     let project = Project::new("unsupported_faults: [disk-torn-write]", CRASHES);
     project.expect(

@@ -76,6 +76,7 @@ fn assert_has(output: &str, part: &str) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_fault_reaches_only_the_chosen_process_and_is_healed() {
     let store = Store::new();
     let stubborn = &format!("trap '' TERM; {RESPAWNS}")[..];
@@ -259,7 +260,7 @@ int main(int argc, char **argv) {
 "#;
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_death_lists_the_unavailable_calls_and_keeps_its_fingerprint() {
     const CALL: &str = "calls that Squall does not provide: io_uring_setup() = ENOSYS (1x)";
     const HINT: &str = "`cpu_model: x86-64-v3`";

@@ -110,7 +110,9 @@ fn a_bug_is_found_kept_and_verified_from_a_subdirectory_without_flags() {
     let printed = swept
         .lines()
         .find_map(|it| it.trim().strip_prefix("squall replay "));
-    let run = printed.unwrap();
+    let reduced = printed.unwrap();
+    project.expect(dir, &format!("replay {reduced}"), 1, "INVALID");
+    let run = reduced.strip_suffix("/cause").unwrap();
     assert!(run.starts_with("../../reports/runs/"), "{swept}");
     project.expect(dir, &format!("replay {run}"), 1, "INVALID");
     let note = format!("note: using the latest failure, {run}\n");
@@ -260,6 +262,7 @@ fn outside_a_project_the_system_file_of_the_latest_failure_is_only_shown() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn neither_an_archive_nor_its_unpacked_files_start_a_program() {
     let project = Project::failing();
     project.run("", "run", 1);
@@ -358,7 +361,7 @@ fn the_commands_of_a_harness_project_run_in_its_harness() {
     );
     project.write("service/quick.yaml", quick("quick", ""));
     let run = |args: &[&str], code| {
-        let mut command = Command::new(crate::support::binary());
+        let mut command = crate::support::command(crate::support::binary());
         std::os::unix::process::CommandExt::arg0(&mut command, "squall");
         command.args(args).env("PATH", project.at("bin"));
         expect_exit(

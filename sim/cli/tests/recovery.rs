@@ -117,7 +117,7 @@ fn a_pass_names_the_checks_that_it_omitted() {
     project.scenario(2, &[REGISTER, keys, down]);
     let line = "\nunchecked   the level of errors (a member was down or damaged)\n";
     project.expect(RUN, 0, &[line]);
-    let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1 --recheck 0%";
+    let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1";
     project.expect(
         sweep,
         0,

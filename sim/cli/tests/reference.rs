@@ -148,6 +148,7 @@ fn runs_valid(name: &str, text: &str, seed: u64) -> squall_run::Run {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn every_scenario_in_the_reference_runs() {
     let mut count = 0;
     for (name, page) in committed() {
@@ -201,6 +202,7 @@ fn assert_example_has_an_effect(kind: &faults::FaultKind) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn sampled_fault_examples_have_an_effect() {
     faults::REGISTRY
         .iter()
@@ -209,7 +211,7 @@ fn sampled_fault_examples_have_an_effect() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_set_of_fault_examples_has_an_effect() {
     in_parallel(faults::REGISTRY, assert_example_has_an_effect);
 }

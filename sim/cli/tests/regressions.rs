@@ -53,6 +53,7 @@ const FAILS_IF_N1_LEADS: &str = "format: 1\nname: rare\n\
     never: [ { event: election-started, within: 1500ms..2900ms } ]\n";
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_regression_still_fails_when_its_own_timing_passes() {
     let project = project(FAILS_IF_N1_LEADS);
     let dir = project.path();
@@ -96,6 +97,7 @@ fn keep_prefers_a_plan_that_fails_under_more_timings() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn verify_compares_the_failure_rates_before_and_now() {
     let project = project(&broken_store("store", ""));
     let (dir, verify) = (project.path(), format!("verify {KEPT} --timings 4"));
@@ -128,6 +130,7 @@ fn verify_claims_no_fix_without_an_earlier_measurement() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn keep_warns_if_its_limits_are_too_low() {
     let project = project(&broken_store("store", ""));
     let shown = command(project.path(), "keep plan.yaml --name a --max-cost 1ms", 0);

@@ -42,11 +42,7 @@ fn sweep(dir: &Path, source: &str, options: &[&str], code: i32) -> String {
     expect_exit(
         &squall(
             dir,
-            &[
-                &["sweep", "s.yaml", "--jobs", "1", "--recheck", "0%"],
-                options,
-            ]
-            .concat(),
+            &[&["sweep", "s.yaml", "--jobs", "1"], options].concat(),
         ),
         code,
     )
@@ -59,8 +55,27 @@ fn a_failed_sweep_names_the_rule_the_violation_and_the_fault() {
         "store",
         "  - { at: 100ms, pause: { target: n2, for: 50ms } }\n",
     );
-    let shown = sweep(dir.path(), &source, &["--count", "1"], 1);
     let failure = "FAIL  tickets/no-order: 1 run, such as store seed 0\n  bug:    ";
+    assert_in_order(
+        &sweep(dir.path(), &source, &["--count", "1"], 1),
+        &[
+            failure,
+            "rule:   ",
+            "reason: ",
+            "cause:  needs a slow or unreachable node",
+            "needs:  partition-1 at 0.500s: n1 cut off from n2",
+            "others: 1 fault is harmless",
+            "/store/0/cause\n",
+        ],
+    );
+
+    // Without a tested cause, the reports list the faults that are suspect.
+    let shown = sweep(
+        dir.path(),
+        &source,
+        &["--count", "1", "--cause-share", "0%"],
+        1,
+    );
     assert_in_order(
         &shown,
         &[
@@ -189,6 +204,7 @@ fn every_acknowledged_write_is_counted() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn control_characters_in_a_key_stay_text_in_every_saved_report() {
     let dir = tempfile::tempdir().unwrap();
     let key = r#""k\n::warning::x\r\e[2J</td>""#;
@@ -231,7 +247,7 @@ fn control_characters_in_a_key_stay_text_in_every_saved_report() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_the_story_of_a_shrunk_run_ends_with_the_violating_action() {
     let dir = tempfile::tempdir().unwrap();
     let canary = fs::read_to_string(scenario("canary/truncate-one-too-many.yaml")).unwrap();
@@ -240,10 +256,16 @@ fn full_the_story_of_a_shrunk_run_ends_with_the_violating_action() {
         .filter(|line| !line.starts_with("expect:"))
         .map(|line| format!("{line}\n"))
         .collect();
+    // A tested cause would replace the list of the faults that shrinking left.
     sweep(
         dir.path(),
         &source,
-        &["--count", "100", "--max-fail", "1", "--shrink"],
+        &[
+            "--count=100",
+            "--max-fail=1",
+            "--shrink",
+            "--cause-share=0%",
+        ],
         1,
     );
     let page = read(dir.path(), "report.html");

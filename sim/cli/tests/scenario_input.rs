@@ -28,7 +28,7 @@ fn piped(mut command: Command, input: &[u8]) -> Output {
 }
 
 fn squall_piped(dir: &Path, args: &[&str], input: &[u8]) -> Output {
-    let mut command = Command::new(binary());
+    let mut command = crate::support::command(binary());
     command
         .args(args)
         .current_dir(dir)
@@ -198,6 +198,7 @@ fn flags(command: &[String]) -> Vec<Flag> {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn every_duration_and_size_flag_has_the_same_grammar() {
     let mut checked = 0;
     for flag in flags(&[]) {
@@ -255,16 +256,7 @@ fn every_duration_and_size_flag_has_the_same_grammar() {
 #[test]
 fn sweep_takes_a_scenario_from_standard_input() {
     let dir = tempfile::tempdir().unwrap();
-    let args = [
-        "sweep",
-        "-",
-        "--count",
-        "1",
-        "--jobs",
-        "1",
-        "--recheck",
-        "0%",
-    ];
+    let args = ["sweep", "-", "--count", "1", "--jobs", "1"];
     let shown = expect_exit(
         &squall_piped(dir.path(), &args, &utf16(&quick("from-a-pipe", ""))),
         0,

@@ -6,7 +6,7 @@ use std::{
     fs,
     io::{BufRead, BufReader},
     path::Path,
-    process::{Command, Stdio},
+    process::Stdio,
 };
 
 /// A bug that [`scenario`] detects with the `txn` workload.
@@ -88,6 +88,7 @@ fn a_parameter_selects_the_bugs_of_a_system_file() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn detections_are_reproducible_and_independent_of_jobs() {
     let dir = project();
     let detections = |jobs: u32| {
@@ -110,6 +111,7 @@ fn detections_are_reproducible_and_independent_of_jobs() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn stored_results_are_reused_until_a_scenario_changes() {
     let dir = project();
     let first = score_json(dir.path(), &format!("--bug {EASY} --bases 1"), 0);
@@ -149,6 +151,7 @@ fn a_miss_fails_only_with_strict_and_continues_with_a_larger_budget() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_scenario_that_fails_without_the_bug_detects_nothing() {
     let dir = project();
     let outage = "faults: [ { at: 100ms, pause: { target: n1, for: 800ms } } ]\n\
@@ -190,7 +193,7 @@ fn against_compares_two_sets() {
 #[test]
 fn an_interrupt_prints_the_finished_trials() {
     let dir = project();
-    let mut child = Command::new(binary())
+    let mut child = crate::support::command(binary())
         .args([
             "score", "--bases", "1", "--jobs", "1", "--bug", EASY, "--bug", HIDDEN,
         ])

@@ -68,6 +68,7 @@ impl Project {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn commands_run_in_order_on_their_nodes() {
     let project = Project::new(
         "args: [slow]\nenv: { WORD: ready }\n\
@@ -156,7 +157,7 @@ fn a_wiped_disk_is_prepared_again() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn an_action_that_breaks_a_check_is_found_and_shrunk() {
     let project = Project::new(
         "actions:\n  spoil: { on: b, run: [touch, spoiled] }\n  slow: { run: [sleep, 9] }\n  \
@@ -210,6 +211,7 @@ fn a_check_that_did_not_pass_is_never_valid() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_missing_check_is_neither_a_violation_nor_a_fix() {
     let project = Project::new("checks: { c: { run: [sh, '{system_dir}/gone.sh'] } }", "");
     project.expect("run s.yaml", USAGE, &["gone.sh, which does not exist"]);
@@ -229,6 +231,7 @@ fn a_missing_check_is_neither_a_violation_nor_a_fix() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn plans_record_parameters() {
     let project = Project::new(
         "params: { sync: [on, off, 1.10] }\nfiles: { conf: '{param.sync}' }\n\

@@ -51,7 +51,7 @@ impl Node {
              protocol: http\nhttp: {{ register: {{ read: 'GET /{{key}}', write: 'PUT /{{key}}' }} }}\n"
         );
         fs::write(self.0.path().join("system.yaml"), system).unwrap();
-        let mut squall = Command::new(binary());
+        let mut squall = crate::support::command(binary());
         squall
             .args(command.split(' '))
             .args(["--system", "system.yaml"]);
@@ -85,6 +85,7 @@ fn assert_has(output: &str, parts: &[&str]) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_crash_has_its_stack_and_a_fingerprint_with_its_function() {
     let node = Node::in_c("-g -O2");
     for (mode, expected) in [
@@ -167,6 +168,7 @@ fn separate_debug_files_add_names_but_change_neither_digest_nor_fingerprint() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_stuck_node_shows_what_each_thread_waits_for() {
     let node = Node::in_c("-g");
     let line = node.position("node.c", "from == NULL");

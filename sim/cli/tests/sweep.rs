@@ -57,6 +57,7 @@ fn write(dir: &Path, name: &str, text: &str) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_sweep_reports_in_a_table_in_json_and_in_files() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
@@ -179,6 +180,7 @@ fn failures_are_saved_and_counted_and_set_the_exit_code() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_crash_hang_or_memory_exhaustion_affects_only_its_seed() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
@@ -228,6 +230,7 @@ fn a_crash_hang_or_memory_exhaustion_affects_only_its_seed() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn runs_are_forked_from_one_prepared_process() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
@@ -304,6 +307,7 @@ fn runs_are_forked_from_one_prepared_process() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn runs_share_a_process_only_if_the_pack_allows_it_and_leaked_state_is_detected() {
     let dir = tempfile::tempdir().unwrap();
     for system in ["leaks-state", "nondeterministic"] {
@@ -382,7 +386,7 @@ fn tune_rebuilds_a_program_with_a_profile_of_its_runs() {
         rustc -O "$flag" program.rs -o "$4/release/squall""#;
     write(dir.path(), "build", build);
     let tune = || {
-        let mut command = Command::new(binary());
+        let mut command = crate::support::command(binary());
         command
             .args(["tune", "quick.yaml", "--count", "2", "--build", "sh build"])
             .env("SQUALL", binary())
@@ -475,6 +479,7 @@ fn wait_for_records(dir: &Path, count: usize, child: &mut Child) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn resuming_after_a_signal_gives_the_same_records() {
     const RUNS: usize = 16;
     let dir = tempfile::tempdir().unwrap();
@@ -504,7 +509,7 @@ fn resuming_after_a_signal_gives_the_same_records() {
         let interrupt = |attempt: u32| {
             let reports = format!("part-{after}-{attempt}");
             let latest = dir.path().join(&reports).join("latest");
-            let mut command = Command::new(binary());
+            let mut command = crate::support::command(binary());
             command
                 .args(args)
                 .args(["--reports", &reports, "--junit", &format!("{reports}.xml")])
@@ -584,12 +589,13 @@ fn resuming_after_a_signal_gives_the_same_records() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn two_processes_on_one_sweep_lose_nothing_and_count_nothing_twice() {
     kill_one_of_two_processes(4..5);
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_two_processes_on_one_sweep_lose_nothing_and_count_nothing_twice() {
     kill_one_of_two_processes(0..10);
 }
@@ -619,7 +625,7 @@ fn kill_one_of_two_processes(rounds: std::ops::Range<usize>) {
         ],
     ));
     let start = |args: &[&str]| {
-        Command::new(binary())
+        crate::support::command(binary())
             .args(args)
             .current_dir(dir.path())
             .stdout(Stdio::piped())
@@ -768,6 +774,7 @@ fn an_interrupted_run_of_many_seeds_prints_a_summary() {
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "slow; CI runs it"]
 fn an_interrupted_shrink_writes_what_it_found() {
     let dir = tempfile::tempdir().unwrap();
     squall(
@@ -830,6 +837,7 @@ fn an_interrupted_check_reports_unknown() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn shards_cover_all_seeds_and_invalid_options_are_rejected() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
@@ -932,10 +940,7 @@ fn shards_cover_all_seeds_and_invalid_options_are_rejected() {
         "{shown}"
     );
     expect_exit(
-        &squall(
-            dir.path(),
-            &["sweep", "quiet.yaml", "--count", "20", "--recheck", "0%"],
-        ),
+        &squall(dir.path(), &["sweep", "quiet.yaml", "--count", "20"]),
         0,
     );
     let shown = expect_exit(
@@ -961,6 +966,7 @@ fn shards_cover_all_seeds_and_invalid_options_are_rejected() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn merged_shards_equal_an_unsharded_sweep() {
     let dir = tempfile::tempdir().unwrap();
     write(dir.path(), "quick.yaml", &quick("quick", ""));
@@ -1023,6 +1029,8 @@ fn merged_shards_equal_an_unsharded_sweep() {
             .unwrap()
             .iter_mut()
             .for_each(|f| {
+                // Each shard investigates its first failure in full, and the others as repeats.
+                f["cause"] = f["cause"]["needs"].take();
                 ["cpu_s", "rss_mb", "made", "kept"]
                     .iter()
                     .for_each(|field| _ = f.as_object_mut().unwrap().remove(*field));
@@ -1171,7 +1179,7 @@ fn canaries_run_before_a_budget_can_stop_the_sweep() {
             "expect: { violation: tickets, within_seeds: 20 }\n",
         ),
     );
-    let sweep = "sweep quick.yaml z.yaml --count 100000 --jobs 1 --recheck 0% --junit junit.xml";
+    let sweep = "sweep quick.yaml z.yaml --count 100000 --jobs 1 --junit junit.xml";
     // The first run starts whatever the budget is.
     let swept = json(dir, &format!("{sweep} --time-budget 1ms"), 0);
     assert_eq!(
@@ -1273,7 +1281,7 @@ fn a_lost_shard_stays_lost_however_often_it_is_merged() {
         json(
             dir,
             &format!(
-                "sweep quick.yaml --count 9 --jobs 1 --recheck 0% --time-budget 1ms --shard \
+                "sweep quick.yaml --count 9 --jobs 1 --time-budget 1ms --shard \
                  {i}/2 --reports parts/{i}"
             ),
             0,
@@ -1311,7 +1319,7 @@ fn different_builds_of_one_commit_are_not_merged() {
     for i in 1..=2 {
         json(
             dir,
-            &format!("sweep quick.yaml --count 2 --recheck 0% --shard {i}/2 --reports parts/{i}"),
+            &format!("sweep quick.yaml --count 2 --shard {i}/2 --reports parts/{i}"),
             0,
         );
     }
@@ -1365,7 +1373,7 @@ fn directories_are_searched_for_every_spelling_of_the_extension() {
     );
     assert!(expect_exit(&squall_line(dir, "sweep . --dry-run"), 0).contains("a\t20\t./a.yml.gz"));
     // Child processes cannot read the sweep's standard input, so it is saved first.
-    let mut piped = Command::new(binary());
+    let mut piped = crate::support::command(binary());
     piped
         .args(["sweep", "-", "--count", "1"])
         .stdin(fs::File::open(dir.join("d.txt")).unwrap())
@@ -1405,6 +1413,7 @@ fn sensitivity_keeps_scenarios_that_share_a_file_name() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn nightly_findings_are_new_ongoing_resolved_or_regressed() {
     let dir = tempfile::tempdir().unwrap();
     let bad = broken_store("store", "");
@@ -1419,8 +1428,6 @@ fn nightly_findings_are_new_ongoing_resolved_or_regressed() {
                 "4",
                 "--seeds-from",
                 commit,
-                "--recheck",
-                "0%",
             ],
         );
         expect_exit(
@@ -1435,7 +1442,7 @@ fn nightly_findings_are_new_ongoing_resolved_or_regressed() {
     assert!(night(&good, "one", 0).contains("no findings so far"));
     let table = night(&bad, "two", 1);
     assert!(
-        table.contains("new") && table.contains("issues/store-tickets-"),
+        table.contains("new") && table.contains("issues/store-no-order-"),
         "{table}"
     );
     let issue = fs::read_to_string(dir.path().join(table.lines().last().unwrap())).unwrap();
@@ -1622,6 +1629,7 @@ fn bisect_finds_the_first_failing_commit() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn saved_regressions_run_first_in_every_sweep() {
     let dir = tempfile::tempdir().unwrap();
     write(
@@ -1692,7 +1700,7 @@ fn saved_regressions_run_first_in_every_sweep() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_the_bug_of_the_readme_is_shrunk_to_two_clients_within_the_budget() {
     let dir = tempfile::tempdir().unwrap();
     expect_exit(
@@ -1816,6 +1824,7 @@ fn ambiguous_or_impossible_input_is_rejected() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_regression_with_a_planted_bug_becomes_a_canary() {
     let dir = tempfile::tempdir().unwrap();
     let source = "format: 1\nname: planted\ncluster: { nodes: 3 }\n\

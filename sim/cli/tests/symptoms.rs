@@ -13,13 +13,14 @@ fn parse(text: &str) -> Value {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_sweep_and_its_saved_runs_name_a_stale_read() {
     let project = tempfile::tempdir().unwrap();
     let dir = project.path();
     let scenario = "format: 1\nname: s\ncluster: { nodes: 3 }\nduration: 1s\n\
                     workloads: [register: { clients: 4, keys: 1, think: 50ms }]\n";
     fs::write(dir.join("s.yaml"), scenario).unwrap();
-    let sweep = "sweep s.yaml --bug stale-read --recheck 0% --seeds";
+    let sweep = "sweep s.yaml --bug stale-read --seeds";
     let shown = output(dir, &format!("{sweep} 1..3 --junit junit.xml"), 1);
     let read = |file: &str| fs::read_to_string(dir.join(file)).unwrap();
     let saved = |file: &str| read(&format!("reports/latest/s/2/{file}"));
@@ -39,7 +40,9 @@ fn a_sweep_and_its_saved_runs_name_a_stale_read() {
         "{report}"
     );
     assert!(saved("report.html").contains("<strong>Stale read: "));
-    assert!(read("junit.xml").contains("message=\"linearizable/no-order: stale read\""));
+    assert!(
+        read("junit.xml").contains("message=\"linearizable/no-order: stale read; needs no fault\"")
+    );
 
     let merged = parse(&output(dir, "merge reports/latest --json", 1));
     let group = &merged["fingerprints"][0];

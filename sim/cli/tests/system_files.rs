@@ -187,6 +187,7 @@ mod supervised {
     const SAVED: &str = "reports/latest/small/0";
 
     #[test]
+    #[ignore = "slow; CI runs it"]
     fn only_the_option_starts_a_binary() {
         let project = Project::new("", "faults: [{ at: 2s, kill: { target: leader } }]\n");
         let parts = ["VALID", "replicas-equal", "leader-changed", "node-ready 4"];
@@ -215,7 +216,7 @@ mod supervised {
             format!("sweep {SAVED}/plan.yaml"),
             "replay run.zip".to_string(),
         ] {
-            let mut command = Command::new(binary());
+            let mut command = crate::support::command(binary());
             for name in ["SYSTEM", "SQUALL_SYSTEM", "SQUALL_SYSTEM_FILE"] {
                 command.env(name, "node.yaml");
             }
@@ -241,6 +242,7 @@ mod supervised {
     }
 
     #[test]
+    #[ignore = "slow; CI runs it"]
     fn the_workers_of_a_sweep_run_the_binaries() {
         let project = Project::new("", "sometimes: [node-ready]\n");
         let line = "sweep small.yaml --count 2 --jobs 1 --recheck 100% --strict --system node.yaml";
@@ -262,6 +264,7 @@ mod supervised {
     }
 
     #[test]
+    #[ignore = "slow; CI runs it"]
     fn a_node_that_cannot_start_ends_the_run_with_its_output() {
         let project = Project::new("", "");
         let line = "run small.yaml --system node.yaml";
@@ -277,6 +280,7 @@ mod supervised {
     }
 
     #[test]
+    #[ignore = "slow; CI runs it"]
     fn admin_and_membership_faults_use_the_api() {
         let faults = "faults:\n  - { at: 1s, compact: { keep: 0 } }\n  \
             - { at: 1200ms, transfer-leader: {} }\n  \
@@ -295,7 +299,7 @@ mod supervised {
     }
 
     #[test]
-    #[ignore = "exhaustive; CI runs it"]
+    #[ignore = "slow; CI runs it"]
     fn an_upgrade_survives_saving_shrinking_and_replaying() {
         let faults = "faults:\n  - { at: 500ms, pause: { target: n1, for: 100ms } }\n  \
             - { at: 1s, rolling-restart: { upgrade: true, grace: 0.1s, down: 0.1s, gap: 0.1s } }\n";

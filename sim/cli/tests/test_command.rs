@@ -28,7 +28,7 @@ fn unusable_commands_are_rejected_with_the_fix() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn missing_syncs_are_found_and_replayed() {
     let dir = tempdir().unwrap();
     let source = root().join(".ci/programs/test-command/store.c");
@@ -79,7 +79,7 @@ fn missing_syncs_are_found_and_replayed() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn the_project_is_a_private_copy() {
     let dir = tempdir().unwrap();
     fs::create_dir_all(dir.path().join("a/b")).unwrap();
@@ -124,7 +124,7 @@ fn the_project_is_a_private_copy() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn only_an_explored_command_passes() {
     let dir = tempdir().unwrap();
     for (option, script, code, text) in [
@@ -173,7 +173,7 @@ fn only_an_explored_command_passes() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_run_without_workloads_needs_a_passing_check() {
     let dir = tempdir().unwrap();
     fs::write(

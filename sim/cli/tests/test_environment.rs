@@ -34,9 +34,7 @@ impl Project {
             .args(["-ec", &format!("{FUNCTIONS}{script}")])
             .current_dir(&self.0);
         shell.env("SOURCES", root().join("sim/cli/tests/test_environment"));
-        shell
-            .env("SQUALL_BINARY", binary())
-            .env("SQUALL_CAUSES", "0");
+        shell.env("SQUALL_BINARY", binary());
         let output = expect_exit(&shell.output().unwrap(), code);
         assert!(output.contains(text), "no {text:?} in:\n{output}");
         output
@@ -94,7 +92,6 @@ fn the_exit_code_decides_and_the_runner_supplies_the_title() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
 fn variables_reach_the_test_and_secrets_reach_no_file() {
     let project = Project::new(":");
     project.write(
@@ -168,7 +165,7 @@ fn only_goroutines_that_wait_for_each_other_are_a_deadlock() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_panic_counts_only_if_it_is_a_bug_that_nothing_receives() {
     let project = Project::new(
         "cp $SOURCES/panics.rs.in panics.rs && rustc --edition 2021 -g --test panics.rs",
@@ -206,7 +203,7 @@ fn a_passing_test_may_raise_an_exception_on_purpose() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn an_endless_loop_is_a_violation_unless_it_may_be_a_long_start_or_test() {
     let project = Project::new("cc -g -o loops $SOURCES/loops.c");
     let (server, limit) = ("ready: ready", "export SQUALL_WATCHDOG=0.5;");

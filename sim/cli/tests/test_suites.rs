@@ -119,7 +119,7 @@ fn with_failure(dir: &TempDir, row: &Value, command: &str, code: i32) -> String 
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn each_rust_test_has_its_own_result() {
     let outside = tempfile::NamedTempFile::new().unwrap();
     let dir = project(
@@ -194,7 +194,7 @@ fn go_tests_are_found_behind_make_and_run_with_the_race_detector() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn an_excused_failure_or_a_new_panic_prevents_a_pass() {
     let outside = tempfile::NamedTempFile::new().unwrap();
     let build = format!(

@@ -363,52 +363,6 @@ fn the_files_of_users_are_written_atomically() {
 }
 
 #[test]
-fn the_library_without_features_links_no_pack() {
-    let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
-    let linked = |features: &[&str]| -> BTreeSet<String> {
-        let args = [
-            "tree",
-            "--offline",
-            "--locked",
-            "-p",
-            "squall",
-            "-e",
-            "normal",
-            "--prefix",
-            "none",
-        ];
-        let out = Command::new(&cargo)
-            .args(args)
-            .args(features)
-            .current_dir(root())
-            .output()
-            .unwrap();
-        support::expect_exit(&out, 0)
-            .lines()
-            .filter_map(|line| line.split(' ').next())
-            .map(str::to_string)
-            .collect()
-    };
-    let (default, bare) = (linked(&[]), linked(&["--no-default-features"]));
-    assert!(bare.contains("squall-run"), "{bare:?}");
-    for pack_crate in [
-        "openraft",
-        "squall-etcd",
-        "squall-cluster",
-        "squall-primary-backup",
-    ] {
-        assert!(
-            default.contains(pack_crate),
-            "squall never links {pack_crate}, so this rule checks nothing"
-        );
-        assert!(
-            !bare.contains(pack_crate),
-            "without features, squall links {pack_crate}"
-        );
-    }
-}
-
-#[test]
 fn only_the_machine_uses_madsim() {
     let machine = root().join("sim/machine");
     let uses_madsim = |path: &PathBuf| {

@@ -41,6 +41,7 @@ fn trials(project: &Project) -> (String, Vec<String>) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_follower_that_is_left_out_is_a_violation() {
     let (project, scenario) = (project(), [LOAD, PARTITION].concat());
     configure(&project, "left-out", 3, "", &scenario);
@@ -99,7 +100,7 @@ fn every_run_of_a_swarm_of_commands_tests_a_loss() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn only_a_loss_that_a_healthy_cluster_survives_counts() {
     let project = project();
     let stated = "liveness: { within: 10s }\n";
@@ -128,12 +129,12 @@ fn only_a_loss_that_a_healthy_cluster_survives_counts() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn the_search_finds_a_graceful_restart_that_drops_a_request() {
     let project = project();
     let scenario = "workloads: [register: { clients: 1, keys: 1, mix: { write: 1 } }]\n\
         swarm: { chains: [deploy] }\ncheckers: [never]\n";
-    let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1 --recheck 0%";
+    let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1";
     let guarantee = "guarantees: { graceful_restarts: true }";
     configure(&project, "exits", 1, guarantee, "");
     project.scenario(30, &["cluster: { nodes: 1 }\n", scenario]);

@@ -42,7 +42,7 @@ fn a_failed_write_changes_no_file() {
     let dir = tempdir().unwrap();
     let dir = dir.path();
     fs::write(dir.join("quick.yaml"), quick("quick", "")).unwrap();
-    expect(dir, "sweep quick.yaml --count 1 --recheck 0%", 0);
+    expect(dir, "sweep quick.yaml --count 1", 0);
     expect(dir, "night add", 0);
     expect(dir, "night page", 0);
     expect(dir, &mark("first"), 0);
@@ -97,7 +97,7 @@ fn a_report_can_go_to_a_stream() {
     let dir = tempdir().unwrap();
     let dir = dir.path();
     fs::write(dir.join("quick.yaml"), quick("quick", "")).unwrap();
-    expect(dir, "sweep quick.yaml --count 1 --recheck 0%", 0);
+    expect(dir, "sweep quick.yaml --count 1", 0);
     expect(dir, "night add", 0);
     for script in [
         "\"$0\" night page --out /dev/stdout",
@@ -114,7 +114,7 @@ fn a_resumed_sweep_writes_the_original_reports() {
     let dir = tempdir().unwrap();
     let dir = dir.path();
     fs::write(dir.join("quick.yaml"), quick("quick", "")).unwrap();
-    let options = "--count 2 --jobs 1 --time-budget 1ms --recheck 0% --junit j.xml --json";
+    let options = "--count 2 --jobs 1 --time-budget 1ms --junit j.xml --json";
     expect(dir, &format!("sweep quick.yaml {options}"), 0);
     let first = read(dir, "j.xml");
     assert!(expect(dir, "sweep --resume --time-budget 1h", 0).starts_with('{'));
@@ -128,11 +128,12 @@ fn a_resumed_sweep_writes_the_original_reports() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn an_incomplete_night_is_not_clean_and_resolves_nothing() {
     let dir = tempdir().unwrap();
     let dir = dir.path();
     let sweep = |options: &str, code| {
-        expect(dir, &format!("sweep s.yaml --recheck 0% {options}"), code);
+        expect(dir, &format!("sweep s.yaml {options}"), code);
     };
     fs::write(dir.join("s.yaml"), broken_store("s", "")).unwrap();
     sweep("--count 1", 1);

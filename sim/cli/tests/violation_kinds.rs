@@ -72,11 +72,13 @@ fn failing_plan() -> String {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn sweeps_nights_and_known_failures_may_use_former_names() {
     let project = tempfile::tempdir().unwrap();
     let dir = project.path();
     fs::write(dir.join("plan.yaml"), failing_plan()).unwrap();
-    command(dir, "sweep plan.yaml --recheck 0%", 1);
+    // The releases that wrote the former names found no causes.
+    command(dir, "sweep plan.yaml --cause-share 0%", 1);
     for file in files_below(&dir.join("reports/runs")) {
         let before = read(&file);
         use_former_name(&file);
@@ -98,11 +100,7 @@ fn sweeps_nights_and_known_failures_may_use_former_names() {
     use_former_name(&dir.join("nights.jsonl"));
     let mark = format!("night mark-known watch/{FORMER} --link T-1 --until 2999-01-01");
     command(dir, &format!("{mark} --history nights.jsonl"), 0);
-    command(
-        dir,
-        "sweep plan.yaml --recheck 0% --known-failures nights.jsonl",
-        0,
-    );
+    command(dir, "sweep plan.yaml --known-failures nights.jsonl", 0);
     assert!(command(dir, "night add reports", 0).contains("ongoing"));
 }
 
@@ -120,6 +118,7 @@ fn a_regression_may_use_a_former_name() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn output_for_programs_has_former_names_next_to_current_ones() {
     let project = tempfile::tempdir().unwrap();
     let dir = project.path();
@@ -129,7 +128,7 @@ fn output_for_programs_has_former_names_next_to_current_ones() {
     let file = |path: &str| json(read(dir.join(path)));
     let [former, current] = [FORMER, CURRENT].map(|kind| format!("watch/{kind}"));
 
-    let sweep = json(output("sweep plan.yaml --recheck 0% --json"));
+    let sweep = json(output("sweep plan.yaml --json"));
     assert_eq!(sweep["broken"][0]["kind"], former);
     assert_eq!(sweep["violations"][0]["kind"], current);
     let record = file("reports/latest/records.jsonl");
@@ -157,9 +156,10 @@ fn output_for_programs_has_former_names_next_to_current_ones() {
         assert_eq!(object["kind"], FORMER);
         assert_eq!(object["standard_kind"], CURRENT);
     }
-    for command in [&check, "merge reports/latest --reports merged"] {
+    let merge = "merge reports/latest --reports merged";
+    for (command, cause) in [(&*check, ""), (merge, "; needs no fault")] {
         let xml = output(&format!("{command} --format junit"));
-        let attributes = format!("message=\"{current}\" type=\"{former}\"");
+        let attributes = format!("message=\"{current}{cause}\" type=\"{former}\"");
         assert!(xml.contains(&attributes), "{xml}");
     }
 }
@@ -169,11 +169,7 @@ fn a_missed_canary_keeps_its_junit_type() {
     let project = tempfile::tempdir().unwrap();
     let plan = failing_plan() + "expect: { violation: raft, within_seeds: 1 }\n";
     fs::write(project.path().join("plan.yaml"), plan).unwrap();
-    let xml = command(
-        project.path(),
-        "sweep plan.yaml --recheck 0% --format junit",
-        1,
-    );
+    let xml = command(project.path(), "sweep plan.yaml --format junit", 1);
     assert!(xml.contains("type=\"mute-canary\""), "{xml}");
 }
 
@@ -191,6 +187,7 @@ fn a_reworded_error_keeps_the_fingerprint_of_release_eedefd9c() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn only_adapters_use_the_untyped_forms_of_findings() {
     const UNTYPED: [&str; 9] = [
         "Incident::of(",

@@ -59,6 +59,7 @@ impl Project {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn clones_start_no_client_and_have_the_digests_of_runs_from_scratch() {
     let scenario = "workloads: [register: { clients: 2, keys: 2, think: 30ms }]\n\
         clients: { timeout: 300ms }\nwarm_up: { clients: 3, writes: 3, workload: { register: {} } }";
@@ -147,7 +148,7 @@ fn probes_are_cached_until_a_file_that_they_read_changes() {
     let project = Project::new(HTTP, scenario);
     let cache = project.0.path().join("cache");
     let plan = |setting: &str| {
-        let mut command = Command::new(binary());
+        let mut command = crate::support::command(binary());
         std::os::unix::process::CommandExt::arg0(&mut command, "squall");
         command.args(["plan", "s.yaml", "--system", "system.yaml"]);
         command

@@ -52,6 +52,7 @@ fn a_lost_write_is_reported_with_its_experiments() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_restart_does_not_hide_one_failed_execution() {
     let project = project();
     let first = "{ at: 50ms, kill: { target: n1, restart_after: 10ms } }";
@@ -66,6 +67,7 @@ fn a_restart_does_not_hide_one_failed_execution() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_pass_states_that_unseen_restarts_only_broke_logins() {
     let (project, script) = (project(), "export GREET=1; sleep 0.4; s PUT $k; s GET $k");
     for (mode, responses, code) in [("forget", 1, 0), ("forget", 2, INVALID), ("good", 2, 0)] {
@@ -80,6 +82,7 @@ fn a_pass_states_that_unseen_restarts_only_broke_logins() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn experiments_continue_from_a_pause_and_agree_with_reruns() {
     let project = project();
     project.write("shared/counted", "x", 0o644);
@@ -97,7 +100,7 @@ fn experiments_continue_from_a_pause_and_agree_with_reruns() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn experiments_find_the_cause_of_a_failure() {
     let project = project();
     let (patient, none) = (&*retrying(READ_BACK), ("", ""));
@@ -195,7 +198,7 @@ fn experiments_find_the_cause_of_a_failure() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn the_words_of_a_failure_never_change_the_verdict() {
     const OUTAGE_WORDS: [&str; 4] = ["timeout", "connection refused", "EOF", "expected"];
     const WORDS: [&str; 12] = [
@@ -236,7 +239,7 @@ fn the_words_of_a_failure_never_change_the_verdict() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn every_command_reaches_the_same_verdict() {
     let project = project();
     set_up(&project, "forget", RESTART, &retrying(READ_BACK), ("", ""));

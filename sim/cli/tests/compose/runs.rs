@@ -45,7 +45,7 @@ const PRIVATE: [(&str, &str); 3] = [
 ];
 
 fn squall(dir: &Path, line: &str) -> Output {
-    let mut command = Command::new(binary());
+    let mut command = crate::support::command(binary());
     command
         .env("SQUALL_IMAGE_CACHE", dir.join("cache"))
         .current_dir(dir);

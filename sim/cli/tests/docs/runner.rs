@@ -101,30 +101,34 @@ fn section(name: &str, text: &str) -> String {
 /// fixed sample of pages if it is not set.
 #[test]
 fn commands_behave_as_documented() {
-    run_pages(&std::env::var("SQUALL_DOCS").unwrap_or_else(|_| {
-        "docs/install.md,docs/library/in-process.md,docs/reference/".to_string()
-    }));
+    run_pages(
+        &std::env::var("SQUALL_DOCS").unwrap_or_else(|_| "/README.md,/docs/install.md".to_string()),
+    );
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_set_of_commands_behaves_as_documented() {
     run_pages("");
 }
 
 /// Runs the commands of each page whose path contains one of the comma-separated substrings in
-/// `filter`.
+/// `filter`. One that starts with a slash must be the whole path.
 fn run_pages(filter: &str) {
     let mut pages = Repository::checkout().manual();
     pages.retain(|page| !steps(page).is_empty());
     let parts: Vec<&str> = filter.split(',').collect();
+    let is_selected = |page: &Page, part: &str| match part.strip_prefix('/') {
+        Some(path) => page.path == path,
+        None => page.path.contains(part),
+    };
     for part in &parts {
         assert!(
-            pages.iter().any(|page| page.path.contains(part)),
+            pages.iter().any(|page| is_selected(page, part)),
             "no page with commands matches SQUALL_DOCS={part}"
         );
     }
-    pages.retain(|page| parts.iter().any(|part| page.path.contains(part)));
+    pages.retain(|page| parts.iter().any(|part| is_selected(page, part)));
 
     let problems = in_parallel(&pages, |page| {
         run_page(page, Shell::with_squall(), PAGE_TIMEOUT)

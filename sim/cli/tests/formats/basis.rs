@@ -20,13 +20,14 @@ fn tested_by(script: &str) -> Project {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_test_that_fails_in_every_outage_has_checked_only_recovery() {
     let project = tested_by("sleep 0.6; s PUT");
     let summary = "none passed across a fault, so only recovery was checked; an outage explained";
     let single =
         format!("tests       {summary} 1 failure\n            a: 1 explained, such as: a ");
     project.expect(RUN, 0, &[&single]);
-    let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1 --recheck 0%";
+    let sweep = "sweep s.yaml --system system.yaml --count 2 --jobs 1";
     let total = format!("{summary} 2 failures (2 valid runs)\n  a: 2 explained, such as in seed 0");
     for line in [sweep, "merge reports/latest"] {
         project.expect(line, 0, &[&total]);

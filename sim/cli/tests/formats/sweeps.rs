@@ -251,11 +251,7 @@ fn a_range_of_seeds_prints_the_records_of_a_sweep() {
     );
     fs::write(dir.path().join("s.yaml"), search).unwrap();
     let printed = stdout(dir.path(), "run s.yaml --seeds 0..2 --jobs 1 --json", 0);
-    stdout(
-        dir.path(),
-        "sweep s.yaml --seeds 0..2 --jobs 1 --recheck 0%",
-        0,
-    );
+    stdout(dir.path(), "sweep s.yaml --seeds 0..2 --jobs 1", 0);
     let stored = fs::read_to_string(dir.path().join("reports/latest/records.jsonl")).unwrap();
     let records = stable_records(&stored);
     assert_eq!(stable_records(&printed), records);
@@ -281,7 +277,7 @@ fn a_stored_sweep_still_names_its_system() {
     let dir = dir.path();
     fs::write(dir.join("s.yaml"), broken_store("s", "")).unwrap();
     for line in [
-        "sweep s.yaml --seeds 0..1 --recheck 0%",
+        "sweep s.yaml --seeds 0..1",
         "sweep --resume reports/latest",
         "merge reports/latest",
     ] {
@@ -295,5 +291,8 @@ fn a_stored_sweep_still_names_its_system() {
     );
     let draft = fs::read_to_string(&files_below(&dir.join("issues"))[0]).unwrap();
     let title = draft.lines().next().unwrap().replace('\\', "");
-    assert_eq!(title, format!("# tickets/no-order in s{on}"));
+    assert_eq!(
+        title,
+        format!("# tickets/no-order in s{on}: needs a slow or unreachable node")
+    );
 }

@@ -66,11 +66,17 @@ fn seeds(records: &[Value]) -> Vec<&str> {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn run_and_sweep_select_the_same_seeds_and_write_the_same_records() {
     let dir = Scenarios::new();
     let both = |options: &str, code| {
-        dir.expect(&format!("sweep {options} --jobs 1 --recheck 0%"), code);
-        let swept = dir.swept();
+        dir.expect(&format!("sweep {options} --jobs 1"), code);
+        let mut swept = dir.swept();
+        for record in &mut swept {
+            // Only a sweep looks for the cause of a failure.
+            let cause = record.as_object_mut().unwrap().remove("cause");
+            assert_eq!(cause.is_some(), code == 1, "{options}");
+        }
         let (printed, _) = dir.expect(&format!("run {options} --json"), code);
         assert_eq!(records(&printed), swept, "{options}");
         swept
@@ -102,6 +108,7 @@ fn run_stops_at_the_same_seed_with_any_number_of_jobs_and_saves_only_that() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn known_failures_do_not_stop_a_range_and_excuse_one_seed_only_on_request() {
     let dir = Scenarios::new();
     dir.write_known("known-failures.yaml", "tickets");
@@ -118,6 +125,7 @@ fn known_failures_do_not_stop_a_range_and_excuse_one_seed_only_on_request() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn recheck_takes_an_optional_percentage() {
     let dir = Scenarios::new();
     for command in ["run", "run --count 1", "sweep --count 1"] {
@@ -162,7 +170,7 @@ fn a_resumed_sweep_keeps_its_limits() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn shrinking_gives_the_same_plan_in_workers() {
     let dir = Scenarios::new();
     dir.expect("run broken.yaml", 1);
@@ -179,7 +187,7 @@ fn shrinking_gives_the_same_plan_in_workers() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn test_has_the_options_of_a_sweep() {
     let dir = Scenarios::new();

@@ -24,6 +24,7 @@ fn init(site: &Site, args: &str) -> std::process::Output {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn the_committed_workflow_is_up_to_date() {
     let (root, out) = (
         Path::new(env!("CARGO_MANIFEST_DIR")).join("../.."),

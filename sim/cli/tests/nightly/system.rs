@@ -94,13 +94,13 @@ fn check(scheduler: &str) {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn pods_get_the_files_of_a_system_and_install_it() {
     check("kubernetes");
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_every_scheduler_runs_a_system_file() {
     for scheduler in SCHEDULERS {
         check(scheduler);
@@ -111,7 +111,7 @@ fn full_every_scheduler_runs_a_system_file() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_a_replaced_pod_resumes_with_the_system_file() {
     let site = project();
     assert_eq!(run(&site, "kubernetes", &[]).exit, 0);
@@ -178,6 +178,7 @@ fn a_compiled_server_that_git_does_not_track_needs_an_install_command() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_cached_history_does_not_replace_committed_marks() {
     let site = Site::new(Program::Installed);
     let mark = |link: &str| {

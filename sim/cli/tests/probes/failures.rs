@@ -15,7 +15,7 @@ fn project(system: &str) -> Project {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_size_that_stops_later_writes_is_a_finding_until_a_limit_is_declared() {
     let keys = "workload_options: { register: { keys: 1 } }";
     let project = project(&format!("args: [jams]\n{keys}"));
@@ -30,7 +30,7 @@ fn a_size_that_stops_later_writes_is_a_finding_until_a_limit_is_declared() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn every_command_reports_a_failed_probe_once() {
     let project = project("args: [jams]\nworkload_options: { register: { keys: 1 } }");
     let parts = ["large values fail", "INVALID  s (seed probe-value-size"];
@@ -49,7 +49,7 @@ fn every_command_reports_a_failed_probe_once() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_service_with_a_few_small_slots_must_declare_them() {
     let parts = [
         "24 keys break the service",
@@ -62,14 +62,14 @@ fn a_service_with_a_few_small_slots_must_declare_them() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_crash_after_a_restart_fails_a_scenario_that_has_no_restart() {
     let project = Project::new("args: [exits-again]", &format!("{AUTO}\nduration: 1s"));
     project.expect("sweep s.yaml --count 1", 1, &["seed probe-calibration-"]);
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_failed_probe_detects_a_bug_and_catches_a_canary() {
     let project = project(
         "args: ['{param.bug}']\nparams: { bug: [none, jams] }\n\

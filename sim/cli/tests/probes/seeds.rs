@@ -161,7 +161,7 @@ fn seeds_keep_their_plans() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_many_seeds_keep_their_plans() {
     compare("seeds.full.digests", |case| case.seeds.1);
 }

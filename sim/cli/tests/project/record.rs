@@ -67,6 +67,7 @@ fn request_templates_reach_a_real_server() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_client_program_gets_the_real_address() {
     let (nodes, _) = SYSTEM.split_once("protocol:").unwrap();
     let client = "protocol: json-lines\n\

@@ -4,7 +4,7 @@ use crate::empty_runs::Project;
 use std::fs;
 
 const VERIFY: &str = "verify bug.yaml --count 5 --jobs 1 --budget 1h --system system.yaml";
-const SWEEP: &str = "sweep bug.yaml --recheck 0% --system system.yaml";
+const SWEEP: &str = "sweep bug.yaml --system system.yaml";
 
 /// The arguments of the program that has the bug, and of three edits that keep it.
 const ORIGINAL: &str = "8, 0, 0, 0";

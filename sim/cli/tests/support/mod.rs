@@ -11,7 +11,7 @@ use squall_scenario::{Diagnostics, Scenario, Vocabulary};
 use std::{
     path::{Path, PathBuf},
     process::{Command, Output},
-    sync::{Arc, LazyLock, Mutex},
+    sync::{Arc, Mutex},
 };
 
 /// Returns the top directory of the repository.
@@ -87,14 +87,10 @@ pub fn parse(name: &str, text: &str) -> Result<Scenario, Diagnostics> {
     })
 }
 
-/// Returns the `squall` that was built with the tests, unless `SQUALL_UNDER_TEST` names another.
-/// The other programs and `examples/` must be beside it.
+/// Returns the `squall` that was built with the tests. The other programs and `examples/` must be
+/// beside it.
 pub fn binary() -> &'static Path {
-    static BINARY: LazyLock<PathBuf> = LazyLock::new(|| {
-        let chosen = std::env::var_os("SQUALL_UNDER_TEST");
-        chosen.map_or(env!("CARGO_BIN_EXE_squall").into(), PathBuf::from)
-    });
-    &BINARY
+    Path::new(env!("CARGO_BIN_EXE_squall"))
 }
 
 /// Returns the path of the `misbehaving` example, and builds it if it is missing. Plain `cargo
@@ -103,9 +99,15 @@ pub fn misbehaving() -> PathBuf {
     let built = binary().parent().unwrap().join("examples/misbehaving");
     if !built.exists() {
         let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
+        let profile = binary()
+            .parent()
+            .and_then(Path::file_name)
+            .unwrap()
+            .to_string_lossy();
         let mut building = Command::new(cargo);
         building
             .args(["build", "--locked", "--example", "misbehaving"])
+            .args((profile != "debug").then(|| format!("--profile={profile}")))
             .current_dir(env!("CARGO_MANIFEST_DIR"));
         assert!(building.status().unwrap().success());
     }
@@ -126,19 +128,27 @@ pub fn squall(dir: &Path, args: &[&str]) -> Output {
 }
 
 pub fn run(binary: &Path, dir: &Path, args: &[&str]) -> Output {
-    let mut command = Command::new(binary);
+    let mut command = command(binary);
     if binary == self::binary() {
         // Printed commands then start with `squall`, as they do for an installed program.
         std::os::unix::process::CommandExt::arg0(&mut command, "squall");
     }
-    // On GitHub Actions, these variables would change the output.
-    ["GITHUB_ACTIONS", "GITHUB_STEP_SUMMARY"]
-        .iter()
-        .for_each(|name| _ = command.env_remove(name));
-    // The experiments on a failure cost dozens of runs, so a test must enable them.
-    let has_causes = args.contains(&"--cause-share");
-    command.env("SQUALL_CAUSES", if has_causes { "1" } else { "0" });
     command.args(args).current_dir(dir).output().unwrap()
+}
+
+/// Returns a command in which Squall has the defaults that users get, and a cache outside the home
+/// directory. A costly test opts out with a flag, such as `--cause-share 0%`.
+pub fn command(program: impl AsRef<std::ffi::OsStr>) -> Command {
+    let mut command = Command::new(program);
+    command.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
+    command
+        .env_remove("SQUALL_CAUSES")
+        .env_remove("SQUALL_CACHE");
+    // On GitHub Actions, these variables would change the output.
+    command
+        .env_remove("GITHUB_ACTIONS")
+        .env_remove("GITHUB_STEP_SUMMARY");
+    command
 }
 
 pub fn text(bytes: &[u8]) -> String {

@@ -53,6 +53,7 @@ fn write_tree(root: &Path) {
 
 /// The native run comes second, so it also shows that no change has reached the host.
 #[test]
+#[ignore = "slow; CI runs it"]
 fn changes_to_existing_files_match_linux() {
     let count: u32 = std::env::var("SQUALL_TREES").map_or(60, |it| it.parse().unwrap());
     let dir = tempfile::tempdir().unwrap();

@@ -122,6 +122,7 @@ fn calibration_after_getcpu_ends_at_once() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn empty_loop_is_diagnosed() {
     let abort = abort_of(program("isolation", "loop_forever"));
     assert_eq!(abort.kind, AbortKind::NoProgress);
@@ -132,6 +133,7 @@ fn empty_loop_is_diagnosed() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn counting_loop_is_diagnosed() {
     if child_argument().is_none() {
         let mut child = command("spinning::counting_loop_is_diagnosed", "");

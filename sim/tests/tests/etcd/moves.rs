@@ -99,12 +99,13 @@ async fn value(addr: SocketAddr, key: &str, revision: i64) -> Option<String> {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn moving_a_shard_under_writes_loses_nothing() {
     move_under_writes(1);
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn full_moving_a_shard_under_writes_loses_nothing() {
     move_under_writes(5);
 }
@@ -232,6 +233,7 @@ async fn slots_and_leaders(addr: SocketAddr) -> (Vec<usize>, Vec<u64>) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn rebalances_slots_and_leaders_after_a_member_is_removed() {
     for seed in 0..4 {
         on_shards(seed, true, SHARDS, move |cluster| async move {

@@ -118,6 +118,7 @@ async fn assert_keys_and_groups(addrs: Vec<SocketAddr>, keys: u32) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn every_node_serves_all_shards_before_and_after_a_power_loss() {
     const KEYS: u32 = 40;
     for seed in 0..3 {

@@ -42,13 +42,14 @@ fn a_member_catches_up_on_large_entries() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_member_installs_a_large_snapshot() {
     let history = valid_history(SNAPSHOT, 0);
     assert_eq!(count(&history, Event::SnapshotInstalled, 6..15), 1);
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn members_catch_up_at_other_rates() {
     for rate in ["1Mbit/s", "4Mbit/s", "8Mbit/s"] {
         for (source, seed) in [ENTRIES, SNAPSHOT]
@@ -99,6 +100,7 @@ faults:
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn a_large_shard_moves() {
     let source = "
 format: 1

@@ -127,7 +127,7 @@ fn concurrent_tests_do_not_see_repeated_restarts() {
 }
 
 #[test]
-#[ignore = "exhaustive; CI runs it"]
+#[ignore = "slow; CI runs it"]
 fn a_trial_hides_a_fault_or_loses_a_request_or_only_its_reply() {
     let counter = Counter::new();
     let keys = format!("{ONE_CLIENT}\nfaults: [{{ at: 1s, kill: {{ target: n1 }} }}]");

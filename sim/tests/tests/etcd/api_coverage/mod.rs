@@ -98,6 +98,7 @@ fn with_evidence(name: String) -> (String, bool) {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn workloads_call_every_method() {
     assert_section(
         "Methods",
@@ -108,6 +109,7 @@ fn workloads_call_every_method() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn workloads_set_every_request_field() {
     let mut names = Vec::new();
     for field in fields(Direction::Request, |_| true) {
@@ -124,6 +126,7 @@ fn workloads_set_every_request_field() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn checkers_notice_each_ignored_kv_request_field() {
     let fields = fields(Direction::Request, |method| {
         method.parent_service().name() == "KV"
@@ -142,6 +145,7 @@ fn checkers_notice_each_ignored_kv_request_field() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
 fn checkers_notice_each_wrong_response_field() {
     let fields = fields(Direction::Response, |_| true);
     let evidence = |field: &FieldDescriptor| is_noticed(Direction::Response, field, corrupt);
