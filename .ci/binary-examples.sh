@@ -59,7 +59,7 @@ check_finding() {
   expect_failure "$checker/"
   cat "$work/output"
   if [ -n "${SQUALL_WRITE_PLANS:-}" ]; then
-    run=$(awk -v failure="^FAIL  .*$checker/" '$0 ~ failure { found = 1 } found && $2 == "replay" { print $NF; exit }' "$work/output")
+    run=$(saved_run "$checker/")
     squall shrink "$run" --system "$system" --budget "${SQUALL_SHRINK_BUDGET:-60s}" --out "$root/docs/findings/$plan"
   fi
 

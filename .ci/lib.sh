@@ -12,8 +12,9 @@ unset RUSTFLAGS CARGO_ENCODED_RUSTFLAGS RUSTDOCFLAGS CARGO_BUILD_RUSTFLAGS
 # Every workspace shares one target directory and omits debug info, as the root does.
 # Nothing is edited and rebuilt here, so incremental state would be wasted.
 export CARGO_TARGET_DIR=$root/target CARGO_INCREMENTAL=0 CARGO_PROFILE_DEV_DEBUG=false CARGO_TERM_COLOR=never
-# No stage may use probe runs that were cached outside it.
-export SQUALL_CACHE=0
+# Squall runs with its defaults. Each stage has its own cache of probe runs and images, and other tools keep theirs.
+unset SQUALL_CACHE SQUALL_CAUSES
+export GOCACHE=${GOCACHE:-$tools/go-cache} PIP_CACHE_DIR=${PIP_CACHE_DIR:-$tools/pip-cache} XDG_CACHE_HOME=$work/cache
 
 fail() {
   echo "error: $*" >&2
@@ -44,6 +45,11 @@ expect_failure() {
   grep -qE -- "^FAIL  (.*, )?$1" "$work/output" || { cat "$work/output"; fail "no bug has the fingerprint $1"; }
 }
 
+# saved_run FINGERPRINT: prints the saved run that the last sweep lists for it, as opposed to its reduced run in `cause`.
+saved_run() {
+  awk -v failure="^FAIL  .*$1" '$0 ~ failure { found = 1 } found && $2 == "replay" && $NF !~ /\/cause$/ { print $NF; exit }' "$work/output"
+}
+
 # Runs a command with an empty RUSTFLAGS, so that cargo builds as it does for production.
 without_flags() {
   RUSTFLAGS='' "$@"
@@ -54,8 +60,6 @@ build_release() {
   cargo build --release --locked
   squall=$work/bin/squall
   install -D target/release/squall "$squall"
-  # Finding a cause takes up to a minute for each failure. The stage `test-command` turns it back on.
-  export SQUALL_CAUSES=0
 }
 
 # Builds the release server and sets $node to a copy of squall-node, with squall-ctl next to it.

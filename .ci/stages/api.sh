@@ -4,7 +4,9 @@
 source "$(dirname "$0")/../lib.sh"
 
 # rustdoc's lints apply to JSON as they do to HTML.
-RUSTDOC=$root/.ci/api/rustdoc-json RUSTDOCFLAGS="--cfg madsim -D warnings" \
+# These are the variables that `cargo clippy` sets, so the crates that it has checked are not checked again.
+RUSTC_WORKSPACE_WRAPPER=$(rustc --print sysroot)/bin/clippy-driver CLIPPY_ARGS=-D__CLIPPY_HACKERY__warnings__CLIPPY_HACKERY__ \
+  RUSTDOC=$root/.ci/api/rustdoc-json RUSTDOCFLAGS="--cfg madsim -D warnings" \
   cargo doc --workspace --lib --no-deps --locked --keep-going --features squall/binary,squall/tonic
 
 export PYTHONDONTWRITEBYTECODE=1

@@ -7,6 +7,7 @@ build_release
 PATH=$(dirname "$squall"):$PATH
 squall bench simulator
 squall bench checker
+squall bench checker --differential 50000
 
 # The comparison scripts, each with its smallest workload.
 .ci/in-turns 'squall run scenarios/smoke/first.yaml >/dev/null' 'squall run scenarios/smoke/first.yaml >/dev/null'

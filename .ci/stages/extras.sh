@@ -1,9 +1,12 @@
 #!/usr/bin/env bash
-# Clippy without warnings for the feature `compare` and the fuzz target, which no other stage compiles.
+# Clippy without warnings for each feature with only its own dependencies and for the fuzz target.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-cargo clippy --workspace --all-targets --features squall/compare --locked -- -D warnings
+cargo clippy --workspace --all-targets --features squall/compare,xtask/protogen --locked -- -D warnings
+for feature in '' harness cluster cli; do
+  cargo clippy --package squall --no-default-features --features "$feature" --locked -- -D warnings
+done
 
 # The fuzz target is a separate workspace. This gives it the same versions of dependencies.
 cp Cargo.lock sim/scenario/fuzz

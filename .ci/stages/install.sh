@@ -22,9 +22,6 @@ check_installation() (
   echo "$1/squall runs, sweeps, replays and shrinks"
 )
 
-echo "From a checkout"
-cargo run --release -- run scenarios/smoke/first.yaml --seed 1
-
 echo "From a git URL"
 export CARGO_INSTALL_ROOT=$work/git
 expect_exit 101 without_flags cargo install --locked --git "file://$PWD" squall

@@ -11,7 +11,6 @@ baseline=${SQUALL_BASELINE:-$tools/squall-$commit/bin/squall}
 apt-get update >/dev/null || skip "cannot update apt's lists"
 install_debian g++ libleveldb-dev nodejs postgresql-15 python3-pytest python3-requests python3-yaml
 export PYTHONDONTWRITEBYTECODE=1
-(cd systems/real-bugs && /usr/bin/python3 -m unittest journeys.test_journeys)
 systems/real-bugs/journeys/install "$work/installed"
 
 if [ ! -x "$baseline" ]; then

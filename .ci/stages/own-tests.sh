@@ -27,8 +27,8 @@ squall sweep scenarios --system system.yaml --count 8
 expect_exit 1 squall sweep scenarios --system system.yaml --set keys=random --max-fail 1
 expect_output 'FAIL  no-panic/assertion/'
 expect_output 'an order is charged once'
-run=$(awk '$2 == "replay" { print $NF; exit }' "$work/output")
-expect_exit 1 squall sweep scenarios --system system.yaml --set keys=random --set assertions=disabled --max-fail 1
+run=$(saved_run no-panic/)
+expect_exit 1 squall sweep scenarios --system system.yaml --set keys=random --set assertions=disabled --max-fail 1 --cause-share 0%
 expect_output 'a customer paid twice'
 squall shrink "$run" --system system.yaml --budget 30s --out shrunk.yaml
 [[ $(grep -c '^  - id: ' shrunk.yaml) = [12] ]] || fail "the double charge did not shrink to two faults: $(cat shrunk.yaml)"

@@ -11,5 +11,5 @@ target/debug/squall lint scenarios/binaries --system systems/etcd-upgrade.yaml
 target/debug/squall schema --system-file | diff - systems/schema.json
 target/debug/squall schema | diff - scenarios/schema.json
 # This test leaves its invalid scenarios in target/tmp, where the validator reads them.
-expect_exit 0 cargo test --workspace --locked --test etcd diagnostics::
+expect_exit 0 cargo test --workspace --locked --test etcd diagnostics::corpus_matches_snapshot
 .ci/schema

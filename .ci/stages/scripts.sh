@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Linters (shellcheck, ruff, mypy, ESLint, tsc) on every script that is not listed in .ci/unlinted.
+# Linters (shellcheck, ruff, mypy, ESLint, tsc) on every script that is not listed in .ci/unlinted, and the journeys' unit tests.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -44,6 +44,8 @@ for directory in "${!python_source[@]}"; do
   # For a script without an extension, mypy does not look for the modules beside it.
   MYPYPATH=$directory "$linters/bin/mypy" --strict --scripts-are-modules --config-file .ci/mypy.ini --cache-dir "$linters/mypy" "${files[@]}"
 done
+install_debian python3-yaml
+(cd systems/real-bugs && /usr/bin/python3 -B -m unittest --quiet journeys.test_journeys)
 # The files are copied, so that their imports resolve to the installed packages.
 mkdir "$work/js"
 ln -s "$linters/js/node_modules" "$work/js"

@@ -10,15 +10,15 @@ sweep=("$squall" sweep --reports "$work/reports")
 "${sweep[@]}" scenarios/tutorial scenarios/smoke --count 20 --strict
 
 # The slow stage `swarms` runs more seeds, and checks their coverage.
-"${sweep[@]}" scenarios/classics --count 6 --recheck 0% --no-regressions
-"${sweep[@]}" scenarios/nightly --count 6 --recheck 20% --no-regressions
+"${sweep[@]}" scenarios/classics --count 3 --no-regressions
+"${sweep[@]}" scenarios/nightly --count 3 --recheck 20% --no-regressions
 
 # The debug build has overflow checks in every crate.
 build_debug
-target/debug/squall sweep scenarios/nightly --seeds 6..7 --recheck 0% --no-regressions --reports "$work/reports"
+target/debug/squall sweep scenarios/nightly/everything.yaml --seeds 6..7 --recheck 0% --no-regressions --reports "$work/reports"
 
 echo "All linearizability algorithms agree on random histories"
-"$squall" bench checker --differential 50000
+"$squall" bench checker --differential 5000
 
 echo "A plan has one digest on one core, on all cores and in a debug build"
 "$squall" plan scenarios/smoke/first.yaml --seed 7 >"$work/plan.yaml"

@@ -5,7 +5,6 @@ source "$(dirname "$0")/../binary-examples.sh"
 
 install_debian golang-go sqlite3
 build_release
-unset SQUALL_CAUSES
 cp -r "$root/.ci/programs/test-command" "$work/project"
 cd "$work/project"
 

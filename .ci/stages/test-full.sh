@@ -1,24 +1,28 @@
 #!/usr/bin/env bash
-# The ignored tests: exhaustive sets, the manual's commands, sessions of gdb, and comparisons with etcd 3.4 and 3.5.
+# The ignored tests: long simulations, exhaustive sets, the manual's commands, sessions of gdb, and comparisons with etcd 3.4 and 3.5.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
-build_debug
-ignored=(-- --ignored --skip tune_ --skip real_file_systems)
-
-# The unit tests only compute, so they can use the time in which the rest of this stage waits.
-nice -n 19 cargo test --workspace --locked --lib --no-fail-fast "${ignored[@]}" >"$work/unit-tests" 2>&1 &
-unit_tests=$!
-trap 'kill "$unit_tests" 2>/dev/null || true; rm -rf "$work"' EXIT
-
 install_debian cmake gdb golang-go openjdk-17-jdk-headless python3-pytest
 fetch_etcd
-# The default tests run the debug build of `squall`. These run the one that users get, which is several times faster.
+build_debug
 build_release
-ln -s "$root"/target/debug/{squall-node,squall-ctl,examples} "$(dirname "$squall")"
-status=0
-SQUALL_UNDER_TEST=$squall cargo test --workspace --locked --bins --test '*' --no-fail-fast "${ignored[@]}" || status=$?
+cargo build --release --locked --example misbehaving
+# Some tests of `squall` also start these programs, which would need a second release build.
+trap 'rm -rf "$work" "$root"/target/release/{squall-node,squall-ctl,examples/ledger}' EXIT
+ln -sf ../debug/squall-{node,ctl} target/release
+ln -sf ../../debug/examples/ledger target/release/examples
 
-wait "$unit_tests" || status=$?
-cat "$work/unit-tests"
+options=(--locked --no-fail-fast -- --ignored --skip tune_ --skip real_file_systems)
+status=0
+# These test programs use the libraries and the binary of the release build.
+optimised=(commands etcd supervisor)
+cargo test --release --package={squall,squall-tests,squall-supervisor} "${optimised[@]/#/--test=}" "${options[@]}" || status=$?
+
+others=$(cargo metadata --no-deps --format-version 1 | python3 -c '
+import json, sys
+targets = [target for package in json.load(sys.stdin)["packages"] for target in package["targets"]]
+print(*("--test=" + it["name"] for it in targets if it["kind"] == ["test"] and it["name"] not in sys.argv))' "${optimised[@]}")
+read -ra others <<<"$others"
+cargo test --workspace --lib --bins "${others[@]}" "${options[@]}" || status=$?
 exit "$status"

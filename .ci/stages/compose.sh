@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# The Compose example fails when its worker is killed, and its fixed version passes. The stage `images` searches for that fault.
+# shellcheck source=.ci/binary-examples.sh
+source "$(dirname "$0")/../binary-examples.sh"
+
+apt-get update >/dev/null || skip "cannot update the package lists"
+install_debian bzip2 make musl-tools patch wget
+enter_examples
+cd systems/tickets
+python3 builder/build.py
+squall init --compose compose.yaml --test 'bash tests/order.sh'
+cp "$root/.ci/images/worker-killed.yaml" scenarios
+
+expect_exit 1 squall sweep scenarios/worker-killed.yaml --count 1
+expect_failure no-panic/failed-command/test
+expect_output 'ordered 2 tickets, but got'
+expect_output 'cause:  needs a kill'
+
+APP_VERSION=1.1 expect_exit 0 squall run scenarios/worker-killed.yaml
+expect_output '1 fired'
