@@ -10,7 +10,7 @@ use std::{
 use walkdir::{DirEntry, WalkDir};
 
 /// The extensions of the files that affect the binary.
-const SOURCE_EXTENSIONS: [&str; 6] = ["rs", "proto", "toml", "yaml", "py", "sh"];
+const SOURCE_EXTENSIONS: [&str; 7] = ["rs", "proto", "toml", "yaml", "py", "sh", "txt"];
 
 /// The directory of `sim/` that holds the example services, which are separate workspaces.
 const EXAMPLES_DIR: &str = "examples";
@@ -34,9 +34,10 @@ fn main() -> io::Result<()> {
 /// Hashes the path and contents of every source file in the workspace, except tests.
 fn hash_sources(root: &Path) -> io::Result<String> {
     let is_skipped = |entry: &DirEntry| {
-        entry.file_type().is_dir()
-            && entry.depth() > 0
-            && (entry.file_name() == "tests" || entry.file_name() == "target")
+        let name = entry.file_name().to_string_lossy();
+        let is_build_output =
+            name == "target" && entry.path().with_file_name("Cargo.toml").exists();
+        is_build_output || name == "tests" || name == "tests.rs"
     };
     let mut files = Vec::new();
     for input in inputs(root)?.into_iter().filter(|input| input.exists()) {

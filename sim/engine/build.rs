@@ -6,7 +6,6 @@ use squall_build::Origin;
 use std::{env, fs};
 
 fn main() {
-    println!("cargo::rerun-if-changed=src");
     let package = squall_build::manifest_dir();
     let workspace = Origin::workspace_of(&package);
     let lock = workspace.unwrap_or(package).join("Cargo.lock");

@@ -2,7 +2,6 @@
 //! `squall init` depend on that commit.
 
 fn main() {
-    println!("cargo::rerun-if-changed=src");
     println!("cargo::rerun-if-changed=template");
     let origin = squall_build::Origin::of_build();
     println!(

@@ -26,7 +26,7 @@ impl Origin {
         let mut origin = match Origin::workspace_of(&package) {
             Some(root) => {
                 if crate::internal::is_release() {
-                    watch_commits(&root);
+                    rerun_after_commits(&root);
                 }
                 Origin::of_checkout(&root)
             }
@@ -92,7 +92,7 @@ impl Origin {
 }
 
 /// Makes cargo rerun the build script after a commit or a push.
-fn watch_commits(root: &Path) {
+fn rerun_after_commits(root: &Path) {
     for log in ["logs/HEAD", "logs/refs/remotes/origin"] {
         let path = git(root, &["rev-parse", "--git-path", log]).map(|path| root.join(path));
         if let Some(path) = path.filter(|path| path.exists()) {

@@ -9,7 +9,7 @@ use std::{
 };
 
 /// The commit of Squall that this library was built from, or `unknown`. Outside release builds, it
-/// is the commit at which this crate's own sources were last compiled after a change.
+/// can be an earlier commit of the same checkout.
 pub const COMMIT: &str = env!("SQUALL_COMMIT");
 
 /// The URL of the git repository that this library was built from. It is empty if unknown.

@@ -14,7 +14,11 @@ pub struct Source(Location);
 
 #[derive(Clone, Debug)]
 enum Location {
-    Git { url: String, commit: String },
+    Git {
+        url: String,
+        commit: String,
+        is_of_this_build: bool,
+    },
     Checkout(PathBuf),
 }
 
@@ -25,12 +29,18 @@ impl Source {
     /// # Errors
     /// Fails if a value is malformed, or if it is missing and this build has no default for it.
     pub fn git(url: Option<&str>, commit: Option<&str>) -> Result<Source, Error> {
-        let url = url
-            .or(Some(ORIGIN_URL).filter(|url| !url.is_empty()))
-            .ok_or(Error::UnknownUrl)?;
-        let commit = commit
-            .or(Some(ORIGIN_COMMIT).filter(|commit| !commit.is_empty()))
-            .ok_or(Error::UnknownCommit)?;
+        let known = |value: &'static str| Some(value).filter(|value| !value.is_empty());
+        Source::git_or((url, commit), (known(ORIGIN_URL), known(ORIGIN_COMMIT)))
+    }
+
+    /// Like [`Source::git`], for a program that has recorded the URL and commit of its own build.
+    #[doc(hidden)]
+    pub fn git_or(
+        (url, commit): (Option<&str>, Option<&str>),
+        (own_url, own_commit): (Option<&str>, Option<&str>),
+    ) -> Result<Source, Error> {
+        let url = url.or(own_url).ok_or(Error::UnknownUrl)?;
+        let commit = commit.or(own_commit).ok_or(Error::UnknownCommit)?;
         if commit.len() != 40 || !commit.bytes().all(|byte| byte.is_ascii_hexdigit()) {
             return Err(Error::InvalidCommit(commit.to_string()));
         }
@@ -45,6 +55,7 @@ impl Source {
         Ok(Source(Location::Git {
             url,
             commit: commit.to_ascii_lowercase(),
+            is_of_this_build: own_commit.is_some_and(|own| own.eq_ignore_ascii_case(commit)),
         }))
     }
 
@@ -66,7 +77,7 @@ impl Source {
     /// Squall crate in `crate_dir`. The `path` value is relative to `manifest_dir`.
     pub(crate) fn dependency(&self, crate_dir: &str, manifest_dir: &Path) -> String {
         match &self.0 {
-            Location::Git { url, commit } => {
+            Location::Git { url, commit, .. } => {
                 format!("git = {}, rev = \"{commit}\"", Value::from(url))
             }
             Location::Checkout(dir) => {
@@ -85,7 +96,7 @@ impl Source {
     /// Returns the `source` line of a Squall crate in a lock file. Path dependencies have none.
     pub(crate) fn lock_line(&self) -> String {
         match &self.0 {
-            Location::Git { url, commit } => format!(
+            Location::Git { url, commit, .. } => format!(
                 "source = {}\n",
                 Value::from(format!("git+{url}?rev={commit}#{commit}"))
             ),
@@ -97,8 +108,12 @@ impl Source {
     pub(crate) fn notes(&self) -> Vec<String> {
         let mut notes = Vec::new();
         let is_local = match &self.0 {
-            Location::Git { url, commit } => {
-                if commit != ORIGIN_COMMIT {
+            Location::Git {
+                url,
+                is_of_this_build,
+                ..
+            } => {
+                if !is_of_this_build {
                     notes.push(
                         "the lock files were generated for the commit that this program \
                          was built from, but the project uses another commit. If a build with \

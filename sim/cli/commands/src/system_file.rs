@@ -38,16 +38,19 @@ pub(crate) struct SystemOptions {
     set: Vec<String>,
 }
 
+impl SystemOptions {
+    /// Selects the system file at `path`, unless these options have one.
+    pub(crate) fn or_file(mut self, path: Option<PathBuf>) -> SystemOptions {
+        self.system = self.system.or(path);
+        self
+    }
+}
+
 #[cfg(not(feature = "binary"))]
 impl SystemOptions {
     /// Returns nothing to install, because this build cannot run binaries.
     pub(crate) fn job_extras(&self) -> Result<JobExtras, Error> {
         Ok(JobExtras::default())
-    }
-
-    /// Returns these options, because this build cannot run binaries.
-    pub(crate) fn or_file(self, _path: Option<PathBuf>) -> SystemOptions {
-        self
     }
 
     /// Returns nothing, because this build has no such options.
@@ -97,12 +100,6 @@ impl SystemOptions {
             system: Some(path),
             ..SystemOptions::default()
         }
-    }
-
-    /// Selects the system file at `path`, unless these options have one.
-    pub(crate) fn or_file(mut self, path: Option<PathBuf>) -> SystemOptions {
-        self.system = self.system.or(path);
-        self
     }
 
     /// Applies `change` to each path that is relative to the current directory.

@@ -69,7 +69,11 @@ impl<'p> Cache<'p> {
         let (inputs, opened) = (pack.host_inputs().filter(|_| is_enabled)?, clock::now());
         let dir = user_cache()?.join(DIRECTORY);
         // A response includes the probe's cost, which depends on the build's profile.
-        let build = (&build_info::current().fingerprint, build_info::PROFILE);
+        let build = (
+            &build_info::current().fingerprint,
+            build_info::LOCK_HASH,
+            build_info::PROFILE,
+        );
         let environment = environment::of_all([pack].into_iter());
         Some(Cache {
             dir,

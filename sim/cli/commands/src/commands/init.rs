@@ -69,9 +69,9 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         }
         (None, None) => {
             let stamp = squall_engine::internal::Stamp::current();
-            let url = args.git.as_deref().or(stamp.known_url());
-            let commit = args.rev.as_deref().or(stamp.known_commit());
-            Source::git(url, commit).and_then(|source| squall_init::create(dir, &source))
+            let given = (args.git.as_deref(), args.rev.as_deref());
+            Source::git_or(given, (stamp.known_url(), stamp.known_commit()))
+                .and_then(|source| squall_init::create(dir, &source))
         }
     };
     println!(
