@@ -14,6 +14,9 @@ cluster_only=(cargo run --quiet --locked --no-default-features --features 'clust
 expect_exit 0 "${cluster_only[@]}" run scenarios/tutorial/01-no-faults.yaml
 expect_exit 2 "${cluster_only[@]}" run scenarios/tutorial/01-no-faults.yaml --system systems/etcd.yaml
 expect_output 'this build cannot run programs'
+target/debug/squall init --binary /bin/true "$work/program" >/dev/null
+(cd "$work/program" && expect_exit 2 "$root/target/debug/squall" run)
+expect_output 'this build cannot run programs'
 
 build_debug
 target/debug/squall init "$work/project" --path "$root"

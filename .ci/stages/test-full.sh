@@ -8,10 +8,6 @@ fetch_etcd
 build_debug
 build_release
 cargo build --release --locked --example misbehaving
-# Some tests of `squall` also start these programs, which would need a second release build.
-trap 'rm -rf "$work" "$root"/target/release/{squall-node,squall-ctl,examples/ledger}' EXIT
-ln -sf ../debug/squall-{node,ctl} target/release
-ln -sf ../../debug/examples/ledger target/release/examples
 
 options=(--locked --no-fail-fast -- --ignored --skip tune_ --skip real_file_systems)
 status=0

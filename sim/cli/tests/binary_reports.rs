@@ -3,10 +3,7 @@
 
 use crate::support::{expect_exit, misbehaving, quick, squall, text};
 use serde_json::Value;
-use std::{
-    fs,
-    process::{Command, Output},
-};
+use std::{fs, process::Output};
 use tempfile::TempDir;
 
 const SAVED: &str = "reports/latest/mock/0";
@@ -31,7 +28,7 @@ impl Project {
 
     /// Runs a command line, which may start with `NAME=value` words.
     fn run(&self, line: &str) -> Output {
-        let mut command = Command::new(misbehaving());
+        let mut command = crate::support::command(misbehaving());
         for word in line.split(' ') {
             match word.split_once('=') {
                 Some((name, value)) => command.env(name, value),

@@ -29,11 +29,20 @@ fn digest(plan: &Plan) -> String {
 }
 
 #[test]
+fn a_short_plan_gives_the_same_digest_everywhere() {
+    let source = "format: 1\nname: short\nduration: 1s\ncluster: { nodes: 3 }\n\
+        workloads: [kv: { clients: 5, keys: 6, think: 1ms }]\n\
+        faults: [{ at: 800ms, restart: { target: leader } }]\n";
+    same_digest_everywhere(&parse("short.yaml", source).unwrap(), 1);
+}
+
+#[test]
 #[ignore = "slow; CI runs it"]
 fn the_same_plan_gives_the_same_digest_everywhere() {
-    let digests: std::collections::BTreeSet<String> = in_parallel(0..3, same_digest_everywhere)
-        .into_iter()
-        .collect();
+    let digests: std::collections::BTreeSet<String> =
+        in_parallel(0..3, |seed| same_digest_everywhere(&scenario(), seed))
+            .into_iter()
+            .collect();
     assert_eq!(
         digests.len(),
         3,
@@ -43,9 +52,9 @@ fn the_same_plan_gives_the_same_digest_everywhere() {
 
 /// Runs the plan for `seed` repeatedly, from its YAML, concurrently and in another process. Asserts
 /// that all runs have the same digest, and returns that digest.
-fn same_digest_everywhere(seed: u64) -> String {
+fn same_digest_everywhere(scenario: &Scenario, seed: u64) -> String {
     let dir = tempfile::tempdir().unwrap();
-    let plan = plan(&scenario(), seed);
+    let plan = plan(scenario, seed);
     let first = digest(&plan);
     assert_eq!(digest(&plan), first, "seed {seed}: second run");
     let printed = plan.to_yaml_text();

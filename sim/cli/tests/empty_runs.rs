@@ -210,7 +210,7 @@ fn a_limit_of_the_host_never_becomes_a_verdict() {
         ("-t 1", "busy", "ulimit -t"),
     ] {
         project.system(&format!("nodes: {{ a: {{ count: 1, args: [{mode}] }} }}"));
-        let mut shell = Command::new("bash");
+        let mut shell = crate::support::command("bash");
         shell.args(["-c", &format!("ulimit {limit} && exec \"$0\" {RUN}")]);
         let output = shell
             .arg(binary())

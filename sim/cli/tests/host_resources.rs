@@ -58,7 +58,7 @@ fn memory_limit_includes_the_nodes() {
 fn run_names_the_warnings_of_doctor_on_one_line() {
     let dir = project("pause()", "1s");
     let limited = |line: &str| {
-        let mut shell = Command::new("/bin/sh");
+        let mut shell = crate::support::command("/bin/sh");
         shell.args(["-c", &format!("ulimit -t 999 && exec \"$0\" {line}")]);
         shell.arg(binary()).current_dir(&dir).output().unwrap()
     };

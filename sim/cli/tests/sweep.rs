@@ -236,7 +236,7 @@ fn runs_are_forked_from_one_prepared_process() {
     write(dir.path(), "quick.yaml", &quick("quick", ""));
     let sweep = |reports: &str, extra: &[(&str, &str)]| {
         let prepared = dir.path().join(format!("{reports}.prepared"));
-        let mut command = Command::new(misbehaving());
+        let mut command = crate::support::command(misbehaving());
         command.args([
             "sweep",
             "quick.yaml",
@@ -280,7 +280,7 @@ fn runs_are_forked_from_one_prepared_process() {
             .unwrap()
             .success()
     );
-    let mut command = Command::new(misbehaving());
+    let mut command = crate::support::command(misbehaving());
     command.args([
         "sweep",
         "quick.yaml",
@@ -319,7 +319,7 @@ fn runs_share_a_process_only_if_the_pack_allows_it_and_leaked_state_is_detected(
     // Returns one digit for each run: the number of earlier runs in its process.
     let sweep = |args: &str, exit: i32| {
         write(dir.path(), "boots", "");
-        let mut command = Command::new(misbehaving());
+        let mut command = crate::support::command(misbehaving());
         command
             .args(["sweep", "--jobs", "1"])
             .args(args.split(' '))
@@ -701,7 +701,7 @@ fn run_and_signal(
     command: &[&str],
     signal: &str,
 ) -> (std::process::ExitStatus, String) {
-    let mut child = Command::new(command[0])
+    let mut child = crate::support::command(command[0])
         .args(&command[1..])
         .current_dir(dir)
         .stdout(Stdio::piped())
@@ -990,6 +990,7 @@ fn merged_shards_equal_an_unsharded_sweep() {
                     "canary.yaml",
                     "--count",
                     "6",
+                    "--jobs=1",
                     "--json",
                 ],
                 more,
@@ -1030,7 +1031,9 @@ fn merged_shards_equal_an_unsharded_sweep() {
             .iter_mut()
             .for_each(|f| {
                 // Each shard investigates its first failure in full, and the others as repeats.
-                f["cause"] = f["cause"]["needs"].take();
+                let cause = &mut f["findings"][0]["cause"];
+                *cause = cause["needs"].take();
+                assert_eq!(*cause, serde_json::json!(["outage"]));
                 ["cpu_s", "rss_mb", "made", "kept"]
                     .iter()
                     .for_each(|field| _ = f.as_object_mut().unwrap().remove(*field));

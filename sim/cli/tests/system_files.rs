@@ -9,30 +9,8 @@ use std::{
 };
 use tempfile::TempDir;
 
-/// The path of `squall-node`, which is built if it is missing.
-pub static NODE: LazyLock<PathBuf> = LazyLock::new(|| {
-    let built = binary().with_file_name("squall-node");
-    if !built.exists() {
-        let cargo = std::env::var("CARGO").unwrap_or_else(|_| "cargo".into());
-        let mut build = Command::new(cargo);
-        build.args([
-            "build",
-            "--locked",
-            "-p",
-            "squall-server",
-            "--bin",
-            "squall-node",
-        ]);
-        assert!(
-            build
-                .current_dir(env!("CARGO_MANIFEST_DIR"))
-                .status()
-                .unwrap()
-                .success()
-        );
-    }
-    built
-});
+/// The path of `squall-node`.
+pub static NODE: LazyLock<PathBuf> = LazyLock::new(|| crate::support::other_program("squall-node"));
 
 const USAGE: i32 = 2;
 const SCENARIO: i32 = 65;

@@ -205,7 +205,7 @@ fn an_interrupt_does_not_hide_a_failure() {
         "$0" test --jobs 1 -- sh -c 'for i in $(seq 100); do : >file; done; exit 1' &
         until [ -s reports/latest/records.jsonl ] || ! kill -0 $!; do sleep 0.01; done
         kill $!; wait"#;
-    let (dir, mut shell) = (tempdir().unwrap(), Command::new("sh"));
+    let (dir, mut shell) = (tempdir().unwrap(), crate::support::command("sh"));
     shell.args(["-c", script]).arg(binary()).current_dir(&dir);
     let shown = expect_exit(&shell.output().unwrap(), 0);
     assert!(shown.contains("FAIL  sh: "), "{shown}");

@@ -1,7 +1,7 @@
 //! The files, variables and interpreters that a test gets, and the failures that its exit code hides.
 
 use crate::support::{binary, expect_exit, root};
-use std::{fs, process::Command};
+use std::fs;
 use tempfile::TempDir;
 
 /// `once` runs the program of `system.yaml` without faults.
@@ -29,7 +29,7 @@ impl Project {
 
     #[track_caller]
     fn expect(&self, script: &str, code: i32, text: &str) -> String {
-        let mut shell = Command::new("sh");
+        let mut shell = crate::support::command("sh");
         shell
             .args(["-ec", &format!("{FUNCTIONS}{script}")])
             .current_dir(&self.0);

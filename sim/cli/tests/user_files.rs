@@ -6,7 +6,7 @@ use std::{
     fs::{self, Permissions},
     os::unix::fs::{PermissionsExt, symlink},
     path::{Path, PathBuf},
-    process::{Command, Output},
+    process::Output,
 };
 use tempfile::tempdir;
 
@@ -19,7 +19,7 @@ fn expect(dir: &Path, line: &str, code: i32) -> String {
 
 /// Runs a shell script in which `$0` is Squall.
 fn shell(dir: &Path, script: &str) -> Output {
-    let mut command = Command::new("sh");
+    let mut command = crate::support::command("sh");
     command.args(["-c", script]).arg(binary()).current_dir(dir);
     command.output().unwrap()
 }

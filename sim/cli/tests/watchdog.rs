@@ -2,7 +2,7 @@
 //! under test.
 
 use crate::support::{misbehaving, quick, text};
-use std::{fs, path::Path, process::Command};
+use std::{fs, path::Path};
 
 /// Runs a command on a scenario of a misbehaving system. Returns the exit code and the output.
 fn squall(dir: &Path, system: &str, watchdog: &str, args: &[&str]) -> (Option<i32>, String) {
@@ -11,7 +11,7 @@ fn squall(dir: &Path, system: &str, watchdog: &str, args: &[&str]) -> (Option<i3
         quick("s", "").replace("primary-backup", system),
     )
     .unwrap();
-    let mut command = Command::new(misbehaving());
+    let mut command = crate::support::command(misbehaving());
     command
         .args(args)
         .current_dir(dir)

@@ -158,6 +158,7 @@ fn command_line(test: &str, args: &str, code: i32) -> String {
     let mut command = Command::new(tests.ancestors().nth(2).unwrap().join("examples/store"));
     command.args(args.split(' ')).current_dir(installed(test));
     command
+        .env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"))
         .env_remove("GITHUB_ACTIONS")
         .env_remove("GITHUB_STEP_SUMMARY");
     let output = command.output().unwrap();

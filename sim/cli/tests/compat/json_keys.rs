@@ -13,7 +13,6 @@ use std::{
     fs,
     io::{BufRead as _, BufReader, Write as _},
     net::TcpListener,
-    process::Command,
     sync::LazyLock,
 };
 use tempfile::TempDir;
@@ -55,7 +54,7 @@ fn run(dir: &TempDir, step: &Step) -> Vec<Value> {
         return documents(&read(dir, path));
     }
     if let Some(script) = step.command.strip_prefix("sh ") {
-        let mut shell = Command::new("sh");
+        let mut shell = crate::support::command("sh");
         shell.args(["-ec", script]).env("SQUALL", binary());
         expect_exit(&shell.current_dir(dir).output().unwrap(), 0);
         return Vec::new();

@@ -1,7 +1,7 @@
 //! Runs the commands of one documentation page in a single bash process, in a temporary directory.
 
 use super::{ports::Ports, steps::Step};
-use crate::support::{binary, expect_exit, squall};
+use crate::support::{binary, expect_exit, other_program, squall};
 use rustix::process::{Pid, Signal, WaitId, WaitIdOptions, kill_process_group, waitid};
 use std::{
     fs,
@@ -75,10 +75,11 @@ impl Shell {
     /// examples` has run.
     pub fn with_squall() -> Shell {
         let shell = Shell::bare();
-        for name in ["squall", "squall-node", "squall-ctl"] {
-            symlink(built(name), shell.path("bin").join(name)).unwrap();
+        symlink(binary(), shell.path("bin/squall")).unwrap();
+        for name in ["squall-node", "squall-ctl"] {
+            symlink(other_program(name), shell.path("bin").join(name)).unwrap();
         }
-        symlink(built("examples/ledger"), shell.path("ledger")).unwrap();
+        symlink(other_program("examples/ledger"), shell.path("ledger")).unwrap();
         fs::write(shell.path("bin/cargo"), CARGO).unwrap();
         fs::set_permissions(shell.path("bin/cargo"), fs::Permissions::from_mode(0o755)).unwrap();
         expect_exit(&squall(&shell.path("work"), &["examples"]), 0);
@@ -178,15 +179,4 @@ fn run_process_group(mut command: Command, timeout: Duration) {
         _ = kill_process_group(pid, Signal::KILL);
     });
     leader.wait().unwrap();
-}
-
-/// Returns the path of a program that Cargo builds into the same directory as `squall`.
-fn built(name: &str) -> PathBuf {
-    let path = binary().parent().unwrap_or(Path::new(".")).join(name);
-    assert!(
-        path.is_file(),
-        "{} is missing: the docs test needs the programs that `cargo test --workspace` builds",
-        path.display()
-    );
-    path
 }

@@ -74,7 +74,9 @@ fn run_and_sweep_select_the_same_seeds_and_write_the_same_records() {
         let mut swept = dir.swept();
         for record in &mut swept {
             // Only a sweep looks for the cause of a failure.
-            let cause = record.as_object_mut().unwrap().remove("cause");
+            let cause = record
+                .pointer_mut("/findings/0")
+                .and_then(|it| it.as_object_mut()?.remove("cause"));
             assert_eq!(cause.is_some(), code == 1, "{options}");
         }
         let (printed, _) = dir.expect(&format!("run {options} --json"), code);

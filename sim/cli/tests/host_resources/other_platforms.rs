@@ -15,7 +15,7 @@ fn project(system: &str) -> TempDir {
 }
 
 fn command(program: &Path, platform: &str, dir: &TempDir, line: &str) -> Command {
-    let mut command = Command::new(program);
+    let mut command = crate::support::command(program);
     command.args(line.split(' ')).current_dir(dir);
     command.env("SQUALL_PLATFORM", platform);
     command.env_remove("GITHUB_ACTIONS");

@@ -87,10 +87,25 @@ pub fn parse(name: &str, text: &str) -> Result<Scenario, Diagnostics> {
     })
 }
 
-/// Returns the `squall` that was built with the tests. The other programs and `examples/` must be
-/// beside it.
+/// Returns the `squall` that was built with the tests.
 pub fn binary() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_squall"))
+}
+
+/// Returns the path of a program of another package, such as `squall-node`. Tests in the release
+/// profile use its debug build, because its features would need a second release build.
+pub fn other_program(name: &str) -> PathBuf {
+    let dir = binary().parent().unwrap();
+    let path = match dir.ends_with("release") {
+        true => dir.with_file_name("debug").join(name),
+        false => dir.join(name),
+    };
+    assert!(
+        path.is_file(),
+        "{} is missing: `cargo test --workspace` builds it",
+        path.display()
+    );
+    path
 }
 
 /// Returns the path of the `misbehaving` example, and builds it if it is missing. Plain `cargo
