@@ -1,6 +1,7 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
 use crate::Origin;
+pub use crate::origin::is_release;
 
 /// Sets `SQUALL_ORIGIN_URL` and `SQUALL_COMMIT` for the package being built. A missing URL is empty,
 /// and a missing commit is `unknown`.
@@ -9,9 +10,4 @@ pub fn record(origin: &Origin) {
     println!("cargo::rustc-env=SQUALL_ORIGIN_URL={url}");
     let commit = origin.commit.as_deref().unwrap_or("unknown");
     println!("cargo::rustc-env=SQUALL_COMMIT={commit}");
-}
-
-/// Returns whether the profile is `release`, or inherits from it.
-pub fn is_release() -> bool {
-    std::env::var("PROFILE").is_ok_and(|profile| profile == "release")
 }

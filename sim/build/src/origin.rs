@@ -25,7 +25,7 @@ impl Origin {
         let package = crate::manifest_dir();
         let mut origin = match Origin::workspace_of(&package) {
             Some(root) => {
-                if crate::internal::is_release() {
+                if is_release() {
                     rerun_after_commits(&root);
                 }
                 Origin::of_checkout(&root)
@@ -89,6 +89,11 @@ impl Origin {
             commit: Some(commit),
         }
     }
+}
+
+/// Returns whether the profile is `release`, or inherits from it.
+pub fn is_release() -> bool {
+    env::var("PROFILE").is_ok_and(|profile| profile == "release")
 }
 
 /// Makes cargo rerun the build script after a commit or a push.

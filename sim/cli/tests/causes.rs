@@ -102,7 +102,11 @@ fn cheap_repeats_are_not_saved_and_do_not_end_a_sweep() {
     let names = ["a", "b", "c", "d", "e"].map(|name| (name, "k1", POWER_LOSS));
     let project = project(&[&names[..], &[("f", "k2", POWER_LOSS)]].concat());
     let sweep = format!("{SWEEP} --max-fail 2");
-    project.expect(&sweep.replace("25%", "0%"), 1, &["2 failed", "not tested"]);
+    project.expect(
+        &format!("{sweep} --cause-share 0%"),
+        1,
+        &["2 failed", "not tested"],
+    );
     project.write("squall.toml", "format = 1\ncheap_repeats = true\n");
     project.expect(&sweep, 1, &["6 failed"]);
     let is_saved = |name| project.path().join("reports/latest").join(name).exists();

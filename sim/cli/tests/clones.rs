@@ -46,7 +46,11 @@ pub(crate) fn opens_and_output(dir: &Path, line: &str, clones: &str, code: i32) 
     let file = dir.join("shared/counted");
     inotify::add_watch(&watcher, file, WatchFlags::OPEN | WatchFlags::CLOSE).unwrap();
     let mut command = crate::support::command(binary());
-    command.args(line.split(' ')).arg("--system=system.yaml");
+    let without_causes = line.strip_prefix("SQUALL_CAUSES=0 ");
+    command.envs(without_causes.map(|_| ("SQUALL_CAUSES", "0")));
+    command
+        .args(without_causes.unwrap_or(line).split(' '))
+        .arg("--system=system.yaml");
     let output = command
         .env("SQUALL_CLONES", clones)
         .current_dir(dir)
@@ -122,12 +126,12 @@ fn a_failure_is_confirmed_from_scratch_and_shrinks_in_clones() {
         ),
         2
     );
-    // One of these setups is for saving the run that shows the cause.
+    // The search for the cause makes further setups, and `explain` has no flag that turns it off.
     let setups = opens(
         &project,
-        &format!("explain {saved} --jobs 1 --budget 1s"),
+        &format!("SQUALL_CAUSES=0 explain {saved} --jobs 1 --budget 1s"),
         "1",
         0,
     );
-    assert!(setups <= 4, "{setups}");
+    assert!(setups <= 3, "{setups}");
 }

@@ -13,7 +13,7 @@ pub fn child_argument() -> Option<String> {
 pub fn command(name: &str, argument: &str) -> Command {
     let mut command = Command::new("/proc/self/exe");
     command
-        .args(["--exact", name, "--nocapture"])
+        .args(["--exact", name, "--nocapture", "--include-ignored"])
         .env(VARIABLE, argument);
     command
 }
