@@ -1,12 +1,7 @@
 //! Tests of `--system FILE`. The nodes are real `squall-node` processes.
 
 use crate::support::{binary, expect_exit, scenario, scenarios, squall, text};
-use std::{
-    fs,
-    path::PathBuf,
-    process::{Command, Output},
-    sync::LazyLock,
-};
+use std::{fs, path::PathBuf, process::Output, sync::LazyLock};
 use tempfile::TempDir;
 
 /// The path of `squall-node`.

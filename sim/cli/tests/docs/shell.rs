@@ -9,7 +9,7 @@ use std::{
         fs::{PermissionsExt, symlink},
         process::CommandExt,
     },
-    path::{Path, PathBuf},
+    path::PathBuf,
     process::{Command, Stdio},
     sync::mpsc,
     thread,
