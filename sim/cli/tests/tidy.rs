@@ -444,15 +444,6 @@ const MAY_NAME_A_SERVICE: &[(&str, &str)] = &[
         "sim/supervisor/src/linux/debugger/target.rs",
         "uses gdbstub's `WatchKind`",
     ),
-    ("sim/cli/commands/src/lib.rs", "uses the feature `etcd`"),
-    (
-        "sim/cli/commands/src/command_line.rs",
-        "uses the feature `etcd`",
-    ),
-    (
-        "sim/cli/commands/src/commands/mod.rs",
-        "uses the feature `etcd`",
-    ),
     (
         "sim/cli/commands/src/commands/check.rs",
         "checks the records of etcd's robustness tests",
