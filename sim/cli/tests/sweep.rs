@@ -1068,13 +1068,10 @@ fn merged_shards_equal_an_unsharded_sweep() {
     assert!(saved.starts_with("merged/runs/"), "{saved}");
     expect_exit(&squall(dir.path(), &["replay", saved]), 1);
     // A merged report includes the shrunk plan, and its links point to the run's new location.
-    let cheapest = |json: &serde_json::Value| {
-        json["fingerprints"][0]["seed"]
-            .as_str()
-            .unwrap()
-            .to_string()
-    };
-    let saved = format!("merged/latest/failing/{}", cheapest(&merged));
+    let page = fs::read_to_string(dir.path().join("merged/latest/report.html")).unwrap();
+    let (_, link) = page.split_once("such as <a href=\"failing/").unwrap();
+    let (example, _) = link.split_once('/').unwrap();
+    let saved = format!("merged/latest/failing/{example}");
     expect_exit(&squall(dir.path(), &["shrink", &saved, "--budget", "3"]), 0);
     let again = json(
         &squall(
@@ -1088,7 +1085,7 @@ fn merged_shards_equal_an_unsharded_sweep() {
         .as_array()
         .unwrap()
         .iter()
-        .find(|failure| failure["seed"] == cheapest(&again).as_str())
+        .find(|failure| failure["seed"] == example)
         .unwrap();
     let saved = same["kept"].as_str().unwrap();
     assert!(
