@@ -2,7 +2,7 @@
 
 use std::sync::OnceLock;
 
-/// What the build script of the `squall` binary recorded about the whole workspace.
+/// The identity of the whole workspace, as the build script of the `squall` binary recorded it.
 #[derive(Clone, Copy, Debug)]
 pub struct Stamp {
     /// The SHA-256 hash of all sources, or `None` in a build from packages.

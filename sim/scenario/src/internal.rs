@@ -25,7 +25,7 @@ pub use crate::probe::places::{profile_plan, set_places};
 pub use crate::topology::Topology;
 pub use crate::yaml::tree::{Resolver, parse_documents, split_tag};
 
-/// The same as [`REGISTRY`](crate::faults::REGISTRY). Each crate that names that constant compiles
+/// A copy of [`REGISTRY`](crate::faults::REGISTRY). Each crate that names that constant compiles
 /// the code of all faults again.
 pub static FAULT_KINDS: &[crate::faults::FaultKind] = crate::faults::REGISTRY;
 
