@@ -101,7 +101,7 @@ bugs! {
     /// see docs/findings).
     TruncateEagerly = "truncate-eagerly",
     /// A restarted leader resumes leading in its old term without an election (openraft 0.10's
-    /// default, see docs/findings).
+    /// alphas, see docs/findings).
     LeaderRestore = "leader-restore",
     /// A candidate claims a longer log than it has, so nodes with a more up-to-date log vote for it
     /// (Raft 5.4.1).
@@ -243,7 +243,7 @@ bugs! {
     /// (etcd 3.5.0, #13766).
     DivergedButReady = "diverged-but-ready",
     /// A leader transfers leadership to a dead or non-voting member, then redirects every request
-    /// to that member (openraft 0.10).
+    /// to that member (openraft 0.10's alphas).
     FollowTheHint = "follow-the-hint",
     /// The commit index is synced before the entries, so after a power loss it can point past the
     /// end of the log (curvine #1368).
@@ -362,6 +362,14 @@ bugs! {
     /// A snapshot's deadline assumes a transfer at 4 MB/s, and each retry starts again, so a member
     /// behind a slow link never installs a large snapshot.
     FixedSnapshotDeadline = "fixed-snapshot-deadline",
+    /// A vote request is abandoned after one election timeout, so no leader is elected while a
+    /// needed voter takes longer to sync (openraft 0.10's alphas).
+    FixedVoteDeadline = "fixed-vote-deadline",
+    /// A leader announces an entry of an earlier term as committed once a majority stores it (Raft
+    /// 5.4.2, figure 8).
+    CommitOldTerm = "commit-old-term",
+    /// A candidate counts a late vote from an earlier term towards its current election.
+    StaleVoteCounts = "stale-vote-counts",
 }
 
 impl released::Bug {

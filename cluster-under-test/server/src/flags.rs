@@ -403,6 +403,8 @@ impl Flags {
             election_timeout_min: election,
             election_timeout_max: 2 * election,
             from_last_heartbeat: true,
+            // As in etcd, a request may wait for a slow disk and an election.
+            request_timeout: Duration::from_secs(5) + 2 * election,
             snapshot_every: self.snapshot_count,
             keep_entries: (self.snapshot_count / 5).max(1),
             shards: self.shards,

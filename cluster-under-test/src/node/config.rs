@@ -163,15 +163,15 @@ impl NodeConfig {
             snapshot_policy: SnapshotPolicy::LogsSinceLast(self.snapshot_every),
             max_in_snapshot_log_to_keep: self.keep_entries,
             install_snapshot_timeout: 4 * ms(self.election_timeout_max),
-            // Otherwise a restarted leader would resume in its old term, and after a power loss
-            // could reuse a (term, index) for a different entry.
-            enable_leader_restore: Some(E::bug(Bug::LeaderRestore)),
+            // Otherwise a restarted leader would campaign without a pre-vote, and its followers
+            // would abandon their leases for it.
+            enable_leader_restore: Some(false),
             // Replicate while the leader's own sync runs. The leader counts toward the quorum only
             // after that sync.
             broadcast_submitted_on_append: Some(true),
             // The node sends the heartbeats of all its groups itself (`heartbeat.rs`).
             enable_heartbeat: false,
-            backoff: "50ms 100ms 200ms 300ms".to_string(),
+            backoff: Some("50ms 100ms 200ms 300ms".to_string()),
             allow_log_reversion: Some(E::bug(Bug::OpenraftLogReversion)),
             ..defaults.clone()
         };

@@ -6,11 +6,12 @@ use super::{
     start::{SPACE_RETRY_INTERVAL, open},
 };
 use crate::{
+    bug::Bug,
     member::PeerUrls,
     observe::Observer,
     raft::{
         AnnouncedCommit, Connections, LeaderContact, LogReader, MembershipReporter, NetworkFactory,
-        Raft, RaftService,
+        Raft, RaftService, resume_leading,
     },
     service::{Channels, Replica, ReplicaInner},
 };
@@ -83,7 +84,7 @@ impl<E: Env> Group<E> {
                 other => break other?,
             }
         };
-        let space = log.space();
+        let (space, votes) = (log.space(), log.votes());
         log.set_state_machine(machine.clone());
         let (pristine, reader) = (log.is_pristine(), log.reader());
         let append_timeout = config.election_timeout_max.max(Duration::from_millis(500));
@@ -96,6 +97,7 @@ impl<E: Env> Group<E> {
             snapshot_transfers: machine.transfers().clone(),
             commit_delay: config.heartbeat,
             announced_commit: announced_commit.clone(),
+            votes: votes.clone(),
         };
         let raft = Raft::<E>::new(
             config.id,
@@ -106,7 +108,20 @@ impl<E: Env> Group<E> {
         )
         .await
         .map_err(|e| StartError::Raft(e.to_string()))?;
+        // These metrics include the last contact with the leader, which changes with every append.
+        raft.server_metrics().notify_only_of(|it| {
+            let memberships = [&it.membership_config, &it.committed_membership_config];
+            (
+                it.vote,
+                it.state,
+                it.current_leader,
+                memberships.map(|it| *it.log_id()),
+            )
+        });
         machine.set_membership_reporter(MembershipReporter::new(&raft));
+        if E::bug(Bug::LeaderRestore) {
+            resume_leading(config.id, &raft, &reader).await;
+        }
         if pristine && config.founding {
             let members: BTreeMap<u64, PeerUrls> = config
                 .members
@@ -132,6 +147,7 @@ impl<E: Env> Group<E> {
             connections: resources.connections.clone(),
             unresponsive: Mutex::default(),
             announced_commit,
+            votes,
             net: resources.net.clone(),
             request_timeout: config.request_timeout,
             election_timeout: config.election_timeout_min,

@@ -1,11 +1,11 @@
 //! Tracks the commit index that a leader has sent to its followers.
 
 use super::{convert::append_to_pb, types::Types};
-use crate::pb::raft as pb;
+use crate::{bug::Bug, pb::raft as pb};
 use openraft::raft::AppendEntriesRequest;
 use squall_env::Env;
 use std::sync::{
-    Arc,
+    Arc, Mutex,
     atomic::{AtomicU64, Ordering},
 };
 
@@ -14,7 +14,11 @@ use std::sync::{
 /// Followers may apply the entries up to this index, and expose them to clients, before the leader
 /// does.
 #[derive(Clone, Default)]
-pub(crate) struct AnnouncedCommit(Arc<AtomicU64>);
+pub(crate) struct AnnouncedCommit {
+    index: Arc<AtomicU64>,
+    /// A term, and the entry that the planted bug `commit-old-term` announces in it.
+    premature: Arc<Mutex<Option<(u64, pb::LogId)>>>,
+}
 
 impl AnnouncedCommit {
     /// Converts an append request to protobuf, and records the request's commit index as sent.
@@ -22,14 +26,26 @@ impl AnnouncedCommit {
         &self,
         request: &AppendEntriesRequest<Types<E>>,
     ) -> pb::AppendRequest {
-        self.0.fetch_max(
+        self.index.fetch_max(
             request.leader_commit.as_ref().map_or(0, |id| id.index),
             Ordering::SeqCst,
         );
-        append_to_pb::<E>(request)
+        let mut append = append_to_pb::<E>(request);
+        if E::bug(Bug::CommitOldTerm)
+            && let Some((term, id)) = *self.premature.lock().expect("mutex poisoned")
+            && term == request.vote.leader_id.term
+            && append.leader_commit.is_none_or(|it| it.index < id.index)
+        {
+            append.leader_commit = Some(id);
+        }
+        append
+    }
+
+    pub(crate) fn announce_prematurely(&self, entry: Option<(u64, pb::LogId)>) {
+        *self.premature.lock().expect("mutex poisoned") = entry;
     }
 
     pub(crate) fn index(&self) -> u64 {
-        self.0.load(Ordering::SeqCst)
+        self.index.load(Ordering::SeqCst)
     }
 }

@@ -5,8 +5,8 @@ use crate::{member::PeerUrls, observe::LogMark, pb::raft as pb};
 use openraft::{
     EntryPayload, Membership, StoredMembership,
     raft::{
-        AppendEntriesRequest, StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse,
-        VoteRequest, VoteResponse,
+        AppendEntriesRequest, AppendError, AppendResult, TransferLeaderRequest,
+        TransferLeaderResponse, VoteRequest, VoteResponse,
     },
     type_config::alias::{EntryOf, LogIdOf, SnapshotMetaOf, VoteOf},
 };
@@ -185,14 +185,13 @@ pub fn append_from_pb<E: Env>(
     })
 }
 
-pub fn append_reply_to_pb<E: Env>(result: &StreamAppendResult<Types<E>>) -> pb::AppendReply {
-    use openraft::raft::StreamAppendError;
+pub fn append_reply_to_pb<E: Env>(result: &AppendResult<Types<E>>) -> pb::AppendReply {
     let (outcome, log_id, vote) = match result {
         Ok(matched) => (pb::append_reply::Outcome::Success, matched.as_ref(), None),
-        Err(StreamAppendError::Conflict(at)) => {
+        Err(AppendError::Conflict { log_id: at, .. }) => {
             (pb::append_reply::Outcome::Conflict, Some(at), None)
         }
-        Err(StreamAppendError::HigherVote(vote)) => {
+        Err(AppendError::HigherVote(vote)) => {
             (pb::append_reply::Outcome::HigherVote, None, Some(vote))
         }
     };
@@ -206,17 +205,17 @@ pub fn append_reply_to_pb<E: Env>(result: &StreamAppendResult<Types<E>>) -> pb::
 
 pub fn append_reply_from_pb<E: Env>(
     reply: &pb::AppendReply,
-) -> Result<StreamAppendResult<Types<E>>, Status> {
-    use openraft::raft::StreamAppendError;
+) -> Result<AppendResult<Types<E>>, Status> {
     let log_id = reply.log_id.as_ref().map(log_id_from_pb::<E>);
     Ok(match reply.outcome() {
         pb::append_reply::Outcome::Success => Ok(log_id),
-        pb::append_reply::Outcome::Conflict => Err(StreamAppendError::Conflict(
-            log_id.ok_or_else(|| missing("log id"))?,
-        )),
-        pb::append_reply::Outcome::HigherVote => Err(StreamAppendError::HigherVote(
-            required_vote::<E>(&reply.vote)?,
-        )),
+        pb::append_reply::Outcome::Conflict => Err(AppendError::Conflict {
+            log_id: log_id.ok_or_else(|| missing("log id"))?,
+            hint: None,
+        }),
+        pb::append_reply::Outcome::HigherVote => {
+            Err(AppendError::HigherVote(required_vote::<E>(&reply.vote)?))
+        }
     })
 }
 
@@ -224,18 +223,22 @@ pub fn vote_request_to_pb<E: Env>(request: &VoteRequest<Types<E>>) -> pb::VoteRe
     pb::VoteRequest {
         vote: Some(vote_to_pb::<E>(&request.vote)),
         last_log_id: request.last_log_id.as_ref().map(log_id_to_pb::<E>),
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer: request.leadership_transfer_from.is_some(),
     }
 }
 
+/// Converts a vote request for a voter whose own vote is `own`.
 pub fn vote_request_from_pb<E: Env>(
     request: &pb::VoteRequest,
+    own: Option<Vote<E>>,
 ) -> Result<VoteRequest<Types<E>>, Status> {
-    // Set each field, because `VoteRequest::new` drops `leadership_transfer`.
+    let vote = required_vote::<E>(&request.vote)?;
+    // A transfer is authorized by the only leader of the term before the candidate's.
+    let authorized = |own: &Vote<E>| own.committed && own.leader_id.term + 1 == vote.leader_id.term;
     Ok(VoteRequest {
-        vote: required_vote::<E>(&request.vote)?,
+        vote,
         last_log_id: request.last_log_id.as_ref().map(log_id_from_pb::<E>),
-        leadership_transfer: request.leadership_transfer,
+        leadership_transfer_from: own.filter(|own| request.leadership_transfer && authorized(own)),
     })
 }
 

@@ -58,7 +58,7 @@ impl<E: Env> MembershipReporter<E> {
         observer.effective_membership(&EffectiveMembership {
             index: trigger.effective.map(|(index, _)| index),
             voters: sets.map(|set| set.iter().copied().collect()).collect(),
-            learners: stored.membership().learner_ids().collect(),
+            learners: stored.membership().non_write_voter_ids().collect(),
             last_index: last.index,
             last_term: trigger.last_term,
         });

@@ -1,10 +1,9 @@
 //! Sends one Raft group's heartbeats to one peer, and tolerates responses that take longer than the
 //! heartbeat interval.
 //!
-//! openraft gives up on a heartbeat after one heartbeat interval. On a slower link it would never
-//! see a response, its quorum lease would lapse, and an idle leader would reject every write. So a
-//! heartbeat stays in flight after openraft has given up on it, and its response is returned for a
-//! later heartbeat.
+//! openraft keeps one heartbeat in flight, so its last contact can be two round trips old. On a slow
+//! link its quorum lease would lapse, and an idle leader would reject writes. So each call returns
+//! within one interval, while its heartbeat stays in flight. A later call returns the response.
 //!
 //! openraft then overestimates how recent the contact was, by up to one round trip. As a result,
 //! the leader may take longer to notice that it has lost its quorum. Reads do not rely on the

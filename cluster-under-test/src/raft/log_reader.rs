@@ -48,6 +48,11 @@ impl<E: Env> Clone for LogReader<E> {
 }
 
 impl<E: Env> LogReader<E> {
+    /// Returns the vote that this node saved last.
+    pub(super) fn vote(&self) -> Option<Vote<E>> {
+        locked(&self.cache).vote
+    }
+
     /// Returns the highest term in which this node has voted. The value is updated before the vote
     /// is sent to another node.
     pub(crate) fn vote_term(&self) -> u64 {

@@ -6,6 +6,7 @@ use super::{
         vote_from_pb, vote_to_pb,
     },
     log_reader::{Cache, LogReader, locked},
+    pending_votes::PendingVotes,
     planted::CommitFile,
     state_machine::StateMachine,
     types::Types,
@@ -48,6 +49,7 @@ pub(crate) struct LogStore<E: Env> {
     observer: Arc<dyn Observer>,
     /// The state machine, which knows the latest durable snapshot.
     machine: Option<StateMachine<E>>,
+    votes: PendingVotes,
 }
 
 /// The polling interval while an append waits for the preceding snapshot to become durable.
@@ -65,7 +67,7 @@ fn report_memberships<'e, E: Env>(
                 .iter()
                 .map(|set| set.iter().copied().collect())
                 .collect();
-            let learners: Vec<u64> = membership.learner_ids().collect();
+            let learners: Vec<u64> = membership.non_write_voter_ids().collect();
             observer.membership(entry.log_id.index, &voters, &learners);
         }
     }
@@ -130,14 +132,7 @@ impl<E: Env> LogStore<E> {
                 vote.leader_id.voted_for,
                 vote.committed,
             );
-            let resumes_leading =
-                vote.committed && vote.leader_id.voted_for == id && E::bug(Bug::LeaderRestore);
-            let (role, leader) = if resumes_leading {
-                (RaftRole::Leader, Some(id))
-            } else {
-                (RaftRole::Follower, None)
-            };
-            observer.role(vote.leader_id.term, role, leader);
+            observer.role(vote.leader_id.term, RaftRole::Follower, None);
         }
         if let Some(purged) = &cache.purged {
             observer.purged(purged.index, purged.leader_id.term);
@@ -170,6 +165,7 @@ impl<E: Env> LogStore<E> {
             pending_truncation: None,
             observer,
             machine: None,
+            votes: PendingVotes::default(),
         })
     }
 
@@ -212,6 +208,12 @@ impl<E: Env> LogStore<E> {
             self.wal
                 .write(&[Record::Vote(vote_to_pb::<E>(vote))])
                 .await?;
+            // Learning that its candidate has won changes no promise of this node, and nothing was
+            // appended since it voted. So that record can wait for the next sync.
+            let previous = locked(&self.cache).vote;
+            if previous.is_some_and(|previous| previous.leader_id == vote.leader_id) {
+                return Ok(());
+            }
             // Returning tells openraft that all earlier appends are durable too. They are, because
             // votes and entries share one log.
             self.wal.sync().await?;
@@ -222,6 +224,11 @@ impl<E: Env> LogStore<E> {
     /// Returns the allocator, which tracks the remaining disk space.
     pub(crate) fn space(&self) -> Arc<LogSpace<E>> {
         self.wal.space()
+    }
+
+    /// Returns the tracker in which this log records that it is saving a vote.
+    pub(crate) fn votes(&self) -> PendingVotes {
+        self.votes.clone()
     }
 
     /// Returns a reader that always sees the current log.
@@ -256,7 +263,8 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
     }
 
     async fn save_vote(&mut self, vote: &Vote<E>) -> Result<(), io::Error> {
-        let written = self.write_vote(vote).await;
+        let votes = self.votes();
+        let written = Box::pin(votes.save::<E, _>(self.write_vote(vote))).await;
         if !E::bug(Bug::VoteErrorIgnored) {
             written?;
         }

@@ -12,6 +12,7 @@ use super::{
         transfer_to_pb, vote_from_pb, vote_reply_from_pb, vote_request_to_pb, vote_to_pb,
     },
     heartbeats::Heartbeats,
+    pending_votes::PendingVotes,
     pipeline::{PeerLink, Pipeline},
     planted,
     snapshot_transfers::SnapshotTransfers,
@@ -33,9 +34,8 @@ use openraft::{
     errors::{NetworkError, RPCError, ReplicationClosed, StreamingError},
     network::{RPCOption, stream_append_sequential},
     raft::{
-        AppendEntriesRequest, AppendEntriesResponse, SnapshotResponse, StreamAppendError,
-        StreamAppendResult, TransferLeaderRequest, TransferLeaderResponse, VoteRequest,
-        VoteResponse,
+        AppendEntriesRequest, AppendResult, SnapshotResponse, TransferLeaderRequest,
+        TransferLeaderResponse, VoteRequest, VoteResponse,
     },
     type_config::alias::SnapshotOf,
 };
@@ -48,10 +48,15 @@ use std::{
     sync::{Arc, Mutex},
     time::Duration,
 };
+use tokio::sync::Notify;
 use tonic::Status;
 
 /// A timeout so long that it never fires in practice.
 const NO_TIMEOUT: Duration = Duration::from_secs(86_400);
+
+/// The time for which a vote may be late. A voter must sync before it responds, and pings detect a
+/// dead one, so this only keeps the requests to a stuck voter from piling up.
+const VOTE_GRACE: Duration = Duration::from_secs(300);
 
 /// The connections to peers for Raft traffic. All groups of a node share them.
 pub(crate) struct Connections<E: Env> {
@@ -65,6 +70,8 @@ pub(crate) struct Connections<E: Env> {
     duplicate_channels: Mutex<BTreeMap<SocketAddr, Channel<E>>>,
     /// The stream that carries the heartbeats of all groups to each peer.
     beats: Mutex<BTreeMap<SocketAddr, Arc<BeatClient<E>>>>,
+    acknowledgements: planted::Acknowledgements,
+    grants: planted::Acknowledgements,
     groups: u64,
     /// The timeout for one network round trip to a peer. It limits connecting, waiting for a ping's
     /// response and opening the heartbeat stream.
@@ -84,6 +91,8 @@ impl<E: Env> Connections<E> {
             channels: Mutex::default(),
             duplicate_channels: Mutex::default(),
             beats: Mutex::default(),
+            acknowledgements: Default::default(),
+            grants: Default::default(),
             groups,
             round_trip,
         })
@@ -111,7 +120,13 @@ impl<E: Env> Connections<E> {
         group: u64,
         term: u64,
     ) -> Result<bool, Status> {
-        self.beats(addr).confirms_term(group, term).await
+        let beats = self.beats(addr);
+        if E::bug(Bug::StaleContact) {
+            let confirmed = beats.confirms_term(group, term);
+            let appends = self.acknowledgements.of(addr, group);
+            return Box::pin(planted::or_earlier(&appends, Ok(true), confirmed)).await;
+        }
+        beats.confirms_term(group, term).await
     }
 
     /// Returns whether the member at `addr` has disk space for the log of `group`. The caller must
@@ -155,6 +170,7 @@ pub(crate) struct NetworkFactory<E: Env> {
     /// has not asked for immediate updates.
     pub(crate) commit_delay: Duration,
     pub(crate) announced_commit: AnnouncedCommit,
+    pub(crate) votes: PendingVotes,
 }
 
 impl<E: Env> NetworkFactory<E> {
@@ -191,7 +207,12 @@ impl<E: Env> NetworkFactory<E> {
                 commit_delay: self.commit_delay,
                 announced_commit: self.announced_commit.clone(),
                 pipeline_depth: pipeline,
+                acknowledgements: E::bug(Bug::StaleContact)
+                    .then(|| self.connections.acknowledgements.of(addr, self.group)),
             },
+            votes: self.votes.clone(),
+            grants: E::bug(Bug::StaleVoteCounts)
+                .then(|| self.connections.grants.of(addr, self.group)),
             snapshot_transfers: self.snapshot_transfers.clone(),
             heartbeats,
             snapshot_failed: false,
@@ -216,6 +237,9 @@ pub(crate) struct Peer<E: Env>(Box<PeerState<E>>);
 
 struct PeerState<E: Env> {
     link: PeerLink<E>,
+    votes: PendingVotes,
+    /// Notified of each granted vote. `None` unless the planted bug `stale-vote-counts` is enabled.
+    grants: Option<Arc<Notify>>,
     snapshot_transfers: SnapshotTransfers,
     /// The heartbeats in flight. This is `Some` only for a client that is dedicated to sending
     /// heartbeats.
@@ -231,7 +255,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         &mut self,
         rpc: AppendEntriesRequest<Types<E>>,
         option: RPCOption,
-    ) -> Result<AppendEntriesResponse<Types<E>>, RPCError<Types<E>>> {
+    ) -> Result<AppendResult<Types<E>>, RPCError<Types<E>>> {
         self.0.link.duplicator.maybe_append(
             || self.0.link.announced_commit.encode_append::<E>(&rpc),
             option.soft_ttl(),
@@ -250,14 +274,10 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         let result = reply
             .and_then(|reply| append_reply_from_pb::<E>(&reply))
             .map_err(rpc_error::<E>)?;
-        Ok(match result {
-            // The response to an earlier heartbeat may name an earlier entry.
-            Ok(matched) if self.0.heartbeats.is_some() || matched == last_log_id::<E>(&rpc) => {
-                AppendEntriesResponse::Success
-            }
-            Ok(matched) => AppendEntriesResponse::PartialSuccess(matched),
-            Err(StreamAppendError::Conflict(_)) => AppendEntriesResponse::Conflict,
-            Err(StreamAppendError::HigherVote(vote)) => AppendEntriesResponse::HigherVote(vote),
+        // The response to an earlier heartbeat may name an earlier entry.
+        Ok(match self.0.heartbeats {
+            Some(_) => result.map(|_| rpc.prev_log_id),
+            None => result,
         })
     }
 
@@ -268,7 +288,7 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
     ) -> BoxFuture<
         's,
         Result<
-            BoxStream<'s, Result<StreamAppendResult<Types<E>>, RPCError<Types<E>>>>,
+            BoxStream<'s, Result<AppendResult<Types<E>>, RPCError<Types<E>>>>,
             RPCError<Types<E>>,
         >,
     >
@@ -297,17 +317,29 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         self.0.link.duplicator.maybe_send(|mut client| async move {
             client.vote(with_deadline(duplicate, limit)).await.map(drop)
         });
-        let reply = self
-            .0
-            .link
-            .client
-            .vote(with_deadline(
-                vote_request_to_pb::<E>(&rpc),
-                option.hard_ttl(),
-            ))
+        let request = with_deadline(vote_request_to_pb::<E>(&rpc), vote_timeout::<E>(&option));
+        let PeerState {
+            link,
+            votes,
+            grants,
+            ..
+        } = &mut *self.0;
+        let call = async { vote_reply_from_pb::<E>(link.client.vote(request).await?.get_ref()) };
+        let call = async {
+            let Some(grants) = grants else {
+                return call.await;
+            };
+            let assumed = Ok(VoteResponse::new(rpc.vote, None, true));
+            let reply = planted::or_earlier(grants, assumed, call).await?;
+            if reply.vote_granted {
+                grants.notify_waiters();
+            }
+            Ok(reply)
+        };
+        votes
+            .request::<E, _>(link.duplicator.addr, call)
             .await
-            .map_err(rpc_error::<E>)?;
-        vote_reply_from_pb::<E>(reply.get_ref()).map_err(rpc_error::<E>)
+            .map_err(rpc_error::<E>)
     }
 
     async fn pre_vote(
@@ -318,16 +350,20 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
         if E::bug(Bug::CandidateLies) {
             planted::overstate_log::<E>(&mut rpc);
         }
+        let sent = E::now();
         let reply = self
             .0
             .link
             .client
             .pre_vote(with_deadline(
                 vote_request_to_pb::<E>(&rpc),
-                option.hard_ttl(),
+                vote_timeout::<E>(&option),
             ))
             .await
             .map_err(rpc_error::<E>)?;
+        self.0
+            .votes
+            .note_pre_vote(self.0.link.duplicator.addr, E::now().since(sent));
         vote_reply_from_pb::<E>(reply.get_ref()).map_err(rpc_error::<E>)
     }
 
@@ -408,15 +444,22 @@ impl<E: Env> RaftNetworkV2<Types<E>> for Peer<E> {
             .0
             .link
             .client
-            .transfer_leader(with_deadline(transfer_to_pb::<E>(&req), option.soft_ttl()))
+            .transfer_leader(with_deadline(
+                transfer_to_pb::<E>(&req),
+                vote_timeout::<E>(&option),
+            ))
             .await
             .map_err(rpc_error::<E>)?;
         transfer_reply_from_pb::<E>(reply.get_ref()).map_err(rpc_error::<E>)
     }
 }
 
-fn last_log_id<E: Env>(rpc: &AppendEntriesRequest<Types<E>>) -> Option<super::convert::LogId<E>> {
-    rpc.entries.last().map(|e| e.log_id).or(rpc.prev_log_id)
+/// Returns the time after which a vote, a pre-vote or a leadership transfer is abandoned.
+fn vote_timeout<E: Env>(option: &RPCOption) -> Duration {
+    match E::bug(Bug::FixedVoteDeadline) {
+        true => option.hard_ttl(),
+        false => option.hard_ttl() + VOTE_GRACE,
+    }
 }
 
 fn snapshot_chunks<E: Env>(

@@ -3,7 +3,6 @@
 use super::{
     announced_commit::AnnouncedCommit,
     convert::{Entry, append_reply_from_pb},
-    runtime::with_now,
     stall::StallDetector,
     transport::{AppendStream, Duplicator, open_append_stream, rpc_error},
     types::Types,
@@ -17,12 +16,12 @@ use futures_util::{FutureExt, Stream, StreamExt};
 use openraft::{
     EntryPayload,
     errors::RPCError,
-    raft::{AppendEntriesRequest, StreamAppendResult},
+    raft::{AppendEntriesRequest, AppendResult},
 };
 use squall_env::{Env, LocalInstant};
 use squall_rpc::Channel;
-use std::{collections::VecDeque, future::poll_fn, task::Poll, time::Duration};
-use tokio::sync::mpsc;
+use std::{collections::VecDeque, future::poll_fn, sync::Arc, task::Poll, time::Duration};
+use tokio::sync::{Notify, mpsc};
 use tonic::Status;
 
 /// The client and the settings with which one Raft group sends to one peer.
@@ -37,6 +36,8 @@ pub(super) struct PeerLink<E: Env> {
     /// The maximum time for which a request that only updates the commit index is delayed.
     pub(super) commit_delay: Duration,
     pub(super) announced_commit: AnnouncedCommit,
+    /// Notified of each successful append. `None` unless the planted bug `stale-contact` is enabled.
+    pub(super) acknowledgements: Option<Arc<Notify>>,
 }
 
 /// An append request that has no response yet.
@@ -108,7 +109,7 @@ where
     /// Returns `None` at the end of the stream.
     pub(super) async fn next(
         &mut self,
-    ) -> Option<Result<StreamAppendResult<Types<E>>, RPCError<Types<E>>>> {
+    ) -> Option<Result<AppendResult<Types<E>>, RPCError<Types<E>>>> {
         if self.finished {
             return None;
         }
@@ -158,6 +159,14 @@ where
                     }
                     let result = append_reply_from_pb::<E>(&reply).map_err(rpc_error::<E>);
                     self.finished = !matches!(result, Ok(Ok(_)));
+                    if let Some(reads) = self
+                        .link
+                        .acknowledgements
+                        .as_ref()
+                        .filter(|_| !self.finished)
+                    {
+                        reads.notify_waiters();
+                    }
                     return Some(result);
                 }
                 Step::Reply(Ok(None)) => {
@@ -302,13 +311,8 @@ where
             .as_mut()
             .expect("the stream is opened before `step`");
 
-        // openraft records when it created each request, and treats the response to an earlier
-        // request with the same last entry as contact since that time. A deposed leader could then
-        // serve reads (see docs/findings; fixed in openraft 0.10.2). So make openraft record the
-        // send time of the oldest request in flight instead.
-        let backdated = oldest_sent.filter(|_| !E::bug(Bug::StaleContact));
         let next_request = poll_fn(|cx| match &mut self.input {
-            Some(input) => with_now(backdated, || input.poll_next_unpin(cx)),
+            Some(input) => input.poll_next_unpin(cx),
             None => Poll::Pending,
         });
 

@@ -3,13 +3,22 @@
 
 use super::{
     convert::{LogId, log_id_from_pb, log_id_to_pb},
+    handle::Raft,
+    log_reader::{LogReader, locked},
     types::Types,
 };
 use crate::{pb::raft as pb, wal::sync_dir};
 use openraft::raft::VoteRequest;
+use openraft_rt::WatchReceiver as _;
 use prost::Message as _;
 use squall_env::{Disk, Env, File as _, OpenMode};
-use std::io;
+use std::{
+    collections::BTreeMap,
+    io,
+    net::SocketAddr,
+    sync::{Arc, Mutex},
+};
+use tokio::sync::Notify;
 
 /// Implements the planted bug `candidate-lies`: makes a vote request claim a log that is more up to
 /// date than any voter's.
@@ -17,6 +26,62 @@ pub(super) fn overstate_log<E: Env>(request: &mut VoteRequest<Types<E>>) {
     if let Some(last) = &mut request.last_log_id {
         last.leader_id.term = request.vote.leader_id.term;
         last.index += 1_000_000;
+    }
+}
+
+/// Implements the planted bug `leader-restore`: if node `id` led before it restarted, makes it lead
+/// that term again without an election.
+pub(crate) async fn resume_leading<E: Env>(id: u64, raft: &Raft<E>, log: &LogReader<E>) {
+    if let Some(vote) = log
+        .vote()
+        .filter(|vote| vote.committed && vote.leader_id.voted_for == id)
+    {
+        let last = locked(&log.cache).last();
+        // openraft leads as soon as it accepts a committed vote for itself.
+        _ = raft.vote(VoteRequest::new(vote, last)).await;
+    }
+}
+
+/// Implements the planted bug `commit-old-term`: returns the last entry that a majority of each voter
+/// set stores, whatever its term, after the current term. Returns `None` unless this node leads.
+pub(crate) fn stored_by_majority<E: Env>(raft: &Raft<E>) -> Option<(u64, pb::LogId)> {
+    let metrics = raft.metrics();
+    let metrics = metrics.borrow_watched();
+    let (matched, sets) = (
+        metrics.replication.as_ref()?,
+        metrics.membership_config.membership().get_joint_config(),
+    );
+    let has = |node: &u64, id: &LogId<E>| matched.get(node).is_some_and(|it| *it >= Some(*id));
+    let is_stored = |id: &&LogId<E>| {
+        sets.iter()
+            .all(|set| 2 * set.iter().filter(|it| has(it, id)).count() > set.len())
+    };
+    let last = matched.values().flatten().filter(is_stored).max()?;
+    Some((metrics.current_term, log_id_to_pb::<E>(last)))
+}
+
+/// The positive responses of each peer and group, which the planted bugs `stale-contact` and
+/// `stale-vote-counts` take for the response to a later request.
+#[derive(Default)]
+pub(super) struct Acknowledgements(Mutex<BTreeMap<(SocketAddr, u64), Arc<Notify>>>);
+
+impl Acknowledgements {
+    pub(super) fn of(&self, peer: SocketAddr, group: u64) -> Arc<Notify> {
+        let mut all = self.0.lock().expect("mutex poisoned");
+        all.entry((peer, group)).or_default().clone()
+    }
+}
+
+/// Waits for `response`, but returns `assumed` if one of the `earlier` requests succeeds first.
+pub(super) async fn or_earlier<T>(
+    earlier: &Notify,
+    assumed: T,
+    response: impl Future<Output = T>,
+) -> T {
+    tokio::select! {
+        biased;
+        () = earlier.notified() => assumed,
+        response = response => response,
     }
 }
 

@@ -13,7 +13,7 @@ pub(super) fn report_members<E: Env>(
     let Some(id) = stored.log_id() else { return };
     let (voters, learners): (Vec<u64>, Vec<u64>) = (
         stored.membership().voter_ids().collect(),
-        stored.membership().learner_ids().collect(),
+        stored.membership().non_write_voter_ids().collect(),
     );
     observer.members(id.index, &voters, &learners);
 }

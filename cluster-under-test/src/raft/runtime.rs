@@ -4,7 +4,6 @@ use super::{mpsc::TokioMpsc, mutex::TokioMutex, oneshot::TokioOneshot, watch::Or
 use openraft_rt::{AsyncRuntime, OptionalSend};
 use squall_env::{Elapsed, Env, JoinError, LocalInstant, Timeout, timeout, timeout_at};
 use std::{
-    cell::Cell,
     fmt,
     future::Future,
     io,
@@ -87,28 +86,19 @@ impl<E> Sub for RaftInstant<E> {
     }
 }
 
-thread_local! {
-    /// The time that `RaftInstant::now` returns instead of the real one, if set.
-    static NOW_OVERRIDE: Cell<Option<LocalInstant>> = const { Cell::new(None) };
-}
-
-/// Runs `act`, during which openraft sees `instant` as the current time. If `instant` is `None`,
-/// openraft sees the node's normal clock.
-pub(super) fn with_now<R>(instant: Option<LocalInstant>, act: impl FnOnce() -> R) -> R {
-    /// A guard that restores the previous override, even on a panic.
-    struct Restore(Option<LocalInstant>);
-    impl Drop for Restore {
-        fn drop(&mut self) {
-            NOW_OVERRIDE.set(self.0);
-        }
-    }
-    let _restore = Restore(NOW_OVERRIDE.replace(instant));
-    act()
-}
-
 impl<E: Env> openraft_rt::Instant for RaftInstant<E> {
     fn now() -> Self {
-        Self::at(NOW_OVERRIDE.get().unwrap_or_else(E::now))
+        Self::at(E::now())
+    }
+
+    fn checked_add(&self, duration: Duration) -> Option<Self> {
+        let nanos = self.0.0.checked_add(duration.as_nanos().try_into().ok()?)?;
+        Some(Self::at(LocalInstant(nanos)))
+    }
+
+    fn checked_sub(&self, duration: Duration) -> Option<Self> {
+        let nanos = self.0.0.checked_sub(duration.as_nanos().try_into().ok()?)?;
+        Some(Self::at(LocalInstant(nanos)))
     }
 }
 

@@ -20,7 +20,7 @@ use bytes::BytesMut;
 use futures_util::{Stream, StreamExt, stream};
 use openraft::{
     EntryPayload,
-    raft::{AppendEntriesRequest, AppendEntriesResponse, StreamAppendError},
+    raft::{AppendEntriesRequest, AppendError},
 };
 use squall_env::{Env, LocalInstant};
 use std::{
@@ -148,7 +148,7 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         let leader_contact = self.leader_contact.clone();
         let results = self.raft.stream_append(admitted).inspect(move |result| {
             // A log conflict also counts as contact with the leader.
-            if !matches!(result, Ok(Err(StreamAppendError::HigherVote(_))) | Err(_)) {
+            if !matches!(result, Ok(Err(AppendError::HigherVote(_))) | Err(_)) {
                 leader_contact.record::<E>();
             }
         });
@@ -189,30 +189,12 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         if !request.entries.is_empty() && !self.space.admits(estimated_size::<E>(&request)) {
             return Err(no_space());
         }
-        let (prev, last) = (
-            request.prev_log_id,
-            request
-                .entries
-                .last()
-                .map(|e| e.log_id)
-                .or(request.prev_log_id),
-        );
-        let result = match self
+        let result = self
             .raft
             .append_entries(request)
             .await
-            .map_err(raft_error)?
-        {
-            AppendEntriesResponse::Success => Ok(last),
-            AppendEntriesResponse::PartialSuccess(matched) => Ok(matched),
-            AppendEntriesResponse::Conflict => {
-                let at =
-                    prev.ok_or_else(|| Status::internal("log conflict before the first entry"))?;
-                Err(StreamAppendError::<Types<E>>::Conflict(at))
-            }
-            AppendEntriesResponse::HigherVote(vote) => Err(StreamAppendError::HigherVote(vote)),
-        };
-        if !matches!(result, Err(StreamAppendError::HigherVote(_))) {
+            .map_err(raft_error)?;
+        if !matches!(result, Err(AppendError::HigherVote(_))) {
             self.leader_contact.record::<E>();
         }
         Ok(Response::new(append_reply_to_pb::<E>(&result)))
@@ -222,7 +204,7 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         &self,
         request: Request<pb::VoteRequest>,
     ) -> Result<Response<pb::VoteReply>, Status> {
-        let vote_request = vote_request_from_pb::<E>(request.get_ref())?;
+        let vote_request = vote_request_from_pb::<E>(request.get_ref(), self.log.vote())?;
         if E::bug(Bug::RemovedCampaigns)
             && planted::is_from_non_member(&self.machine, &vote_request)
         {
@@ -236,7 +218,7 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         &self,
         request: Request<pb::VoteRequest>,
     ) -> Result<Response<pb::VoteReply>, Status> {
-        let vote_request = vote_request_from_pb::<E>(request.get_ref())?;
+        let vote_request = vote_request_from_pb::<E>(request.get_ref(), self.log.vote())?;
         if E::bug(Bug::RemovedCampaigns)
             && planted::is_from_non_member(&self.machine, &vote_request)
         {
@@ -390,7 +372,7 @@ mod planted {
         let last_log_id = raft.data_metrics().borrow_watched().last_log;
         let forced = VoteRequest {
             last_log_id,
-            leadership_transfer: true,
+            leadership_transfer_from: Some(raft.server_metrics().borrow_watched().vote),
             ..request
         };
         let _ = raft.vote(forced).await;

@@ -1,7 +1,7 @@
 //! openraft's type configuration. It is written by hand, because openraft's macro cannot be generic
 //! over the `Env`.
 
-use super::runtime::RaftRuntime;
+use super::{joint::JointStep, runtime::RaftRuntime};
 use crate::member::PeerUrls;
 use crate::mvcc::Applied;
 use bytes::Bytes;
@@ -102,7 +102,9 @@ impl<E: Env> openraft::RaftTypeConfig for Types<E> {
     type Term = u64;
     type LeaderId = LeaderId;
     type Vote = openraft::impls::Vote<LeaderId>;
-    type Payload = EntryPayload<Command, u64, PeerUrls>;
+    type Membership = openraft::impls::Membership<u64, PeerUrls>;
+    type MembershipEdit = JointStep;
+    type Payload = EntryPayload<Command, Self::Membership>;
     type Entry = openraft::Entry<CommittedLeaderId, Self::Payload>;
     type AsyncRuntime = RaftRuntime<E>;
     type Responder<T>

@@ -8,7 +8,7 @@ use smallvec::SmallVec;
 use std::{
     future::{Future, poll_fn},
     sync::{
-        Arc, Mutex, MutexGuard, RwLock, RwLockReadGuard,
+        Arc, Mutex, MutexGuard, OnceLock, RwLock, RwLockReadGuard,
         atomic::{AtomicU64, Ordering},
     },
     task::{Context, Poll, Waker},
@@ -48,7 +48,11 @@ struct Shared<T> {
     /// The number of times that the channel has woken its receivers. Each wake-up unregisters their
     /// wakers. The count is written only while `state` is locked.
     wake_count: AtomicU64,
+    filter: OnceLock<Filter<T>>,
 }
+
+/// A function that decides whether receivers are notified of a new value.
+type Filter<T> = Box<dyn Fn(&T) -> bool + Send + Sync>;
 
 impl<T> Shared<T> {
     fn state(&self) -> MutexGuard<'_, State> {
@@ -79,6 +83,13 @@ impl<T> Shared<T> {
     }
 
     fn changed(&self) {
+        if self
+            .filter
+            .get()
+            .is_some_and(|notifies| !notifies(&self.value()))
+        {
+            return;
+        }
         let mut state = self.state();
         state.version += 1;
         self.wake_all(state);
@@ -129,6 +140,18 @@ pub struct OrderedReceiver<T> {
 }
 
 impl<T> OrderedReceiver<T> {
+    /// Makes the channel notify its receivers only when the `key` of its value changes.
+    pub(crate) fn notify_only_of<K: PartialEq + Send + 'static>(
+        &self,
+        key: impl Fn(&T) -> K + Send + Sync + 'static,
+    ) {
+        let last = Mutex::new(None);
+        _ = self.shared.filter.set(Box::new(move |value| {
+            let mut last = last.lock().expect("mutex poisoned");
+            last.replace(key(value)) != *last
+        }));
+    }
+
     /// Returns whether this task's waker is still registered, which implies that the channel has
     /// not changed. This is the common case, because a task that waits for several futures is often
     /// woken by a different one.
@@ -187,6 +210,7 @@ impl watch::Watch for OrderedWatch {
             value: RwLock::new(init),
             state: Mutex::new(state),
             wake_count: AtomicU64::new(0),
+            filter: OnceLock::new(),
         });
         let receiver = shared.subscribe(Some(0));
         (OrderedSender(shared), receiver)

@@ -30,6 +30,7 @@ use openraft::{
     ChangeMembers,
     errors::{ChangeMembershipError, ClientWriteError, RaftError},
     raft::ClientWriteResponse,
+    raft::Precondition,
 };
 use openraft_rt::{Instant as _, WatchReceiver as _};
 use prost::Message as _;
@@ -275,13 +276,9 @@ impl<E: Env> Members<E> {
             true => ChangeMembers::RemoveVoters([id].into()),
             false => ChangeMembers::RemoveNodes([id].into()),
         };
-        self.apply_change(id, || {
-            self.replica
-                .raft
-                .change_membership(change.clone(), E::bug(Bug::OpenraftRetain))
-        })
-        .await
-        .map_err(maybe_applied)
+        self.apply_change(id, || self.change_members(change.clone()))
+            .await
+            .map_err(maybe_applied)
     }
 
     async fn promote(&self, id: u64) -> Result<ChangeMembersReply, LeaderError> {
@@ -300,9 +297,7 @@ impl<E: Env> Members<E> {
             ));
         }
         self.apply_change(id, || {
-            self.replica
-                .raft
-                .change_membership(ChangeMembers::AddVoterIds([id].into()), true)
+            self.change_members(ChangeMembers::AddVoterIds([id].into()))
         })
         .await
         .map_err(maybe_applied)
@@ -416,6 +411,28 @@ impl<E: Env> Members<E> {
         logged > *self.replica.machine.state().membership.log_id()
     }
 
+    /// Commits a change, and then leaves the joint configuration that it has led to, if any.
+    async fn change_members(&self, change: ChangeMembers<u64, PeerUrls>) -> ChangeResult<E> {
+        let (raft, retain) = (&self.replica.raft, E::bug(Bug::OpenraftRetain));
+        let first = raft.change_membership(change, retain).await?;
+        let sets = first
+            .membership
+            .as_ref()
+            .map(|it| &it.get_joint_config()[..]);
+        let Some([_, new]) = sets else {
+            return Ok(first);
+        };
+        let unchanged = Precondition::LastMembershipLogId {
+            last_membership_log_id: Some(first.log_id),
+        };
+        raft.change_membership_if(
+            ChangeMembers::ReplaceAllVoters(new.clone()),
+            retain,
+            [unchanged],
+        )
+        .await
+    }
+
     /// Runs a membership change, and retries it while another membership change is in progress.
     async fn apply_change<F: Future<Output = ChangeResult<E>>>(
         &self,
@@ -495,7 +512,7 @@ impl<E: Env> Members<E> {
                         .is_some_and(|info| info.vote_wanted)
                 };
                 (
-                    membership.learner_ids().filter(wanted).collect(),
+                    membership.non_write_voter_ids().filter(wanted).collect(),
                     membership.get_joint_config().len() > 1,
                 )
             };

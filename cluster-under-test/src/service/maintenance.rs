@@ -5,7 +5,6 @@ use super::{
     cluster::Members,
     replica::{Replica, not_leader},
 };
-use crate::raft::Types;
 use crate::{
     backup::Backup,
     bug::Bug,
@@ -19,7 +18,6 @@ use crate::{
 };
 use bytes::{Bytes, BytesMut};
 use futures_util::{Stream, stream};
-use openraft::{raft::VoteRequest, type_config::alias::VoteOf};
 use openraft_rt::WatchReceiver as _;
 use sha2::Digest as _;
 use squall_env::{Env, timeout, timeout_at};
@@ -94,21 +92,12 @@ pub(crate) async fn move_leader<E: Env>(
     if replica.leader() != Some(replica.id) {
         return Err(not_leader());
     }
-    let term = replica.leader_term();
     replica
         .raft
         .trigger()
         .transfer_leader(to)
         .await
         .map_err(|e| Status::unavailable(format!("etcdserver: {e}")))?;
-    if let Some(term) = term.filter(|_| checks_target) {
-        drop(E::spawn(step_down_if_stuck(
-            replica.clone(),
-            term,
-            to,
-            time_limit,
-        )));
-    }
     let handed_over = async {
         while replica.leader() != Some(to) {
             E::sleep(Duration::from_millis(10)).await;
@@ -117,27 +106,6 @@ pub(crate) async fn move_leader<E: Env>(
     timeout_at::<E, _>(deadline, handed_over)
         .await
         .map_err(late)
-}
-
-/// Makes the leader step down if its leadership transfer has not finished after twice `time_limit`.
-///
-/// During a transfer, openraft serves no requests and sends no heartbeats until the next term. If
-/// the target is no longer a voter and this node is the only voter, no other node can start that
-/// term. So this node starts the term, by acting as if the target had requested its vote.
-async fn step_down_if_stuck<E: Env>(replica: Replica<E>, term: u64, to: u64, time_limit: Duration) {
-    E::sleep(2 * time_limit).await;
-    if replica.leader_term() == Some(term) {
-        let last_log_id = replica.raft.data_metrics().borrow_watched().last_log;
-        // Vote for the target, because after a vote for itself openraft would wait forever for that
-        // election. This way the node has no leader, and campaigns after its timeout.
-        let vote = VoteOf::<Types<E>>::new(term + 1, to);
-        let request = VoteRequest {
-            vote,
-            last_log_id,
-            leadership_transfer: true,
-        };
-        _ = replica.raft.vote(request).await;
-    }
 }
 
 /// Takes a snapshot of the applied state, which lets Raft purge the log entries that it covers.
@@ -190,7 +158,7 @@ impl<E: Env> maintenance_server::Maintenance for MaintenanceService<E> {
             let is_learner = state
                 .membership
                 .membership()
-                .learner_ids()
+                .non_write_voter_ids()
                 .any(|id| id == replica.id);
             (
                 header,

@@ -2,20 +2,12 @@
 //!
 //! Bugs that need a service's private state are in a `planted` module inside that service.
 
-use super::{
-    Replica,
-    replica::{LeaderError, leader_hint},
-};
+use super::Replica;
 use crate::{bug::Bug, pb::etcdserverpb::ResponseHeader};
 use bytes::Bytes;
-use openraft::{
-    ReadPolicy,
-    errors::{LinearizableReadError, RaftError},
-};
 use openraft_rt::WatchReceiver as _;
 use squall_env::Env;
 use std::{sync::Mutex, time::Duration};
-use tonic::Status;
 
 /// Implements the planted bug `starved-write`: waits until nothing has been appended to the log for
 /// 300 ms.
@@ -28,22 +20,6 @@ pub(super) async fn wait_until_log_is_idle<E: Env>(replica: &Replica<E>) {
             return;
         }
     }
-}
-
-/// Implements the planted bug `stale-contact`: gets the read index from openraft, which accepts
-/// heartbeat responses that are older than the read.
-pub(super) async fn openraft_read_index<E: Env>(replica: &Replica<E>) -> Result<u64, LeaderError> {
-    let result = replica
-        .raft
-        .get_read_linearizer(ReadPolicy::ReadIndex)
-        .await;
-    let linearizer = result.map_err(|e| match e {
-        RaftError::APIError(LinearizableReadError::ForwardToLeader(to)) => {
-            LeaderError::NotLeader(leader_hint::<E>(&to))
-        }
-        other => LeaderError::Status(Status::unavailable(format!("etcdserver: {other}"))),
-    })?;
-    Ok(linearizer.read_log_id().index())
 }
 
 /// Implements the planted bugs `retained-leader` and `silent-after-write`: returns a read index

@@ -6,8 +6,7 @@
 //! further messages.
 //!
 //! openraft's own implementation sends a heartbeat to every member for each read, through the Raft
-//! cores of both sender and receiver. It also trusts responses from before the read (the planted
-//! bug `stale-contact`).
+//! cores of both sender and receiver.
 
 use super::{
     Replica, planted,
@@ -52,9 +51,6 @@ impl<E: Env> Replica<E> {
             && let Some(index) = planted::unconfirmed_read_index(self)
         {
             return Ok(index);
-        }
-        if E::bug(Bug::StaleContact) {
-            return planted::openraft_read_index(self).await;
         }
         let no_quorum = |_| {
             Err(LeaderError::Status(Status::unavailable(

@@ -16,8 +16,8 @@ use crate::{
         peer::{self, peer_client::PeerClient},
     },
     raft::{
-        AnnouncedCommit, Command, Connections, LeaderContact, LogReader, LogSpace, Raft,
-        StateMachine, Types,
+        AnnouncedCommit, Command, Connections, LeaderContact, LogReader, LogSpace, PendingVotes,
+        Raft, StateMachine, Types,
     },
 };
 use bytes::Bytes;
@@ -68,6 +68,7 @@ pub(crate) struct ReplicaInner<E: Env> {
     pub(crate) unresponsive: Mutex<BTreeSet<u64>>,
     /// The highest commit index that this node has sent as leader.
     pub(crate) announced_commit: AnnouncedCommit,
+    pub(crate) votes: PendingVotes,
     pub(crate) net: E::Net,
     /// The maximum time that this node spends on a request.
     pub(crate) request_timeout: Duration,

@@ -23,7 +23,6 @@ pub use protocol::EtcdProtocol;
 pub use suite::EtcdSuite;
 pub use transport::{EtcdTransport, simulated_client};
 
-use base2histogram::Histogram;
 use contents::contents;
 use squall_cluster::{
     Bug, Failpoint as ClusterFailpoint, LogMark as Mark, Node, NodeConfig, Observer, RaftRole,
@@ -104,12 +103,6 @@ impl Nodes for ClusterNodes {
         let mut profile = Profile::default();
         profile.params = params::allowed();
         profile
-    }
-
-    fn prepare(&self) {
-        // Build the lookup tables of openraft's histograms. This takes 47 million instructions, a
-        // tenth of a short run.
-        drop(Histogram::<()>::new());
     }
 
     fn may_share_process(&self) -> bool {
