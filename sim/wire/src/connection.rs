@@ -5,7 +5,7 @@ use crate::{
     message::{ConnectionEnd, Message, MessageKind},
 };
 use squall_history::SimTime;
-use std::collections::VecDeque;
+use std::{collections::VecDeque, ops::Range};
 
 /// The byte counts and in-flight messages for one direction of a connection.
 #[derive(Default)]
@@ -15,6 +15,8 @@ struct Direction {
     /// The messages that have been sent but have not arrived. Each is a pair of the byte offset at
     /// which the message ends and its index in `messages`.
     in_flight: VecDeque<(u64, usize)>,
+    /// The same for the messages that have reached the other host.
+    landed: Vec<(u64, usize)>,
 }
 
 fn message(sent: SimTime, by: ConnectionEnd, Decoded { call, path, what }: Decoded) -> Message {
@@ -62,14 +64,17 @@ impl ConnectionDecoder {
             false => self.decoders[side].feed(bytes, &mut self.calls),
         };
         if self.is_other_protocol() {
-            decoded.push(Decoded {
-                call: 0,
-                path: "".into(),
-                what: MessageKind::Bytes(bytes.to_vec()),
-            });
+            decoded.push((
+                Decoded {
+                    call: 0,
+                    path: "".into(),
+                    what: MessageKind::Bytes(bytes.to_vec()),
+                },
+                0,
+            ));
         }
-        for decoded in decoded {
-            self.push_message(at, by, decoded);
+        for (decoded, following) in decoded {
+            self.push_message(at, by, decoded, following);
         }
     }
 
@@ -80,11 +85,11 @@ impl ConnectionDecoder {
             .any(|decoder| decoder.is_other_protocol)
     }
 
-    fn push_message(&mut self, at: SimTime, by: ConnectionEnd, decoded: Decoded) {
+    fn push_message(&mut self, at: SimTime, by: ConnectionEnd, decoded: Decoded, following: usize) {
         let direction = &mut self.directions[by as usize];
         direction
             .in_flight
-            .push_back((direction.written, self.messages.len()));
+            .push_back((direction.written - following as u64, self.messages.len()));
         self.messages.push(message(at, by, decoded));
     }
 
@@ -92,11 +97,27 @@ impl ConnectionDecoder {
     pub fn arrived(&mut self, at: SimTime, by: ConnectionEnd, bytes: usize) {
         let direction = &mut self.directions[by as usize];
         direction.arrived += bytes as u64;
-        while let Some((_, message)) = direction
+        while let Some((end, message)) = direction
             .in_flight
             .pop_front_if(|(end, _)| *end <= direction.arrived)
         {
             self.messages[message].arrived = Some(at);
+            direction.landed.push((end, message));
+        }
+    }
+
+    /// Corrects the arrival of the messages that end within `bytes`, because a fault has kept them
+    /// from the receiving process or has released them.
+    #[doc(hidden)]
+    pub fn diverted(&mut self, by: ConnectionEnd, bytes: Range<u64>, arrived: Option<SimTime>) {
+        let landed = &self.directions[by as usize].landed;
+        let index = |offset| landed.partition_point(|(end, _)| *end <= offset);
+        for (_, message) in landed
+            .iter()
+            .take(index(bytes.end))
+            .skip(index(bytes.start))
+        {
+            self.messages[*message].arrived = arrived;
         }
     }
 
@@ -117,6 +138,7 @@ impl ConnectionDecoder {
                 path: "".into(),
                 what: MessageKind::Connects,
             },
+            0,
         );
     }
 

@@ -39,6 +39,30 @@ impl HeaderDecoder {
         }
         headers
     }
+
+    /// Decodes a header block into its exact fields, in order.
+    pub(crate) fn fields(&mut self, block: &[u8]) -> Vec<(Vec<u8>, Vec<u8>)> {
+        self.cache.clear();
+        let expanded = expand_huffman(block);
+        self.decoder
+            .decode(expanded.as_ref().map_or(block, |(block, _)| block))
+            .unwrap_or_default()
+    }
+}
+
+/// Encodes a header block that is valid whatever blocks precede it.
+pub(crate) fn encode_stateless(fields: &[(Vec<u8>, Vec<u8>)]) -> Vec<u8> {
+    const EMPTY_TABLE: u8 = 0x20;
+    const NOT_INDEXED: u8 = 0;
+    let mut block = vec![EMPTY_TABLE];
+    for (name, value) in fields {
+        block.push(NOT_INDEXED);
+        for text in [name, value] {
+            write_length(&mut block, text.len());
+            block.extend(text);
+        }
+    }
+    block
 }
 
 fn text(bytes: &[u8]) -> String {

@@ -2,18 +2,11 @@
 //! frames into request and response messages.
 
 use crate::{
+    framing::http2::{DATA, Frame, GRPC_PREFIX_LEN, HEADERS, PREFACE, RST_STREAM, grpc_len},
     hpack::{HeaderDecoder, Headers},
     message::{ConnectionEnd, MessageKind},
 };
 use std::{collections::BTreeMap, sync::Arc};
-
-/// The connection preface that every client sends first.
-const PREFACE: &[u8] = b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n";
-
-/// The maximum length of a frame's payload.
-const FRAME_MAX: usize = 1 << 24;
-
-const FRAME_HEADER_LEN: usize = 9;
 
 /// The state of one HTTP/2 stream, including each end's partially received message.
 #[derive(Default)]
@@ -40,18 +33,9 @@ pub(crate) struct FrameDecoder {
     by: ConnectionEnd,
     buffer: Vec<u8>,
     headers: HeaderDecoder,
-    /// A header block that continues in the next frame, as (stream id, flags, bytes so far).
-    partial_headers: Option<(u32, u8, Vec<u8>)>,
     has_preface: bool,
     /// Whether the bytes have turned out not to be HTTP/2.
     pub(crate) is_other_protocol: bool,
-}
-
-struct Frame {
-    kind: u8,
-    flags: u8,
-    call: u32,
-    body: Vec<u8>,
 }
 
 impl FrameDecoder {
@@ -60,21 +44,22 @@ impl FrameDecoder {
             by,
             buffer: vec![],
             headers: HeaderDecoder::default(),
-            partial_headers: None,
             has_preface: false,
             is_other_protocol: false,
         }
     }
 
-    /// Consumes more bytes, and returns the messages that they complete.
-    pub(crate) fn feed(&mut self, bytes: &[u8], calls: &mut Calls) -> Vec<Decoded> {
+    /// Consumes more bytes, and returns the messages that they complete, each with the number of
+    /// bytes that follow it.
+    pub(crate) fn feed(&mut self, bytes: &[u8], calls: &mut Calls) -> Vec<(Decoded, usize)> {
         self.buffer.extend_from_slice(bytes);
         if !self.has_preface && !self.read_preface() {
             return vec![];
         }
         let mut decoded = vec![];
-        while let Some(frame) = self.next_frame() {
-            self.on_frame(frame, calls, &mut decoded);
+        while let Some((frame, body)) = Frame::whole(&self.buffer) {
+            self.buffer.drain(..frame.len);
+            self.on_frame(frame, body, calls, &mut decoded);
         }
         decoded
     }
@@ -90,91 +75,52 @@ impl FrameDecoder {
                     self.buffer.drain(..PREFACE.len());
                 }
             }
-            // A server starts with a SETTINGS frame (type 4) on stream 0.
-            ConnectionEnd::Server if self.buffer.len() >= FRAME_HEADER_LEN => {
-                self.is_other_protocol =
-                    self.buffer[3] != 4 || self.buffer[5..FRAME_HEADER_LEN] != [0; 4];
-                self.has_preface = !self.is_other_protocol;
+            ConnectionEnd::Server => {
+                let is_valid = Frame::parse(&self.buffer).map(Frame::is_server_preface);
+                self.is_other_protocol = is_valid == Some(false);
+                self.has_preface = is_valid == Some(true);
             }
-            ConnectionEnd::Server => {}
         }
         self.has_preface
     }
 
-    fn next_frame(&mut self) -> Option<Frame> {
-        let head = self.buffer.get(..FRAME_HEADER_LEN)?;
-        let length = u32::from_be_bytes([0, head[0], head[1], head[2]]) as usize;
-        let call = u32::from_be_bytes([head[5], head[6], head[7], head[8]]) & 0x7fff_ffff;
-        let (kind, flags) = (head[3], head[4]);
-        if length > FRAME_MAX || self.buffer.len() < FRAME_HEADER_LEN + length {
-            return None;
-        }
-        let body = self.buffer[FRAME_HEADER_LEN..FRAME_HEADER_LEN + length].to_vec();
-        self.buffer.drain(..FRAME_HEADER_LEN + length);
-        Some(Frame {
-            kind,
-            flags,
-            call,
-            body,
-        })
-    }
-
     fn on_frame(
         &mut self,
-        Frame {
-            kind,
-            flags,
-            call,
-            body,
-        }: Frame,
+        frame: Frame,
+        body: Vec<u8>,
         calls: &mut Calls,
-        decoded: &mut Vec<Decoded>,
+        decoded: &mut Vec<(Decoded, usize)>,
     ) {
-        const END_HEADERS: u8 = 4;
-        let mut emit = |path: Arc<str>, what| decoded.push(Decoded { call, path, what });
-        match kind {
-            0 => {
+        let (call, after) = (frame.stream, self.buffer.len());
+        let mut emit =
+            |path, what, rest: usize| decoded.push((Decoded { call, path, what }, after + rest));
+        match frame.kind {
+            DATA => {
                 let Some(state) = calls.0.get_mut(&call) else {
                     return;
                 };
                 let side = usize::from(self.by == ConnectionEnd::Server);
-                state.bodies[side].extend_from_slice(unpadded(flags, &body));
+                state.bodies[side].extend(body);
                 while let Some(what) = state.take_message(side) {
                     state.has_response |= self.by == ConnectionEnd::Server;
-                    emit(state.path.clone(), what);
+                    emit(state.path.clone(), what, state.bodies[side].len());
                 }
             }
-            1 => {
-                let mut rest = unpadded(flags, &body);
-                if flags & 0x20 != 0 {
-                    // Skip the deprecated priority fields.
-                    rest = rest.get(5..).unwrap_or_default();
-                }
-                self.partial_headers = Some((call, flags, rest.to_vec()));
-            }
-            9 => {
-                if let Some((_, all, begun)) = &mut self.partial_headers {
-                    *all |= flags & END_HEADERS;
-                    begun.extend_from_slice(&body);
+            HEADERS => {
+                if let Some((path, what)) =
+                    calls.on_headers(self.by, call, &self.headers.decode(body))
+                {
+                    emit(path, what, 0);
                 }
             }
-            3 => {
+            RST_STREAM => {
                 let why = body.first_chunk().map_or(0, |why| u32::from_be_bytes(*why));
                 // A reset with NO_ERROR only closes a finished call, so it is not reported.
                 if let Some(state) = calls.0.remove(&call).filter(|_| why != 0) {
-                    emit(state.path, MessageKind::GivenUp(why));
+                    emit(state.path, MessageKind::GivenUp(why), 0);
                 }
             }
             _ => {}
-        }
-        if let Some((call, _, list)) = self
-            .partial_headers
-            .take_if(|(_, flags, _)| *flags & END_HEADERS != 0)
-        {
-            let by = self.by;
-            if let Some((path, what)) = calls.on_headers(by, call, &self.headers.decode(list)) {
-                decoded.push(Decoded { call, path, what });
-            }
         }
     }
 }
@@ -233,27 +179,14 @@ impl Call {
         if !self.is_grpc {
             return (!body.is_empty()).then(|| MessageKind::Message(std::mem::take(body)));
         }
-        let (compressed, length) = (
-            *body.first()?,
-            u32::from_be_bytes(*body.get(1..5)?.first_chunk()?) as usize,
-        );
-        let message = body.get(5..5 + length)?.to_vec();
-        body.drain(..5 + length);
+        let (compressed, end) = (*body.first()?, grpc_len(body)?);
+        let message = body.get(GRPC_PREFIX_LEN..end)?.to_vec();
+        body.drain(..end);
         Some(if compressed == 0 {
             MessageKind::Message(message)
         } else {
-            MessageKind::Compressed(length)
+            MessageKind::Compressed(message.len())
         })
-    }
-}
-
-/// Returns a frame's payload without its padding.
-fn unpadded(flags: u8, body: &[u8]) -> &[u8] {
-    match body.split_first() {
-        Some((padding, rest)) if flags & 8 != 0 => rest
-            .get(..rest.len().saturating_sub((*padding).into()))
-            .unwrap_or_default(),
-        _ => body,
     }
 }
 

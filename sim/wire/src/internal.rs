@@ -1,3 +1,5 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
+pub use crate::proxy::{Diversion, Fate, Forwarded, Proxy, Treatment};
+pub use crate::replies::{Framing, Reply, Sent};
 pub use crate::traffic::{Traffic, Turn, TurnKind, connection_events};

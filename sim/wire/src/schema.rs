@@ -42,6 +42,20 @@ fn show(schema: &Schema, message: &DynamicMessage) -> String {
 }
 
 impl Schema {
+    /// Returns the path of each method, such as `/package.Service/Method`.
+    #[doc(hidden)]
+    pub fn methods(&self) -> Vec<String> {
+        let mut all = Vec::new();
+        for service in self.pool.services() {
+            all.extend(
+                service
+                    .methods()
+                    .map(|it| format!("/{}/{}", service.full_name(), it.name())),
+            );
+        }
+        all
+    }
+
     /// Creates a schema from an encoded `FileDescriptorSet`, as written by protoc, protox or
     /// tonic-build.
     ///

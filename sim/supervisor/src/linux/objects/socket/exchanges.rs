@@ -1,10 +1,10 @@
 //! Follows the requests and responses on one socket of a command.
 
-use super::framing::{Framing, Sent};
 use crate::traffic::{Exchange, Outage, Reply, Traffic, WAIT_MIN};
 use nix::errno::Errno;
 use squall_env::LocalInstant;
 use squall_machine::Process;
+use squall_wire::internal::{self as wire, Framing, Sent};
 use std::{
     net::{IpAddr, Ipv4Addr},
     time::Duration,
@@ -164,7 +164,12 @@ impl Exchanges {
         let Some(traffic) = self.traffic.clone() else {
             return;
         };
-        let reply = self.framing.on_received(bytes);
+        let reply = match self.framing.on_received(bytes) {
+            wire::Reply::None => Reply::None,
+            wire::Reply::Normal => Reply::Normal,
+            wire::Reply::Unclassified => Reply::Unclassified,
+            wire::Reply::ServerError => Reply::Outage(Outage::ServerError),
+        };
         if reply == Reply::None && !self.framing.is_incomplete() && !self.is_in_response() {
             return;
         }

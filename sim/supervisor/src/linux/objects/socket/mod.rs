@@ -3,7 +3,6 @@
 mod address;
 mod dns;
 mod exchanges;
-mod framing;
 mod interfaces;
 mod netlink;
 mod network;

@@ -1,7 +1,7 @@
 //! The responses of PostgreSQL's protocol, version 3.
 
-use super::{SERVER_ERROR, Step};
-use crate::traffic::Reply;
+use super::Reply;
+use crate::framing::Step;
 
 /// The starts of the SQLSTATE codes that describe the server rather than the request: a lost
 /// connection, a read-only standby, an unknown outcome, a lack of resources, a shutdown or a
@@ -38,7 +38,7 @@ impl Responses {
                     .split(|it| *it == 0)
                     .find_map(|it| it.strip_prefix(b"C"));
                 match code.is_some_and(|code| FAILURES.iter().any(|it| code.starts_with(it))) {
-                    true => Step::Next(len, SERVER_ERROR),
+                    true => Step::Next(len, Reply::ServerError),
                     false => Step::Next(len, Reply::Normal),
                 }
             }

@@ -1,7 +1,7 @@
 //! The responses of RESP 2 and 3, the protocol of Redis.
 
-use super::{SERVER_ERROR, Step, first_line, number};
-use crate::traffic::Reply;
+use super::Reply;
+use crate::framing::{Step, first_line, number};
 
 /// The error codes with which a healthy server rejects a request, like HTTP's 4xx. Others, such as
 /// `LOADING` and `CLUSTERDOWN`, describe the state of the server.
@@ -49,7 +49,7 @@ impl Responses {
         self.missing = self.missing.saturating_sub(1) + values;
         let code = text.split(|it| *it == b' ').next().unwrap_or_default();
         match *kind == b'-' && !REJECTIONS.iter().any(|it| it.as_bytes() == code) {
-            true => Step::Next(len, SERVER_ERROR),
+            true => Step::Next(len, Reply::ServerError),
             false => Step::Next(len + body, Reply::Normal),
         }
     }

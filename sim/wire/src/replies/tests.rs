@@ -12,7 +12,7 @@ fn classify(request: &[u8], response: &[u8], piece: usize) -> (Reply, bool) {
     let mut framing = Framing::default();
     assert_eq!(framing.on_sent(request), Sent::Request);
     let all = Vec::from_iter(response.chunks(piece).map(|it| framing.on_received(it)));
-    let mut by_precedence = [SERVER_ERROR, Reply::Unclassified, Reply::Normal].into_iter();
+    let mut by_precedence = [Reply::ServerError, Reply::Unclassified, Reply::Normal].into_iter();
     let reply = by_precedence.find(|it| all.contains(it));
     (reply.unwrap_or(Reply::None), framing.is_incomplete())
 }
@@ -24,7 +24,7 @@ fn only_codes_classify_a_response() {
         (
             GET,
             b"HTTP/1.1 429 OK\r\nContent-Length: 0\r\n\r\n",
-            SERVER_ERROR,
+            Reply::ServerError,
             false,
         ),
         (
@@ -54,7 +54,7 @@ fn only_codes_classify_a_response() {
         (
             GET,
             b"HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 503 No\r\nContent-Length: 0\r\n\r\n",
-            SERVER_ERROR,
+            Reply::ServerError,
             false,
         ),
         (
@@ -64,11 +64,11 @@ fn only_codes_classify_a_response() {
             false,
         ),
         (b"get a\r\n", b"END\r\n", Unclassified, false),
-        (PING, b"-LOADING please wait\r\n", SERVER_ERROR, false),
+        (PING, b"-LOADING please wait\r\n", Reply::ServerError, false),
         (PING, b"-ERR LOADING\r\n", Normal, false),
         (PING, b"*2\r\n$10\r\n-LOADING\r\n\r\n$-1\r\n", Normal, false),
         (PING, b"*2\r\n:1\r\n", Normal, true),
-        (STARTUP, b"E\0\0\0\x0cC57P03\0\0", SERVER_ERROR, false),
+        (STARTUP, b"E\0\0\0\x0cC57P03\0\0", Reply::ServerError, false),
         (STARTUP, b"E\0\0\0\x0cC23505\0\0Z\0\0\0\x05I", Normal, false),
         (
             b"\0\0\0\x08\x04\xd2\x16\x2f",
@@ -80,7 +80,7 @@ fn only_codes_classify_a_response() {
         (
             CALL,
             b"\0\0\x11\x01\x05\0\0\0\x01\x88\0\x0bgrpc-status\x0214",
-            SERVER_ERROR,
+            Reply::ServerError,
             false,
         ),
         (
