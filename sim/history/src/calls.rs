@@ -1,12 +1,13 @@
 //! The calls of a node at which a fault can fire: changes to its files, and sends to other hosts.
 
 mod filter;
+pub(crate) mod messages;
 mod pattern;
 
 pub use filter::{CallFilter, CallPoint, Callers, Period};
 pub use pattern::{escape_pattern, is_valid_pattern, matches_pattern, site_pattern};
 
-use crate::{ClientId, NodeId, Observation, SimTime, assertions::quote};
+use crate::{ClientId, NodeId, Observation, Party, SimTime, assertions::quote};
 
 /// A kind of change to a node's disk.
 #[derive(
@@ -99,6 +100,16 @@ pub enum NodeCall {
     Print,
     /// Reports the assertion or the event with this message.
     Reach(String),
+    /// Completes a request or a response. The receiving node reports those of clients.
+    #[doc(hidden)]
+    Message {
+        /// The sender and the receiver.
+        link: (Party, Party),
+        /// True if the sender accepted the connection.
+        is_response: bool,
+        /// The method or path of the call.
+        name: String,
+    },
 }
 
 impl NodeCall {
@@ -120,6 +131,17 @@ impl NodeCall {
             NodeCall::Send(None) => "sending to all nodes".to_string(),
             NodeCall::Reply(client) => format!("replying to {client}"),
             NodeCall::Reach(message) => format!("reaching {}", quote(message)),
+            NodeCall::Message {
+                link: (from, to),
+                is_response,
+                name,
+            } => {
+                let message = messages::describe_message(*is_response, name);
+                match from {
+                    Party::Node(_) => format!("sending {message} to {to}"),
+                    Party::Client(_) => format!("being sent {message} by {from}"),
+                }
+            }
         };
         format!("{} {action}", side.name())
     }

@@ -2,6 +2,7 @@
 
 pub use crate::{
     access::Access,
+    calls::messages::{ANY_METHOD, MessageFilter, matches_method, short_method},
     command_results::{CommandResults, command_results, executions},
     error_level::{ErrorCount, ErrorLevel, ErrorSample},
     execution::{

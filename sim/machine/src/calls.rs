@@ -15,6 +15,11 @@ use std::{
 };
 
 impl Machine {
+    fn party_on(&self, host: HostId) -> Party {
+        host.node(self.config.nodes)
+            .map_or_else(|client| Party::Client(ClientId(client)), Party::Node)
+    }
+
     /// Reports all further calls to `observer`.
     ///
     /// # Panics
@@ -109,8 +114,7 @@ impl Process {
     /// Reports that a program has reached an assertion. The process may then be [held](Self::is_held).
     pub fn report_reached(&self, message: &str) {
         let machine = self.machine();
-        let node = HostId(self.host).node(machine.config.nodes);
-        let host = node.map_or_else(|client| Party::Client(ClientId(client)), Party::Node);
+        let host = machine.party_on(HostId(self.host));
         if self.is_alive()
             && machine
                 .call_observer
@@ -118,6 +122,30 @@ impl Process {
                 .is_some_and(|it| it.reach(host, message))
         {
             self.hold();
+        }
+    }
+
+    /// Reports the messages to `peer` that a write has completed. A node may then be
+    /// [held](Self::is_held).
+    #[cold]
+    pub(crate) fn report_messages(&self, peer: HostId, is_response: bool, names: &[Arc<str>]) {
+        let machine = self.machine();
+        let Some(observer) = machine.call_observer.get() else {
+            return;
+        };
+        let link = (machine.party_on(HostId(self.host)), machine.party_on(peer));
+        for name in names {
+            let call = NodeCall::Message {
+                link,
+                is_response,
+                name: name.to_string(),
+            };
+            match link {
+                (Party::Client(_), Party::Node(node)) => {
+                    _ = observer.observe(node, Side::After, &call)
+                }
+                _ => self.report_call(Side::After, &call),
+            }
         }
     }
 

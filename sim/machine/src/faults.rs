@@ -5,7 +5,7 @@ use crate::{
     clock::PERFECT_RATE_PPM,
     ids::HostId,
     machine::{Machine, State},
-    net::LinkProfile,
+    net::{LinkProfile, MessageSelector},
 };
 use squall_effect::{ClockChange, Damage, DiskChange, Http2Change, LinkChange};
 use std::{collections::BTreeMap, time::Duration};
@@ -44,6 +44,25 @@ impl Machine {
 }
 
 impl Machine {
+    /// Divides the data of all further connections between hosts into messages.
+    #[doc(hidden)]
+    pub fn relay_messages(&self) {
+        self.lock().1.net.relays.is_enabled = true;
+    }
+
+    /// Lets `selector` choose the fate of each message.
+    #[doc(hidden)]
+    pub fn select_messages(&self, selector: MessageSelector) {
+        self.lock().1.net.relays.selector = Some(selector);
+    }
+
+    /// Ends the fault that the selector gave this number.
+    #[doc(hidden)]
+    pub fn end_message_fault(&self, fault: usize) {
+        let (now, mut state) = self.lock();
+        state.traffic().end_message_fault(now, fault);
+    }
+
     /// Cuts one directed link. Cuts are counted, so each needs its own [`Machine::heal`].
     pub fn cut(&self, from: HostId, to: HostId) {
         if from != to {

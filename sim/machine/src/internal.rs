@@ -7,6 +7,6 @@ pub use crate::{
         Adoption, AnyOrigin, FIRST_ADOPTED_ID, LayerLookup, ROOT_LAYER, Store, VOLUMES_DIR,
         adopted_id, is_in_root_layer,
     },
-    net::{CutOff, CutOffKind},
+    net::{CutOff, CutOffKind, MessageSelector, SentMessage},
     pause::Pauses,
 };

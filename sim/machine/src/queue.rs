@@ -61,6 +61,8 @@ pub(crate) enum TimerEvent {
     Keepalive { conn: ConnId, end: usize },
     /// The data that `end` holds back to fill a packet has waited long enough.
     Uncork { conn: ConnId, end: usize },
+    /// A message that a fault has delayed is due.
+    Forward { conn: ConnId },
     /// A listener stops waiting for the first data of a connection.
     Admit { conn: ConnId },
     /// A reset reaches `end`'s host.

@@ -261,6 +261,7 @@ impl State {
             TimerEvent::AckProbe { conn, end } => self.traffic().ack_probe(now, conn, end),
             TimerEvent::Reset { conn, end } => self.traffic().reset_arrives(now, conn, end),
             TimerEvent::Uncork { conn, end } => self.traffic().uncork(now, conn, end),
+            TimerEvent::Forward { conn } => self.traffic().forward(now, conn),
             TimerEvent::Admit { conn } => self.traffic().accept_delay_ends(now, conn),
             TimerEvent::Syn { conn } => self.traffic().syn_arrives(now, conn),
             TimerEvent::SynResponse { conn, accepted } => {

@@ -128,6 +128,18 @@ pub enum PacketEvent<'b> {
         /// The result.
         corruption: Corruption,
     },
+    /// A fault kept bytes that had arrived from the receiving process, or released them.
+    #[doc(hidden)]
+    Diverted {
+        /// The connection's id, as in [`Wire::conn`].
+        conn: u64,
+        /// The sending end, as in [`Wire::end`].
+        end: usize,
+        /// The start and the end of the bytes in their stream.
+        offsets: [u64; 2],
+        /// True if the process can now read them.
+        is_delivered: bool,
+    },
 }
 
 /// An event on a host's disk or clock.

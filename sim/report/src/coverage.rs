@@ -6,7 +6,7 @@ pub(crate) mod sections;
 use crate::RunStatus;
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    Entry, OpCounts,
+    EffectChange, EffectResult, Entry, EntryKind, OpCounts,
     assertions::{Facts, Property},
     internal::assertions,
 };
@@ -104,6 +104,28 @@ impl Coverage {
     pub(crate) fn failing_writes(detail: String) -> Coverage {
         let missed = Coverage::new(GoalKind::Writes, "", 0);
         Coverage { detail, ..missed }
+    }
+
+    /// Returns a missed goal for each of the `missed` faults whose reason the history states.
+    pub(crate) fn of_idle_faults(missed: &[String], history: &[Entry]) -> Vec<Coverage> {
+        let explain = |name: &String| {
+            history.iter().find_map(|entry| {
+                let EntryKind::Effect(effect) = &entry.what else {
+                    return None;
+                };
+                let (EffectChange::Said { text }, EffectResult::NoTarget) =
+                    (&effect.change, effect.result)
+                else {
+                    return None;
+                };
+                (effect.fault.name() == *name).then(|| Coverage {
+                    detail: text.clone(),
+                    strict: false,
+                    ..Coverage::new(GoalKind::FaultEffect, name, 0)
+                })
+            })
+        };
+        missed.iter().filter_map(explain).collect()
     }
 
     /// Returns the missed goal of a valid run in which writes kept failing.

@@ -399,6 +399,8 @@ impl RunResult {
     pub fn note_history(&mut self, history: &[Entry]) {
         let writes = Coverage::of_writes(self.verdict, self.ops, history);
         self.coverage.extend(writes);
+        self.coverage
+            .extend(Coverage::of_idle_faults(&self.missed, history));
         self.coverage.extend(Coverage::of_assertions(history));
     }
 

@@ -161,6 +161,8 @@ pub(crate) struct Tally {
     pub(crate) faults: BTreeMap<String, Frequency>,
     named_faults: BTreeMap<String, Frequency>,
     pub(crate) missed: BTreeSet<String>,
+    /// The reason why each of those had no effect, from the lowest seed that states one.
+    pub(crate) miss_reasons: BTreeMap<String, (Seed, String)>,
     pub(crate) kinds: BTreeMap<String, OpCounts>,
     /// The verdict counts, by checker.
     pub(crate) verdict_counts: BTreeMap<String, VerdictCounts>,
@@ -363,6 +365,20 @@ impl Tally {
             count(&mut self.named_faults, &record.named, is_decided);
         }
         self.runs.insert(seed.clone(), summary);
+        for it in record
+            .coverage
+            .iter()
+            .filter(|it| it.goal == GoalKind::FaultEffect)
+        {
+            if self
+                .miss_reasons
+                .get(&it.name)
+                .is_none_or(|known| seed < known.0)
+            {
+                self.miss_reasons
+                    .insert(it.name.clone(), (seed.clone(), it.detail.clone()));
+            }
+        }
         self.missed.extend(record.missed.iter().cloned());
         self.systems.extend(record.named_system());
         if !matches.is_empty() {

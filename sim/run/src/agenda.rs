@@ -18,6 +18,8 @@ pub(crate) enum Action {
     AwaitReady(Firing, NodeId),
     /// Records the end of a `preempt` fault.
     EndPreemption(Arc<PreemptedNode>),
+    /// Ends the fault on messages that has this number.
+    EndMessageFault(usize),
     /// Advances the unseen restart for which the commands are frozen.
     ContinueUnseen,
 }
@@ -71,6 +73,10 @@ impl Agenda {
     pub(crate) fn schedule(&mut self, at: SimTime, action: Action) {
         self.ordinal += 1;
         self.actions.insert((at, self.ordinal), action);
+    }
+
+    pub(crate) fn cancel(&mut self, is_selected: impl Fn(&Action) -> bool) {
+        self.actions.retain(|_, action| !is_selected(action));
     }
 
     /// Removes and returns the first action, if it is due.

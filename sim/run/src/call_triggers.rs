@@ -1,10 +1,13 @@
 //! Counts the calls that faults wait for. This happens in the calling task, so a trigger does not
 //! affect the run until it fires.
 
-use crate::{call_survey::CallSurvey, context::RunContext, membership::Membership};
+use crate::{
+    call_survey::CallSurvey, context::RunContext, membership::Membership,
+    seen_messages::SeenMessages,
+};
 use squall_collections::internal::DynSort;
 use squall_history::{
-    EntryKind, NodeId, Party, SimTime,
+    EffectChange, EffectResult, EntryKind, FaultRef, NodeId, Party, SimTime,
     calls::{
         CallFilter, CallPoint, CallRecord, NodeCall, Period, Side, describe_client_call,
         matches_pattern, trigger_observation,
@@ -41,6 +44,8 @@ struct Group {
     changed: BTreeSet<(Party, u32)>,
     /// The boots that have completed the call which the trigger follows, within its period.
     prepared: BTreeSet<(Party, u32)>,
+    /// The messages that did not count, until the trigger first fires.
+    passed: Option<SeenMessages>,
 }
 
 impl Group {
@@ -61,6 +66,18 @@ impl Group {
             }
             _ if !point.includes(it.side, it.call) => false,
             NodeCall::Send(Some(node)) if !to.is_empty() && !to.contains(node) => false,
+            NodeCall::Message {
+                link,
+                is_response,
+                name,
+            } => {
+                (to.is_empty() || to.iter().any(|node| link.1 == Party::Node(*node)))
+                    && self
+                        .filter
+                        .messages
+                        .as_ref()
+                        .is_none_or(|it| it.matches(*is_response, name))
+            }
             NodeCall::File(_, paths) => paths.iter().any(is_match),
             NodeCall::Reach(message) => self.filter.message.as_ref() == Some(message),
             _ if *point == CallPoint::UnsyncedSend => {
@@ -99,9 +116,19 @@ impl Group {
             });
         self.seen += u32::from(counts);
         if self.seen < count {
+            if let (
+                true,
+                Some(passed),
+                NodeCall::Message {
+                    is_response, name, ..
+                },
+            ) = (is_active, &mut self.passed, it.call)
+            {
+                passed.add(*is_response, name, None);
+            }
             return Vec::new();
         }
-        self.seen = 0;
+        (self.seen, self.passed) = (0, None);
         self.prepared.clear();
         let fired = self.members.clone();
         self.members.retain_mut(|(index, trigger)| {
@@ -111,6 +138,31 @@ impl Group {
             trigger.repeat > 0
         });
         fired
+    }
+
+    /// Records why the trigger has never fired, if it waits for a message.
+    fn record_no_match(&self, context: &RunContext) {
+        let Some(passed) = &self.passed else { return };
+        for (index, trigger) in &self.members {
+            let planned = &context.plan.planned_faults()[*index];
+            let fault = FaultRef {
+                id: planned.id.clone(),
+                kind: planned.fault.kind().to_string(),
+            };
+            let text = match self.seen {
+                0 => passed.explain("by any host while its `when` applied"),
+                seen => format!(
+                    "only {seen} of the {} messages that its `when` needs were sent",
+                    trigger.count
+                ),
+            };
+            context.record_effect(
+                &fault,
+                vec![],
+                EffectChange::Said { text },
+                EffectResult::NoTarget,
+            );
+        }
     }
 }
 
@@ -133,6 +185,7 @@ fn groups(faults: &[PlannedFault]) -> Vec<Group> {
                     free_at: SimTime(0),
                     changed: BTreeSet::new(),
                     prepared: BTreeSet::new(),
+                    passed: (filter.point == CallPoint::Sent).then(SeenMessages::default),
                 }),
             }
         }
@@ -200,7 +253,8 @@ impl CallTriggers {
     /// Cancels all triggers, and releases the nodes that wait for one. The faults can end before
     /// the plan's duration, and nothing would release a node after that.
     pub(crate) fn disarm(&self, context: &RunContext) {
-        self.lock().groups.clear();
+        let groups = std::mem::take(&mut self.lock().groups);
+        groups.iter().for_each(|it| it.record_no_match(context));
         for call in self.take_held() {
             context.machine.release(context.host(call.host));
         }
@@ -252,8 +306,11 @@ impl CallObserver for CallTriggers {
         }
         let mut state = membership.state(node);
         let (boot, in_recovery) = (state.boots, state.is_recovering());
-        state.has_served |=
-            side == Side::After && !matches!(call, NodeCall::File(..) | NodeCall::Reach(_));
+        state.has_served |= side == Side::After
+            && !matches!(
+                call,
+                NodeCall::File(..) | NodeCall::Reach(_) | NodeCall::Message { .. }
+            );
         drop(state);
         if let (Some(survey), Side::Before, NodeCall::File(call, paths)) =
             (&self.survey, side, call)

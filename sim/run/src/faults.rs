@@ -15,6 +15,7 @@ use crate::{
     grace_periods::GracePeriods,
     interpreter::Interpreter,
     lasting_faults::LastingFaults,
+    message_faults::{MESSAGE_MATCHED, MessageFaults},
     overlap::{FaultHolds, Firing, stopped_party},
     preemptions::PreemptedNode,
     process_faults::ProcessFaults,
@@ -50,6 +51,7 @@ pub(crate) struct Faults<'r> {
     graces: GracePeriods,
     lasting: LastingFaults,
     processes: ProcessFaults,
+    messages: MessageFaults<'r>,
     gate: ProgressGate<'r>,
     /// The unseen restarts, if the run has commands.
     unseen: Option<UnseenRestarts<'r>>,
@@ -72,6 +74,7 @@ impl<'r> Faults<'r> {
             graces: GracePeriods::default(),
             lasting: LastingFaults::default(),
             processes: ProcessFaults::default(),
+            messages: MessageFaults::new(context, &interpreter.quorum),
             gate: ProgressGate::new(interpreter),
             firings: 0,
             rolling: BTreeMap::new(),
@@ -82,15 +85,21 @@ impl<'r> Faults<'r> {
     /// Fires faults until the plan's duration has passed.
     pub(crate) async fn run(mut self, calls: &CallTriggers) {
         let context = &self.interpreter.context;
+        let endings = context.plan.faults.iter().filter_map(|it| it.fault.until());
         // Always watch for failpoint hits, because this loop schedules the restart or resume after
         // one.
-        context
-            .recorder
-            .await_events(self.agenda.awaited().chain([Event::FailpointHit]).collect());
+        context.recorder.await_events(
+            self.agenda
+                .awaited()
+                .chain(endings)
+                .chain([Event::FailpointHit])
+                .collect(),
+        );
         if self.fire_until_end(calls).await && context.plan.repeats_early_faults() {
             self.repeat_early_faults(calls).await;
         }
         calls.disarm(context);
+        self.end_message_faults(|_, _| true);
         context.recorder.await_events(BTreeSet::new());
         self.unseen.iter_mut().for_each(UnseenRestarts::cancel);
         self.finish_process_faults();
@@ -122,6 +131,8 @@ impl<'r> Faults<'r> {
                 }
                 if awaited.event == Event::FailpointHit {
                     self.handle_failpoint_hits();
+                } else if awaited.event == MESSAGE_MATCHED {
+                    self.messages.record_matches();
                 } else if awaited.event == STOP_FAULTS {
                     self.stop_faults();
                 } else if awaited.event == END_FAULTS {
@@ -131,6 +142,7 @@ impl<'r> Faults<'r> {
                 {
                     self.continue_unseen();
                 }
+                self.end_message_faults(|_, until| until == Some(awaited.event));
                 self.agenda
                     .on_event(awaited.at, awaited.event, awaited.subject);
                 continue;
@@ -178,6 +190,9 @@ impl<'r> Faults<'r> {
                 }
                 Some(Action::AwaitReady(firing, node)) => self.await_ready(firing, node),
                 Some(Action::EndPreemption(preempted)) => preempted.finish(context),
+                Some(Action::EndMessageFault(number)) => {
+                    self.end_message_faults(|it, _| it == number)
+                }
                 Some(Action::ContinueUnseen) => self.continue_unseen(),
                 None => {}
             }
@@ -315,6 +330,7 @@ impl<'r> Faults<'r> {
                 self.perform(firing, &fault, effect);
             }
         }
+        self.end_message_faults(|_, _| true);
         self.holds = FaultHolds::default();
         for (fault, effect) in self.lasting.take() {
             self.interpreter.perform(&fault, effect);
@@ -353,6 +369,13 @@ impl<'r> Faults<'r> {
                 self.agenda
                     .schedule(until, Action::EndPreemption(preempted));
             }
+        }
+    }
+
+    fn end_message_faults(&mut self, is_over: impl Fn(usize, Option<Event>) -> bool) {
+        for number in self.messages.end(is_over) {
+            self.agenda
+                .cancel(|it| matches!(it, Action::EndMessageFault(own) if *own == number));
         }
     }
 
@@ -535,6 +558,17 @@ impl<'r> Faults<'r> {
             && !targets.is_empty()
         {
             return self.preempt(&named, targets, &policy, fault.fault.max_duration());
+        }
+        if let Some(rule) = fault
+            .fault
+            .message_rule(&view)
+            .filter(|it| !it.links.is_empty())
+        {
+            let end = context.now() + fault.fault.max_duration();
+            let number = self
+                .messages
+                .start(named, rule, fault.fault.written().until());
+            return self.agenda.schedule(end, Action::EndMessageFault(number));
         }
         if effects.is_empty() {
             context.record_effect(&named, vec![], Change::Nothing, EffectResult::NoTarget);

@@ -82,6 +82,13 @@ impl QuorumMonitor {
         faults.disturbed_until = faults.disturbed_until.max(Some(end));
     }
 
+    /// Records that a fault on messages has begun or ceased to affect a link.
+    pub(crate) fn degrade_link(&self, is_degraded: bool) {
+        let mut faults = self.faults();
+        faults.changes += 1;
+        faults.degraded += if is_degraded { 1 } else { -1 };
+    }
+
     /// Updates the active faults after an effect has been applied. `result` is `None` if the
     /// effect's result is not known yet.
     pub(crate) fn applied(

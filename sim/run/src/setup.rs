@@ -5,6 +5,7 @@ use crate::{
     context::{RunContext, changes_members},
     heal::with_background,
     membership::{Membership, node_hosts},
+    message_faults::needs_messages,
     pack::Pack,
     test_program::await_collection,
     warm_up::warm_up,
@@ -21,7 +22,11 @@ const ATTEMPTS_MAX: u32 = 5_000;
 /// Returns `None` if the plan has no such phase.
 pub fn setup_key(plan: &Plan) -> Option<String> {
     let setup = plan.setup_plan()?;
-    let members = (node_hosts(plan), changes_members(plan));
+    let members = (
+        node_hosts(plan),
+        changes_members(plan),
+        needs_messages(plan),
+    );
     let settings = (&setup.cluster, setup.cpus(), setup.params(), &setup.bugs);
     let start = (&setup.system, setup.world_seed(), members, settings);
     Some(format!("{start:?} {}", setup.warm_up_key()))

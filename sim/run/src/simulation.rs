@@ -15,6 +15,7 @@ use crate::{
     hosting::Hosting,
     inferred_leader::InferredLeader,
     membership::{Membership, node_hosts},
+    message_faults::needs_messages,
     overrides::Overrides,
     pack::Pack,
     pauses::PauseSchedule,
@@ -261,6 +262,9 @@ fn attempt(
         }
         configure_streams(&machine, branch.plan.profile().framing, &*pack);
         machine.set_limits(limits(&branch.plan));
+        if needs_messages(&branch.plan) {
+            machine.relay_messages();
+        }
         let whole = setup.is_none().then(|| branch.plan.clone());
         let context = Arc::new(RunContext {
             machine,

@@ -179,6 +179,17 @@ impl Tap for Trace {
                     state.others.push(event);
                 }
             }
+            PacketEvent::Diverted {
+                conn,
+                end,
+                offsets: [first, last],
+                is_delivered,
+            } => {
+                if let Some((_, dialogue)) = state.dialogues.get_mut(&conn) {
+                    let by = [ConnectionEnd::Client, ConnectionEnd::Server][end];
+                    dialogue.diverted(by, first..last, is_delivered.then_some(at));
+                }
+            }
             PacketEvent::Corrupted {
                 offset,
                 arrives,

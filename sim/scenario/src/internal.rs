@@ -17,12 +17,14 @@ pub mod need {
     pub use crate::faults::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STALL, STOP};
 }
 
+pub use crate::faults::message_rule::{MessageAction, MessageRule};
 pub use crate::model::{Aim, CANDIDATES_PER_RUN, Capacity, FAULTS_EXTENDED, NODES_MAX, WhatIf};
 pub use crate::model::{LIST_TESTS, PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};
 pub use crate::model::{Places, held_places};
 pub use crate::plan::outline::{Outline, Outliner, has_feedback};
 pub use crate::probe::places::{profile_plan, set_places};
 pub use crate::topology::Topology;
+pub use crate::vocabulary::profile::KnownMethods;
 pub use crate::yaml::tree::{Resolver, parse_documents, split_tag};
 
 /// A copy of [`REGISTRY`](crate::faults::REGISTRY). Each crate that names that constant compiles

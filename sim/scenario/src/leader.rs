@@ -33,6 +33,7 @@ fn refers_to_leader(entry: &ScheduledFault) -> bool {
     let callers = entry.when.call_filter().and_then(|filter| filter.on);
     matches!(callers, Some(Callers::Leader | Callers::Followers))
         || matches!(entry.when, When::On(trigger) if trigger.event == Event::LeaderChanged)
+        || entry.fault.until() == Some(Event::LeaderChanged)
         || faults::targets(&*entry.fault)
             .iter()
             .any(Target::needs_leader)

@@ -600,7 +600,9 @@ faults:
             );
         }
         assert!(all.insert("action"), "only a system file has actions");
-        assert!(all.insert("preempt"), "a swarm must name it");
+        for kind in ["preempt", "message-drop", "message-delay", "message-hold"] {
+            assert!(all.insert(kind), "a swarm must name {kind}");
+        }
         assert_eq!(all.len(), crate::faults::REGISTRY.len(), "{all:?}");
     }
 

@@ -160,7 +160,10 @@ impl Reachability {
         };
         let is_in_process = self.profile.binary.is_none() && scenario.system_file().is_none();
         let needs_disk = filter.path.is_some()
-            || !matches!(filter.point, CallPoint::Send(_) | CallPoint::Reply(_));
+            || !matches!(
+                filter.point,
+                CallPoint::Send(_) | CallPoint::Reply(_) | CallPoint::Sent
+            );
         let is_sync = matches!(filter.point, CallPoint::File(_, FileCall::Sync));
         match filter.point {
             CallPoint::File(..) | CallPoint::Change(_) if is_in_process && !is_sync => {
@@ -445,7 +448,9 @@ pub(crate) fn check_reachability(
             None
         };
         if let Some((event, reason)) = waited_for
-            .and_then(|event| Some((event, possible.why_never_triggered(scenario, event)?)))
+            .into_iter()
+            .chain(fault.fault.until().filter(|_| !is_plan))
+            .find_map(|event| Some((event, possible.why_never_triggered(scenario, event)?)))
         {
             let what = format!(
                 "this fault waits for `{}`, which can never happen here",

@@ -1,6 +1,6 @@
 //! Selects the calls that a trigger counts. In a plan, such a filter is an [`Event`].
 
-use super::{FileCall, NodeCall, Side};
+use super::{FileCall, NodeCall, Side, messages::MessageFilter};
 use crate::{Event, EventKind, EventSubject, NodeId, assertions::quote};
 use std::{
     collections::BTreeMap,
@@ -26,6 +26,8 @@ pub enum CallPoint {
     Print,
     /// The report of an assertion or an event in a program's code.
     Reached,
+    /// The end of the write that completes a request or a response.
+    Sent,
 }
 
 impl CallPoint {
@@ -38,9 +40,12 @@ impl CallPoint {
                 .into_iter()
                 .chain([Change(side), Send(side), Reply(side)])
         };
-        of_side(Side::Before)
-            .chain(of_side(Side::After))
-            .chain([UnsyncedSend, Print, Reached])
+        of_side(Side::Before).chain(of_side(Side::After)).chain([
+            UnsyncedSend,
+            Print,
+            Reached,
+            Sent,
+        ])
     }
 
     /// Returns whether this side of `call` is of the point's kind, whatever the state of the disk.
@@ -52,7 +57,8 @@ impl CallPoint {
             | (CallPoint::Reply(own), NodeCall::Reply(_)) => own == side,
             (CallPoint::UnsyncedSend, NodeCall::Send(_) | NodeCall::Reply(_))
             | (CallPoint::Print, NodeCall::Print) => side == Side::After,
-            (CallPoint::Reached, NodeCall::Reach(_)) => true,
+            (CallPoint::Reached, NodeCall::Reach(_))
+            | (CallPoint::Sent, NodeCall::Message { .. }) => true,
             _ => false,
         }
     }
@@ -68,6 +74,7 @@ impl fmt::Display for CallPoint {
             CallPoint::UnsyncedSend => (Side::After, "unsynced-send"),
             CallPoint::Print => (Side::After, "print"),
             CallPoint::Reached => return f.write_str("reached"),
+            CallPoint::Sent => return f.write_str("sent"),
         };
         write!(f, "{}-{call}", side.name())
     }
@@ -135,6 +142,9 @@ pub struct CallFilter {
     pub to: Vec<NodeId>,
     /// A kind of call and a pattern for its file. Only a process that has made such a call counts.
     pub follows: Option<(FileCall, String)>,
+    /// For [`CallPoint::Sent`], the requests or responses.
+    #[doc(hidden)]
+    pub messages: Option<MessageFilter>,
 }
 
 /// The filters that have become events, by name. Each is leaked once, because an event is `Copy`.
@@ -156,6 +166,7 @@ impl CallFilter {
             on: None,
             to: Vec::new(),
             follows: None,
+            messages: None,
         }
     }
 
@@ -191,6 +202,9 @@ impl fmt::Display for CallFilter {
         }
         if let Some(message) = &self.message {
             write!(f, " {}", quote(message))?;
+        }
+        if let Some(messages) = &self.messages {
+            write!(f, " {messages}")?;
         }
         if let Some((call, path)) = &self.follows {
             write!(f, " following {} {path:?}", call.name())?;

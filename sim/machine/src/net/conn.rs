@@ -1,6 +1,6 @@
 //! The state of a TCP connection: its two ends, and the segments that each end has sent.
 
-use super::{ORPHAN_TIMEOUT, RETRANSMIT_TIMEOUT, WINDOW, options::TcpOptions};
+use super::{ORPHAN_TIMEOUT, RETRANSMIT_TIMEOUT, WINDOW, options::TcpOptions, relay::Relay};
 use crate::queue::Key;
 use squall_history::SimTime;
 use std::{collections::VecDeque, io, net::SocketAddr, task::Waker, time::Duration};
@@ -254,6 +254,7 @@ impl End {
 pub(super) struct Conn {
     pub(super) ends: [End; 2],
     pub(super) opened: SimTime,
+    pub(super) relay: Option<Box<Relay>>,
 }
 
 impl Conn {

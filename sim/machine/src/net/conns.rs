@@ -82,6 +82,7 @@ mod tests {
             move || Conn {
                 ends: [0, 1].map(|_| End::new(host, 1, addr, EndState::Open)),
                 opened: squall_history::SimTime(0),
+                relay: None,
             }
         };
         let mut conns = Conns::default();

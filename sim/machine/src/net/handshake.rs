@@ -221,7 +221,12 @@ impl Traffic<'_> {
                 End::new(c.host, c.incarnation, c.local, EndState::Open),
                 End::new(to, listening.incarnation, c.remote, EndState::Open),
             ];
-            let mut conn = Conn { ends, opened: now };
+            let relay = (self.net.relays.is_enabled && c.host != to).then(Box::default);
+            let mut conn = Conn {
+                ends,
+                opened: now,
+                relay,
+            };
             conn.set_options(0, c.options);
             conn.set_options(1, listening.options);
             conn

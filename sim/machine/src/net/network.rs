@@ -9,6 +9,7 @@ use super::{
     link::{Link, LinkProfile},
     listeners::Listeners,
     options::TcpOptions,
+    relay::Relays,
     states::TimeWaits,
 };
 use crate::{
@@ -157,6 +158,7 @@ pub(crate) struct Network {
     pub(super) next_conn: u64,
     pub(super) datagrams: Datagrams,
     pub(crate) gate: Gate,
+    pub(crate) relays: Relays,
     /// The seed of `datagram_rngs` and `piece_rngs`.
     seed: u64,
     /// The random stream of each directed link that has carried a datagram. Datagrams do not draw
@@ -168,7 +170,7 @@ pub(crate) struct Network {
     piece_rngs: BTreeMap<(usize, usize), SeededStream>,
     /// The number of links that are cut.
     cuts: usize,
-    /// True once traffic has met a cut link.
+    /// True once traffic has met a cut link, or a fault on messages.
     pub(crate) has_met_cut: Cell<bool>,
     /// For each host, the number of faults that make it refuse new connections.
     refusing: BTreeMap<usize, u32>,
@@ -199,6 +201,7 @@ impl Network {
             next_conn: 1,
             datagrams: Datagrams::default(),
             gate: Gate::default(),
+            relays: Relays::default(),
             seed: world_seed,
             datagram_rngs: BTreeMap::new(),
             splits_streams: false,

@@ -602,7 +602,11 @@ impl SimStream {
         if n > 0 {
             self.process.boot.contacts.note_send(self.peer.ip(), &bytes);
         }
-        if this.is_corked() || !this.corked.is_empty() {
+        let is_corked = this.is_corked() || !this.corked.is_empty();
+        let peer = crate::HostId(conn.ends[1 - self.end].host);
+        let messages = (n > 0 && conn.relay.is_some())
+            .then(|| state.net.relay_write(now, self.id, self.end, &bytes));
+        if is_corked {
             bytes = state.traffic().cork(now, self.id, self.end, &bytes);
         }
         if !bytes.is_empty() {
@@ -613,6 +617,10 @@ impl SimStream {
                 self.end,
                 Output::Send(Body::Data(bytes)),
             );
+        }
+        drop(state);
+        if let Some(names) = messages {
+            self.process.report_messages(peer, self.end == 1, &names);
         }
         Poll::Ready(Ok(n))
     }

@@ -297,12 +297,19 @@ impl Traffic<'_> {
                 Some(Body::Data(bytes)) => {
                     bytes_in += bytes.len();
                     is_response |= std::mem::take(&mut peer.awaits_response);
-                    peer.inbox.push_back(bytes);
                     acked += 1;
-                    peer.wake_reader();
+                    if let Some(relay) = &mut conn.relay {
+                        relay.data_arrives(end, &bytes);
+                    } else {
+                        peer.inbox.push_back(bytes);
+                        peer.wake_reader();
+                    }
                 }
                 Some(Body::Fin) => {
-                    peer.fin_received = true;
+                    match &mut conn.relay {
+                        Some(relay) => relay.fin_arrives(end),
+                        None => peer.fin_received = true,
+                    }
                     // A `close` may linger until now.
                     if sender.state == EndState::Closed {
                         sender.wake();
@@ -322,6 +329,9 @@ impl Traffic<'_> {
             self.net
                 .emit(now, id, end, (from, to), WireEvent::Arrived(bytes_in));
             self.acknowledge(now, id, end);
+        }
+        if self.net.relays.is_enabled {
+            self.forward(now, id);
         }
         self.send_queued(now, id, end);
     }
@@ -430,6 +440,14 @@ impl Traffic<'_> {
         };
         let cut = self.net.is_cut(to, from);
         let Some(conn) = self.conn(id) else { return };
+        let read = match conn
+            .relay
+            .as_mut()
+            .map(|it| it.free(end, conn.ends[1 - end].unread()))
+        {
+            Some(0) => return,
+            freed => freed.unwrap_or(read),
+        };
         let sender = &mut conn.ends[end];
         let unread = sender.pipe.unacked - sender.pipe.unreported;
         let undelivered = (sender.pipe.written - sender.pipe.delivered) as usize;

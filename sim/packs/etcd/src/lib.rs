@@ -12,6 +12,7 @@ mod contents;
 mod failure;
 mod final_reads;
 mod final_rounds;
+mod methods;
 mod params;
 mod protocol;
 mod suite;
@@ -102,6 +103,7 @@ impl Nodes for ClusterNodes {
     fn profile(&self) -> Profile {
         let mut profile = Profile::default();
         profile.params = params::allowed();
+        profile.methods = Some(&methods::METHODS);
         profile
     }
 

@@ -144,10 +144,11 @@ impl Sweep {
             }
         }
         for (scenario, fault) in self.ineffective_faults() {
-            let message = format!(
-                "the fault `{fault}` never had an effect: either it had no running target, or its \
-                 trigger never occurred"
-            );
+            let reason = match self.tally(scenario).miss_reasons.get(fault) {
+                Some((_, reason)) => format!("in one run, {}", flat(reason)),
+                None => "either it had no running target, or its trigger never occurred".into(),
+            };
+            let message = format!("the fault `{fault}` never had an effect: {reason}");
             push(&mut list, (scenario, GoalKind::FaultEffect, fault), 0)
                 .missed(Standing::Advisory, message);
         }
@@ -377,9 +378,13 @@ impl<'s> Assessor<'s, '_> {
                 true => Standing::ByChance,
                 false => Standing::Gap,
             };
+            let is_scripted = self.swarm().is_none() && self.selected.canary.is_none();
             let assessment = self.add(GoalKind::Fault, fault, tally.effects(fault));
             if assessment.count == 0 && has_enough {
                 assessment.missed(standing, format!("the fault `{fault}` never fired"));
+            } else if assessment.count == 0 && is_scripted && tally.count(RunStatus::Valid) > 0 {
+                let message = format!("the fault `{fault}` never fired: check its `when`");
+                assessment.missed(Standing::Warning, message);
             }
         }
         for ((goal, name), count) in &tally.reach.goals {

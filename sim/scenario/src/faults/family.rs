@@ -106,4 +106,6 @@ pub enum Requirement {
     Peers,
     /// The nodes are binaries, whose instructions can be patched. Swarms must name such a kind.
     MachineCode,
+    /// Connections are divided into messages. Swarms must name such a kind.
+    Messages,
 }

@@ -1,7 +1,7 @@
 //! Trait objects that hold a fault of any kind: `Fault` in a scenario, and `PlannedAction` in a
 //! plan.
 
-use super::family::Family;
+use super::{family::Family, message_rule::MessageRule};
 use crate::{
     effect::{ClusterView, Effect, Party},
     language::{Part, PlanRng, Visit, canonical},
@@ -9,6 +9,7 @@ use crate::{
 };
 use serde_yaml::Value as Yaml;
 use squall_effect::Preemption;
+use squall_history::Event;
 use std::{fmt::Debug, time::Duration};
 
 /// A fault as written in a scenario: its kind and arguments, without its schedule.
@@ -67,6 +68,12 @@ pub trait Fault: Debug + Send + Sync {
     #[doc(hidden)]
     fn need(&self) -> &'static str {
         self.kind()
+    }
+
+    /// Returns the event that ends the fault early, if any.
+    #[doc(hidden)]
+    fn until(&self) -> Option<Event> {
+        None
     }
 
     /// Returns the next weaker fault with the same targets: a kill for a power loss or a disk error,
@@ -188,6 +195,12 @@ pub trait PlannedAction: Debug + Send + Sync {
 
     /// Returns the policy by which the fault stalls the threads of its target, if it does.
     fn preemption(&self) -> Option<Preemption> {
+        None
+    }
+
+    /// Returns the messages that the fault selects and what it does to them, if it acts on messages.
+    #[doc(hidden)]
+    fn message_rule(&self, _view: &ClusterView) -> Option<MessageRule> {
         None
     }
 

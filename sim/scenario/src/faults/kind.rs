@@ -5,6 +5,7 @@ use super::{
     aim::{Aim, AimContext, Strike},
     family::{Family, Requirement},
     fault::{Fault, PlannedAction, Unseen, targets},
+    message_rule::MessageRule,
 };
 use crate::{
     Profile, Service,
@@ -14,7 +15,7 @@ use crate::{
 };
 use serde_yaml::{Mapping, Value as Yaml};
 use squall_effect::Preemption;
-use squall_history::SeededStream;
+use squall_history::{Event, SeededStream};
 use std::{fmt::Debug, time::Duration};
 
 /// A kind of fault. It is implemented by the struct of the fault's arguments.
@@ -104,6 +105,11 @@ pub(crate) trait Kind: Arguments<Planned: PlannedEffects> {
         }
     }
 
+    /// See [`Fault::until`].
+    fn until(&self) -> Option<Event> {
+        None
+    }
+
     /// See [`Fault::weaker`].
     fn weaker(&self) -> Option<Box<dyn Fault>> {
         None
@@ -164,6 +170,11 @@ pub(crate) trait PlannedEffects {
 
     /// Returns the policy by which the fault stalls the threads of its target, if it does.
     fn preemption(&self) -> Option<Preemption> {
+        None
+    }
+
+    /// Returns the messages that the fault selects and what it does to them, if it acts on messages.
+    fn message_rule(&self, _view: &ClusterView) -> Option<MessageRule> {
         None
     }
 
@@ -278,6 +289,10 @@ impl<K: Kind> Fault for K {
         Kind::need(self)
     }
 
+    fn until(&self) -> Option<Event> {
+        Kind::until(self)
+    }
+
     fn weaker(&self) -> Option<Box<dyn Fault>> {
         Kind::weaker(self)
     }
@@ -375,6 +390,10 @@ impl<K: Kind> PlannedAction for Planned<K> {
 
     fn preemption(&self) -> Option<Preemption> {
         self.0.preemption()
+    }
+
+    fn message_rule(&self, view: &ClusterView) -> Option<MessageRule> {
+        self.0.message_rule(view)
     }
 
     fn keeps_names(&self) -> bool {

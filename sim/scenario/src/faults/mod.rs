@@ -20,6 +20,8 @@ mod links;
 mod load;
 pub(crate) mod long_fault;
 mod members;
+mod message;
+pub(crate) mod message_rule;
 pub(crate) mod need;
 mod partition;
 mod pause;
@@ -94,6 +96,9 @@ pub const REGISTRY: &[FaultKind] = &[
     FaultKind::of::<http2::LimitStreams>(),
     FaultKind::of::<http2::Cancel>(),
     FaultKind::of::<http2::SlowReader>(),
+    FaultKind::of::<message::DropMessages>(),
+    FaultKind::of::<message::DelayMessages>(),
+    FaultKind::of::<message::HoldMessages>(),
 ];
 
 /// The kinds with which an aimed swarm degrades all links or disks. Each entry is equally likely.

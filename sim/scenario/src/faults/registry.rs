@@ -68,6 +68,11 @@ impl FaultKind {
         self.family.requirement() == Some(requirement) || self.requires.contains(&requirement)
     }
 
+    /// Returns whether a swarm draws this kind only if its `kinds` names it.
+    pub(crate) fn is_opt_in(&self) -> bool {
+        self.requires(Requirement::MachineCode) || self.requires(Requirement::Messages)
+    }
+
     /// Returns whether faults of this kind can end a process.
     pub fn may_kill(&self) -> bool {
         self.ends_processes || self.includes.contains(&"kill")
@@ -86,7 +91,7 @@ impl FaultKind {
 
 /// The YAML keys that group several fault kinds. For example, `clock-jump` is written `clock: {
 /// jump: ... }`.
-pub const GROUPS: &[&str] = &["clock", "disk", "load"];
+pub const GROUPS: &[&str] = &["clock", "disk", "load", "message"];
 
 impl FaultKind {
     /// Returns the YAML key of this kind, and its nested key if it has one. For example,

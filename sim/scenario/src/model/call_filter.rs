@@ -24,7 +24,9 @@ pub(super) fn names_call(decoder: &Decoder, node: &Node) -> bool {
     let mut custom = services.iter().flat_map(|service| service.events);
     (text.starts_with("before-")
         || text.starts_with("after-")
-        || text == CallPoint::Reached.to_string())
+        || [CallPoint::Reached, CallPoint::Sent]
+            .iter()
+            .any(|it| text == it.to_string()))
         && custom.all(|info| info.event.name() != text)
 }
 

@@ -15,6 +15,7 @@ mod dependency;
 mod document;
 mod fault_checks;
 mod growth;
+mod guesses;
 mod limits;
 mod names;
 mod never;

@@ -1,13 +1,14 @@
 //! Faults with their schedules, in scenarios and in plans.
 
 use super::{
+    guesses::{entry_of, read_arguments, unknown_fault},
     names::Name,
     when::{EventTrigger, Repeat, SCHEDULE_KEYS, Trigger, When, read_when},
 };
 use crate::{
     Decoder, Vocabulary,
     faults::{self, Fault, PlannedAction},
-    language::{Value, as_written, schema, single_entry},
+    language::{Value, as_written, schema},
     values::Span,
     yaml::{Diagnostic, Fields, Node},
 };
@@ -178,25 +179,19 @@ impl ScheduledFault {
 fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>> {
     let mut names: Vec<&'static str> = faults::REGISTRY.iter().map(|k| k.keys().0).collect();
     names.dedup();
+    let has_kind = names.iter().any(|name| fields.peek(name).is_some());
     let (name, node) = match fields.one_of(d, &names) {
         Some(found) => found,
         None => {
-            // Give a hint if the key is valid one level down, as `jump` is under `clock`.
-            let below = |name: &str| match faults::REGISTRY
-                .iter()
-                .map(|kind| kind.keys())
-                .find(|keys| keys.1 == Some(name))
-            {
-                Some((group, _)) => Some(group),
-                None => faults::SHAPE_KEYS.contains(&name).then_some("partition"),
-            };
-            if let Some((name, place, group)) = fields
-                .first_remaining()
-                .and_then(|(name, place)| Some((name, place, below(name)?)))
-                && let Some(error) = d.mistakes.last_mut()
-            {
-                (error.place, error.help) =
-                    (place, Some(format!("write `{group}: {{ {name}: ... }}`")));
+            if let Some(key @ (name, place)) = fields.first_remaining().filter(|_| !has_kind) {
+                let guessed = unknown_fault(d, key, fields.peek(name)?);
+                let error = d.mistakes.last_mut()?;
+                if let Some(guessed) = guessed {
+                    *error = guessed;
+                } else if faults::SHAPE_KEYS.contains(&name) {
+                    (error.place, error.help) =
+                        (place, Some(format!("write `partition: {{ {name}: ... }}`")));
+                }
             }
             // The unknown key has been reported. Discard it so that it is not reported again.
             while let Some((name, _)) = fields.first_remaining() {
@@ -215,7 +210,7 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
             .iter()
             .find(|k| k.name == name)
             .expect("`one_of` must return a registered fault kind");
-        return (kind.read)(d, node);
+        return read_arguments(d, kind, node);
     }
     let mut group = d.fields(node, "a group of faults")?;
     let found = group.one_of(d, &of_group);
@@ -224,7 +219,7 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
             .iter()
             .find(|k| k.keys() == (name, Some(kind)))
             .expect("`one_of` must return a registered fault kind");
-        (kind.read)(d, node)
+        read_arguments(d, kind, node)
     });
     if found.is_some() {
         group.finish(d);
@@ -294,10 +289,7 @@ impl Value for ScheduledFault {
                 )
             }
         };
-        let (kind, value) = match faults::keys(self.fault.kind()) {
-            (group, Some(kind)) => (group, single_entry(kind, self.fault.to_yaml())),
-            (kind, None) => (kind, self.fault.to_yaml()),
-        };
+        let (kind, value) = entry_of(&*self.fault);
         let entries = [
             ("id", self.id.as_deref().map(Into::into)),
             ("as", self.bind.as_deref().map(Into::into)),

@@ -4,7 +4,7 @@ use super::chains::Chains;
 use super::names::Name;
 use crate::{
     Decoder, Vocabulary,
-    faults::{self, Family, Point, Requirement},
+    faults::{self, Family, Point},
     language::{Value, arguments, as_written, default_arguments, word_value, words},
     target::ProcessPattern,
     values::{
@@ -189,7 +189,7 @@ impl Swarm {
         };
         faults::REGISTRY
             .iter()
-            .filter(|kind| !kind.requires(Requirement::MachineCode) || is_named(kind))
+            .filter(|kind| !kind.is_opt_in() || is_named(kind))
             .filter(|kind| family(kind) && (self.kinds.0.is_empty() || is_named(kind)))
             .collect()
     }
@@ -204,7 +204,7 @@ impl Swarm {
             .iter()
             .filter(|kind| self.also.0.contains(&kind.family))
             .filter(is_new)
-            .filter(|kind| !kind.requires(Requirement::MachineCode))
+            .filter(|kind| !kind.is_opt_in())
             .collect()
     }
 }

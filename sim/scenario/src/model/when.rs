@@ -4,7 +4,7 @@ use super::call_filter::{EarlierCall, Message, PathPattern, TriggerEvent, names_
 use crate::{
     Decoder, Service, Vocabulary,
     language::{Value, arguments, as_written, schema, syntax_of},
-    values::{Number, Span},
+    values::{Number, Span, methods::Messages},
     vocabulary::collect_distinct,
     yaml::{Diagnostic, Fields, Node, invalid},
 };
@@ -174,13 +174,15 @@ arguments! {
         event: TriggerEvent,
         /// for `reached`: the message of an assertion, or the name of an event, in a program's code
         message: Option<Message> = None,
+        /// for `sent`: the requests or responses
+        @flat messages: Messages,
         /// for a call: the files that it concerns, relative to the data directory
         path: Option<PathPattern> = None,
         /// for a call: whether the node must be recovering from a restart, or not
         during: Option<Period> = None,
         /// for a call: the nodes whose calls count
         on: Option<Callers> = None,
-        /// for a send: the nodes that may receive it
+        /// for a send or `sent`: the nodes that may receive it
         to: Option<Vec<NodeId>> = None,
         /// for a call: an earlier call of the same process, such as `rename snap-*.tmp`
         follows: Option<EarlierCall> = None,
@@ -197,6 +199,7 @@ impl EventTrigger {
         EventTrigger {
             event: TriggerEvent(event),
             message: filter.and_then(|it| it.message.clone()).map(Message),
+            messages: Messages::of(filter.and_then(|it| it.messages.as_ref())),
             path: filter.and_then(|it| it.path.clone()).map(PathPattern),
             during: filter.and_then(|it| it.during),
             on: filter.and_then(|it| it.on),
@@ -209,8 +212,19 @@ impl EventTrigger {
 
     /// Returns the event, narrowed by the keys that select calls. `node` is the mapping.
     fn filtered_event(&self, d: &mut Decoder, node: &Node) -> Option<Event> {
-        let is_reached =
-            CallFilter::of(self.event.0).is_some_and(|it| it.point == CallPoint::Reached);
+        let point = CallFilter::of(self.event.0).map(|it| it.point);
+        let problem = match (point == Some(CallPoint::Sent), self.messages.filter()) {
+            (true, _) if self.path.is_some() || self.message.is_some() => {
+                Some("`path` and `message` do not apply to `sent`")
+            }
+            (false, Some(_)) => Some("`request` and `response` apply only to `sent`"),
+            _ => None,
+        };
+        if let Some(problem) = problem {
+            let help = "to wait for a message, write `event: sent, request: METHOD` or `event: sent, response: METHOD`";
+            return d.error(Diagnostic::new(node.place, problem).help(help));
+        }
+        let is_reached = point == Some(CallPoint::Reached);
         let problem = match (is_reached, &self.message, &self.path) {
             (true, None, _) => Some("`reached` needs a `message`"),
             (true, _, Some(_)) => Some("`path` does not apply to `reached`"),
@@ -221,14 +235,14 @@ impl EventTrigger {
             let help = "to wait for an assertion, write `event: reached, message: TEXT`";
             return d.error(Diagnostic::new(node.place, problem).help(help));
         }
-        let point = CallFilter::of(self.event.0).map(|it| it.point);
-        if self.to.is_some() && !matches!(point, Some(CallPoint::Send(_))) {
+        if self.to.is_some() && !matches!(point, Some(CallPoint::Send(_) | CallPoint::Sent)) {
             let error = Diagnostic::new(node.place, "`to` applies only to sends");
             return d.error(error.help("remove it, or wait for `before-send` or `after-send`"));
         }
         if let Some(mut filter) = CallFilter::of(self.event.0).cloned() {
             filter.to = self.to.clone().unwrap_or_default();
             filter.message = self.message.clone().map(|message| message.0);
+            filter.messages = self.messages.filter();
             filter.path = self.path.clone().map(|path| path.0);
             (filter.during, filter.on) = (self.during, self.on);
             filter.follows = self.follows.clone().map(|call| call.0);

@@ -3,6 +3,7 @@
 mod bytes;
 mod clock;
 mod list;
+pub(crate) mod methods;
 mod number;
 pub(crate) mod patterns;
 mod profile;

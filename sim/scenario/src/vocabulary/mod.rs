@@ -7,7 +7,7 @@ mod decode;
 mod guarantees;
 mod named;
 mod params;
-mod profile;
+pub(crate) mod profile;
 mod role;
 mod system;
 

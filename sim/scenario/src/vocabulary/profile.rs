@@ -34,6 +34,20 @@ pub struct Profile {
     pub guarantees: Guarantees,
     /// The system file, if the nodes are binaries.
     pub binary: Option<Arc<BinarySystem>>,
+    /// The system's gRPC methods, if all of them are known.
+    #[doc(hidden)]
+    pub methods: Option<&'static KnownMethods>,
+}
+
+/// The gRPC methods of a system.
+#[derive(Debug)]
+pub struct KnownMethods {
+    /// Returns the path of every method.
+    pub all: fn() -> Vec<String>,
+    /// The sets of methods between nodes that swarms select. Each entry is equally likely.
+    pub drawn: &'static [&'static [&'static str]],
+    /// Names that users may expect, each with the methods that it stands for.
+    pub synonyms: &'static [(&'static str, &'static [&'static str])],
 }
 
 impl Profile {
@@ -59,6 +73,7 @@ impl Profile {
             params: AllowedParams::default(),
             guarantees: file.map(|it| it.guarantees.clone()).unwrap_or_default(),
             binary,
+            methods: None,
         }
     }
 

@@ -3,7 +3,7 @@
 
 use super::{
     Alias, Diagnostic, Kind, Node, SourceLocation,
-    hints::{closest, is_same_word, lookalike, meant, quoted, suggest},
+    hints::{closest, is_same_word, is_synonym, lookalike, meant, quoted, suggest},
 };
 use squall_collections::internal::DynSort;
 use squall_input::excerpt;
@@ -359,11 +359,10 @@ impl<'n> Fields<'n> {
         match self.take(key) {
             Some(node) => Some(node),
             // If a similar key is present, report it as a misspelling instead.
-            None => match self
-                .left
-                .iter()
-                .position(|(name, ..)| closest(name, &[standard, key]).is_some())
-            {
+            None => match self.left.iter().position(|(name, ..)| {
+                closest(name, &[standard, key]).is_some()
+                    || (matches!(key, "target" | "for") && is_synonym(name, key))
+            }) {
                 Some(at) => {
                     let (name, place, _) = self.left.remove(at);
                     decoder.error(

@@ -33,6 +33,10 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("any", "one"),
     ("random", "one"),
     ("node", "one"),
+    ("node", "target"),
+    ("nodes", "target"),
+    ("host", "target"),
+    ("method", "request"),
     ("half", "minority"),
 ];
 
@@ -110,6 +114,11 @@ pub(super) fn meant(text: &str, words: &[&str]) -> Option<String> {
             .or_else(|| closest(text, words))
             .map(|word| format!("did you mean `{word}`?"))
     })
+}
+
+/// Returns whether `text` is another tool's keyword for `word`.
+pub(super) fn is_synonym(text: &str, word: &str) -> bool {
+    SYNONYMS.contains(&(text, word))
 }
 
 /// Returns the word of which `text` is most likely a misspelling.

@@ -1,0 +1,271 @@
+//! Faults on single requests and responses: `message-drop`, `message-delay` and `message-hold`.
+
+use super::{
+    Aim, AimContext, Family, Kind, PlannedEffects, Requirement, Strike,
+    message_rule::{MessageAction, MessageRule},
+};
+use crate::{
+    Profile, Service,
+    effect::{ClusterView, Effect, Party},
+    language::arguments,
+    target::{PlannedTarget, Target},
+    values::{Number, Span, methods::Messages},
+};
+use squall_history::{
+    Event, SeededStream,
+    internal::{ANY_METHOD, MessageFilter},
+};
+use std::time::Duration;
+
+arguments! {
+    /// The messages that a fault affects.
+    pub(crate) struct Selector => PlannedSelector, "a selection of messages" {
+        /// the requests or responses
+        @flat messages: Messages,
+        /// the senders; any node or client if omitted
+        from: Option<Target>,
+        /// the receivers; any node or client if omitted
+        to: Option<Target>,
+        /// selects only the connections that were opened to this port
+        port: Option<Number<1, 65_535>>,
+        /// the number of matching messages that pass first
+        skip: Number<0, 1_000_000> = Number(0),
+        /// the most messages to affect; all if omitted
+        count: Option<Number<1, 1_000_000>>,
+        /// an event that ends the fault early
+        until: Option<Event>,
+        /// the duration of the fault
+        duration ["for"]: Span,
+    }
+    check |args, check| {
+        let is_one_host = |it: &Target| *it == Target::LEADER || it.named().len() == 1;
+        if args.from == args.to && args.to.as_ref().is_some_and(is_one_host) && !check.is_plan() {
+            check.error("to", "`from` and `to` are the same host, so no message can match").help =
+                Some("omit one of them to select all other hosts".to_string());
+        }
+    }
+}
+
+arguments! {
+    /// Loses requests or responses, as a faulty proxy does. The rest of such a call is lost too, and
+    /// it is reset when the fault ends. A swarm draws this only if `kinds` names it.
+    pub(crate) struct DropMessages => PlannedDrop, "a `drop` fault" {
+        /// the messages
+        @flat selector: Selector,
+    }
+}
+
+arguments! {
+    /// Delivers requests or responses late. Other calls overtake them. A swarm draws this only if
+    /// `kinds` names it.
+    pub(crate) struct DelayMessages => PlannedDelay, "a delay of messages" {
+        /// the messages
+        @flat selector: Selector,
+        /// the delay of each message
+        by: Span,
+    }
+}
+
+arguments! {
+    /// Holds requests or responses back, and delivers them when the fault ends. A swarm draws this
+    /// only if `kinds` names it.
+    pub(crate) struct HoldMessages => PlannedHold, "a `hold` fault" {
+        /// the messages
+        @flat selector: Selector,
+    }
+}
+
+impl Selector {
+    /// Draws a selection of the messages that `target` sends or receives.
+    fn draw(
+        rng: &mut SeededStream,
+        profile: &Profile,
+        target: &Target,
+        duration: Span,
+    ) -> Selector {
+        let methods = profile
+            .methods
+            .map_or(&[ANY_METHOD][..], |it| *rng.pick(it.drawn));
+        let filter = MessageFilter {
+            is_response: rng.ratio(1, 2),
+            patterns: methods.iter().map(|it| it.to_string()).collect(),
+        };
+        // A leader sends most requests between nodes, and receives their responses.
+        let is_sender = (*target == Target::LEADER) ^ filter.is_response ^ rng.ratio(1, 4);
+        Selector {
+            messages: Messages::of(Some(&filter)),
+            from: is_sender.then(|| target.clone()),
+            to: (!is_sender).then(|| target.clone()),
+            port: None,
+            skip: Number(0),
+            count: rng.ratio(1, 4).then_some(Number(1)),
+            until: None,
+            duration,
+        }
+    }
+
+    /// Returns selections of fewer messages. The defaults are not simpler, because they select more.
+    fn narrower(&self) -> Vec<Selector> {
+        let mut all = vec![
+            Selector {
+                count: Some(Number(1)),
+                ..self.clone()
+            },
+            Selector {
+                until: None,
+                ..self.clone()
+            },
+        ];
+        if let Some(filter) = self.messages.filter() {
+            all.extend(filter.patterns.iter().map(|only| {
+                let filter = MessageFilter {
+                    patterns: vec![only.clone()],
+                    ..filter
+                };
+                Selector {
+                    messages: Messages::of(Some(&filter)),
+                    ..self.clone()
+                }
+            }));
+        }
+        all.retain(|it| it != self);
+        all
+    }
+}
+
+impl PlannedSelector {
+    fn rule(&self, action: MessageAction, view: &ClusterView) -> MessageRule {
+        let resolve = |target: &Option<PlannedTarget>| match target {
+            Some(target) => target.resolve(view),
+            None => {
+                let clients = view.clients.iter().copied().map(Party::Client);
+                view.nodes
+                    .iter()
+                    .copied()
+                    .map(Party::Node)
+                    .chain(clients)
+                    .collect()
+            }
+        };
+        let (senders, receivers) = (resolve(&self.from), resolve(&self.to));
+        let links = senders
+            .iter()
+            .flat_map(|from| receivers.iter().map(|to| (*from, *to)));
+        MessageRule {
+            action,
+            links: links.filter(|(from, to)| from != to).collect(),
+            filter: self.messages.filter(),
+            port: self.port.map(|it| it.0 as u16),
+            skip: self.skip.0,
+            count: self.count.map(|it| it.0),
+            duration: self.duration,
+        }
+    }
+}
+
+/// Implements a kind from its name, its example, a function that completes a drawn selector, and
+/// one that returns its action.
+macro_rules! message_kind {
+    ($kind:ident, $planned:ident, $name:literal, $example:literal, $new:expr, $action:expr) => {
+        impl Kind for $kind {
+            const NAME: &'static str = $name;
+            const FAMILY: Family = Family::Network;
+            const EXAMPLE: &'static str = $example;
+            const TAKES_CLIENTS: bool = true;
+            const AIM: Aim = Aim::ISOLATION.weights([20, 20, 10]);
+            const REQUIRES: &'static [Requirement] = &[Requirement::Messages];
+
+            fn draw(rng: &mut SeededStream, service: &Service) -> Self {
+                Self::draw_for(rng, service, &Profile::default())
+            }
+
+            fn draw_for(rng: &mut SeededStream, _service: &Service, profile: &Profile) -> Self {
+                let target = super::common_target(rng);
+                $new(Selector::draw(
+                    rng,
+                    profile,
+                    &target,
+                    Span::millis(300, 4_000),
+                ))
+            }
+
+            fn aim(
+                rng: &mut SeededStream,
+                context: &AimContext<'_>,
+                target: &Target,
+            ) -> Option<Strike> {
+                let duration = context.outage(rng, true);
+                let selector = Selector::draw(rng, context.profile, target, duration);
+                Some(Strike::new(Box::new($new(selector)), Some(target)))
+            }
+
+            fn simplified(&self) -> Vec<Self> {
+                let with = |selector| {
+                    let mut fault = self.clone();
+                    fault.selector = selector;
+                    fault
+                };
+                self.selector.narrower().into_iter().map(with).collect()
+            }
+
+            fn until(&self) -> Option<Event> {
+                self.selector.until
+            }
+        }
+
+        impl PlannedEffects for $planned {
+            /// The fault takes effect when a message matches.
+            fn effects(&self, _view: &ClusterView) -> Vec<(Duration, Effect)> {
+                vec![]
+            }
+
+            fn message_rule(&self, view: &ClusterView) -> Option<MessageRule> {
+                Some(self.selector.rule($action(self), view))
+            }
+
+            fn custom_duration(&self) -> Option<Duration> {
+                match $action(self) {
+                    MessageAction::Delay(by) => Some(self.selector.duration + by),
+                    MessageAction::Drop | MessageAction::Hold => None,
+                }
+            }
+
+            fn bound_parties(&self, view: &ClusterView) -> Option<Vec<Party>> {
+                Some(self.selector.to.as_ref()?.resolve(view))
+            }
+        }
+    };
+}
+
+message_kind!(
+    DropMessages,
+    PlannedDrop,
+    "message-drop",
+    "message: { drop: { request: any, from: leader, to: one-follower, for: 2s } }",
+    |selector| DropMessages { selector },
+    |_| MessageAction::Drop
+);
+
+message_kind!(
+    DelayMessages,
+    PlannedDelay,
+    "message-delay",
+    "message: { delay: { response: any, to: leader, count: 1, by: 500ms, for: 2s } }",
+    |selector: Selector| DelayMessages {
+        by: Span {
+            min: selector.duration.min / 10,
+            max: selector.duration.max / 2
+        },
+        selector,
+    },
+    |it: &PlannedDelay| MessageAction::Delay(it.by)
+);
+
+message_kind!(
+    HoldMessages,
+    PlannedHold,
+    "message-hold",
+    "message: { hold: { from: leader, to: followers, until: leader-changed, for: 3s } }",
+    |selector| HoldMessages { selector },
+    |_| MessageAction::Hold
+);

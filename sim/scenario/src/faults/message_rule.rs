@@ -1,0 +1,60 @@
+//! What a run must know of a fault on messages.
+
+use crate::effect::Link;
+use squall_history::internal::MessageFilter;
+use std::{fmt, time::Duration};
+
+/// What a fault does to the messages that it selects.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MessageAction {
+    /// Loses them.
+    Drop,
+    /// Delivers each this much later.
+    Delay(Duration),
+    /// Delivers them when the fault ends.
+    Hold,
+}
+
+/// A fault on messages, with its targets resolved.
+#[derive(Clone, Debug)]
+pub struct MessageRule {
+    /// What happens to the messages.
+    pub action: MessageAction,
+    /// The pairs of a sender and a receiver.
+    pub links: Vec<Link>,
+    /// The requests or responses, if not all.
+    pub filter: Option<MessageFilter>,
+    /// The port that accepted the connection, if not any.
+    pub port: Option<u16>,
+    /// The number of matching messages that pass first.
+    pub skip: u64,
+    /// The most messages that are affected.
+    pub count: Option<u64>,
+    /// The time for which messages are selected.
+    pub duration: Duration,
+}
+
+/// Describes the rule without its links, as in "drop Vote responses".
+impl fmt::Display for MessageRule {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self.action {
+            MessageAction::Drop => "drop ",
+            MessageAction::Delay(_) => "delay ",
+            MessageAction::Hold => "hold ",
+        })?;
+        if let Some(count) = self.count {
+            write!(f, "{count} of the ")?;
+        }
+        match &self.filter {
+            Some(filter) => filter.fmt(f)?,
+            None => f.write_str("messages")?,
+        }
+        if let Some(port) = self.port {
+            write!(f, " of port {port}")?;
+        }
+        match self.action {
+            MessageAction::Delay(by) => write!(f, " by {by:?}"),
+            MessageAction::Drop | MessageAction::Hold => Ok(()),
+        }
+    }
+}
