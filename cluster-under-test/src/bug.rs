@@ -265,7 +265,7 @@ bugs! {
     /// Not a bug, but openraft's default: no pre-vote, so a candidate that cannot win still
     /// disrupts the cluster.
     OpenraftPreVote = "openraft-pre-vote",
-    /// Not a bug, but openraft's default: replication backs off for 200 ms after each error.
+    /// Not a bug, but openraft's default: replication backs off for 200 ms to 1 s after each error.
     OpenraftBackoff = "openraft-backoff",
     /// Not a bug, but openraft's default: the leader replicates an entry only after syncing it
     /// locally.

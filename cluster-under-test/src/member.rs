@@ -95,10 +95,10 @@ macro_rules! by_group {
 
 pub(crate) use by_group;
 
-/// Returns the timeout for one round trip to a peer. It is derived from the election timeout,
-/// because operators raise that timeout on slow links.
+/// Returns the timeout for one round trip to a peer. A pre-vote and a vote can succeed over a round
+/// trip of up to two election timeouts, so connections must survive it.
 pub(crate) fn round_trip_timeout(election_timeout: Duration) -> Duration {
-    election_timeout.max(Duration::from_secs(1))
+    (2 * election_timeout).max(Duration::from_secs(1))
 }
 
 /// Returns the time for which bulk data may delay other traffic on a link. It leaves room for

@@ -1,6 +1,6 @@
 # yaml-language-server: $schema=../schema.json
-# Raft paper, section 5.2: a restarted node is a follower until it wins an election. By default,
-# openraft 0.10 lets a restarted leader resume its old term. It also commits entries that a majority
+# Raft paper, section 5.2: a restarted node is a follower until it wins an election. The alphas
+# of openraft 0.10 let a restarted leader resume its old term. It also commits entries that a majority
 # has synced but the leader has not. See docs/findings/openraft-leader-restore.
 format: 1
 name: a-leader-that-never-left

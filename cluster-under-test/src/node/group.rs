@@ -78,14 +78,13 @@ impl<E: Env> Group<E> {
             ),
         };
         // If the disk is full, wait for space.
-        let (mut log, machine) = loop {
+        let (log, machine) = loop {
             match open::<E>(config, &disk, &observer).await {
                 Err(e) if e.is_storage_full() => E::sleep(SPACE_RETRY_INTERVAL).await,
                 other => break other?,
             }
         };
         let (space, votes) = (log.space(), log.votes());
-        log.set_state_machine(machine.clone());
         let (pristine, reader) = (log.is_pristine(), log.reader());
         let append_timeout = config.election_timeout_max.max(Duration::from_millis(500));
         let announced_commit = AnnouncedCommit::default();
@@ -171,6 +170,7 @@ impl<E: Env> Group<E> {
             replica.space.clone(),
             replica.machine.clone(),
             replica.leader_contact.clone(),
+            replica.votes.clone(),
         )
     }
 

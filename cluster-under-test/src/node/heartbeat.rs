@@ -32,11 +32,10 @@ pub(super) async fn send_heartbeats<E: Env>(replicas: Vec<Replica<E>>, interval:
             {
                 return;
             }
-            let may_elect = match term {
-                // A leader campaigns only to end a leadership transfer that has failed.
-                Some(_) => !E::bug(Bug::FollowTheHint),
-                None => !replica.votes.delay_election::<E>(replica.election_timeout),
-            };
+            // A leader campaigns only to end a leadership transfer that has failed.
+            let is_stuck = term.is_some() && E::bug(Bug::FollowTheHint);
+            let may_elect =
+                !is_stuck && !replica.votes.delay_election::<E>(replica.election_timeout);
             let switches = replica.raft.runtime_config();
             if switches.is_elect_enabled() != may_elect {
                 switches.elect(may_elect);

@@ -8,7 +8,6 @@ use super::{
     log_reader::{Cache, LogReader, locked},
     pending_votes::PendingVotes,
     planted::CommitFile,
-    state_machine::StateMachine,
     types::Types,
 };
 use crate::{Failpoint, bug::Bug};
@@ -27,7 +26,6 @@ use std::{
     io,
     ops::RangeBounds,
     sync::{Arc, Mutex},
-    time::Duration,
 };
 
 /// The allocator that tracks the disk space available to a log.
@@ -47,13 +45,8 @@ pub(crate) struct LogStore<E: Env> {
     /// last entry to keep. It is written to disk with the next append or purge.
     pending_truncation: Option<Option<u64>>,
     observer: Arc<dyn Observer>,
-    /// The state machine, which knows the latest durable snapshot.
-    machine: Option<StateMachine<E>>,
     votes: PendingVotes,
 }
-
-/// The polling interval while an append waits for the preceding snapshot to become durable.
-const SNAPSHOT_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Reports the membership entries among `entries` to the observer.
 fn report_memberships<'e, E: Env>(
@@ -164,41 +157,8 @@ impl<E: Env> LogStore<E> {
             commit_file,
             pending_truncation: None,
             observer,
-            machine: None,
             votes: PendingVotes::default(),
         })
-    }
-
-    /// Sets the state machine. [`Self::wait_for_covering_snapshot`] uses it to find the latest
-    /// durable snapshot.
-    pub(crate) fn set_state_machine(&mut self, machine: StateMachine<E>) {
-        self.machine = Some(machine);
-    }
-
-    /// If appending at index `first` would leave a gap in the log, waits for a durable snapshot
-    /// that covers the gap, and purges the log up to that snapshot.
-    ///
-    /// openraft treats a snapshot as committed as soon as installation starts, and appends the
-    /// entries that follow it. Those entries must not be acknowledged while the gap exists.
-    async fn wait_for_covering_snapshot(&mut self, first: u64) -> Result<(), io::Error> {
-        let end = locked(&self.cache).last().map_or(0, |id| id.index + 1);
-        if first <= end {
-            return Ok(());
-        }
-        let Some(machine) = self.machine.clone() else {
-            return Ok(());
-        };
-        loop {
-            if let Some(id) = machine
-                .durable_snapshot()
-                .filter(|id| id.index + 1 >= first)
-            {
-                // Box this rare case, because openraft copies the `append` future several times per
-                // step.
-                return Box::pin(self.purge(id)).await;
-            }
-            E::sleep(SNAPSHOT_POLL_INTERVAL).await;
-        }
     }
 
     /// Writes a vote to the log, and waits until it is durable.
@@ -313,7 +273,10 @@ impl<E: Env> RaftLogStorage<Types<E>> for LogStore<E> {
     {
         let entries: Vec<Entry<E>> = entries.into_iter().collect();
         if let Some(first) = entries.first() {
-            self.wait_for_covering_snapshot(first.log_id.index).await?;
+            // openraft appends after a snapshot only once that is durable and the log is purged.
+            let end = locked(&self.cache).last().map_or(0, |id| id.index + 1);
+            let first = first.log_id.index;
+            assert!(first <= end, "entry {first} leaves a gap from index {end}");
         }
         let truncation = self
             .pending_truncation

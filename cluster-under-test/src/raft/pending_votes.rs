@@ -15,6 +15,9 @@ use std::{
 };
 use tonic::Status;
 
+/// The time without a response after which a voter no longer counts as slow.
+const MEMORY: Duration = Duration::from_secs(60);
+
 #[derive(Default)]
 struct Voter {
     /// The time at which the latest request was sent, while it has no response.
@@ -45,6 +48,19 @@ impl Voter {
                 .is_some_and(|(at, share)| now.since(at) < backoff.mul_f64(share))
     }
 
+    fn begin(&mut self, now: LocalInstant) {
+        if self
+            .responded
+            .is_some_and(|(at, _)| now.since(at) > MEMORY + 2 * self.latency)
+        {
+            *self = Voter {
+                pre_vote_latency: self.pre_vote_latency,
+                ..Voter::default()
+            };
+        }
+        self.requested = Some(now);
+    }
+
     /// Records the end of the request that was sent at `sent`.
     fn finish(&mut self, sent: LocalInstant, now: LocalInstant, has_responded: bool) {
         let is_superseded = self.requested.take_if(|latest| *latest == sent).is_none();
@@ -70,12 +86,15 @@ struct Votes {
     is_saving: bool,
     /// The time at which this node last saved its own vote, and the time that this took.
     saved: Option<(LocalInstant, Duration)>,
+    /// The time at which leadership was last offered to another node.
+    transfer: Option<LocalInstant>,
 }
 
 impl Votes {
     fn are_pending(&self, now: LocalInstant, timeout: Duration) -> bool {
         // The election timer kept running during the sync, so give that time back.
         self.is_saving
+            || self.transfer.is_some_and(|at| now.since(at) < timeout)
             || self
                 .saved
                 .is_some_and(|(at, took)| now.since(at) < took.min(timeout))
@@ -111,6 +130,12 @@ impl PendingVotes {
         result
     }
 
+    /// Gives the target of a leadership transfer one election timeout to campaign, as in etcd.
+    /// openraft would give it as little as half of that.
+    pub(crate) fn note_transfer<E: Env>(&self) {
+        self.lock().transfer = Some(E::now());
+    }
+
     /// Records the `latency` of a pre-vote. A vote takes at least as long.
     pub(super) fn note_pre_vote(&self, peer: SocketAddr, latency: Duration) {
         self.lock().voters.entry(peer).or_default().pre_vote_latency = latency;
@@ -123,7 +148,7 @@ impl PendingVotes {
         call: impl Future<Output = Result<T, Status>>,
     ) -> Result<T, Status> {
         let sent = E::now();
-        self.lock().voters.entry(peer).or_default().requested = Some(sent);
+        self.lock().voters.entry(peer).or_default().begin(sent);
         let result = call.await;
         let mut votes = self.lock();
         let voter = votes.voters.entry(peer).or_default();
@@ -170,6 +195,20 @@ mod tests {
                 expected,
                 "{latency} s, at {now} s"
             );
+        }
+    }
+
+    #[test]
+    fn a_voter_that_was_slow_long_ago_delays_no_election() {
+        for (now, expected) in [(30, true), (100, false)] {
+            let mut voter = Voter {
+                latency: 16 * SECOND,
+                misses: 4,
+                responded: Some((at(0), 0.0)),
+                ..Voter::default()
+            };
+            voter.begin(at(now));
+            assert_eq!(voter.delays_election(at(now + 2), SECOND), expected);
         }
     }
 

@@ -8,6 +8,7 @@ use super::{
         transfer_reply_to_pb, vote_from_pb, vote_reply_to_pb, vote_request_from_pb, vote_to_pb,
     },
     handle::Raft,
+    pending_votes::PendingVotes,
     transport::decode_appends,
     types::Types,
 };
@@ -62,6 +63,7 @@ pub(crate) struct RaftService<E: Env> {
     space: Arc<LogSpace<E>>,
     machine: StateMachine<E>,
     leader_contact: LeaderContact,
+    votes: PendingVotes,
 }
 
 impl<E: Env> PeerStatus for RaftService<E> {
@@ -82,6 +84,7 @@ impl<E: Env> Clone for RaftService<E> {
             space: self.space.clone(),
             machine: self.machine.clone(),
             leader_contact: self.leader_contact.clone(),
+            votes: self.votes.clone(),
         }
     }
 }
@@ -93,6 +96,7 @@ impl<E: Env> RaftService<E> {
         space: Arc<LogSpace<E>>,
         machine: StateMachine<E>,
         leader_contact: LeaderContact,
+        votes: PendingVotes,
     ) -> Self {
         RaftService {
             raft,
@@ -100,6 +104,7 @@ impl<E: Env> RaftService<E> {
             space,
             machine,
             leader_contact,
+            votes,
         }
     }
 }
@@ -286,6 +291,7 @@ impl<E: Env> raft_server::Raft for RaftService<E> {
         &self,
         request: Request<pb::TransferLeaderRequest>,
     ) -> Result<Response<pb::TransferLeaderReply>, Status> {
+        self.votes.note_transfer::<E>();
         let reply = self
             .raft
             .handle_transfer_leader(transfer_from_pb::<E>(request.get_ref())?)

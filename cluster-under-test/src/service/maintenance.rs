@@ -92,6 +92,7 @@ pub(crate) async fn move_leader<E: Env>(
     if replica.leader() != Some(replica.id) {
         return Err(not_leader());
     }
+    replica.votes.note_transfer::<E>();
     replica
         .raft
         .trigger()

@@ -121,7 +121,7 @@ impl<E: Env> Replica<E> {
         };
         matches!(
             timeout::<E, _>(
-                self.election_timeout,
+                2 * self.election_timeout,
                 self.connections.has_space(addr, self.group)
             )
             .await,

@@ -142,10 +142,11 @@ impl Nodes for ClusterNodes {
             let defaults = NodeConfig::new(u64::from(node.id.0), members);
             let retry_for = node.cluster.recovery_time();
             let config = NodeConfig {
+                // As in `squall-node`, a request may wait for a slow disk and an election.
                 request_timeout: node
                     .cluster
                     .slowest_operation()
-                    .max(defaults.request_timeout),
+                    .max(defaults.request_timeout + 2 * node.cluster.election_timeout.0.min),
                 heartbeat: node.cluster.heartbeat,
                 election_timeout_min: node.cluster.election_timeout.0.min,
                 election_timeout_max: node.cluster.election_timeouts().max,
