@@ -41,6 +41,16 @@ fn retrying(script: &str) -> String {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
+fn a_lost_reply_is_not_excused_by_refusing_the_only_retry() {
+    let project = project();
+    let fault = "{ at: 1s, message: { drop: { response: PUT, count: 1, for: 400ms } } }";
+    let script = "sleep 1.05; s PUT $k || s PUT $k; [ $(s GET $k) = 1 ]";
+    set_up(&project, "good", fault, script, ("", ""));
+    project.expect(RUN, INVALID, &["not a lost reply"]);
+}
+
+#[test]
 fn a_lost_write_is_reported_with_its_experiments() {
     let project = project();
     let script = retrying(&format!("{READ_BACK} || ! echo timeout"));

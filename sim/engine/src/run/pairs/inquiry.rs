@@ -8,7 +8,7 @@ use super::{
     case::Case,
     facts::Facts,
     lab::{Halt, Lab, Outcome},
-    moments::{LEAD, Moment, Next, RESET, cuts, moments},
+    moments::{LEAD, Moment, Next, RESET, cuts, is_one_reset, moments},
 };
 use crate::Error;
 use squall_history::{
@@ -19,7 +19,7 @@ use squall_history::{
     },
 };
 use squall_run::internal::{Cut, CutKind, Freeze, Stop, Trial};
-use std::{rc::Rc, time::Duration};
+use std::{ops::Range, rc::Rc, time::Duration};
 
 /// The extra time of the freeze when a pair is repeated under another timing.
 const OTHER_TIMING: Duration = Duration::from_millis(1_137);
@@ -33,6 +33,9 @@ const LONGER_CUT: Duration = Duration::from_millis(3);
 
 /// The time after the end of a fault at which a service that starts quickly responds again.
 const STARTUP: Duration = Duration::from_millis(20);
+
+/// The most attempts to find a cut that hits a request, but not its retry.
+const BISECTIONS_MAX: u32 = 12;
 
 /// The number of new executions that get the chance to meet an error in place of the failed one.
 const SUCCESSORS: u32 = 2;
@@ -431,10 +434,36 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         };
         // A brief reset misses a request whose connection is not open yet.
         let length = moment.period.until.since(moment.period.from);
-        let (brief, long) = (trial(extra), trial(extra + length + LONGER_CUT));
-        let outcome = self.case.lab.run(&brief)?;
-        let has_missed = self.read(outcome).outages().next().is_none();
-        self.observe(variation, moment, if has_missed { long } else { brief })
+        let outcome = self.case.lab.run(&trial(extra))?;
+        if self.read(outcome).outages().next().is_some() {
+            return self.observe(variation, moment, trial(extra));
+        }
+        let mut long = extra + length + LONGER_CUT;
+        if is_one_reset(moment.period) && !loses_reply {
+            long = self.spare_retries(extra..long, trial)?;
+        }
+        self.observe(variation, moment, trial(long))
+    }
+
+    /// Returns the length of a cut that hits one request, if the longest one fails the test by also
+    /// refusing its retries. The shortest one hits none.
+    fn spare_retries(
+        &mut self,
+        lengths: Range<Duration>,
+        trial: impl Fn(Duration) -> Trial,
+    ) -> Result<Duration, Halt> {
+        let (mut short, mut long, mut length) = (lengths.start, lengths.end, lengths.end);
+        for _ in 0..BISECTIONS_MAX {
+            let outcome = self.case.lab.run(&trial(length))?;
+            let observed = self.read(outcome);
+            match observed.outages().next() {
+                None => short = length,
+                Some(it) if it.from < it.last && !observed.passes() => long = length,
+                Some(_) => return Ok(length),
+            }
+            length = (short + long) / 2;
+        }
+        Ok(long)
     }
 
     /// Finds out why the test fails although it is frozen at `moment`. If `is_avoidable`, it passes

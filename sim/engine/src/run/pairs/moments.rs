@@ -113,12 +113,15 @@ fn interrupts(execution: &ExecutionRecord, frozen: &Range<SimTime>) -> bool {
     signs.any(|it| it.reply != Reply::Error && it.from < frozen.start && it.until >= frozen.end)
 }
 
+/// Returns whether an outage consists of one request that lost its connection.
+pub(super) fn is_one_reset(period: &Period) -> bool {
+    period.from == period.last && period.signs.iter().all(|it| it.reply == Reply::Lost)
+}
+
 /// Returns the cuts that give the commands the outage that follows `moment`, for `extra` time longer.
 /// The first request either never arrives, or loses its reply.
 pub(super) fn cuts(moment: &Moment<'_>, loses_reply: bool, extra: Duration) -> Vec<Cut> {
     let (period, mut cuts) = (moment.period, Vec::<Cut>::new());
-    let is_one_reset =
-        period.from == period.last && period.signs.iter().all(|it| it.reply == Reply::Lost);
     for (index, sign) in period.signs.iter().enumerate() {
         let kind = match sign.reply {
             Reply::Unanswered => CutKind::Silence,
@@ -137,7 +140,7 @@ pub(super) fn cuts(moment: &Moment<'_>, loses_reply: bool, extra: Duration) -> V
         cuts.push(Cut {
             node: sign.node,
             from,
-            until: if is_one_reset {
+            until: if is_one_reset(period) {
                 from + RESET + extra
             } else {
                 until
