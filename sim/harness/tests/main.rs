@@ -9,6 +9,7 @@ mod hazards;
 mod init;
 mod lasting_errors;
 mod ledger;
+mod message_faults;
 mod stalls;
 mod test_support;
 mod tolerance;

@@ -1,4 +1,5 @@
-//! Decodes the bytes of network connections into messages, for traces and packet captures.
+//! Decodes the bytes of network connections into messages, for traces and packet captures. Squall's
+//! verdicts and its faults on messages use the same framing.
 //!
 //! HTTP, gRPC and, in the traces of runs, PostgreSQL and Redis are decoded without any support from
 //! the service. Other protocols are reported as raw bytes. This crate depends on no simulator or

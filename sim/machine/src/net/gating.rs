@@ -21,8 +21,12 @@ fn end_on(conn: &Conn, host: usize) -> Option<usize> {
 /// Returns whether `end` has sent a request that has had no response, or a response is on its way.
 fn is_exchanging(conn: &Conn, end: usize) -> bool {
     let (this, peer) = (&conn.ends[end], &conn.ends[1 - end]);
+    let is_withheld = (conn.relay.as_ref())
+        .is_some_and(|it| it.proxy.is_withholding(super::relay::ENDS[1 - end]));
     !this.fin_received
-        && (this.awaits_response || peer.pipe.queue.iter().any(|it| it.body.len() > 0))
+        && (this.awaits_response
+            || is_withheld
+            || peer.pipe.queue.iter().any(|it| it.body.len() > 0))
 }
 
 impl Network {

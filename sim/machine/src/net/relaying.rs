@@ -12,7 +12,7 @@ use crate::{
     tap::PacketEvent,
 };
 use squall_history::SimTime;
-use std::sync::Arc;
+use std::{io, sync::Arc};
 
 impl Network {
     /// Shows a write to the connection's proxy, and returns the names of the messages that it completes.
@@ -74,13 +74,14 @@ impl Traffic<'_> {
             self.queue.push(due, TimerEvent::Forward { conn: id });
         }
         let hosts = conn.ends.each_ref().map(|it| it.host);
-        let mut is_received = [false; 2];
+        let (mut is_received, mut is_unwanted) = ([false; 2], [false; 2]);
         for (end, bytes) in out.bytes.into_iter().enumerate() {
             let peer = &mut conn.ends[1 - end];
             if peer.state == EndState::Gone || peer.error.is_some() || peer.fin_received {
                 continue;
             }
             is_received[end] = peer.state == EndState::Open;
+            is_unwanted[end] = !is_received[end] && !bytes.is_empty();
             peer.fin_received =
                 relay.has_fin[end] && !out.is_broken && !relay.proxy.is_withholding(ENDS[end]);
             let has_data = is_received[end] && !bytes.is_empty();
@@ -102,8 +103,14 @@ impl Traffic<'_> {
         if out.is_broken {
             return self.reset(now, id);
         }
-        for end in (0..2).filter(|end| is_received[*end]) {
-            self.window_opens(now, id, end, 0);
+        for end in 0..2 {
+            if is_received[end] {
+                self.window_opens(now, id, end, 0);
+            } else if is_unwanted[end] {
+                // As for any data that reaches a closed socket. The proxy has acknowledged these
+                // bytes, so a sender with a full window would otherwise wait forever.
+                self.abort(now, id, end, io::ErrorKind::ConnectionReset);
+            }
         }
     }
 }

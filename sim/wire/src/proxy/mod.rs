@@ -5,7 +5,8 @@
 //! ```
 //!
 //! Bytes are never skipped or reordered within a call. Only HTTP/2 has several calls on a
-//! connection. Until a message has a fate, every byte passes unchanged.
+//! connection. Until a message has a fate, every byte passes unchanged, but a header or a frame
+//! waits until all of it is written.
 
 mod http1;
 mod http2;
@@ -133,7 +134,7 @@ impl Proxy {
     /// Notes that no more bytes will arrive from `by`.
     pub fn closed(&mut self, by: ConnectionEnd) {
         // Half a frame would corrupt the held frames that follow it.
-        if !matches!(self.protocol, Protocol::Http2(_)) {
+        if !matches!(self.protocol, Protocol::Http2(_)) || !self.queues.is_disturbed {
             self.push_rest(by, None);
         }
     }

@@ -117,7 +117,7 @@ enum Decision {
 pub(super) struct Queues {
     directions: [Direction; 2],
     /// True once a message has a fate.
-    is_disturbed: bool,
+    pub(super) is_disturbed: bool,
     /// The calls that the server does not know, because their first frame was withheld.
     unopened: BTreeSet<u32>,
     /// The disturbed calls that have been reset. Their remaining frames are discarded.
@@ -206,8 +206,9 @@ impl Queues {
                 (Role::Reset, _) if is_open && by == Client => Decision::Deliver,
                 _ if blocked.contains(&call) => Decision::Keep,
                 (Role::Opening, _) if is_opening_blocked => Decision::Keep,
-                (Role::Reset, _) if is_open => Decision::Deliver,
+                // This includes a server's reset, whose `NO_ERROR` would report success.
                 _ if lost.contains_key(&call) => Decision::Discard,
+                (Role::Reset, _) if is_open => Decision::Deliver,
                 (_, Some((Treatment::Drop, fault))) => {
                     lost.insert(call, fault);
                     Decision::Discard
@@ -248,6 +249,8 @@ impl Queues {
         match unit.role {
             Role::Opening if is_delivered => _ = self.unopened.remove(&call),
             Role::Opening => _ = self.unopened.insert(call),
+            // The client still needs the proxy's own reset.
+            Role::Reset if by == Server && decision == Decision::Discard => {}
             Role::Reset if decision != Decision::Keep && self.directions.iter().any(affects) => {
                 _ = self.reset.insert(call)
             }

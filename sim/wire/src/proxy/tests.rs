@@ -165,6 +165,25 @@ fn a_dropped_message_takes_the_rest_of_its_call_and_returns_its_window() {
 }
 
 #[test]
+fn a_call_whose_response_is_lost_never_ends_with_no_error() {
+    let mut it = Connection::http2(Treatment::Drop, &[1], 1000);
+    it.open(1);
+    it.send(Server, &data(1, "a"));
+    it.send(Server, &encode(RST_STREAM, 0, 1, &[0; 4]));
+    assert_eq!(it.frames(Server), [""; 0]);
+    it.forward(0, true);
+    assert_eq!(it.frames(Server), ["1 reset 2"]);
+}
+
+#[test]
+fn half_a_frame_arrives_before_the_end_of_an_undisturbed_stream() {
+    let mut it = Connection::http2(Treatment::Drop, &[], 1000);
+    it.send(Client, &data(1, "a")[..11]);
+    it.proxy.closed(Client);
+    assert_eq!(it.forward(0, false).bytes[0], data(1, "a")[..11]);
+}
+
+#[test]
 fn a_cancellation_frees_the_stream_and_the_window_of_a_held_request() {
     let mut it = Connection::http2(Treatment::Hold, &[1], 1000);
     it.open(1);
