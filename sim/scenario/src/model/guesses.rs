@@ -1,9 +1,11 @@
 //! Turns a guessed fault into the line that was meant. A line is suggested only if it decodes.
 
+use super::call_filter::TriggerEvent;
 use crate::{
     Decoder,
     faults::{self, Fault, FaultKind},
-    language::single_entry,
+    language::{Value as _, single_entry},
+    values::methods::side_and_method,
     yaml::{Diagnostic, Kind, Node, SourceLocation, flow},
 };
 use serde_yaml::Value as Yaml;
@@ -21,6 +23,7 @@ const WORDS: &[(&[&str], &str)] = &[
         &["messages", "msg", "rpc", "request", "response"],
         "message",
     ),
+    (&["start", "begin"], ""),
     (&["crash"], "kill"),
     (&["reboot"], "restart"),
     (&["freeze", "hang", "suspend"], "pause"),
@@ -70,7 +73,6 @@ const ENDINGS: &[&str] = &[
     "unpause",
     "reconnect",
     "release",
-    "start",
 ];
 
 /// Returns the words of a fault's name, in Squall's vocabulary.
@@ -154,17 +156,67 @@ fn line_to_write(d: &mut Decoder, name: &str, arguments: &Node) -> Option<String
     })
 }
 
+/// Returns `arguments`, and then copies with the required keys that guesses often lack.
+fn completions(arguments: &Node) -> impl Iterator<Item = Node> {
+    let (target, duration) = (("target", "all"), ("for", "2s"));
+    let additions = [vec![], vec![duration], vec![target], vec![target, duration]];
+    additions.into_iter().map(|added| {
+        let mut node = arguments.clone();
+        if let Kind::Map(entries) = &mut node.kind {
+            let lacking = added.into_iter().filter(|it| arguments.get(it.0).is_none());
+            entries.extend(
+                lacking.map(|(key, value)| (Node::of(&key.into()), Node::of(&value.into()))),
+            );
+        }
+        node
+    })
+}
+
+/// Returns the error for a `when` that guesses how to wait for a message.
+pub(super) fn guessed_trigger(d: &mut Decoder, when: &Node) -> Option<Diagnostic> {
+    let is_send = |word: &str| matches!(word, "send" | "sends" | "sent" | "message");
+    if let Some(event) = when.get("event") {
+        let before = d.mistakes.len();
+        let is_valid = TriggerEvent::read(d, event).is_some();
+        d.mistakes.truncate(before);
+        let name = event.as_text()?;
+        let is_guess = words(name).into_iter().all(is_send) && !words(name).is_empty();
+        if (is_valid && (name != "sent" || when.get("message").is_none())) || !is_guess {
+            return None;
+        }
+    }
+    let keys = [
+        "response", "request", "sends", "send", "sent", "message", "method", "rpc",
+    ];
+    let named = keys
+        .iter()
+        .find_map(|key| Some((*key, when.get(key)?.as_text()?)));
+    let (side, method) = match named {
+        Some(("response", method)) => ("response", method),
+        Some((_, name)) => side_and_method(name),
+        None => when.get("event").map(|_| ("request", "any"))?,
+    };
+    let help = format!(
+        "write `when: {{ event: sent, {side}: {} }}`; the sender is `target: subject`",
+        excerpt(method)
+    );
+    let message = "a fault waits for a message with `event: sent`, and `request` or `response`";
+    Some(Diagnostic::new(when.place, message).help(help))
+}
+
 /// Returns the error for the unknown fault `name`, if its meaning can be guessed.
 pub(super) fn unknown_fault(
     d: &mut Decoder,
     (name, place): (&str, SourceLocation),
     arguments: &Node,
 ) -> Option<Diagnostic> {
-    let help = if words(name).iter().any(|it| ENDINGS.contains(it)) {
+    // `start_node` ends a kill, but `start_partition` begins a fault.
+    let is_start = name.starts_with("start") && words(name).is_empty();
+    let help = if is_start || words(name).iter().any(|it| ENDINGS.contains(it)) {
         "remove this item: a fault ends by its own `for: 2s` or `restart_after: 2s`, and all \
          faults end after `duration`"
             .to_string()
-    } else if let Some(line) = line_to_write(d, name, arguments) {
+    } else if let Some(line) = completions(arguments).find_map(|it| line_to_write(d, name, &it)) {
         line
     } else {
         let examples = Vec::from_iter(kinds_for(name).iter().map(|it| it.example));
@@ -207,12 +259,34 @@ mod tests {
     use crate::testing::parse;
 
     fn errors(fault: &str) -> String {
+        errors_with("at: 1s", fault)
+    }
+
+    fn errors_with(schedule: &str, fault: &str) -> String {
         let text = format!(
-            "format: 1\nname: x\nduration: 9s\nworkloads: [notes: {{}}]\nfaults:\n  - {{ at: 1s, {fault} }}\n"
+            "format: 1\nname: x\nduration: 9s\nworkloads: [notes: {{}}]\nfaults:\n  - {{ {schedule}, {fault} }}\n"
         );
         parse("x", &text)
             .err()
             .map_or(String::new(), |it| it.to_string())
+    }
+
+    #[test]
+    fn a_guessed_trigger_gives_one_error_with_a_line_that_is_valid() {
+        for (guess, selector) in [
+            ("node: any, sends: VoteResponse", "response: Vote"),
+            ("event: message-sent, method: Put", "request: Put"),
+            ("event: sent, message: PutRequest", "request: Put"),
+            ("event: send", "request: any"),
+        ] {
+            let line = format!("when: {{ event: sent, {selector} }}");
+            let text = errors_with(&format!("when: {{ {guess} }}"), "kill: { target: n1 }");
+            assert!(text.contains(&format!("write `{line}`")), "{text}");
+            assert_eq!(text.matches("error:").count(), 1, "{text}");
+            assert_eq!(errors_with(&line, "kill: { target: n1 }"), "");
+        }
+        let text = errors_with("when: { event: sent }", "kill: { target: sender }");
+        assert!(text.contains("did you mean `subject`?"), "{text}");
     }
 
     #[test]
@@ -233,6 +307,14 @@ mod tests {
             (
                 "packet_loss: { target: all, rate: 20%, for: 1s }",
                 "loss: { target: all, rate: 20%, for: 1s }",
+            ),
+            (
+                "packet_loss: { rate: 30%, for: 1s }",
+                "loss: { target: all, rate: 30%, for: 1s }",
+            ),
+            (
+                "hold: { message: Put }",
+                "message: { hold: { request: Put, for: 2s } }",
             ),
             (
                 "clock_skew: { target: n2, by: 2s, for: 1s }",
@@ -256,7 +338,10 @@ mod tests {
             assert_eq!(text.matches("error:").count(), 1, "{text}");
             assert_eq!(errors(line), "");
         }
-        assert!(errors("heal: all").contains("a fault ends by its own `for"));
+        for ending in ["heal: all", "start_node: n1"] {
+            assert!(errors(ending).contains("a fault ends by its own `for"));
+        }
+        assert!(errors("start_partition: n1").contains("`partition: {"));
         assert!(errors("network_delay: 3").contains("write it like `delay: { target"));
     }
 }

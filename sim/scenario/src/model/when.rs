@@ -214,9 +214,7 @@ impl EventTrigger {
     fn filtered_event(&self, d: &mut Decoder, node: &Node) -> Option<Event> {
         let point = CallFilter::of(self.event.0).map(|it| it.point);
         let problem = match (point == Some(CallPoint::Sent), self.messages.filter()) {
-            (true, _) if self.path.is_some() || self.message.is_some() => {
-                Some("`path` and `message` do not apply to `sent`")
-            }
+            (true, _) if self.path.is_some() => Some("`path` does not apply to `sent`"),
             (false, Some(_)) => Some("`request` and `response` apply only to `sent`"),
             _ => None,
         };
@@ -317,6 +315,9 @@ pub(super) fn read_when(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<When
                 }),
             },
             _ => {
+                if let Some(error) = super::guesses::guessed_trigger(d, node) {
+                    return d.error(error);
+                }
                 let trigger: EventTrigger = Value::read(d, node)?;
                 let repeat = repeat.flatten().unwrap_or(1);
                 Some(When::On(Trigger {

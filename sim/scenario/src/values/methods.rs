@@ -7,6 +7,7 @@ use crate::{
 };
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_collections::internal::Collect;
 use squall_history::internal::{MessageFilter, matches_method};
 use squall_input::excerpt;
 
@@ -16,6 +17,26 @@ const PATTERN_MAX: usize = 1000;
 /// One or more patterns for a gRPC method, or for an HTTP method and path.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Methods(pub(crate) Vec<String>);
+
+/// Splits the name of a message type, such as `VoteResponse`, into its key and its method.
+pub(crate) fn side_and_method(name: &str) -> (&'static str, &str) {
+    let suffixes = [
+        ("Response", "response"),
+        ("Reply", "response"),
+        ("Request", "request"),
+    ];
+    let split = |(suffix, side)| {
+        Some((
+            side,
+            name.strip_suffix::<&str>(suffix)
+                .filter(|it| !it.is_empty())?,
+        ))
+    };
+    suffixes
+        .into_iter()
+        .find_map(split)
+        .unwrap_or(("request", name))
+}
 
 fn read_pattern(decoder: &mut Decoder, node: &Node) -> Option<Vec<String>> {
     const WHAT: &str = "a method or a path";
@@ -43,9 +64,11 @@ fn read_pattern(decoder: &mut Decoder, node: &Node) -> Option<Vec<String>> {
         return Some(vec![text.to_string()]);
     }
     let names = all.iter().filter_map(|it| it.rsplit('/').next());
-    let names = Vec::from_iter(known.synonyms.iter().map(|it| it.0).chain(names));
+    let names = known.synonyms.iter().map(|it| it.0).chain(names);
+    let (names, (side, method)) = (Vec::from_iter(names.collect_set()), side_and_method(text));
     let help = match names.iter().find(|it| it.eq_ignore_ascii_case(text)) {
         Some(name) => format!("methods are case-sensitive: write `{name}`"),
+        None if names.contains(&method) => format!("write `{side}: {method}`"),
         None => suggest(text, &names),
     };
     decoder.error(

@@ -37,6 +37,7 @@ const SYNONYMS: &[(&str, &str)] = &[
     ("nodes", "target"),
     ("host", "target"),
     ("method", "request"),
+    ("sender", "subject"),
     ("half", "minority"),
 ];
 
