@@ -48,6 +48,7 @@ mod known_failures;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod lines;
 mod members;
+mod message_faults;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod message_paths;
 mod messages;

@@ -6,10 +6,11 @@ pub(crate) mod sections;
 use crate::RunStatus;
 use serde::{Deserialize, Serialize};
 use squall_history::{
-    EffectChange, EffectResult, Entry, EntryKind, OpCounts,
+    EffectChange, EffectResult, Entry, EntryKind, FaultRef, OpCounts,
     assertions::{Facts, Property},
     internal::assertions,
 };
+use std::collections::BTreeSet;
 
 /// A kind of thing that some run should reach. Reports list gaps in this order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -106,22 +107,25 @@ impl Coverage {
         Coverage { detail, ..missed }
     }
 
-    /// Returns a missed goal for each of the `missed` faults whose reason the history states.
-    pub(crate) fn of_idle_faults(missed: &[String], history: &[Entry]) -> Vec<Coverage> {
-        let explain = |name: &String| {
+    /// Returns a missed goal, named by its id, for each of the `missed` faults that waited in vain for
+    /// a message.
+    pub(crate) fn of_unmatched_selectors(
+        missed: &BTreeSet<FaultRef>,
+        history: &[Entry],
+    ) -> Vec<Coverage> {
+        let explain = |fault: &FaultRef| {
             history.iter().find_map(|entry| {
                 let EntryKind::Effect(effect) = &entry.what else {
                     return None;
                 };
-                let (EffectChange::Said { text }, EffectResult::NoTarget) =
-                    (&effect.change, effect.result)
-                else {
+                let EffectChange::Said { text } = &effect.change else {
                     return None;
                 };
-                (effect.fault.name() == *name).then(|| Coverage {
+                let is_unmatched = effect.result == EffectResult::NoTarget && effect.on.is_empty();
+                (is_unmatched && effect.fault == *fault).then(|| Coverage {
                     detail: text.clone(),
                     strict: false,
-                    ..Coverage::new(GoalKind::FaultEffect, name, 0)
+                    ..Coverage::new(GoalKind::FaultEffect, &fault.id, 0)
                 })
             })
         };

@@ -319,6 +319,8 @@ impl RunResult {
             let count = facts.events.get(event).copied().unwrap_or(0);
             result.note_goal(GoalKind::Event, event.name(), count);
         }
+        let unmatched = Coverage::of_unmatched_selectors(&facts.missed, history);
+        result.coverage.extend(unmatched);
         let missed = facts.missed.iter().map(|fault| fault.name()).collect_set();
         let (events, servers) = (facts.events.iter(), facts.answered_by.iter());
         RunResult {
@@ -399,8 +401,6 @@ impl RunResult {
     pub fn note_history(&mut self, history: &[Entry]) {
         let writes = Coverage::of_writes(self.verdict, self.ops, history);
         self.coverage.extend(writes);
-        self.coverage
-            .extend(Coverage::of_idle_faults(&self.missed, history));
         self.coverage.extend(Coverage::of_assertions(history));
     }
 

@@ -108,6 +108,14 @@ pub(crate) struct Reach {
     pub(crate) faults: BTreeMap<u64, usize>,
 }
 
+/// The runs in which a fault matched no message.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct Unmatched {
+    pub(crate) runs: usize,
+    /// The lowest seed, and what was sent in its run.
+    pub(crate) example: (Seed, String),
+}
+
 impl Reach {
     fn add(&mut self, record: &RunResult) {
         use GoalKind::{Command, Site, Situation, Trigger};
@@ -161,8 +169,8 @@ pub(crate) struct Tally {
     pub(crate) faults: BTreeMap<String, Frequency>,
     named_faults: BTreeMap<String, Frequency>,
     pub(crate) missed: BTreeSet<String>,
-    /// The reason why each of those had no effect, from the lowest seed that states one.
-    pub(crate) miss_reasons: BTreeMap<String, (Seed, String)>,
+    /// The faults that matched no message, by id.
+    pub(crate) unmatched: BTreeMap<String, Unmatched>,
     pub(crate) kinds: BTreeMap<String, OpCounts>,
     /// The verdict counts, by checker.
     pub(crate) verdict_counts: BTreeMap<String, VerdictCounts>,
@@ -365,19 +373,15 @@ impl Tally {
             count(&mut self.named_faults, &record.named, is_decided);
         }
         self.runs.insert(seed.clone(), summary);
-        for it in record
-            .coverage
-            .iter()
-            .filter(|it| it.goal == GoalKind::FaultEffect)
-        {
-            if self
-                .miss_reasons
-                .get(&it.name)
-                .is_none_or(|known| seed < known.0)
-            {
-                self.miss_reasons
-                    .insert(it.name.clone(), (seed.clone(), it.detail.clone()));
-            }
+        let coverage = record.coverage.iter();
+        for it in coverage.filter(|it| it.goal == GoalKind::FaultEffect) {
+            let example = (seed.clone(), it.detail.clone());
+            let known = self.unmatched.entry(it.name.clone()).or_insert(Unmatched {
+                runs: 0,
+                example: example.clone(),
+            });
+            known.runs += 1;
+            known.example = example.min(known.example.clone());
         }
         self.missed.extend(record.missed.iter().cloned());
         self.systems.extend(record.named_system());

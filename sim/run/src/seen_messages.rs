@@ -17,7 +17,7 @@ impl SeenMessages {
             return;
         }
         let mut name = match name {
-            "" => "another protocol or TLS".to_string(),
+            "" => "another protocol or TLS, which only `any` matches".to_string(),
             name => squall_input::excerpt(short_method(name)),
         };
         name.extend(port.map(|port| format!(" (port {port})")));

@@ -9,6 +9,7 @@ use crate::{
     tally::Tally,
 };
 use squall_collections::internal::DynSort;
+use squall_history::FaultRef;
 use squall_history::assertions::Facts;
 use squall_judge::{FAULTS_UNNOTICED, NEVER_RESPONDED};
 
@@ -139,13 +140,15 @@ impl Sweep {
                 assessor.health();
                 assessor.crash_points();
                 assessor.named_goals();
+                assessor.selectors();
             } else {
                 assessor.any_fault();
             }
         }
         for (scenario, fault) in self.ineffective_faults() {
-            let reason = match self.tally(scenario).miss_reasons.get(fault) {
-                Some((_, reason)) => format!("in one run, {}", flat(reason)),
+            let mut unmatched = self.tally(scenario).unmatched.iter();
+            let reason = match unmatched.find(|it| is_id_of(it.0, fault)) {
+                Some((_, it)) => format!("in one run, {}", flat(&it.example.1)),
                 None => "either it had no running target, or its trigger never occurred".into(),
             };
             let message = format!("the fault `{fault}` never had an effect: {reason}");
@@ -368,6 +371,31 @@ impl<'s> Assessor<'s, '_> {
         }
     }
 
+    /// Assesses the scripted faults that matched no message in any run.
+    fn selectors(&mut self) {
+        let (tally, runs) = (self.tally, self.runs);
+        if self.swarm().is_some() {
+            return;
+        }
+        for name in &tally.missed {
+            let mut own = tally.unmatched.iter().filter(|it| is_id_of(it.0, name));
+            let Some((id, unmatched)) = own.find(|it| it.1.runs == runs) else {
+                continue;
+            };
+            if tally.effects(name) > 0 {
+                // Faults without an `id` share the name of their kind. It may also be one repetition.
+                let reason = flat(&unmatched.example.1);
+                let message = format!("the fault `{id}` never had an effect: in one run, {reason}");
+                self.add(GoalKind::FaultEffect, id, 0)
+                    .missed(Standing::Advisory, message);
+            } else if runs >= SEEDS_FOR_SOMETIMES {
+                let message = format!("the fault `{name}` never fired");
+                self.add(GoalKind::Fault, name, 0)
+                    .missed(Standing::Gap, message);
+            }
+        }
+    }
+
     /// Assesses each fault, kind of operation and checker, and the goals that the runs list.
     fn named_goals(&mut self) {
         let (tally, runs, is_whole) = (self.tally, self.runs, self.sweep.is_whole(self.runs));
@@ -415,6 +443,11 @@ impl<'s> Assessor<'s, '_> {
             }
         }
     }
+}
+
+/// Returns whether `id` is the id that a plan gives to a fault with this name.
+fn is_id_of(id: &str, name: &str) -> bool {
+    id == name || FaultRef::from_planned_id(id).name() == name
 }
 
 fn with_seed(example: &RunResult, reason: &str) -> String {

@@ -77,7 +77,7 @@ pub trait Fault: Debug + Send + Sync {
     }
 
     /// Returns the next weaker fault with the same targets: a kill for a power loss or a disk error,
-    /// and a pause for a kill.
+    /// a pause for a kill, and a hold for a dropped message.
     #[doc(hidden)]
     fn weaker(&self) -> Option<Box<dyn Fault>> {
         None

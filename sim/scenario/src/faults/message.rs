@@ -163,10 +163,10 @@ impl PlannedSelector {
     }
 }
 
-/// Implements a kind from its name, its example, a function that completes a drawn selector, and
-/// one that returns its action.
+/// Implements a kind from its name, its example, a function that completes a drawn selector, one
+/// that returns its action, and any further methods.
 macro_rules! message_kind {
-    ($kind:ident, $planned:ident, $name:literal, $example:literal, $new:expr, $action:expr) => {
+    ($kind:ident, $planned:ident, $name:literal, $example:literal, $new:expr, $action:expr $(, $method:item)*) => {
         impl Kind for $kind {
             const NAME: &'static str = $name;
             const FAMILY: Family = Family::Network;
@@ -211,6 +211,8 @@ macro_rules! message_kind {
             fn until(&self) -> Option<Event> {
                 self.selector.until
             }
+
+            $($method)*
         }
 
         impl PlannedEffects for $planned {
@@ -243,7 +245,14 @@ message_kind!(
     "message-drop",
     "message: { drop: { request: any, from: leader, to: one-follower, for: 2s } }",
     |selector| DropMessages { selector },
-    |_| MessageAction::Drop
+    |_| MessageAction::Drop,
+    fn need(&self) -> &'static str {
+        super::need::RESET
+    },
+    fn weaker(&self) -> Option<Box<dyn super::Fault>> {
+        let selector = self.selector.clone();
+        Some(Box::new(HoldMessages { selector }))
+    }
 );
 
 message_kind!(
