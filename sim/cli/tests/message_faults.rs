@@ -58,9 +58,12 @@ fn a_hold_ends_at_its_event() {
 #[test]
 fn a_node_crashes_just_after_it_sends_a_vote() {
     let project = Project::new();
-    let fault = "faults: [{ when: { event: sent, response: Vote }, \
-        kill: { target: subject, power_loss: true, restart_after: 100ms } }]";
-    project.scenario(2, &[CLUSTER, fault]);
+    let faults = "faults:
+  - { at: 1s, pause: { target: leader, for: 2s } }
+  - when: { event: sent, response: Vote }
+    within: 1s..4s
+    kill: { target: subject, power_loss: true, restart_after: 100ms }";
+    project.scenario(4, &[CLUSTER, faults]);
     project.expect("run s.yaml --save", 0, &["node-restarted 1"]);
     assert!(saved(&project, "timeline.txt").contains("after sending a Raft/Vote response"));
 }
@@ -68,11 +71,20 @@ fn a_node_crashes_just_after_it_sends_a_vote() {
 #[test]
 fn lint_knows_the_built_in_methods() {
     let project = Project::new();
-    let fault = "faults: [{ at: 1s, message: { drop: { request: Voet, for: 1s } } }]";
-    project.scenario(2, &[CLUSTER, fault]);
-    let errors = text(&squall(project.path(), &["lint", "s.yaml"]).stderr);
-    for part in ["this system has no method `Voet`", "`Vote`"] {
-        assert!(errors.contains(part), "{errors}");
+    for (method, help) in [
+        ("Voet", "did you mean `Vote`?"),
+        ("vote", "methods are case-sensitive: write `Vote`"),
+        ("VoteResponse", "write `response: Vote`"),
+    ] {
+        let fault = format!(
+            "faults: [{{ at: 1s, message: {{ drop: {{ request: {method}, for: 1s }} }} }}]"
+        );
+        project.scenario(2, &[CLUSTER, &fault]);
+        let errors = text(&squall(project.path(), &["lint", "s.yaml"]).stderr);
+        assert!(
+            errors.contains("this system has no method") && errors.contains(help),
+            "{errors}"
+        );
     }
 }
 

@@ -57,7 +57,7 @@ async fn call(node: SocketAddr, request: Request) -> Result<Response, CallError>
 fn first_outcome(fault: &str) -> (bool, u64) {
     let pack = Harness::generic("x").service(serve).client_fn(call).pack();
     let body = format!(
-        "cluster: {{ nodes: 1, network: {{ latency: 1ms }} }}\nclients: {{ timeout: 2s }}\n\
+        "cluster: {{ nodes: 1, network: {{ latency: 1ms }} }}\nclients: {{ timeout: 1s }}\n\
          workloads: [queue: {{ clients: 1, think: 100ms, mix: {{ enqueue: 1 }} }}]\n\
          faults: [{{ at: 0s, message: {{ {fault} }} }}]"
     );

@@ -60,7 +60,7 @@ pub fn matches_method(pattern: &str, name: &str) -> bool {
     pattern == ANY_METHOD || forms.iter().any(|form| matches_pattern(pattern, form))
 }
 
-/// Returns a phrase such as "a Raft/Vote response".
+/// Returns a phrase such as "a Store/Put response".
 pub(super) fn describe_message(is_response: bool, name: &str) -> String {
     let kind = if is_response { "response" } else { "request" };
     match short_method(name) {

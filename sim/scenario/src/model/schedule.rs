@@ -184,11 +184,13 @@ fn read_kind(d: &mut Decoder, fields: &mut Fields<'_>) -> Option<Box<dyn Fault>>
         Some(found) => found,
         None => {
             if let Some(key @ (name, place)) = fields.first_remaining().filter(|_| !has_kind) {
-                let guessed = unknown_fault(d, key, fields.peek(name)?);
+                let (value, is_shape) = (fields.peek(name)?, faults::SHAPE_KEYS.contains(&name));
+                let guessed =
+                    unknown_fault(d, key, value).filter(|_| !is_shape || value.as_text().is_none());
                 let error = d.mistakes.last_mut()?;
                 if let Some(guessed) = guessed {
                     *error = guessed;
-                } else if faults::SHAPE_KEYS.contains(&name) {
+                } else if is_shape {
                     (error.place, error.help) =
                         (place, Some(format!("write `partition: {{ {name}: ... }}`")));
                 }

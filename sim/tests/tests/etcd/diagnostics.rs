@@ -746,6 +746,15 @@ const CASES: &[Case] = &[
         "partition: { isolate: leader, for: 1s }",
         "compact: { keep: all }",
     ),
+    InSchema("event: leader-changed, count: 2", "sends: VoteResponse"),
+    BeyondSchema(
+        "partition: { isolate: leader, for: 1s }",
+        "message: { drop: { from: n1, to: n1, for: 1s } }",
+    ),
+    BeyondSchema(
+        "partition: { isolate: leader, for: 1s }",
+        "message: { drop: { request: any, response: any, for: 1s } }",
+    ),
     InSchema("partition: { isolate: leader, for: 1s }", "snapshot: n1"),
     InSchema("partition: { isolate: leader, for: 1s }", "snapshot: {}"),
     InSchema("isolate: leader, for: 1s", "isolate: leader"),
@@ -1471,6 +1480,8 @@ fn corpus_covers_every_diagnostic_message() {
     missing.retain(|m| !m.contains("this system does not support `"));
     // These need binaries, or a stored measurement. The tests of crash points cover the states.
     missing.retain(|m| !m.starts_with("crash_points.rs") && !m.starts_with("crash_states.rs"));
+    // These need a system whose methods are known. sim/cli/tests/message_faults.rs tests them.
+    missing.retain(|m| !m.contains("has no method") && !m.contains("methods are case-sensitive"));
     // The YAML parser reports an incomplete document before the tree can.
     missing.retain(|m| !m.contains("a value is missing here"));
     assert!(

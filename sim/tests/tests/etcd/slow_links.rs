@@ -96,7 +96,9 @@ faults:
     assert_eq!(count(&history, Event::ElectionStarted, 4..16), 0);
     let heal = SimTime(0) + Duration::from_secs(16);
     let is_ok = |entry: &&Entry| entry.t < heal && matches!(entry.what, EntryKind::Ok { .. });
-    assert_eq!(history.iter().filter(is_ok).count(), 3);
+    // A write that a follower forwards takes two transfers.
+    assert!(history.iter().filter(is_ok).count() >= 2);
+    assert_eq!(count(&history, Event::OutcomeUnknown, 0..60), 0);
 }
 
 #[test]

@@ -80,7 +80,7 @@ impl Frame {
 
     /// Returns whether this can be the first frame that a server sends.
     pub(crate) fn is_server_preface(self) -> bool {
-        self.kind == SETTINGS && self.stream == 0
+        matches!((self.kind, self.stream), (SETTINGS, 0))
     }
 
     /// Encodes this frame with another header block.
