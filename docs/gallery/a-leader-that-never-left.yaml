@@ -2,8 +2,8 @@
 # Messages: 2.45s..2.56s
 format: 1
 name: a-leader-that-never-left
-about: With openraft's defaults, one power loss on the leader gives two acknowledged writes the same log ID.
-world_seed: 22
+about: With the defaults of openraft 0.10's alphas, one power loss on the leader gives two acknowledged writes the same log ID.
+world_seed: 0
 bugs: [leader-restore]
 cluster: { nodes: 3, disk: { sync: 20ms..60ms } }
 workloads:

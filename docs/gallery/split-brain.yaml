@@ -4,7 +4,7 @@ format: 1
 name: split-brain
 about: A node loses its vote in a power loss and votes again, so one term has two leaders.
 seed: "224"
-world_seed: 5743812775493877192
+world_seed: 4
 bugs: [forget-vote]
 cluster: { nodes: 3, network: { latency: 1ms..20ms } }
 workloads:

@@ -4,7 +4,7 @@ format: 1
 name: stale-read
 about: A leader is isolated from its peers but not from its clients, and serves reads from its local state.
 seed: "5"
-world_seed: 7
+world_seed: 10
 bugs: [retained-leader]
 cluster: { nodes: 3 }
 workloads:
