@@ -74,8 +74,7 @@ impl Group {
                 (to.is_empty() || to.iter().any(|node| link.1 == Party::Node(*node)))
                     && self
                         .filter
-                        .messages
-                        .as_ref()
+                        .messages()
                         .is_none_or(|it| it.matches(*is_response, name))
             }
             NodeCall::File(_, paths) => paths.iter().any(is_match),

@@ -57,7 +57,7 @@ pub(crate) fn trigger_name(filter: &CallFilter) -> String {
     let words = [filter.point.to_string()]
         .into_iter()
         .chain(subject)
-        .chain(filter.messages.as_ref().map(ToString::to_string))
+        .chain(filter.messages().map(ToString::to_string))
         .chain(earlier);
     Vec::from_iter(words).join(" ")
 }

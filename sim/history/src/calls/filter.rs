@@ -143,8 +143,7 @@ pub struct CallFilter {
     /// A kind of call and a pattern for its file. Only a process that has made such a call counts.
     pub follows: Option<(FileCall, String)>,
     /// For [`CallPoint::Sent`], the requests or responses.
-    #[doc(hidden)]
-    pub messages: Option<MessageFilter>,
+    messages: Option<MessageFilter>,
 }
 
 /// The filters that have become events, by name. Each is leaked once, because an event is `Copy`.
@@ -168,6 +167,18 @@ impl CallFilter {
             follows: None,
             messages: None,
         }
+    }
+
+    /// Returns the requests or responses that [`CallPoint::Sent`] selects, if not all.
+    #[doc(hidden)]
+    pub fn messages(&self) -> Option<&MessageFilter> {
+        self.messages.as_ref()
+    }
+
+    /// Sets the requests or responses that [`CallPoint::Sent`] selects.
+    #[doc(hidden)]
+    pub fn set_messages(&mut self, messages: Option<MessageFilter>) {
+        self.messages = messages;
     }
 
     /// Returns the event that represents this filter. Its name describes the whole filter.

@@ -103,7 +103,7 @@ impl Nodes for ClusterNodes {
     fn profile(&self) -> Profile {
         let mut profile = Profile::default();
         profile.params = params::allowed();
-        profile.methods = Some(&methods::METHODS);
+        profile.set_methods(&methods::METHODS);
         profile
     }
 

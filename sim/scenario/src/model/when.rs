@@ -199,7 +199,7 @@ impl EventTrigger {
         EventTrigger {
             event: TriggerEvent(event),
             message: filter.and_then(|it| it.message.clone()).map(Message),
-            messages: Messages::of(filter.and_then(|it| it.messages.as_ref())),
+            messages: Messages::of(filter.and_then(CallFilter::messages)),
             path: filter.and_then(|it| it.path.clone()).map(PathPattern),
             during: filter.and_then(|it| it.during),
             on: filter.and_then(|it| it.on),
@@ -240,7 +240,7 @@ impl EventTrigger {
         if let Some(mut filter) = CallFilter::of(self.event.0).cloned() {
             filter.to = self.to.clone().unwrap_or_default();
             filter.message = self.message.clone().map(|message| message.0);
-            filter.messages = self.messages.filter();
+            filter.set_messages(self.messages.filter());
             filter.path = self.path.clone().map(|path| path.0);
             (filter.during, filter.on) = (self.during, self.on);
             filter.follows = self.follows.clone().map(|call| call.0);

@@ -35,8 +35,7 @@ pub struct Profile {
     /// The system file, if the nodes are binaries.
     pub binary: Option<Arc<BinarySystem>>,
     /// The system's gRPC methods, if all of them are known.
-    #[doc(hidden)]
-    pub methods: Option<&'static KnownMethods>,
+    pub(crate) methods: Option<&'static KnownMethods>,
 }
 
 /// The gRPC methods of a system.
@@ -51,6 +50,12 @@ pub struct KnownMethods {
 }
 
 impl Profile {
+    /// Declares all of the system's gRPC methods, which `lint` then checks.
+    #[doc(hidden)]
+    pub fn set_methods(&mut self, methods: &'static KnownMethods) {
+        self.methods = Some(methods);
+    }
+
     /// The valid failover times.
     pub const FAILOVER_RANGE: RangeInclusive<Duration> =
         Duration::from_millis(10)..=Duration::from_secs(600);
