@@ -93,7 +93,7 @@ fn lint_errors_show_the_position_and_the_fix() {
         ),
         (
             "faults:\n  - at: 1s\n    crash: { target: one }\n",
-            &["did you mean `kill`?"],
+            &["write `kill: { target: one }`"],
         ),
         // Keys that only plans have are not suggested.
         ("nemesis: []\n", &["did you mean `faults`?"]),
