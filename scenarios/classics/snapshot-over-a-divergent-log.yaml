@@ -6,11 +6,11 @@ name: snapshot-over-a-divergent-log
 about: A deposed leader with uncommitted entries receives a snapshot that ends among them.
 cluster: { nodes: 3, snapshot_every: 20 }
 workloads:
-  - register: { clients: 6, keys: 3, think: 20ms }
+  - register: { clients: 20, keys: 3, think: 20ms..400ms, mix: { put: 3, get: 1 } }
 duration: 6s
 faults:
   - every: 2s
-    partition: { isolate: leader, for: 1400ms }
+    partition: { isolate: leader, for: 900ms..1400ms }
   - when: { event: leader-changed, after: 10ms..200ms }
     repeat: 3
     snapshot: { target: subject }
