@@ -37,7 +37,7 @@ fn hash_sources(root: &Path) -> io::Result<String> {
         let name = entry.file_name().to_string_lossy();
         let is_build_output =
             name == "target" && entry.path().with_file_name("Cargo.toml").exists();
-        is_build_output || name == "tests" || name == "tests.rs"
+        is_build_output || name == "tests" || name == "tests.rs" || name.ends_with("_tests.rs")
     };
     let mut files = Vec::new();
     for input in inputs(root)?.into_iter().filter(|input| input.exists()) {
