@@ -3,6 +3,7 @@
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
+install_debian python3-venv
 build_debug
 # The benchmarks and the Compose example have other YAML files, and their own stages run their scenarios.
 shopt -s extglob

@@ -10,7 +10,7 @@ cd "$work/project"
 
 # finds TEXT ARGUMENT...: `squall test` must fail with TEXT within 30 seconds on one core.
 finds() {
-  expect_exit 1 "$squall" test --jobs 1 --time-budget 30s "${@:2}"
+  expect_exit 1 "$squall" test --jobs 1 --budget 30s "${@:2}"
   expect_output "$1"
   tail -n 1 "$work/output"
 }

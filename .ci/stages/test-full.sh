@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The ignored tests: long simulations, exhaustive sets, the manual's commands, sessions of gdb, and comparisons with etcd 3.4 and 3.5.
+# The ignored tests: long simulations, the manual's commands, sessions of gdb, and comparisons with etcd 3.4 and 3.5.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 
@@ -9,7 +9,8 @@ build_debug
 build_release
 cargo build --release --locked --example misbehaving
 
-options=(--locked --no-fail-fast -- --ignored --skip tune_ --skip real_file_systems)
+# The slow stage `exhaustive` passes a filter for the tests that this one skips.
+options=(--locked --no-fail-fast -- --ignored --skip tune_ --skip real_file_systems "${@:---skip=::full_}")
 status=0
 # These test programs use the libraries and the binary of the release build.
 optimised=(commands etcd supervisor)

@@ -108,7 +108,7 @@ fn commands_behave_as_documented() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn full_set_of_commands_behaves_as_documented() {
+fn all_commands_behave_as_documented() {
     run_pages("");
 }
 

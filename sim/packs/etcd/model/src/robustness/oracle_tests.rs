@@ -135,7 +135,7 @@ fn verdicts_agree_with_brute_force() {
 
 #[test]
 #[ignore = "an exhaustive set"]
-fn verdicts_agree_with_brute_force_on_many_reports() {
+fn full_verdicts_agree_with_brute_force() {
     compare_seeds(150..2_000);
 }
 
