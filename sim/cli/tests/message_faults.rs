@@ -96,6 +96,14 @@ fn a_sweep_warns_of_a_fault_that_never_fired() {
   - { at: 500ms, pause: { target: one, for: 50ms } }";
     project.scenario(1, &[CLUSTER, faults]);
     project.expect("sweep s.yaml --count 2", 0, &["`kill` never fired"]);
+
+    let plan = project.expect("plan s.yaml", 0, &[]);
+    project.write(
+        "p.yaml",
+        &format!("{plan}regression: {{ attempts: 1, faults: [pause-1] }}\n"),
+    );
+    let report = project.expect("sweep p.yaml", 0, &[]);
+    assert!(!report.contains("check its `when`"), "{report}");
 }
 
 #[test]

@@ -406,7 +406,8 @@ impl<'s> Assessor<'s, '_> {
                 true => Standing::ByChance,
                 false => Standing::Gap,
             };
-            let is_scripted = self.swarm().is_none() && self.selected.canary.is_none();
+            // A regression reports a required fault itself, and may ignore the others.
+            let is_scripted = self.swarm().is_none() && !self.selected.file.1;
             let assessment = self.add(GoalKind::Fault, fault, tally.effects(fault));
             if assessment.count == 0 && has_enough {
                 assessment.missed(standing, format!("the fault `{fault}` never fired"));
