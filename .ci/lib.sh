@@ -74,11 +74,6 @@ build_debug() {
   cargo test --workspace --locked --no-run --quiet
 }
 
-# Stages can run at the same time, and apt fails if its lock is taken.
-apt-get() {
-  flock "$root/.ci/lib.sh" apt-get "$@"
-}
-
 # install_debian PACKAGE...: installs packages, unless all of them are installed.
 install_debian() {
   local install=(apt-get install -y --no-install-recommends "$@")
