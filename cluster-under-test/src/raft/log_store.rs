@@ -168,7 +168,7 @@ impl<E: Env> LogStore<E> {
             self.wal
                 .write(&[Record::Vote(vote_to_pb::<E>(vote))])
                 .await?;
-            // Learning that its candidate has won changes no promise of this node, and nothing was
+            // Learning that its candidate has won does not change this node's vote, and nothing was
             // appended since it voted. So that record can wait for the next sync.
             let previous = locked(&self.cache).vote;
             if previous.is_some_and(|previous| previous.leader_id == vote.leader_id) {

@@ -35,7 +35,7 @@ struct Voter {
 impl Voter {
     fn delays_election(&self, now: LocalInstant, timeout: Duration) -> bool {
         // Wait only for a voter that has proved to be slow, because a silent one may be dead. One
-        // stall says little about the next response, so the limit grows gradually.
+        // stall does not predict the next response, so the limit grows gradually.
         let expected = self
             .latency
             .max(self.pre_vote_latency)

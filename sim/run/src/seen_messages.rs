@@ -24,7 +24,7 @@ impl SeenMessages {
         names.insert(name);
     }
 
-    /// Returns a sentence that lists what was sent in `scope`.
+    /// Returns a text that lists what was sent in `scope`.
     pub(crate) fn explain(&self, scope: &str) -> String {
         let sides = self
             .0

@@ -1,10 +1,10 @@
-//! What a run must know of a fault on messages.
+//! The resolved form of a fault on messages, which a run applies.
 
 use crate::effect::Link;
 use squall_history::internal::MessageFilter;
 use std::{fmt, time::Duration};
 
-/// What a fault does to the messages that it selects.
+/// The action of a fault on the messages that it selects.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MessageAction {
     /// Loses them.
@@ -18,7 +18,7 @@ pub enum MessageAction {
 /// A fault on messages, with its targets resolved.
 #[derive(Clone, Debug)]
 pub struct MessageRule {
-    /// What happens to the messages.
+    /// The action on the selected messages.
     pub action: MessageAction,
     /// The pairs of a sender and a receiver.
     pub links: Vec<Link>,

@@ -45,7 +45,7 @@ pub struct KnownMethods {
     pub all: fn() -> Vec<String>,
     /// The sets of methods between nodes that swarms select. Each entry is equally likely.
     pub drawn: &'static [&'static [&'static str]],
-    /// Names that users may expect, each with the methods that it stands for.
+    /// Names that users may expect, each with the methods that it selects.
     pub synonyms: &'static [(&'static str, &'static [&'static str])],
 }
 

@@ -139,7 +139,7 @@ impl Proxy {
         }
     }
 
-    /// Returns what the ends receive now. `has_ended` tells whether the fault with a number is over.
+    /// Returns what the ends receive now. `has_ended` returns true for the number of an ended fault.
     pub fn forward(&mut self, now: SimTime, has_ended: &dyn Fn(usize) -> bool) -> Forwarded {
         self.queues.forward(now, has_ended)
     }

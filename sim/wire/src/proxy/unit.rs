@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-/// What a fault does to a message.
+/// The action of a fault on a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Treatment {
     /// Discards it with the rest of its call, which is reset when the fault ends.
@@ -18,7 +18,7 @@ pub enum Treatment {
 pub struct Fate {
     /// The caller's number for the fault.
     pub fault: usize,
-    /// What it does.
+    /// The fault's action.
     pub treatment: Treatment,
 }
 
