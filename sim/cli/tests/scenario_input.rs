@@ -263,3 +263,26 @@ fn sweep_takes_a_scenario_from_standard_input() {
     );
     assert!(shown.contains("from-a-pipe"), "{shown}");
 }
+
+#[test]
+fn a_huge_input_is_rejected_without_reading_all_of_it() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("s.yaml"), quick("s", "")).unwrap();
+    for (file, line, code) in [
+        ("huge.yaml", "lint huge.yaml", 65),
+        ("huge.yaml", "plan /dev/zero", 65),
+        ("huge.yaml", "replay /dev/zero", 65),
+        ("huge.yaml", "run s.yaml --system huge.yaml", 65),
+        ("known-failures.yaml", "sweep s.yaml --count 1", 65),
+        ("compose.yaml", "init --compose compose.yaml --test true", 2),
+        ("squall.toml", "lint s.yaml", 2),
+    ] {
+        // The file is sparse, and larger than the memory.
+        let path = dir.path().join(file);
+        fs::File::create(&path).unwrap().set_len(1 << 40).unwrap();
+        let output = squall(dir.path(), &Vec::from_iter(line.split(' ')));
+        let shown = expect_exit(&output, code) + &text(&output.stderr);
+        assert!(shown.contains("the limit of 16 MiB"), "{line}: {shown}");
+        fs::remove_file(path).unwrap();
+    }
+}

@@ -6,7 +6,8 @@ mod unpack;
 use crate::{Error, artifacts::SavedRun, build_info, input};
 use scratch::Scratch;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
-use squall_input::internal::atomic;
+use squall_input::internal::{atomic, bounded};
+use squall_scenario::yaml::SOURCE_MAX;
 use std::{
     fs::{self, File},
     io::{self, BufWriter, Cursor, Read, Write as _},
@@ -54,11 +55,13 @@ impl RunInput {
         let dir = Scratch::new()?;
         let plan = SavedRun::new(dir.path()).plan_path();
         let unpacked = if is_stream {
-            let bytes = squall_input::read_bytes(path).map_err(Error::io(path))?;
+            let mut stream = bounded::open(path).map_err(Error::io(path))?;
+            let mut bytes = bounded::read_past(&mut stream, SOURCE_MAX).map_err(Error::io(path))?;
             if !bytes.starts_with(ZIP_MAGIC) {
                 fs::write(&plan, bytes).map_err(Error::io(&plan))?;
                 return Ok(opened(plan, Some(dir)));
             }
+            stream.read_to_end(&mut bytes).map_err(Error::io(path))?;
             unpack(Cursor::new(bytes), dir.path(), is_of_run)
         } else {
             unpack(

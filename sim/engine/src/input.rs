@@ -3,7 +3,8 @@
 
 use crate::Error;
 use sha2::{Digest, Sha256};
-use squall_input::internal::atomic;
+use squall_input::internal::{atomic, bounded};
+use squall_scenario::yaml::SOURCE_MAX;
 use std::{
     fs,
     path::{Path, PathBuf},
@@ -21,21 +22,23 @@ pub(crate) fn is_stream(path: &Path) -> bool {
         || fs::metadata(path).is_ok_and(|meta| !meta.is_file() && !meta.is_dir())
 }
 
+/// Reads at most one byte more than a scenario may have.
 fn read_bytes(path: &Path) -> Result<Vec<u8>, Error> {
+    let read = || bounded::read_past(bounded::open(path)?, SOURCE_MAX);
     if !is_stream(path) {
-        return fs::read(path).map_err(Error::io(path));
+        return read().map_err(Error::io(path));
     }
     let mut streams = STREAMS.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some((_, bytes)) = streams.iter().find(|(known, _)| known == path) {
         return Ok(bytes.clone());
     }
-    let bytes = squall_input::read_bytes(path).map_err(Error::io(path))?;
+    let bytes = read().map_err(Error::io(path))?;
     streams.push((path.to_path_buf(), bytes.clone()));
     Ok(bytes)
 }
 
-/// Reads the text of a scenario or plan. Fails with [`Error::Scenario`] if the file is not valid
-/// text.
+/// Reads the text of a scenario or plan. Fails with [`Error::Scenario`] if the file is too large
+/// or is not valid text.
 pub fn read(path: &Path) -> Result<String, Error> {
     squall_scenario::decode(&path.display().to_string(), read_bytes(path)?)
         .map_err(|errors| Error::Scenario(Box::new(errors)))

@@ -1,3 +1,4 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
 pub mod atomic;
+pub mod bounded;

@@ -140,8 +140,12 @@ pub fn has_top_level_key(source: &str, key: &str) -> bool {
 /// with any line ends, plain or gzipped.
 ///
 /// # Errors
-/// If the bytes are not text, or the gzip data expands to more than a scenario may hold.
+/// If the bytes are not text, or are or expand to more than a scenario may hold.
 pub fn decode(name: &str, bytes: Vec<u8>) -> Result<String, Diagnostics> {
+    if let Err(error) = squall_input::internal::bounded::check(&bytes, yaml::SOURCE_MAX) {
+        let error = Diagnostic::new(yaml::SourceLocation::START, error.to_string());
+        return Err(Diagnostics::new(name, "", vec![error]));
+    }
     squall_input::decode(bytes.clone(), yaml::SOURCE_MAX as u64).map_err(|error| {
         let (line, column) = error.position().unwrap_or((1, 1));
         let shown = error

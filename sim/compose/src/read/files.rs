@@ -1,8 +1,10 @@
 //! Finds and reads a project's files.
 
+use squall_input::internal::bounded;
 use squall_scenario::yaml::SOURCE_MAX;
 use std::{
-    fs, io,
+    fs::File,
+    io,
     path::{Component, Path, PathBuf},
 };
 
@@ -25,22 +27,22 @@ const OVERRIDES: [&str; 4] = [
 pub struct Files {
     /// Returns whether a path leads to a regular file.
     pub is_file: fn(&Path) -> bool,
-    /// Reads a Compose file.
-    pub read: fn(&Path) -> io::Result<Vec<u8>>,
-    /// Reads a file whose contents must not be stored.
-    pub read_private: fn(&Path) -> io::Result<Vec<u8>>,
+    /// Opens a Compose file.
+    pub open: fn(&Path) -> io::Result<File>,
+    /// Opens a file whose contents must not be stored.
+    pub open_private: fn(&Path) -> io::Result<File>,
 }
 
 impl Files {
     /// The functions of the standard library.
     pub const DIRECT: Files = Files {
         is_file: Path::is_file,
-        read: |path| fs::read(path),
-        read_private: |path| fs::read(path),
+        open: |path| File::open(path),
+        open_private: |path| File::open(path),
     };
 
     pub(crate) fn text(&self, path: &Path) -> Result<String, String> {
-        decode(path, self.bytes(path, self.read)?)
+        decode(path, self.bytes(path, self.open)?)
     }
 
     pub(crate) fn private_text(&self, path: &Path) -> Result<String, String> {
@@ -48,21 +50,19 @@ impl Files {
     }
 
     pub(crate) fn private_bytes(&self, path: &Path) -> Result<Vec<u8>, String> {
-        self.bytes(path, self.read_private)
+        self.bytes(path, self.open_private)
     }
 
-    fn bytes(
-        &self,
-        path: &Path,
-        read: fn(&Path) -> io::Result<Vec<u8>>,
-    ) -> Result<Vec<u8>, String> {
+    fn bytes(&self, path: &Path, open: fn(&Path) -> io::Result<File>) -> Result<Vec<u8>, String> {
         if !(self.is_file)(path) {
             return Err(format!(
                 "{} is missing or is not a regular file",
                 path.display()
             ));
         }
-        read(path).map_err(|error| format!("{}: {error}", path.display()))
+        open(path)
+            .and_then(|file| bounded::read(file, SOURCE_MAX))
+            .map_err(|error| format!("{}: {error}", path.display()))
     }
 }
 

@@ -5,7 +5,7 @@
 //! shows how often the plan failed earlier.
 
 use super::{OwnRun, Sample, Timings};
-use crate::{Error, artifacts::SavedRun, input, violation::Target};
+use crate::{Error, artifacts::SavedRun, violation::Target};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_input::internal::atomic;
@@ -72,8 +72,10 @@ impl Store {
             let reason = format!("{error}. Delete the file to measure the plan again");
             Error::invalid_file(&path, squall_input::escape(&reason))
         };
-        let json: serde_json::Value =
-            serde_json::from_str(&input::read(&path)?).map_err(invalid)?;
+        // A store can be larger than a scenario.
+        let text = squall_input::read_text(&path, squall_scenario::yaml::SOURCE_MAX as u64);
+        let text = text.map_err(|error| Error::invalid_file(&path, error.with_position()))?;
+        let json: serde_json::Value = serde_json::from_str(&text).map_err(invalid)?;
         if json["format"].as_u64().is_some_and(|it| it > FORMAT) {
             return Err(Error::NewerFormat { path });
         }

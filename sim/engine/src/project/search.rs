@@ -4,8 +4,10 @@
 
 use crate::Error;
 use squall_init::internal::{PROJECT_FILE, ProjectFile};
+use squall_input::internal::bounded;
+use squall_scenario::yaml::SOURCE_MAX;
 use std::{
-    fmt, fs,
+    fmt, fs, io,
     os::unix::fs::MetadataExt as _,
     path::{Path, PathBuf},
 };
@@ -66,7 +68,10 @@ impl UserProject {
 
 /// Reads a project file.
 pub fn read(path: &Path) -> Result<ProjectFile, Error> {
-    let text = fs::read_to_string(path).map_err(Error::io(path))?;
+    let text = fs::File::open(path)
+        .and_then(|file| bounded::read(file, SOURCE_MAX))
+        .and_then(|bytes| io::read_to_string(bytes.as_slice()))
+        .map_err(Error::io(path))?;
     ProjectFile::parse(&text).map_err(|error| Error::invalid_file(path, error))
 }
 

@@ -25,10 +25,10 @@ use std::{
 
 const FILES: Files = Files {
     is_file: host::is_file,
-    read: host::read,
-    read_private: |path| {
+    open: host::open,
+    open_private: |path| {
         withhold(host::canonicalize(path)?);
-        host::read(path)
+        host::open(path)
     },
 };
 

@@ -8,7 +8,9 @@ pub(crate) use squall_system_file::internal::*;
 pub use test_files::test_files;
 
 use crate::error::Error;
+use squall_input::internal::bounded::read_past;
 use squall_scenario::Params;
+use squall_scenario::yaml::SOURCE_MAX;
 use std::path::{Path, PathBuf};
 
 /// A valid system file: the description of how to run a program as a node.
@@ -26,7 +28,9 @@ impl SystemFile {
     /// # Errors
     /// If the file cannot be read or has errors.
     pub fn load(path: &Path) -> Result<SystemFile, Error> {
-        let bytes = squall_supervisor::host::read(path).map_err(|error| Error::Read {
+        let bytes =
+            squall_supervisor::host::open(path).and_then(|file| read_past(file, SOURCE_MAX));
+        let bytes = bytes.map_err(|error| Error::Read {
             path: path.to_path_buf(),
             error,
         })?;
