@@ -38,6 +38,8 @@ mod harness_failures;
 mod history_input;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod holds;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod host_files;
 mod host_resources;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod image_runs;

@@ -7,6 +7,7 @@ use crate::{Error, artifacts::SavedRun, build_info, input};
 use scratch::Scratch;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use squall_input::internal::{atomic, bounded};
+use squall_run::{CallLog, internal::redact_calls};
 use squall_scenario::yaml::SOURCE_MAX;
 use std::{
     fs::{self, File},
@@ -270,16 +271,26 @@ pub(crate) fn write_draft(
         zip.start_file(MANIFEST, options)?;
         zip.write_all(programs.manifest.as_bytes())?;
     }
-    let mut total = 0;
+    let (mut total, mut count) = (0, 0);
     for (name, path) in &entries {
-        let mut file = File::open(path)?;
+        let file = File::open(path)?;
         let size = file.metadata()?.len();
         total += size;
         if total > SIZE_MAX {
             return Err(too_large());
         }
+        let mut contents: Box<dyn Read> = Box::new(file);
+        // The logs of earlier releases, and of runs that diverged, have the programs' data.
+        if name.ends_with("calls.log.gz") && is_of_run(name.as_ref()) {
+            // A run can be replayed without its log.
+            let Ok(log) = redact_calls(CallLog::new(contents)) else {
+                continue;
+            };
+            contents = Box::new(Cursor::new(log));
+        }
         zip.start_file(name, options.large_file(size >= 1 << 31))?;
-        io::copy(&mut file, &mut zip)?;
+        io::copy(&mut contents, &mut zip)?;
+        count += 1;
     }
     zip.set_comment(format!(
         "a run saved by squall {}, commit {}: pass this file to `squall replay`",
@@ -287,5 +298,5 @@ pub(crate) fn write_draft(
         build_info::current().commit
     ))?;
     zip.finish()?.flush()?;
-    Ok((draft, entries.len()))
+    Ok((draft, count))
 }

@@ -3,8 +3,13 @@
 //! A log is gzipped text with one line per call: the simulated time, the host and the call. If the
 //! log reaches its size limit, a last line that starts with `#` has the number and the hash of the
 //! remaining calls. Comparing two logs therefore compares all calls of their runs.
+//!
+//! A log that is saved or exported is [redacted](redact_calls).
+
+mod redaction;
 
 use flate2::{Compression, GzBuilder, GzHeader, read::GzDecoder, write::GzEncoder};
+use redaction::redact;
 use squall_history::SimTime;
 use std::{
     collections::VecDeque,
@@ -14,6 +19,9 @@ use std::{
 
 /// The comment in the gzip header. Format 1 had none, and showed arguments as raw registers.
 const FORMAT: &[u8] = b"squall calls 2";
+
+/// The comment of a log without the data that programs transferred.
+const REDACTED_FORMAT: &[u8] = b"squall calls 3";
 
 /// The maximum size of a log before compression, in bytes.
 pub(crate) const LOG_MAX: u64 = 256 << 20;
@@ -94,11 +102,15 @@ impl CallLog {
         }
     }
 
+    fn format(&self) -> Option<&[u8]> {
+        self.input.get_ref().header().and_then(GzHeader::comment)
+    }
+
     /// Returns whether the log has format 1. Fails if it has an unknown format.
     fn is_legacy(&self) -> io::Result<bool> {
-        match self.input.get_ref().header().and_then(GzHeader::comment) {
+        match self.format() {
             None => Ok(true),
-            Some(FORMAT) => Ok(false),
+            Some(FORMAT | REDACTED_FORMAT) => Ok(false),
             Some(_) => Err(io::Error::other(
                 "the log has a newer format: upgrade Squall",
             )),
@@ -115,8 +127,8 @@ impl CallLog {
     /// Returns the first difference between two logs, or `None` if they are equal.
     ///
     /// Set `allow_prefix` if one run may have been stopped earlier than the other. Only the calls
-    /// that both logs list are then compared. If the logs have different formats, only the time,
-    /// host, thread and name of each call are compared.
+    /// that both logs list are then compared. If just one log has format 1, only the time, host,
+    /// thread and name of each call are compared. Data that either log omits is not compared.
     ///
     /// # Errors
     /// If a log cannot be read or decompressed.
@@ -128,10 +140,15 @@ impl CallLog {
         let (mut a, mut b, mut before) = (Vec::new(), Vec::new(), VecDeque::new());
         let mut number = 0;
         let is_mixed = self.is_legacy()? != other.is_legacy()?;
+        let is_redacted = [self.format(), other.format()].contains(&Some(REDACTED_FORMAT));
         loop {
             number += 1;
             self.read_line(&mut a)?;
             other.read_line(&mut b)?;
+            if is_redacted && a != b {
+                redact(&mut a);
+                redact(&mut b);
+            }
             let is_end = |line: &[u8]| matches!(line.first(), None | Some(b'#'));
             if (a.is_empty() && b.is_empty()) || (allow_prefix && (is_end(&a) || is_end(&b))) {
                 return Ok(None);
@@ -165,6 +182,28 @@ impl Iterator for CallLog {
         result
             .map(|()| (!line.is_empty()).then(|| text(&line)))
             .transpose()
+    }
+}
+
+/// Returns the compressed form of `log` without the data that programs read, wrote or passed as
+/// arguments, any of which can come from a private file.
+///
+/// # Errors
+/// If the log cannot be read, or has a newer format.
+pub fn redact_calls(mut log: CallLog) -> io::Result<Vec<u8>> {
+    let header = match log.is_legacy()? {
+        true => GzBuilder::new(),
+        false => GzBuilder::new().comment(REDACTED_FORMAT),
+    };
+    let mut out = BufWriter::with_capacity(1 << 16, header.write(Vec::new(), Compression::fast()));
+    let mut line = Vec::new();
+    loop {
+        log.read_line(&mut line)?;
+        if line.is_empty() {
+            return out.into_inner()?.finish();
+        }
+        redact(&mut line);
+        out.write_all(&line)?;
     }
 }
 
@@ -276,7 +315,21 @@ mod tests {
         };
         assert_eq!(compare(GzBuilder::new(), "close(3) = 0").unwrap(), None);
         assert!(compare(GzBuilder::new(), "fsync(3) = 0").unwrap().is_some());
-        assert!(compare(GzBuilder::new().comment("squall calls 3"), "close(3) = 0").is_err());
+        assert!(compare(GzBuilder::new().comment("squall calls 4"), "close(3) = 0").is_err());
+    }
+
+    #[test]
+    fn a_redacted_log_matches_its_run_and_detects_other_data() {
+        let call = r#"read(3, "one"..., 64) = 64 data 00000001"#;
+        let compare = |other: &str| {
+            let saved = redact_calls(log(&[call], LOG_MAX)).unwrap();
+            let saved = CallLog::new(Box::new(io::Cursor::new(saved)));
+            saved
+                .first_difference(log(&[other], LOG_MAX), false)
+                .unwrap()
+        };
+        assert_eq!(compare(call), None);
+        assert!(compare(r#"read(3, "two"..., 64) = 64 data 00000002"#).is_some());
     }
 
     #[test]

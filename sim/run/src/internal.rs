@@ -1,5 +1,6 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
+pub use crate::call_log::redact_calls;
 pub use crate::client_program::{ClientProgram, StartedProgram};
 pub use crate::command_host::evidence::{ExecutionEvidence, Request, TestResult};
 pub use crate::entry_points::{run_with_pauses, run_with_traffic};

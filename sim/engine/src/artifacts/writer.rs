@@ -158,7 +158,7 @@ pub fn save_recorded_to(
             provenance["loaded"] = json!(loaded);
         }
         // The log is by far the largest file, and the run can be replayed without it.
-        if let Err(error) = recording.write_calls(&staging.calls_path()) {
+        if let Err(error) = recording.save_calls(&staging.calls_path()) {
             provenance["calls_not_saved"] = error.to_string().into();
         }
         fs::write(staging.provenance_path(), format!("{provenance:#}\n"))?;
@@ -219,7 +219,7 @@ pub(crate) fn save_aborted(
                 recording.stacks_at_abort(),
             )
         })
-        .and_then(|()| recording.write_calls(&saved.calls_path()))
+        .and_then(|()| recording.save_calls(&saved.calls_path()))
         .map_err(Error::io(dir))?;
     Ok(saved)
 }

@@ -10,7 +10,10 @@ use squall_report::{
     RunReport,
     internal::{Cause, LogTemplates},
 };
-use squall_run::{BinaryRecorder, CallDifference, CallLog, DiskSurvey, RunOptions, TraceEvent};
+use squall_run::{
+    BinaryRecorder, CallDifference, CallLog, DiskSurvey, RunOptions, TraceEvent,
+    internal::redact_calls,
+};
 use squall_scenario::Plan;
 use std::{collections::BTreeSet, fs::File, io, ops::RangeInclusive, path::Path, sync::Arc};
 
@@ -134,15 +137,29 @@ impl Recording {
         Ok(file.map(|file| CallLog::new(Box::new(file))))
     }
 
-    /// Writes the compressed call log to `path`, if there is one.
+    /// Writes the call log, if there is one, to the temporary file `path`. It has the programs' data.
     pub(crate) fn write_calls(&self, path: &Path) -> io::Result<()> {
         if let Some(recorder) = &self.binaries {
-            // A run can be replayed without its log, but half of one is an error.
-            io::copy(&mut recorder.calls()?, &mut File::create(path)?)
-                .inspect_err(|_| _ = std::fs::remove_file(path))?;
+            write_log(&mut recorder.calls()?, path)?;
         }
         Ok(())
     }
+
+    /// Like [`Recording::write_calls`], but without the programs' data.
+    pub(crate) fn save_calls(&self, path: &Path) -> io::Result<()> {
+        if let Some(recorder) = &self.binaries {
+            let log = redact_calls(CallLog::new(Box::new(recorder.calls()?)))?;
+            write_log(&mut log.as_slice(), path)?;
+        }
+        Ok(())
+    }
+}
+
+fn write_log(log: &mut dyn io::Read, path: &Path) -> io::Result<()> {
+    // A run can be replayed without its log, but half of one is an error.
+    io::copy(log, &mut File::create(path)?)
+        .map(drop)
+        .inspect_err(|_| _ = std::fs::remove_file(path))
 }
 
 /// Makes the source files below the current directory relative to it.

@@ -1,0 +1,44 @@
+//! The user's files as a program sees them, and what saved runs reveal of them.
+
+use crate::support::{binary, command, expect_exit};
+use std::fs;
+use tempfile::TempDir;
+
+/// Runs the shell script `steps`, in which `$0` is Squall and `once` runs the script `test` as a test.
+#[track_caller]
+fn expect_success(test: &str, steps: &str) -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    let system = "format: 1\nname: s\nbinary: sh\nargs: [-ex, test.sh]\ntest: {}\n";
+    let scenario = "format: 1\nname: x\ncluster: { nodes: 1 }\nduration: 9s\n";
+    for (name, text) in [
+        ("system.yaml", system),
+        ("x.yaml", scenario),
+        ("test.sh", test),
+    ] {
+        fs::write(dir.path().join(name), text).unwrap();
+    }
+    let script = format!("once() {{ \"$0\" run x.yaml --system system.yaml --save; }}\n{steps}");
+    let mut shell = command("sh");
+    shell.args(["-exc", &script]).arg(binary());
+    expect_exit(&shell.current_dir(&dir).output().unwrap(), 0);
+    dir
+}
+
+#[test]
+fn saved_runs_and_exports_omit_what_a_program_read() {
+    let dir = expect_success(
+        "set +x; . ./.env; cat .env | cat >/tmp/copy; /bin/true $TOKEN",
+        r#"echo TOKEN=open-sesame >.env; once; run=reports/latest/x/0
+test -z "$(find reports -type f -exec zcat -f {} + | grep -a sesame)"
+"$0" replay $run --system system.yaml 2>&1 | tee shown; test -z "$(grep -i differ shown)"
+"$0" replay $run --system system.yaml --system-calls 0s..9s >calls; grep sesame calls
+gzip <calls >$run/calls.log.gz; "$0" export $run --out run.zip"#,
+    );
+    let exported = squall_engine::bundle::RunInput::open(&dir.path().join("run.zip")).unwrap();
+    let log = exported.path.join("calls.log.gz");
+    let calls = expect_exit(&command("zcat").arg(log).output().unwrap(), 0);
+    assert!(
+        calls.contains(".env") && !calls.contains("sesame"),
+        "{calls}"
+    );
+}
