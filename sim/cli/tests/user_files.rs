@@ -76,6 +76,28 @@ fn a_failed_write_changes_no_file() {
 }
 
 #[test]
+fn concurrent_updates_of_a_file_all_take_effect() {
+    let dir = tempdir().unwrap();
+    let dir = dir.path();
+    fs::write(dir.join("Cargo.toml"), "[workspace]\nmembers = ['*']\n").unwrap();
+    for (line, file) in [
+        (&*mark("new$i"), "known-failures.yaml"),
+        ("init new$i", "Cargo.toml"),
+    ] {
+        let output = shell(
+            dir,
+            &format!("for i in 1 2 3 4 5 6; do \"$0\" {line} & done; wait"),
+        );
+        assert_eq!(
+            read(dir, file).matches("new").count(),
+            6,
+            "{}{output:?}",
+            read(dir, file)
+        );
+    }
+}
+
+#[test]
 fn a_rewritten_file_keeps_its_links_and_permissions() {
     let dir = tempdir().unwrap();
     let dir = dir.path();

@@ -56,6 +56,13 @@ pub fn create(dir: &Path, source: &Source) -> Result<String, Error> {
     let root = resolve(dir)?;
     let files = template::render(layout, &root, source);
     reject_existing(&files)?;
+    // Several projects can be added to one workspace at once.
+    let workspace = existing::exclude_from_workspace(&root.join("harness"))?;
+    let _lock = workspace
+        .map(|it| {
+            squall_input::internal::atomic::lock_for_update(&it.path).map_err(Error::io(&it.path))
+        })
+        .transpose()?;
     let edits: Vec<File> = match layout {
         Layout::NewProject => existing::exclude_from_workspace(&root)?
             .into_iter()

@@ -165,6 +165,7 @@ pub(crate) fn append_all(path: &Path, new: &[KnownFailure]) -> Result<(), Error>
         "the new entry",
         &(EMPTY_LIST.to_string() + &items(new, "  ")),
     )?;
+    let _lock = atomic::lock_for_update(path).map_err(Error::io(path))?;
     let (name, mut source) = (path.display().to_string(), EMPTY_LIST.to_string());
     if path.exists() {
         source = input::read(path)?;

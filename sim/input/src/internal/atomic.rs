@@ -5,14 +5,42 @@
 //! descriptors such as `/dev/stdout` cannot be replaced, and are written directly.
 
 use std::{
-    fs::{self, File},
+    fs::{self, File, TryLockError},
     io::{self, BufWriter, ErrorKind, Write},
     path::{Path, PathBuf},
     sync::atomic::{AtomicU64, Ordering},
+    time::Duration,
 };
 
 /// The number of symbolic links after which a path counts as a loop.
 const LINKS_MAX: usize = 40;
+
+/// The pause between two attempts to take a lock, and their number.
+const LOCK_PAUSE: Duration = Duration::from_millis(10);
+const LOCK_ATTEMPTS: u32 = 6_000;
+
+/// Waits until no other process is updating the file at `path`, which need not exist. Hold the
+/// result from before reading the file until it has been written. It is `None` where locks do not work.
+///
+/// The lock is on the directory, because a write replaces the file.
+///
+/// # Errors
+/// If another process holds the lock for a minute.
+#[allow(clippy::disallowed_methods, reason = "waits for another real process")]
+pub fn lock_for_update(path: &Path) -> io::Result<Option<File>> {
+    let Some(dir) = replaceable(path).and_then(|it| File::open(directory_of(&it)).ok()) else {
+        return Ok(None);
+    };
+    for _ in 0..LOCK_ATTEMPTS {
+        match dir.try_lock() {
+            Ok(()) => return Ok(Some(dir)),
+            Err(TryLockError::WouldBlock) => std::thread::sleep(LOCK_PAUSE),
+            Err(TryLockError::Error(_)) => return Ok(None),
+        }
+    }
+    let message = "another process has locked its directory; try again when that one has finished";
+    Err(io::Error::new(ErrorKind::TimedOut, message))
+}
 
 /// Creates or replaces the file at `path`.
 pub fn write(path: &Path, contents: impl AsRef<[u8]>) -> io::Result<()> {
