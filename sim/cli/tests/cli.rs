@@ -716,3 +716,25 @@ fn a_broken_pipe_does_not_end_a_recording() {
     let status = recording.wait().unwrap();
     assert!(status.code().is_some(), "{status}");
 }
+
+#[test]
+fn output_to_a_full_disk_is_an_error() {
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("s.yaml"), crate::support::quick("s", "")).unwrap();
+    let full = || fs::File::create("/dev/full").unwrap();
+    for line in [
+        "run s.yaml --save",
+        "plan s.yaml",
+        "completions bash",
+        "--help",
+    ] {
+        let mut command = crate::support::command(crate::support::binary());
+        command.args(line.split(' ')).current_dir(&dir);
+        let output = command.stdout(full()).output().unwrap();
+        expect_exit(&output, 2);
+        let error = String::from_utf8_lossy(&output.stderr);
+        assert!(error.contains("cannot write to standard output"), "{error}");
+        expect_exit(&command.stderr(full()).output().unwrap(), 2);
+    }
+    assert!(dir.path().join("reports/latest/s/0/plan.yaml").exists());
+}

@@ -2,6 +2,10 @@
 //!
 //! Each subcommand parses its arguments, calls `squall-engine` and prints the result.
 
+// Its macros apply only to the modules that follow it.
+#[macro_use]
+mod streams;
+
 #[cfg(feature = "binary")]
 mod archive;
 mod command_line;
@@ -75,19 +79,22 @@ pub fn main(systems: Vec<Arc<dyn Pack>>) -> ExitCode {
         Some(code) => Ok(code),
         None => run(&systems).map(ExitCode::from),
     });
-    result.unwrap_or_else(|stop| match stop {
-        Stop::Arguments(error) => {
+    let fail = |error: Error| {
+        terminal::print_error(&error);
+        ExitCode::from(error.code())
+    };
+    let code = result.unwrap_or_else(|stop| match stop {
+        Stop::Arguments(error) if error.use_stderr() => {
             _ = error.print();
-            match error.use_stderr() {
-                true => Exit::Usage.into(),
-                false => Exit::Ok.into(),
-            }
+            Exit::Usage.into()
         }
-        Stop::Failed(error) => {
-            terminal::print_error(&error);
-            error.code().into()
+        Stop::Arguments(help) => {
+            streams::note(help.print());
+            Exit::Ok.into()
         }
-    })
+        Stop::Failed(error) => fail(error),
+    });
+    streams::check().map_or_else(fail, |()| code)
 }
 
 fn run(builtin: &Systems) -> Result<Exit, Stop> {
@@ -226,12 +233,14 @@ fn dispatch(command: Command, options: &SystemOptions, systems: &Systems) -> Res
         #[cfg(feature = "binary")]
         Command::Doctor(args) => commands::doctor::run(&args, options, systems),
         Command::Completions { shell } => {
+            let mut script = Vec::new();
             clap_complete::generate(
                 shell,
                 &mut defaults::optional(command_line::command()),
                 "squall",
-                &mut std::io::stdout(),
+                &mut script,
             );
+            print!("{}", String::from_utf8_lossy(&script));
             Ok(Exit::Ok)
         }
     }

@@ -21,7 +21,6 @@ use squall_report::{
     CheckReport, CommandLine, Format, ReportKind, internal::Symptoms, internal::run::system_label,
 };
 use std::{
-    io::Write as _,
     panic::{AssertUnwindSafe, catch_unwind},
     path::{Path, PathBuf},
     sync::atomic::{AtomicBool, Ordering},
@@ -277,8 +276,8 @@ impl Printer {
                     Ok(result) => result.unwrap_or_else(|error| error.exit()),
                     Err(_) => Exit::Harness,
                 };
-                _ = std::io::stdout().flush();
-                std::process::exit(exit as i32);
+                let written = crate::streams::check().inspect_err(crate::terminal::print_error);
+                std::process::exit(written.map_or(Exit::Usage, |()| exit) as i32);
             }
             _ => {}
         }
@@ -300,7 +299,6 @@ impl Printer {
         }
         if !self.head_printed.swap(true, Ordering::Relaxed) {
             print!("{head}");
-            _ = std::io::stdout().flush();
         }
         Ok(())
     }
