@@ -94,8 +94,7 @@ fn released_records_give_the_same_report_in_every_form() {
 #[test]
 fn a_record_has_typed_findings_and_coverage_besides_its_released_keys() {
     for seed in 0..3 {
-        let mut released: Record = serde_json::from_str(&released_line(seed)).unwrap();
-        released.sometimes.retain(|key, _| key == "leader-changed");
+        let released: Record = serde_json::from_str(&released_line(seed)).unwrap();
         let line = released_result(seed).to_line();
         assert_eq!(serde_json::from_str::<Record>(&line).unwrap(), released);
     }
@@ -259,8 +258,9 @@ fn a_range_of_seeds_prints_the_records_of_a_sweep() {
         (records.len(), &records[0]["system"]),
         (2, &json!("primary-backup"))
     );
-    let events = records[0]["sometimes"].as_object().unwrap().keys();
-    assert_eq!(Vec::from_iter(events), ["write-acknowledged"]);
+    for key in ["write-acknowledged", "situation: overlapping clients"] {
+        assert!(records[0]["sometimes"][key].is_u64(), "{stored}");
+    }
     let goals = records[0]["coverage"].as_array().unwrap();
     assert!(
         goals.iter().any(|it| it["goal"] == "situation"),

@@ -1,7 +1,7 @@
 //! Converts between [`RunResult`] and [`Record`], in memory and as JSON.
 //!
-//! A `Record` has no fields for findings and coverage. Earlier releases stored them under special
-//! keys of `reasons` and `sometimes`, and only this module decodes those.
+//! A `Record` has no fields for findings and coverage. It has them under special keys of `reasons`
+//! and `sometimes`, which scripts read, and only this module decodes those.
 
 use super::record::{GOALS, Record};
 use crate::{
@@ -39,7 +39,7 @@ macro_rules! convert {
 }
 
 impl RunResult {
-    /// Returns the released form, which lacks the system and most of the coverage.
+    /// Returns the released form, which lacks the system and the details of the coverage.
     pub fn to_record(&self) -> Record {
         let entry = |key: &str, it: &RunFinding| (key.to_string(), it.reason().to_string());
         let mut reasons = self.notes.clone();
@@ -59,6 +59,7 @@ impl RunResult {
             sometimes: events.map(|it| (it.name.clone(), it.count)).collect(),
             reasons,
         });
+        record.note_coverage(&self.coverage);
         for checker in &self.unexamined {
             record.mark_unexamined(checker);
         }

@@ -48,7 +48,8 @@ pub struct Record {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[serde(with = "renamed")]
     pub broken: BTreeMap<String, f64>,
-    /// The number of occurrences of each event that the scenario lists under `sometimes`.
+    /// The number of occurrences of each event that the scenario lists under `sometimes`. It also
+    /// has the entries of [`Record::note_goal`] and [`Record::note_assertions`].
     pub sometimes: BTreeMap<String, u64>,
     /// The number of occurrences of each event.
     #[serde(default)]
@@ -149,7 +150,7 @@ impl Record {
     pub fn from_line(line: &[u8]) -> Result<Record, serde_json::Error> {
         let mut record = Record::from_released_keys(line)?;
         if let Ok(result) = serde_json::from_slice::<RunResult>(line) {
-            record.note_coverage(result.coverage);
+            record.note_coverage(&result.coverage);
         }
         Ok(record)
     }
@@ -292,10 +293,10 @@ impl Record {
 
     /// Adds the run's assertions to [`Record::sometimes`]. No event has such a name.
     pub fn note_assertions(&mut self, history: &[Entry]) {
-        self.note_coverage(Coverage::of_assertions(history));
+        self.note_coverage(&Vec::from_iter(Coverage::of_assertions(history)));
     }
 
-    fn note_coverage(&mut self, coverage: impl IntoIterator<Item = Coverage>) {
+    pub(super) fn note_coverage(&mut self, coverage: &[Coverage]) {
         for it in coverage {
             if let Some(property) = it.property() {
                 let key = format!("{ASSERTION}{}{}", quote(&it.name), property.1);
