@@ -420,7 +420,8 @@ impl RunResult {
         (finding.label, finding.is_later) = (finding.fingerprint.clone(), true);
         if finding.subject.is_none() {
             // A known failure may be narrowed by keys and values, so each summary is stored.
-            finding.label += &format!("/{}", self.findings.len());
+            let cause = cause::of_summary(&finding.summary);
+            finding.label += &format!("/{cause}/{}", self.findings.len());
         } else if self.violations().any(|it| it.fingerprint == finding.label) {
             return;
         }
@@ -523,5 +524,21 @@ impl RunResult {
     pub(crate) fn missed_goal(&self, goal: GoalKind) -> Option<&Coverage> {
         let mut all = self.coverage.iter();
         all.find(|it| it.goal == goal && it.count == 0)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_reason_of_a_later_violation_has_its_cause_in_the_key() {
+        let finding = |summary: &str| RunFinding::violation_of("a", "lost", None, summary.into());
+        let mut result = RunResult::new("s", "0", RunStatus::Invalid, vec![finding("first")]);
+        result.add_later(finding("key 7 is gone"));
+        let key = format!("a/lost/{}/1", cause::of_summary("key 8 is gone"));
+        assert_eq!(result.to_record().reasons[&key], "key 7 is gone");
+        let later = &result.findings[1];
+        assert_eq!((&later.label, &*later.fingerprint), (&key, "a/lost"));
     }
 }
