@@ -373,9 +373,14 @@ impl NightlyHistory {
             });
         }
         let mark = StoredMark::deserialize(&value["known"]).ok();
+        let has_other_subject = mark.as_ref().is_some_and(StoredMark::has_other_subject);
         let mark = mark.and_then(StoredMark::into_entry);
         let is_mark = mark.is_some();
         self.marks.extend(mark);
+        // As a `KnownIssue`, the mark would cover every failure with its fingerprint.
+        if has_other_subject {
+            return Ok(true);
+        }
         let Ok(line) = NightlyEntry::deserialize(&value) else {
             return Ok(is_mark);
         };

@@ -74,6 +74,7 @@ pub fn mark_failure(
             let mut entry = request.template.clone();
             entry.fingerprints = vec![name.to_string()];
             Marking {
+                fingerprint: name.to_string(),
                 entries: vec![entry],
                 ..Marking::default()
             }
@@ -81,11 +82,9 @@ pub fn mark_failure(
     };
     marking.consequences.retain(|_| request.with_consequences);
     let entries = [&marking.entries[..], &marking.consequences].concat();
+    let lines = entries.iter().map(|it| mark_line(it, &marking.fingerprint));
     match request.nights {
-        Some(path) => append(
-            path,
-            &Vec::from_iter(entries.iter().map(mark_line)).join("\n"),
-        )?,
+        Some(path) => append(path, &Vec::from_iter(lines).join("\n"))?,
         None => known::append_all(request.list, &entries)?,
     }
     Ok(marking)

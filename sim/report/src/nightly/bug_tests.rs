@@ -82,7 +82,12 @@ impl Job {
         };
         let marking = self.0.marking(name, &template, false, 0).unwrap();
         for entry in marking.entries.iter().chain(&marking.consequences) {
-            self.read(&mark_line(entry));
+            let line = mark_line(entry, &marking.fingerprint);
+            let mark: serde_json::Value = serde_json::from_str(&line).unwrap();
+            let expected = entry.fingerprints.first().map_or("a/lost", String::as_str);
+            assert_eq!(mark["known"]["fingerprint"], expected);
+            self.read(&line);
+            assert!(self.0.marks().contains(entry), "{line}");
         }
         self.0.apply(&self.known());
         marking

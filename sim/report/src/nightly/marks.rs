@@ -14,8 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 const FAILED_CHECK: &str = "no-panic/failed-check";
 
-/// The value of a `known` line. It has a `fingerprint` only if it covers every failure with that one,
-/// so that earlier releases, which know no other condition, skip a narrower mark.
+/// The value of a `known` line. Scripts expect a `fingerprint` in each, but that is a condition only
+/// in a mark without `fingerprints` and `cause`.
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredMark {
     #[serde(default, with = "renamed", skip_serializing_if = "Option::is_none")]
@@ -35,9 +35,16 @@ pub(super) struct StoredMark {
 }
 
 impl StoredMark {
+    /// Returns whether `fingerprint` is only a description.
+    pub(super) fn has_other_subject(&self) -> bool {
+        self.cause.is_some() || !self.fingerprints.is_empty()
+    }
+
     /// Returns `None` if the mark names no failure.
     pub(super) fn into_entry(mut self) -> Option<KnownFailure> {
-        self.fingerprints.extend(self.fingerprint);
+        if !self.has_other_subject() {
+            self.fingerprints.extend(self.fingerprint);
+        }
         (self.cause.is_some() || !self.fingerprints.is_empty()).then(|| KnownFailure {
             fingerprints: self.fingerprints,
             bug: self.cause,
@@ -52,12 +59,20 @@ impl StoredMark {
 }
 
 /// Returns the line of a history that holds `entry`, which must have no witness, fault or event.
-pub fn mark_line(entry: &KnownFailure) -> String {
+/// `fingerprint` describes an entry that has only a cause.
+pub fn mark_line(entry: &KnownFailure, fingerprint: &str) -> String {
     let mut entry = entry.clone();
     let is_wide = entry.bug.is_none() && entry.scenarios.is_empty() && entry.with.is_empty();
-    let is_released = is_wide && entry.fingerprints.len() == 1;
+    let fingerprint = entry
+        .fingerprints
+        .first()
+        .map_or(fingerprint, String::as_str)
+        .to_string();
+    if is_wide && entry.fingerprints.len() == 1 {
+        entry.fingerprints.clear();
+    }
     let mark = StoredMark {
-        fingerprint: entry.fingerprints.pop_if(|_| is_released),
+        fingerprint: Some(fingerprint),
         fingerprints: entry.fingerprints,
         cause: entry.bug,
         scenarios: entry.scenarios,
@@ -72,6 +87,8 @@ pub fn mark_line(entry: &KnownFailure) -> String {
 /// The entries that make a failure known.
 #[derive(Clone, Debug, Default)]
 pub struct Marking {
+    /// The fingerprint that was given, or else that of the bug's latest occurrence.
+    pub fingerprint: String,
     /// One entry for each tested bug, or else a single one without a cause.
     pub entries: Vec<KnownFailure>,
     /// The entries for the findings that followed those failures in the same runs.
@@ -204,7 +221,8 @@ impl NightlyHistory {
             (template.scenarios.is_empty() || template.scenarios.contains(&it.found.scenario))
                 && (it.details.ids.contains(name) || covers(name, &it.found.fingerprint))
         }));
-        let last = named.last()?.night;
+        let newest = named.last()?;
+        let last = newest.night;
         let latest = || named.iter().filter(|it| it.night == last);
         let mut entries = vec![];
         if is_wide || !latest().any(|it| it.is_tested()) {
@@ -252,6 +270,10 @@ impl NightlyHistory {
             })
             .max();
         Some(Marking {
+            fingerprint: match newest.details.ids.contains(name) {
+                true => newest.found.fingerprint.clone(),
+                false => name.to_string(),
+            },
             consequences: entries
                 .iter()
                 .filter_map(|it| self.consequences_of(it))
@@ -269,7 +291,7 @@ impl NightlyHistory {
     pub fn marks(&self) -> Vec<KnownFailure> {
         let mut marks = self.marks.clone();
         // Lines may be in any order, and repeated.
-        marks.sort_by_cached_key(|it| (it.fingerprints.clone(), it.until, mark_line(it)));
+        marks.sort_by_cached_key(|it| (it.fingerprints.clone(), it.until, mark_line(it, "")));
         marks.dedup();
         marks.reverse();
         marks
