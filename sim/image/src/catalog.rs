@@ -17,6 +17,14 @@ const NAME_KEYS: [&str; 2] = [
     "org.opencontainers.image.ref.name",
 ];
 
+/// The media types of indexes and manifests. OCI requires readers to ignore entries of other types.
+const MANIFEST_TYPES: [&str; 4] = [
+    "application/vnd.oci.image.index.v1+json",
+    "application/vnd.oci.image.manifest.v1+json",
+    "application/vnd.docker.distribution.manifest.list.v2+json",
+    "application/vnd.docker.distribution.manifest.v2+json",
+];
+
 /// The deepest nesting of indexes.
 const NESTING_MAX: usize = 8;
 
@@ -31,6 +39,8 @@ pub(crate) struct Listed {
     /// The members that hold the configuration and the layers.
     pub(crate) config: String,
     pub(crate) layers: Vec<String>,
+    /// The reason why the image cannot be read, although the layout is valid. It then has no platform.
+    pub(crate) unavailable: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -67,7 +77,14 @@ struct Platform {
 
 impl Descriptor {
     fn member(&self) -> io::Result<String> {
-        Ok(format!("blobs/sha256/{}", digest::digits(&self.digest)?))
+        let digits = digest::digits(&self.digest)
+            .map_err(|error| io::Error::new(io::ErrorKind::Unsupported, error))?;
+        Ok(format!("blobs/sha256/{digits}"))
+    }
+
+    fn is_manifest(&self) -> bool {
+        let media_type = self.media_type.as_deref();
+        media_type.is_none_or(|it| MANIFEST_TYPES.contains(&it))
     }
 
     /// Returns the level of x86-64 that the image needs, or `None` if it is for another platform.
@@ -141,7 +158,8 @@ impl Reader<'_> {
         if image.manifests.len() > NESTING_MAX {
             return Err(io::Error::other("the indexes are nested too deeply"));
         }
-        let all = manifest.manifests.unwrap_or_default();
+        let mut all = manifest.manifests.unwrap_or_default();
+        all.retain(Descriptor::is_manifest);
         let lowest_level = all.iter().filter_map(Descriptor::level).min();
         let is_nested = !image.manifests.is_empty();
         for next in all
@@ -162,10 +180,25 @@ impl Reader<'_> {
                 .filter(|it| it != PLATFORM)
             {
                 Some(platform) => self.found.push(Listed { platform, ..image }),
-                None => self.read_layout(&next.member()?, image)?,
+                None => self.read_entry(next, image)?,
             }
         }
         Ok(())
+    }
+
+    /// Reads an entry of an index. A layout may lack its blobs, or use another hash for them, which
+    /// matters only if that image is chosen.
+    fn read_entry(&mut self, entry: &Descriptor, mut image: Listed) -> io::Result<()> {
+        use io::ErrorKind::{NotFound, Unsupported};
+        let member = entry.member();
+        match member.and_then(|it| self.read_layout(&it, image.clone())) {
+            Err(error) if matches!(error.kind(), NotFound | Unsupported) => {
+                image.unavailable = Some(error.to_string());
+                self.found.push(image);
+                Ok(())
+            }
+            result => result,
+        }
     }
 }
 
@@ -217,6 +250,9 @@ pub(crate) fn choose<'a>(images: impl Iterator<Item = &'a Listed>) -> io::Result
             "it has several images. Add `:NAME` to its path, with one of {}",
             describe(usable.into_iter())
         ),
+        (None, _) if let Some(reason) = others.iter().find_map(|it| it.unavailable.as_ref()) => {
+            reason.clone()
+        }
         (None, Some(other)) => format!(
             "it is for {}, but Squall runs only {PLATFORM}. Build or pull it with `--platform {PLATFORM}`",
             other.platform

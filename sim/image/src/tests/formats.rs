@@ -89,6 +89,30 @@ fn a_nested_index_gives_the_image_for_this_platform() {
 }
 
 #[test]
+fn an_unreadable_entry_of_an_index_affects_no_other_image() {
+    let (site, mut members) = (Site::new(), Members::new());
+    let mut notes = blob(&mut members, "<a/>");
+    notes["mediaType"] = json!("application/xml");
+    let entries = [
+        ("notes", notes),
+        ("absent", json!({ "digest": digest::of("") })),
+        ("hashed", json!({ "digest": "sha512:00" })),
+        ("app", manifest(&mut members, &config(&[]), &[])),
+    ];
+    let entries = entries.map(|(name, mut entry)| {
+        entry["annotations"] = json!({ "org.opencontainers.image.ref.name": name });
+        entry
+    });
+    let index = json!({ "manifests": entries }).to_string();
+    members.push(("index.json".into(), index.into()));
+    site.load_archive(&archive(&members)).unwrap();
+    site.load("a.tar:app").unwrap();
+    assert_rejected(site.load("a.tar:absent"), "blobs/sha256/e3b0");
+    assert_rejected(site.load("a.tar:hashed"), "sha512");
+    assert_rejected(site.load("a.tar:notes"), "has no image");
+}
+
+#[test]
 fn unusable_archives_are_rejected_with_the_reason() {
     let layers = [file("a", "1")];
     let (good, mut foreign) = (config(&layers), config(&layers));
