@@ -73,6 +73,19 @@ fn version_of(path: &Path) -> Option<String> {
     (SystemTime::UNIX_EPOCH + settled < cache::now()).then(|| format!("{version:?}"))
 }
 
+/// Returns advice if `name` has a digest, and `found` has an image with the rest of that name.
+fn advise_on_digest(name: &str, found: &Collection) -> Option<String> {
+    let (tagged, _) = name.split_once('@')?;
+    let images = found.images.iter();
+    let image = catalog::choose(images.filter(|it| is_name_of(tagged, it, &found.path))).ok()?;
+    Some(format!(
+        "{} has `{tagged}`, but not with this digest. An archive can lack the registry's digests: \
+         if it is the right image, write `{tagged}` or `{tagged}@{}`",
+        found.path.display(),
+        image.digest
+    ))
+}
+
 impl Store {
     /// Opens the store that the environment selects. `report` receives lines of progress and warnings.
     pub fn of_user(report: fn(&str)) -> Result<Store, String> {
@@ -168,11 +181,12 @@ impl Store {
         let mut found = self.list(path)?;
         if let Some(name) = name.filter(|_| !found.images.is_empty()) {
             let (path, names) = (found.path.display(), catalog::describe(found.images.iter()));
+            let advice = advise_on_digest(name, &found);
             found.images.retain(|it| is_name_of(name, it, &found.path));
             if found.images.is_empty() {
-                return Err(io::Error::other(format!(
-                    "{path} has no image `{name}`, but only {names}"
-                )));
+                return Err(io::Error::other(advice.unwrap_or_else(|| {
+                    format!("{path} has no image `{name}`, but only {names}")
+                })));
             }
         }
         Ok(found)
@@ -270,7 +284,12 @@ impl Store {
 
     fn not_found(&self, name: &str, dir: &Path, error: &io::Error) -> io::Error {
         let places = Vec::from_iter(self.places(dir).map(|it| format!("{}/", it.display())));
-        let fix = if is_collection(&reference::split_path(name, dir).0) {
+        let tagged = name
+            .split_once('@')
+            .and_then(|(tagged, _)| self.search(tagged, dir).ok()?);
+        let fix = if let Some(advice) = tagged.and_then(|it| advise_on_digest(name, &it)) {
+            advice
+        } else if is_collection(&reference::split_path(name, dir).0) {
             format!("For the layout at this path, write `./{name}`")
         } else if name.starts_with(REMOTE) {
             format!("Put the output of `docker save` in {}", places[0])

@@ -92,3 +92,15 @@ fn only_old_images_that_are_not_in_use_are_evicted() {
         assert_eq!(dirs.each_ref().map(|it| it.exists()), expected);
     }
 }
+
+#[test]
+fn a_digest_that_an_archive_lacks_gets_advice_that_works() {
+    let site = Site::new();
+    site.write("a.tar", &saved(&config(&[]), &[]));
+    let error = site
+        .load(&format!("a.tar:app:1@{}", digest::of("an index")))
+        .unwrap_err();
+    assert!(error.contains("write `app:1` or `app:1@sha256:"), "{error}");
+    let advised = error.rsplit('`').nth(1).unwrap();
+    site.load(&format!("a.tar:{advised}")).unwrap();
+}
