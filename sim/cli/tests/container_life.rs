@@ -204,6 +204,19 @@ fn a_stop_uses_the_signal_and_the_grace_period_of_the_container() {
 }
 
 #[test]
+fn the_health_check_of_an_image_uses_its_shell() {
+    let image = TestImage::new()
+        .file("/bin/other", 0o755, "#!/bin/sh\necho \"other got $*\"")
+        .config("Cmd", json!(["sleep", "999"]))
+        .config("Shell", json!(["/bin/other", "-x"]))
+        .config("Healthcheck", json!({ "Test": ["CMD-SHELL", "probe"] }));
+    let system =
+        "image: ./a.tar\nnodes: { a: { count: 1 } }\nchecks: { c: { run: [sh, -c, ':'] } }";
+    let output = Project::new(system).image("a.tar", &image).run("", &[], 0);
+    assert_has(&output, &["other got -x probe"]);
+}
+
+#[test]
 fn keys_override_the_configuration_of_an_image() {
     let show =
         "#!/bin/sh\necho \"$HOSTNAME: $* $(id -u)/$(id -G) $HOME $PWD $PATH $A.\"; sleep 999";

@@ -35,6 +35,8 @@ pub struct Config {
 pub struct Health {
     /// `CMD` and a command line, or `CMD-SHELL` and a script.
     pub test: Vec<String>,
+    /// The words that precede a script, if the image replaces `/bin/sh -c`.
+    pub shell: Option<Vec<String>>,
     /// The time between checks.
     pub interval: Option<Duration>,
     /// The time after which a check fails.
@@ -76,6 +78,7 @@ struct Settings {
     stop_signal: Option<String>,
     exposed_ports: Option<BTreeMap<String, IgnoredAny>>,
     healthcheck: Option<Check>,
+    shell: Option<Vec<String>>,
 }
 
 #[derive(Deserialize)]
@@ -90,12 +93,13 @@ struct Check {
 }
 
 impl Check {
-    fn into_health(self) -> Option<Health> {
+    fn into_health(self, shell: Option<Vec<String>>) -> Option<Health> {
         let duration = |nanos: Option<u64>| nanos.filter(|it| *it > 0).map(Duration::from_nanos);
         Some(Health {
             test: self
                 .test
                 .filter(|it| it.first().is_some_and(|kind| kind != "NONE"))?,
+            shell: shell.filter(|it| !it.is_empty()),
             interval: duration(self.interval),
             timeout: duration(self.timeout),
             start_period: duration(self.start_period),
@@ -140,7 +144,9 @@ impl Document {
             volumes: settings.volumes.unwrap_or_default().into_keys().collect(),
             stop_signal: settings.stop_signal.filter(|it| !it.is_empty()),
             exposed_ports: BTreeSet::from_iter(ports).into_iter().collect(),
-            health: settings.healthcheck.and_then(Check::into_health),
+            health: settings
+                .healthcheck
+                .and_then(|it| it.into_health(settings.shell)),
         }
     }
 }

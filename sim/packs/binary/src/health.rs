@@ -7,7 +7,7 @@ use crate::{
     file::{Command, Health, HealthKeys},
     template::Template,
 };
-use squall_image::internal::Image;
+use squall_image::internal::{Health as ImageHealth, Image};
 use squall_scenario::{language::default_arguments, values::List};
 use std::time::Duration;
 
@@ -42,7 +42,7 @@ impl HealthCheck {
             None => default_arguments(),
         };
         let base = image.and_then(|it| it.config().health.as_ref());
-        let Some(run) = keys.run.or_else(|| words_of(&base?.test)) else {
+        let Some(run) = keys.run.or_else(|| words_of(base?)) else {
             let message = "the image has no health check, so `health` needs the key `run`";
             return key.map_or(Ok(None), |_| Err(message.to_string()));
         };
@@ -96,13 +96,14 @@ impl HealthCheck {
 }
 
 /// Converts the `Test` of an image's check to a program and its arguments.
-fn words_of(test: &[String]) -> Option<List<Template>> {
-    let (form, rest) = test.split_first().filter(|it| !it.1.is_empty())?;
-    let shell: &[&str] = match form.as_str() {
-        "CMD" => &[],
-        "CMD-SHELL" => &["/bin/sh", "-c"],
+fn words_of(check: &ImageHealth) -> Option<List<Template>> {
+    let (form, rest) = check.test.split_first().filter(|it| !it.1.is_empty())?;
+    let shell = match (form.as_str(), &check.shell) {
+        ("CMD", _) => vec![],
+        ("CMD-SHELL", Some(shell)) => shell.iter().map(String::as_str).collect(),
+        ("CMD-SHELL", None) => vec!["/bin/sh", "-c"],
         _ => return None,
     };
-    let words = shell.iter().copied().chain(rest.iter().map(String::as_str));
+    let words = shell.into_iter().chain(rest.iter().map(String::as_str));
     Some(List(words.map(Template::literal).collect()))
 }
