@@ -42,3 +42,13 @@ gzip <calls >$run/calls.log.gz; "$0" export $run --out run.zip"#,
         "{calls}"
     );
 }
+
+#[test]
+fn files_keep_their_modes() {
+    expect_success(
+        r#"test "$(stat --printf '%a ' /given /given/* in/600)" = '755 444 600 644 644 700 755 600 '
+cp -r /given copy; cp /given/6* copy; rm -r copy"#,
+        "mkdir in; for mode in 444 600 644 664 700 755; do install -m $mode /dev/null in/$mode; done
+echo 'mounts: { /given: in }' >>system.yaml; once",
+    );
+}

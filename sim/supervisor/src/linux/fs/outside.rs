@@ -190,6 +190,18 @@ impl Outside {
         }
     }
 
+    /// Returns the permissions of a regular file that has `mode` on the host. The differences between
+    /// the usual umasks are removed, because they vary between checkouts.
+    fn permissions(&self, path: &str, mode: u32) -> u32 {
+        let public = mode & 0o200 | if mode & 0o100 == 0 { 0o444 } else { 0o555 };
+        // The user that needs the file is unknown if root can change to it, or nodes share the file.
+        let has_one_user = self.user[0] != 0 && below(path, SHARED_SEEDS).is_none();
+        match mode & 0o077 {
+            0 if has_one_user => public & 0o700,
+            _ => public,
+        }
+    }
+
     /// Returns the metadata of the entry at the normalized, absolute `path`.
     pub(super) fn status(&self, path: &str) -> Result<Status, Errno> {
         let entry = self.find(path)?;
@@ -204,11 +216,11 @@ impl Outside {
             }
             Entry::Generated(text) => (libc::S_IFREG | 0o444, text.len() as u64),
             Entry::Link(target) => (libc::S_IFLNK | 0o777, target.len() as u64),
-            Entry::Host(_, file) if file.is_file() => (
-                libc::S_IFREG | if file.mode & 0o100 == 0 { 0o444 } else { 0o555 },
-                file.size,
-            ),
-            Entry::Host(..) | Entry::Ancestor => (libc::S_IFDIR | 0o555, 0),
+            Entry::Host(_, file) if file.is_file() => {
+                (libc::S_IFREG | self.permissions(path, file.mode), file.size)
+            }
+            Entry::Host(..) => (libc::S_IFDIR | 0o755, 0),
+            Entry::Ancestor => (libc::S_IFDIR | 0o555, 0),
         };
         let (mut status, is_copied) = (Status::fixed(0, mode, len), self.is_copied(path));
         status.inode = match &entry {
@@ -218,6 +230,9 @@ impl Outside {
             }
             _ => self.inode(path, status.is_dir()),
         };
+        if mode & 0o077 == 0 {
+            status.owner = self.user;
+        }
         // A server may change the generated part of its root. A test expects that it cannot.
         let is_own = matches!(entry, Entry::Generated(_) | Entry::Ancestor)
             && self.project.is_none()
