@@ -52,3 +52,12 @@ cp -r /given copy; cp /given/6* copy; rm -r copy"#,
 echo 'mounts: { /given: in }' >>system.yaml; once",
     );
 }
+
+#[test]
+fn temporary_files_are_not_part_of_the_project() {
+    expect_success(
+        r#": >/tmp/made; test -z "$(find . -name '.squall*' -o -name made)"; test ! -e .squall
+mv /tmp/made ."#,
+        "once",
+    );
+}

@@ -23,6 +23,9 @@ pub(super) const KERNEL_DIRS: [&str; 3] = ["/dev", "/proc", "/sys"];
 /// The generated files that replace an image's own.
 const NETWORK_FILES: [&str; 3] = ["/etc/hostname", "/etc/hosts", "/etc/resolv.conf"];
 
+/// The directory of the disk that holds a test's `/tmp` and `/var/tmp`.
+const TEMPORARY_LAYERS: &str = ".squall";
+
 /// The place from which an unchanged file comes. A path is empty for the root.
 #[derive(Clone)]
 pub(crate) enum Origin {
@@ -76,6 +79,8 @@ pub(super) struct Mount {
     pub(super) device: String,
     /// True if the layer is better known by another path, or by none.
     pub(super) is_alias: bool,
+    /// A directory of the layer that belongs to other mounts, and does not exist in this one.
+    pub(super) hidden: Option<&'static str>,
 }
 
 impl Mount {
@@ -206,7 +211,10 @@ impl MountTable {
     }
 
     fn add_project(&mut self, project: &Project) {
-        let copy = Mount::writable(Some(Origin::Outside(PROJECT_DIR.into())), Store::Disk, "");
+        let copy = Mount {
+            hidden: Some(TEMPORARY_LAYERS),
+            ..Mount::writable(Some(Origin::Outside(PROJECT_DIR.into())), Store::Disk, "")
+        };
         for at in project.original_path().into_iter().chain([PROJECT_DIR]) {
             self.mounts.retain(|other, _| below(other, at).is_none());
             self.add(
@@ -220,7 +228,11 @@ impl MountTable {
         for at in ["/tmp", "/var/tmp"] {
             let mount = Mount {
                 device: copy.device.clone(),
-                ..Mount::writable(temporary(at), Store::Disk, &format!(".squall{at}"))
+                ..Mount::writable(
+                    temporary(at),
+                    Store::Disk,
+                    &format!("{TEMPORARY_LAYERS}{at}"),
+                )
             };
             self.add(at, mount);
         }

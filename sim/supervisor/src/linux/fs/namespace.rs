@@ -8,7 +8,7 @@ use super::{
 };
 use crate::{
     host,
-    layout::is_sdk_library,
+    layout::{below, is_sdk_library},
     linux::objects::{DataFile, Directory, NamedPipes, Notifier, Object, Status, errno_of},
 };
 use nix::errno::Errno;
@@ -123,6 +123,9 @@ impl FileSystem {
 
     fn find(&self, path: &str) -> Result<(Holder, Status), Errno> {
         let (mount, rest) = self.outside.mounts.find(path);
+        if mount.hidden.is_some_and(|dir| below(rest, dir).is_some()) {
+            return Err(Errno::ENOENT);
+        }
         let in_source = || mount.source.as_ref()?.join(rest);
         let origin = match &mount.layer {
             None => in_source(),
