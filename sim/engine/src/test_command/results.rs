@@ -26,19 +26,27 @@ struct Totals {
     has_parallel_pass: bool,
     has_unexplored_runtime: bool,
     has_suspect: bool,
+    /// True if a test has started, but no run of it has ended with a verdict. It may always fail.
+    has_untested: bool,
 }
 
 impl Totals {
     fn add(&mut self, build: &Build<'_>) {
         let is_go = build.tests.program.files.runner == Some(Runner::Go);
         for (unit, row) in build.tests.units.iter().zip(&build.rows) {
-            self.has_suspect |= unit.is_suspect();
-            self.schedules += row.schedules + row.race_schedules;
-            self.has_unexplored_runtime |= unit.places.unexplored_runtime().is_some();
-            match unit.scope == Scope::Together {
-                true => self.has_parallel_pass |= is_go && row.result == TestVerdict::Pass,
-                false => self.verdicts.push(row.result),
-            }
+            self.add_test(unit, row, is_go);
+        }
+    }
+
+    fn add_test(&mut self, unit: &Unit, row: &TestRow, is_go: bool) {
+        self.has_suspect |= unit.is_suspect();
+        self.schedules += row.schedules + row.race_schedules;
+        self.has_unexplored_runtime |= unit.places.unexplored_runtime().is_some();
+        if unit.scope == Scope::Together {
+            self.has_parallel_pass |= is_go && row.result == TestVerdict::Pass;
+        } else {
+            self.has_untested |= row.result == TestVerdict::Unknown && !unit.has_finished_run;
+            self.verdicts.push(row.result);
         }
     }
 
@@ -62,6 +70,8 @@ impl Totals {
             "the budget ended before every test had run. Raise --budget, or select fewer tests"
         } else if self.has_suspect {
             "a test or its thread failed, which may be a bug. Fix what its row reports, or leave it out"
+        } else if self.has_untested {
+            "a test did not finish a single run. Fix what its row reports, or leave it out"
         } else if self.count(TestVerdict::Skip) == self.verdicts.len() {
             "the program ran no tests. Check the arguments that select them"
         } else if self.is_idle() {
@@ -364,4 +374,28 @@ pub(super) fn conclude(
         programs: programs.collect::<Result<_, _>>()?,
         last_line: (!terms.has_one_program).then_some(line),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_number_of_passes_outweighs_a_test_that_never_finished() {
+        for (scope, has_finished_run, passes) in [
+            (Scope::Test("slow".into()), false, false),
+            (Scope::Program, false, false),
+            (Scope::Test("slow".into()), true, true),
+            (Scope::Together, false, true),
+        ] {
+            let mut unit = Unit::new(scope, (0..9).step_by(1));
+            (unit.spent_ms, unit.has_finished_run) = (1, has_finished_run);
+            let mut totals = Totals {
+                verdicts: vec![TestVerdict::Pass; 100],
+                ..Totals::default()
+            };
+            totals.add_test(&unit, &unit.row("suite", true), false);
+            assert_eq!(totals.gap(Some(StopReason::TimeBudget)).is_none(), passes);
+        }
+    }
 }

@@ -382,6 +382,7 @@ impl Tests<'_> {
             Finding::Failed(_) | Finding::Excused(_) | Finding::Unusable(_)
         );
         let unit = &mut self.units[index];
+        unit.has_finished_run |= !matches!(finding, Finding::CutOff | Finding::Unusable(_));
         unit.has_excused_failure |=
             matches!(finding, Finding::Excused(_) | Finding::DependsOnOrder);
         let is_too_long = unit.scope == Scope::Together

@@ -88,6 +88,8 @@ pub(super) struct Unit {
     pub(super) known_failures: usize,
     pub(super) held: BTreeSet<String>,
     pub(super) failure: Option<Failure>,
+    /// True once an undisturbed run has ended with a verdict.
+    pub(super) has_finished_run: bool,
     /// True if the test has failed, but perhaps only because of the way in which Squall runs it.
     pub(super) has_excused_failure: bool,
     /// The places at which threads panicked in the undisturbed runs, and so on purpose.
@@ -114,6 +116,7 @@ impl Unit {
             known_failures: 0,
             held: BTreeSet::new(),
             failure: None,
+            has_finished_run: false,
             has_excused_failure: false,
             usual_panics: BTreeSet::new(),
             new_panics: BTreeSet::new(),
