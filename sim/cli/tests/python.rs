@@ -75,3 +75,14 @@ fn a_race_that_a_clone_of_pytest_finds_replays_from_scratch() {
     let replay = format!("replay {}", rest.lines().next().unwrap());
     expect(&dir, &replay, 1, &["test_tickets", "handler ran"]);
 }
+
+#[test]
+#[ignore = "needs Python; CI runs it"]
+fn a_test_without_places_gets_no_advice_to_run_more_schedules() {
+    let dir = project();
+    let script = "import threading; t = threading.Thread(target=print); t.start(); t.join()";
+    fs::write(dir.path().join("idle.py"), script).unwrap();
+    let command = format!("test --jobs=1 --count=2 -- {PYTHON} idle.py");
+    let report = expect(&dir, &command, 4, &["has no place"]);
+    assert!(!report.contains("Raise"), "{report}");
+}

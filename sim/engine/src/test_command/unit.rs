@@ -20,6 +20,9 @@ const CATCH_UP: u64 = 4;
 const NO_STALLS: &str = "no thread was stalled, probably because the command has only \
     one. To test power losses, add --check";
 
+const NO_PLACES: &str = "the test has no place at which a thread can be held. Check that its \
+    threads run your code at the same time";
+
 /// The part of a program that a unit runs.
 #[derive(Clone, PartialEq, Eq)]
 pub(super) enum Scope {
@@ -237,6 +240,10 @@ impl Unit {
             _ if self.has_work() && self.schedules == 0 => {
                 unfinished("no schedule ran".to_string())
             }
+            _ if self.places.is_empty() && held == 0 && self.schedules > 0 => (
+                TestVerdict::Unknown,
+                format!("{schedules} showed no failure, but {NO_PLACES}"),
+            ),
             _ if self.has_work() && self.schedules < SCHEDULES_MIN => {
                 unfinished(format!("only {done}"))
             }
