@@ -47,11 +47,32 @@ fn id(case: Node<'_, '_>) -> String {
 
 fn status(case: Node<'_, '_>) -> TestStatus {
     let has = |name: &str| case.children().any(|it| it.has_tag_name(name));
-    if has("failure") || has("error") {
+    // Node also records the failure of a test that is expected to fail.
+    let is_todo =
+        |it: Node<'_, '_>| it.has_tag_name("skipped") && it.attribute("type") == Some("todo");
+    if (has("failure") || has("error")) && !case.children().any(is_todo) {
         TestStatus::Failed
     } else if has("skipped") {
         TestStatus::Skipped
     } else {
         TestStatus::Passed
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_todo_excuses_a_failure() {
+        for (children, expected) in [
+            ("<skipped type='todo'/><failure/>", TestStatus::Skipped),
+            ("<skipped type='pytest.skip'/><error/>", TestStatus::Failed),
+            ("<failure type='todo'/>", TestStatus::Failed),
+        ] {
+            let xml = format!("<testcase>{children}</testcase>");
+            let document = Document::parse(&xml).unwrap();
+            assert_eq!(status(document.root_element()), expected, "{xml}");
+        }
     }
 }
