@@ -83,6 +83,8 @@ fn the_exit_code_decides_and_the_runner_supplies_the_title() {
             1,
             "its test: A: a.go:1: wrong",
         ),
+        ("1..1|not ok 1", 0, 1, "but reported a failed test"),
+        ("1..2|ok 1", 0, 1, "but did not finish its tests"),
         ("OK (0 tests)", 0, 4, "ran no tests"),
         ("1..1|ok 1 # SKIP", 0, 4, "ran no tests"),
     ] {

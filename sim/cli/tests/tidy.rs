@@ -551,7 +551,9 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/packs/binary/src/output.rs",
     "sim/packs/binary/src/root_cause.rs",
     "sim/packs/binary/src/sanitizer.rs",
+    "sim/packs/binary/src/test_results/go.rs",
     "sim/packs/binary/src/test_results/libtest.rs",
+    "sim/packs/binary/src/test_results/tap.rs",
     "sim/packs/etcd/src/client/wait_queue.rs",
     "sim/packs/etcd/src/client/watch.rs",
     // These read text that is part of a stored file's format.

@@ -50,7 +50,6 @@ mod sdk;
 mod start_order;
 mod startup;
 mod stuck;
-mod test_counts;
 mod test_environment;
 mod test_output;
 mod test_program;

@@ -8,7 +8,6 @@ use crate::{
     incidents::Monitor,
     output::{generalize, observations},
     startup::{cpu_note, note_line, unavailable_note},
-    test_counts::TestCounts,
     test_output::{summarize, title},
     test_results::{Report, TestStatus},
     test_threads::TestThreads,
@@ -65,7 +64,6 @@ pub(crate) fn with_output_variable(mut check: Invocation) -> Invocation {
 #[derive(Default)]
 struct Transcript {
     lines: VecDeque<String>,
-    counts: TestCounts,
     report: Report,
     threads: TestThreads,
     secrets: Secrets,
@@ -77,7 +75,6 @@ struct Transcript {
 
 impl Transcript {
     fn push(&mut self, line: &str) {
-        self.counts.push(line);
         self.report.push(line, None);
         let line = self.secrets.hide(line);
         self.threads.push(&line);
@@ -109,7 +106,7 @@ impl Transcript {
         let tests = self.report.results(&[], Some(Exit::Code(0)));
         let has_skipped_all =
             !tests.is_empty() && tests.iter().all(|it| it.status == TestStatus::Skipped);
-        self.counts.ran_no_tests() || (has_skipped_all && !self.counts.ran_some_test())
+        self.report.ran_no_tests() || (has_skipped_all && !self.report.ran_some_test())
     }
 
     fn title(&mut self, exit: Exit) -> Option<String> {
@@ -122,7 +119,7 @@ impl Transcript {
 
     /// Returns an incident if the program's exit code may stem from a Go test that skipped everything.
     fn hidden_skips(&self) -> Option<Incident> {
-        let is_visible = self.counts.ran_some_test() || self.counts.ran_no_tests();
+        let is_visible = self.report.ran_some_test() || self.report.ran_no_tests();
         let path = self.go_test.as_ref().filter(|_| !is_visible)?;
         let message = format!(
             "the program starts the Go test {path}, which may have skipped everything. Give that \
@@ -289,14 +286,14 @@ impl TestRun<'_> {
         let mut transcript = lock(&transcript);
         let selected = self.node.selected_test();
         let is_empty = transcript.ran_no_tests()
-            || selected.is_some_and(|it| transcript.counts.has_ctest_skipped(it));
+            || selected.is_some_and(|it| transcript.report.has_ctest_skipped(it));
         let mut incident = match exit {
             // A script may have dropped the exit code of a failed runner.
             Some(Exit::Code(code))
-                if !transcript.counts.ends_with_failure()
+                if !transcript.report.ends_with_failure()
                     && (code == 0 || (code == PYTEST_EMPTY && is_empty)) =>
             {
-                let has_runner = transcript.counts.ran_some_test();
+                let has_runner = transcript.report.ran_some_test();
                 let death = transcript.threads.take_failure(has_runner);
                 let failure = death.filter(|_| !self.was_disturbed());
                 if let Some(incident) = failure.or_else(|| transcript.hidden_skips()) {
@@ -360,7 +357,7 @@ impl TestRun<'_> {
         let function = function.filter(|_| matches!(exit, Exit::Signal(_)));
         let mut output = transcript.excerpt();
         output.push(match exit {
-            Exit::Code(0) => format!("[{exit}, but reported a failed test]"),
+            Exit::Code(0) => format!("[{exit}, but {}]", transcript.report.describe_failure()),
             _ => format!("[{exit}]"),
         });
         // Stored fingerprints have the summary, even where the runner's result gives a better title.

@@ -4,9 +4,8 @@ use crate::{
     crash::pattern,
     file::Pattern,
     output::shorten,
-    test_counts::TestCounts,
     test_output::summarize,
-    test_results::{Report, Test, TestStatus, go_event},
+    test_results::{Report, Test, TestStatus},
 };
 use regex_lite::Regex;
 use squall_history::{NodeId, SimTime, internal::Reply};
@@ -45,7 +44,6 @@ static ADDRESS: LazyLock<Regex> = LazyLock::new(|| pattern("0x[0-9a-f]{8,}"));
 struct Attempt {
     lines: VecDeque<String>,
     traffic: Traffic,
-    counts: TestCounts,
     report: Report,
     /// The results of the tests, once the attempt has ended.
     tests: Vec<Test>,
@@ -111,18 +109,8 @@ impl Transcript {
         }
         current.has_outage_line |= outages.iter().any(|it| it.0.is_match(line));
         let now = Process::running().map(|it| it.run_time());
-        let event = go_event(line);
-        let line = match &event {
-            Some(event) => {
-                current.report.push_go_event(event, now);
-                event["Output"].as_str().unwrap_or_default().trim_end()
-            }
-            None => {
-                current.report.push(line, now);
-                line
-            }
-        };
-        current.counts.push(line);
+        let output = current.report.push(line, now);
+        let line = output.as_deref().unwrap_or(line);
         let indent = (line.len() - line.trim_start().len()).min(INDENT_MAX);
         current.lines.extend(
             Some(shorten(line))
@@ -156,14 +144,12 @@ impl Transcript {
             return Ok(());
         };
         let statuses = || attempt.tests.iter().map(|it| it.status);
-        if attempt.counts.has_failed()
-            || attempt.report.has_failed()
-            || statuses().any(|it| it == TestStatus::Failed)
-        {
+        if attempt.report.has_failed() || statuses().any(|it| it == TestStatus::Failed) {
             if is_strict && attempt.traffic.last_outage().is_some() {
                 return Ok(());
             }
-            let mut failure = CommandFailure::new("exited with code 0, but reported a failed test");
+            let problem = attempt.report.describe_failure();
+            let mut failure = CommandFailure::new(format!("exited with code 0, but {problem}"));
             failure.is_conclusive = true;
             return Err(failure);
         }
@@ -171,9 +157,9 @@ impl Transcript {
             && statuses().all(|it| it == TestStatus::Skipped)
             && !attempt.traffic.has_data();
         let mut failure =
-            CommandFailure::new(if attempt.counts.ran_no_tests() || has_skipped_all {
+            CommandFailure::new(if attempt.report.ran_no_tests() || has_skipped_all {
                 "ran no tests"
-            } else if attempt.counts.may_hide_skips() && !attempt.traffic.has_requests() {
+            } else if attempt.report.may_hide_skips() && !attempt.traffic.has_requests() {
                 MAY_HAVE_SKIPPED
             } else {
                 return Ok(());

@@ -1,6 +1,6 @@
 //! The output of a Go test binary, and that of `go test -json`.
 
-use super::{Results, TestStatus, indentation};
+use super::{Results, Tally, TestStatus, indentation};
 use serde_json::Value as Json;
 
 /// The indentation of a subtest's result, and of a message, relative to the test's result.
@@ -13,10 +13,13 @@ pub(super) struct Reader {
     /// True if each test announces its start.
     is_verbose: bool,
     has_panicked: bool,
+    /// The indentation of the last test if it ran. It does not count if subtests follow.
+    counted: Option<usize>,
 }
 
 impl Reader {
-    pub(super) fn push(&mut self, line: &str, results: &mut Results) {
+    pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
+        self.count(line, tally);
         if let Some(name) = line.strip_prefix("=== RUN ") {
             results.running.insert(name.trim().to_string());
             self.is_verbose = true;
@@ -33,16 +36,9 @@ impl Reader {
         let (indent, text) = indentation(line);
         let depth = indent / INDENT;
         self.path.truncate(depth);
-        let Some((status, rest)) = text.split_once(": ") else {
+        let Some((status, name)) = result(text) else {
             return;
         };
-        let status = match status {
-            "--- PASS" => TestStatus::Passed,
-            "--- FAIL" => TestStatus::Failed,
-            "--- SKIP" => TestStatus::Skipped,
-            _ => return,
-        };
-        let name = rest.split(' ').next().unwrap_or_default();
         let has_parent = self.path.last().is_none_or(|it| name.starts_with(it));
         if indent == self.path.len() * INDENT && has_parent {
             results.is_inconsistent |= self.is_verbose && !results.running.contains(name);
@@ -50,10 +46,46 @@ impl Reader {
             self.path.push(format!("{name}/"));
         }
     }
+
+    /// Derives the totals, which Go does not print.
+    pub(super) fn count(&mut self, line: &str, tally: &mut Tally) {
+        let (indent, text) = indentation(line);
+        if let Some((status, _)) = result(text) {
+            let parents = usize::from(self.counted.take().is_some_and(|it| it < indent));
+            if status == TestStatus::Skipped {
+                tally.skip(parents);
+            } else {
+                self.counted = Some(indent);
+                tally.ran = tally.ran.saturating_add(1 - parents);
+            }
+            if (status, indent) == (TestStatus::Failed, 0) {
+                (tally.has_open_failure, tally.ends_with_failure) = (true, true);
+            }
+        } else if line.starts_with("testing: warning: no tests to run") {
+            tally.count(0);
+        } else if line == "PASS" {
+            tally.ends_with_failure = false;
+            tally.has_bare_pass |= !std::mem::take(&mut tally.is_pass_empty);
+        } else if line == "FAIL" || line.starts_with("FAIL\t") || line.starts_with("panic: ") {
+            tally.has_failed |= tally.has_open_failure;
+        }
+    }
+}
+
+/// Parses the status and the name in a test's result.
+fn result(text: &str) -> Option<(TestStatus, &str)> {
+    let (status, rest) = text.split_once(": ")?;
+    let status = match status {
+        "--- PASS" => TestStatus::Passed,
+        "--- FAIL" => TestStatus::Failed,
+        "--- SKIP" => TestStatus::Skipped,
+        _ => return None,
+    };
+    Some((status, rest.split(' ').next()?))
 }
 
 /// Parses a line of `go test -json`.
-pub(crate) fn event(line: &str) -> Option<Json> {
+pub(super) fn event(line: &str) -> Option<Json> {
     let is_candidate = line.starts_with("{\"Time\":") || line.starts_with("{\"Action\":");
     let event: Json = serde_json::from_str(is_candidate.then_some(line)?).ok()?;
     event["Action"].is_string().then_some(event)

@@ -1,6 +1,6 @@
 //! The output of a Rust test binary.
 
-use super::{Results, TestStatus, total};
+use super::{Results, Tally, TestStatus, total};
 
 /// The part of the output that is being printed.
 #[derive(Default, PartialEq)]
@@ -21,9 +21,15 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    pub(super) fn push(&mut self, line: &str, results: &mut Results) {
+    pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
         if let Some(totals) = line.strip_prefix("test result: ") {
             let [passed, failed] = ["passed", "failed"].map(|it| total(totals, &[it]));
+            if totals.starts_with("FAILED") {
+                tally.count(1);
+                tally.fail();
+            } else if totals.starts_with("ok. ") {
+                tally.pass(passed);
+            }
             results.has_failed_totals |= failed > 0;
             if self.section != Section::Messages
                 || (passed, failed) == (self.passed, results.failures)

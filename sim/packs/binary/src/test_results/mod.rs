@@ -6,16 +6,25 @@ mod go;
 mod junit;
 mod libtest;
 mod python;
+mod summaries;
+mod tally;
 mod tap;
 #[cfg(test)]
 mod tests;
 
-pub(crate) use go::event as go_event;
-
-use serde_json::Value as Json;
+use crate::crash::pattern;
+use regex_lite::Regex;
 use squall_history::SimTime;
 use squall_supervisor::Exit;
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    borrow::Cow,
+    collections::{BTreeMap, BTreeSet},
+    sync::LazyLock,
+};
+use tally::Tally;
+
+/// The sequences with which runners colour their output.
+static COLOUR: LazyLock<Regex> = LazyLock::new(|| pattern(r"\x1b(\[[\d;]*[mK]\x0f?|\(B)"));
 
 /// The status of a test, in order of precedence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -119,9 +128,11 @@ pub(crate) struct Report {
     /// The index of the format that showed the first failure, and the results that the others had by
     /// then. Their later lines may be parts of messages.
     first_failure: Option<(usize, Vec<Test>)>,
+    tally: Tally,
     go: go::Reader,
     libtest: libtest::Reader,
     pytest: python::Pytest,
+    summaries: summaries::Reader,
     tap: tap::Reader,
     unittest: python::Unittest,
 }
@@ -140,30 +151,85 @@ impl Report {
         }
     }
 
-    pub(crate) fn push(&mut self, line: &str, now: Option<SimTime>) {
-        let all = &mut self.results;
-        all.iter_mut().for_each(|it| it.now = now);
-        self.go.push(line, &mut all[Format::Go as usize]);
-        self.libtest.push(line, &mut all[Format::Libtest as usize]);
-        self.pytest.push(line, &mut all[Format::Pytest as usize]);
-        self.tap.push(line, &mut all[Format::Tap as usize]);
+    /// Reads a line. If it is an event of `go test -json`, returns the output in that event.
+    pub(crate) fn push(&mut self, line: &str, now: Option<SimTime>) -> Option<String> {
+        self.results.iter_mut().for_each(|it| it.now = now);
+        let output = go::event(line).map(|event| {
+            go::push_event(&event, &mut self.results[Format::GoJson as usize]);
+            let output = event["Output"].as_str().unwrap_or_default();
+            output.trim_end().to_string()
+        });
+        match &output {
+            Some(output) => self.go.count(output, &mut self.tally),
+            None => self.push_text(&without_colour(line)),
+        }
+        self.note_first_failure();
+        output
+    }
+
+    fn push_text(&mut self, line: &str) {
+        let (all, tally) = (&mut self.results, &mut self.tally);
+        let ran = tally.ran;
+        self.go.push(line, &mut all[Format::Go as usize], tally);
+        self.libtest
+            .push(line, &mut all[Format::Libtest as usize], tally);
+        self.pytest
+            .push(line, &mut all[Format::Pytest as usize], tally);
+        self.tap.push(line, &mut all[Format::Tap as usize], tally);
         self.unittest
-            .push(line, &mut all[Format::Unittest as usize]);
-        self.note_first_failure();
+            .push(line, &mut all[Format::Unittest as usize], tally);
+        self.summaries.push(line, tally);
+        // What precedes the results of another runner may be the output of one of its tests. Node's
+        // totals are comments in its own TAP.
+        if tally.ran > ran && !line.starts_with('#') {
+            self.tap.stream = tap::Stream::default();
+            self.summaries.ends_with_failure = false;
+        }
     }
 
-    /// Reads a result of [`go_event`].
-    pub(crate) fn push_go_event(&mut self, event: &Json, now: Option<SimTime>) {
-        let results = &mut self.results[Format::GoJson as usize];
-        results.now = now;
-        go::push_event(event, results);
-        self.note_first_failure();
-    }
-
-    /// Returns whether a runner has named a failed test and confirmed a failure, even if the report
-    /// yields no test.
+    /// Returns whether any runner has reported a failure, even if the report yields no test.
     pub(crate) fn has_failed(&self) -> bool {
-        (self.results.iter()).any(|it| it.has_failed && it.has_failed_totals)
+        self.tally.has_failed
+            || self.tally.has_open_failure
+            || self.ends_with_failure()
+            || (self.results.iter()).any(|it| it.has_failed && it.has_failed_totals)
+    }
+
+    /// Returns whether the outermost runner has failed, and not only one that a test has started.
+    pub(crate) fn ends_with_failure(&self) -> bool {
+        self.tally.ends_with_failure
+            || self.summaries.ends_with_failure
+            || self.tap.stream.has_failed()
+    }
+
+    /// Describes a failure that the exit code does not show.
+    pub(crate) fn describe_failure(&self) -> &'static str {
+        match self.tap.stream.is_cut_short() && !self.results.iter().any(|it| it.has_failed) {
+            true => "did not finish its tests",
+            false => "reported a failed test",
+        }
+    }
+
+    /// Returns whether the runners' totals show that no test ran.
+    pub(crate) fn ran_no_tests(&self) -> bool {
+        (self.tally.has_skipped || self.tap.stream.is_cut_short())
+            && !self.ran_some_test()
+            && !self.tally.has_bare_pass
+    }
+
+    /// Returns whether the runners' totals show a test that ran.
+    pub(crate) fn ran_some_test(&self) -> bool {
+        self.tally.ran > 0
+    }
+
+    /// Returns whether the only result is the one that Go prints without `-test.v`.
+    pub(crate) fn may_hide_skips(&self) -> bool {
+        self.tally.has_bare_pass && !self.ran_some_test()
+    }
+
+    /// Returns whether ctest has skipped the test `name`. Its fixtures still count as tests that ran.
+    pub(crate) fn has_ctest_skipped(&self, name: &str) -> bool {
+        self.summaries.ctest_skips.contains(name)
     }
 
     /// Returns the results in the output, unless they cannot be trusted. Those of a command that is
@@ -206,6 +272,13 @@ impl Report {
             }
         }
         results.all
+    }
+}
+
+fn without_colour(line: &str) -> Cow<'_, str> {
+    match line.contains('\x1b') {
+        true => COLOUR.replace_all(line, ""),
+        false => line.into(),
     }
 }
 

@@ -1,6 +1,6 @@
 //! The output of pytest and unittest. Without `-v`, they name only the tests that fail.
 
-use super::{Results, TestStatus, total};
+use super::{Results, Tally, TestStatus, total};
 use crate::crash::pattern;
 use regex_lite::Regex;
 use std::{collections::BTreeSet, sync::LazyLock};
@@ -18,7 +18,21 @@ static PYTEST_FAILURE: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"^(?:FAILED|ERROR) ([^\s\[]+(?:\[.*?\])?)(?: - |$)"));
 
 static PYTEST_TOTALS: LazyLock<Regex> =
-    LazyLock::new(|| pattern(r"^(=+ )?\d+ [a-z]+(, \d+ [a-z ]+)* in [\d.]+s"));
+    LazyLock::new(|| pattern(r"^[= ]*(no tests ran|\d+ ([a-z]+))(, \d+ [a-z ]+)* in [\d.]+s"));
+
+/// The labels with which pytest's totals can start, other than those of errors.
+const PYTEST_LABELS: [&str; 8] = [
+    "failed",
+    "passed",
+    "skipped",
+    "deselected",
+    "xfailed",
+    "xpassed",
+    "warning",
+    "warnings",
+];
+
+static UNITTEST_TOTAL: LazyLock<Regex> = LazyLock::new(|| pattern(r"^Ran (\d+) tests? in"));
 
 static UNITTEST_RESULT: LazyLock<Regex> =
     LazyLock::new(|| pattern(r"^(\w+ \([\w.]+\)) \.\.\. (ok$|FAIL$|ERROR$|skipped )"));
@@ -41,7 +55,14 @@ pub(super) struct Pytest {
 }
 
 impl Pytest {
-    pub(super) fn push(&mut self, line: &str, results: &mut Results) {
+    pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
+        let totals = line
+            .contains(" in ")
+            .then(|| PYTEST_TOTALS.captures(line))
+            .flatten();
+        if let Some(totals) = &totals {
+            self.count(line, totals.get(2).map(|it| it.as_str()), tally);
+        }
         let heading = line.starts_with('=').then(|| line.trim_matches(['=', ' ']));
         match (&self.section, heading) {
             (_, Some("FAILURES" | "ERRORS")) => {
@@ -49,7 +70,7 @@ impl Pytest {
                 results.is_open = true;
             }
             (_, Some("short test summary info")) => self.section = Section::Summary,
-            _ if line.contains(" in ") && PYTEST_TOTALS.is_match(line) => {
+            _ if totals.is_some() && !line.starts_with(' ') => {
                 let failed = total(line, &["failed", "error", "errors"]);
                 results.has_failed_totals |= failed > 0;
                 if self.section != Section::Messages || (failed > 0 && failed == results.failures) {
@@ -90,6 +111,29 @@ impl Pytest {
             _ => {}
         }
     }
+
+    /// Adds a line of totals, unless its `first` label shows that another program printed it.
+    fn count(&self, line: &str, first: Option<&str>, tally: &mut Tally) {
+        let is_pytest = match first {
+            Some("error" | "errors" | "warning" | "warnings") if line.contains(" error") => {
+                line.starts_with('=') || self.section != Section::Progress
+            }
+            Some(label) => PYTEST_LABELS.contains(&label),
+            None => true,
+        };
+        if !is_pytest {
+            return;
+        }
+        let ran = total(line, &["failed", "passed", "xfailed", "xpassed"]);
+        if total(line, &["failed", "error", "errors"]) > 0 {
+            tally.count(ran.max(1));
+            tally.fail();
+        } else if total(line, &["passed"]) > 0 {
+            tally.pass(ran);
+        } else {
+            tally.count(ran);
+        }
+    }
 }
 
 /// Returns whether a name from the summary is that of a `listed` test. A parameter can look like the
@@ -109,7 +153,7 @@ pub(super) struct Unittest {
 }
 
 impl Unittest {
-    pub(super) fn push(&mut self, line: &str, results: &mut Results) {
+    pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
         let is_rule = line.len() == 70 && line.bytes().all(|it| it == b'=');
         if std::mem::replace(&mut self.follows_rule, is_rule)
             && let Some(heading) = line.strip_prefix("FAIL: ").or(line.strip_prefix("ERROR: "))
@@ -121,8 +165,20 @@ impl Unittest {
             results.add_late_failure(id);
         } else if line.starts_with("FAILED (") {
             results.is_inconsistent |= !self.listed.is_empty();
-            results.close(total(line, &["failures", "errors", "unexpected successes"]));
+            let failures = total(line, &["failures", "errors", "unexpected successes"]);
+            results.close(failures);
+            if failures > 0 {
+                tally.fail();
+            }
             *self = Unittest::default();
+        } else if line.starts_with("Ran ")
+            && let Some(ran) = UNITTEST_TOTAL.captures(line)
+        {
+            tally.pass(ran[1].parse().unwrap_or(1));
+        } else if line.starts_with("OK (")
+            && let skipped @ 1.. = total(line, &["skipped"])
+        {
+            tally.skip(skipped);
         } else if !self.is_in_messages
             && line.contains(") ... ")
             && let Some(parts) = UNITTEST_RESULT.captures(line)

@@ -1,6 +1,7 @@
 //! Tests of the readers of the test runners' reports.
 
 use super::*;
+use serde_json::Value as Json;
 
 /// The lines of each format, and the words of outages, from which the tests build messages.
 const PHRASES: [&str; 35] = [
@@ -119,15 +120,18 @@ fn failures(statuses: &str) -> Vec<&str> {
     Vec::from_iter(statuses.split(", ").filter(|it| it.ends_with("Failed")))
 }
 
-fn statuses(output: &str, documents: &[Vec<u8>]) -> String {
+fn read(output: &str) -> Report {
     let mut report = Report::default();
     for line in output.split('|') {
-        match go_event(line) {
-            Some(event) => report.push_go_event(&event, None),
-            None => report.push(line, None),
-        }
+        report.push(line, None);
     }
-    let all = report.results(documents, Some(Exit::Code(1))).into_iter();
+    report
+}
+
+fn statuses(output: &str, documents: &[Vec<u8>]) -> String {
+    let all = read(output)
+        .results(documents, Some(Exit::Code(1)))
+        .into_iter();
     Vec::from_iter(all.map(|it| format!("{} {:?}", it.id, it.status))).join(", ")
 }
 
@@ -196,4 +200,122 @@ fn junit_xml_replaces_the_output() {
 #[test]
 fn a_script_that_prints_ok_has_no_tests() {
     assert_eq!(statuses("ok|not ok 2|test a ... ok", &[]), "");
+}
+
+#[test]
+fn one_test_that_ran_is_enough() {
+    for (output, is_empty) in [
+        ("--- SKIP: TestA (0s)|PASS", true),
+        ("--- SKIP: TestA (0s)|--- PASS: TestB (0s)|PASS", false),
+        ("testing: warning: no tests to run|PASS|PASS", false),
+        ("test result: ok. 0 passed; 0 failed", true),
+        (
+            "test result: ok. 0 passed;|test result: ok. 2 passed;",
+            false,
+        ),
+        ("=== 2 skipped, 1 warning in 0.01s ===", true),
+        ("1 passed, 2 skipped in 0.01s", false),
+        ("--- PASS: A|    --- SKIP: A/a|PASS", true),
+        (
+            "--- PASS: A|    --- SKIP: A/a|    --- PASS: A/b|PASS",
+            false,
+        ),
+        ("Ran 2 tests in 0s|OK (skipped=2)", true),
+        ("Ran 2 tests in 0s|OK (skipped=1)", false),
+        ("# tests 1|# pass 0|# skipped 1", true),
+        ("ℹ pass 0|ℹ pass 10", false),
+        ("  0 passing (1ms)|  2 pending", true),
+        ("Tests:       2 skipped, 2 total", true),
+        ("Tests:       1 skipped, 1 passed, 2 total", false),
+        ("I|OK (0 tests)", true),
+        ("OK (0 tests)|OK (1 test)", false),
+        ("[         0 tests successful      ]", true),
+        ("[        10 tests successful      ]", false),
+        ("[  PASSED  ] 0 tests.", true),
+        ("1/1 Test #1: a ...***Skipped   0.00 sec", true),
+        (
+            "1/2 Test #1: a ...***Skipped|2/2 Test #2: b ...   Passed  0 sec",
+            false,
+        ),
+        (
+            "\x1b[33m\x1b[1m2 skipped\x1b[0m\x1b[33m in 0.01s\x1b[0m",
+            true,
+        ),
+        ("== no tests ran in 0.01s ==", true),
+        ("1..0 # SKIP", true),
+        ("1..3", true),
+        ("Bail out!", true),
+        ("1..3|# pass 3", false),
+        ("100 requests in 2.0s", false),
+        ("done", false),
+    ] {
+        assert_eq!(read(output).ran_no_tests(), is_empty, "{output}");
+    }
+}
+
+#[test]
+fn notices_the_total_of_a_failed_run() {
+    for (line, has_failed) in [
+        ("--- FAIL: TestA (0s)", true),
+        ("        --- FAIL: TestOfALoggedChild (0s)", false),
+        ("test result: FAILED. 1 passed; 1 failed", true),
+        ("test result: ok. 1 passed; 0 failed", false),
+        ("== 1 failed, 2 passed in 0.1s ==", true),
+        ("1 passed, 1 xfailed in 0.1s", false),
+        ("0 failed in 0.1s", false),
+        ("FAILED (errors=1)", true),
+        ("--- FAIL: A|1 passed in 0.1s", false),
+        ("--- FAIL: A|FAIL|1 passed in 0.1s", true),
+        ("# fail 2", true),
+        ("# fail 0", false),
+    ] {
+        assert_eq!(read(line).has_failed(), has_failed, "{line}");
+    }
+}
+
+#[test]
+fn programs_and_commands_agree_on_the_result_of_a_runner() {
+    for (output, has_failed) in [
+        ("TAP version 13|1..1|not ok 1", true),
+        ("not ok 1|ok 2|1..2|PASS", true),
+        ("1..2|ok 1", true),
+        ("1..3|ok 1|ok 3", true),
+        ("TAP version 13|ok 1", true),
+        ("1..1|ok 1|Bail out! no database", true),
+        ("1..1|not ok 1 # TODO", false),
+        ("1..1|1..2|ok 1|ok 1|ok 2", false),
+        ("ok 9|1..9", false),
+        ("not ok", false),
+        ("1..5", false),
+        ("1..5|ok|test result: ok. 1 passed; 0 failed", false),
+        ("1 passed, 1 error in 0.1s", true),
+        ("== 1 error in 0.1s ==", true),
+        ("3 errors in 2.0s", false),
+        ("100 requests, 3 failed in 2.0s", false),
+        (
+            "[  PASSED  ] 1 test.|[  FAILED  ] 1 test, listed below:",
+            true,
+        ),
+        ("Tests run: 2,  Failures: 1", true),
+        ("[  1 tests successful  ]|[  1 tests failed  ]", true),
+        ("[  1 tests successful  ]|[  0 tests failed  ]", false),
+        ("50% tests passed, 1 tests failed out of 2", true),
+        ("100% tests passed, 0 tests failed out of 2", false),
+    ] {
+        let coloured = format!("\x1b[31m{}", output.replace(' ', "\x1b[0m "));
+        for report in [read(output), read(&coloured)] {
+            assert_eq!(report.has_failed(), has_failed, "{output}");
+            assert_eq!(report.ends_with_failure(), has_failed, "{output}");
+        }
+    }
+}
+
+#[test]
+fn a_test_may_start_a_runner_that_fails() {
+    for inner in ["1..2|not ok 1", "Tests run: 2,  Failures: 1"] {
+        for outer in ["--- PASS: A (0s)|PASS", "1 passed in 1s", "OK (1 test)"] {
+            let output = format!("{inner}|{outer}");
+            assert!(!read(&output).ends_with_failure(), "{output}");
+        }
+    }
 }
