@@ -4,7 +4,14 @@ use crate::{
     Checker, PRECONDITION, Verdict, VerdictKind, all_checkers, check_all, check_empty_run,
     worst_verdict,
 };
-use squall_history::{Entry, IncidentKind, RunStats, View, internal::incidents};
+use squall_history::{Entry, Event, EventKind, IncidentKind, RunStats, View, internal::incidents};
+
+/// The event in the statistics of a run that [lacks transactions](lacks_transactions). It is in no history.
+const ISOLATION_UNTESTED: Event = Event::custom(&EventKind {
+    name: "isolation-untested",
+    subject: None,
+    about: "no committed transaction had two steps",
+});
 
 /// The verdicts and statistics of one run.
 #[derive(Clone, Debug)]
@@ -51,11 +58,22 @@ pub fn check_history(history: &[Entry], only: &[String], own: &'static [Checker]
     }
     verdicts.extend(check_empty_run(history, &verdicts));
     verdicts.extend(check_abort(history));
+    let mut facts = RunStats::of(history);
+    if verdicts.contains(&("isolation", Verdict::Valid)) && lacks_transactions(&view) {
+        facts.events.insert(ISOLATION_UNTESTED, 1);
+    }
     CheckResults {
         verdicts,
         not_applicable,
-        facts: RunStats::of(history),
+        facts,
     }
+}
+
+/// Returns whether every successful operation had one step. Custom operations name no keys, and so
+/// do not show their steps.
+fn lacks_transactions(view: &View<'_>) -> bool {
+    let committed = view.ops().iter().filter(|op| op.output().is_some());
+    committed.map(|op| op.ask.named_keys().len()).max() == Some(1)
 }
 
 /// Returns an `unknown` verdict with the reason why the run was aborted, if it was.

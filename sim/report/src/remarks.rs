@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 
 const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";
 
-/// The events that mark an omitted check of the recovery, each with that check and the reason.
-const SKIPS: [(&str, &str, &str); 5] = [
+/// The events that mark an omitted check, each with that check and the reason.
+const SKIPS: [(&str, &str, &str); 6] = [
     (
         "faults-not-held",
         "progress between faults",
@@ -40,6 +40,11 @@ const SKIPS: [(&str, &str, &str); 5] = [
         "unseen-restarts-untested",
         "durability",
         "no test passed across an unseen restart; vary `after_responses`",
+    ),
+    (
+        "isolation-untested",
+        "isolation",
+        "no committed transaction had two steps; give `list-append` a client program and `max_steps: 4`",
     ),
 ];
 

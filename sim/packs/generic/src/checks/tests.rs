@@ -781,3 +781,16 @@ fn swaps_succeed_under_contention() {
         count(false)
     );
 }
+
+#[test]
+fn isolation_is_untested_without_a_transaction_of_two_steps() {
+    for (workload, is_untested) in [
+        ("list-append: {}", true),
+        ("list-append: { max_steps: 2 }", false),
+        ("register: {}", false),
+    ] {
+        let events = run(workload, Fault::None).facts.events;
+        let has_event = events.keys().any(|it| it.name() == "isolation-untested");
+        assert_eq!(has_event, is_untested, "{workload}");
+    }
+}
