@@ -139,6 +139,9 @@ fn render(root: &Path, service: &Service, command: &Command, clients: &str) -> V
                 Some(dir) => format!("env: {{ PYTHONPATH: {} }}", quote(dir)),
                 None => "# env: { PORT: \"{client_port}\" }".to_string(),
             },
+            "TRANSACTIONS" if service.has_python_client && service.test.is_none() => {
+                scenarios::TRANSACTIONS.to_string()
+            }
             "PORT" => service.port.to_string(),
             "DATE" => quote(&service.date),
             other => return scenarios::value(other, Some(service.nodes), service.test.is_some()),

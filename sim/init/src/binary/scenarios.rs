@@ -24,6 +24,11 @@ const UNSEEN_RESTART: &str = "  \
     - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 3 } }\n  \
     - { at: 11s, restart: { target: all, power_loss: true, unseen: true, after_responses: 4 } }\n";
 
+/// The alternative workload of a project with a client program.
+pub(super) const TRANSACTIONS: &str = "  \
+    # For a database, use transactions of several steps instead, and state its isolation level:\n  \
+    # - list-append: { clients: 4, keys: 3, think: 20ms, max_steps: 4, isolation: serializable }\n";
+
 /// The condition that a swarm for three nodes gets.
 const MORE_NODES: &str = "  \
     # Some runs have five nodes, if the system file uses {peers} or {other_peers}.\n  \
@@ -54,7 +59,8 @@ pub(super) fn value(placeholder: &str, nodes: Option<u32>, has_test: bool) -> Op
         }
         "KINDS" if is_cluster => "partition, flap, reorder, bandwidth, ".to_string(),
         "UNSEEN" if has_test => UNSEEN_RESTART.to_string(),
-        "EARLY_PARTITION" | "PARTITION" | "SIZES" | "KINDS" | "UNSEEN" | "CLUSTER" => String::new(),
+        "EARLY_PARTITION" | "PARTITION" | "SIZES" | "KINDS" | "UNSEEN" | "CLUSTER"
+        | "TRANSACTIONS" => String::new(),
         _ => return None,
     })
 }

@@ -3,6 +3,8 @@ protocol: json-lines
 client:
   binary: ./client.py
   workloads: [register]
+  # For a database, implement `txn`, so that the search sends transactions of several steps:
+  # workloads: [list-append: [txn]]
 
 # For a plain HTTP service, request templates are faster and need no Python. To use them,
 # replace `protocol` and `client` with the following (see docs/reference/http-clients.md):

@@ -4,7 +4,7 @@ about: Clients read and write while a node is stopped, killed and paused, and th
 system_file: @NAME@
 @CLUSTER@workloads:
   - @WORKLOAD@
-duration: 15s
+@TRANSACTIONS@duration: 15s
 faults:
   - { at: 2s, stop: { target: one, grace: 1s, restart_after: 1s } }
 @EARLY_PARTITION@  - { at: 6s, kill: { target: one, restart_after: 1s } }
