@@ -121,7 +121,8 @@ fn transaction_anomalies_are_reported_with_their_cycle() {
          {:process 2, :type :ok, :f :txn, :value [[:r 1 [4]]]}\n";
     let (code, text) = check(dir.path(), "lost.edn", lost, &["--model", "list-append"]);
     assert_eq!(code, 1, "{text}");
-    let expect = "G-single-realtime:\n  call 3 comes before call 2: it did not observe 5 in key \
+    let expect = "G-single-realtime: stale read\n  \
+         call 3 comes before call 2: it did not observe 5 in key \
          1, which call 2 appended\n  \
          call 2 comes before call 3: it completed before call 3 was invoked\n\n  \
          2  txn [[append 1 5]] by 1  ├─────┤\n  3  txn [[r 1 [4]]] by 2                 \

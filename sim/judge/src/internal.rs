@@ -1,6 +1,7 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
 pub use crate::{
+    anomaly_names::common_name,
     compat::hosts::named_hosts,
     early_faults::{EarlyFaults, find_early_faults},
     finding::Finding,

@@ -37,6 +37,7 @@
 //! assert_eq!(results.violated(), ["no-stops"]);
 //! ```
 
+mod anomaly_names;
 mod available;
 mod compat;
 mod disk_errors;

@@ -214,7 +214,7 @@ pub(crate) fn show(value: &str) -> String {
     }
 }
 
-fn show_list(values: &[String]) -> String {
+pub(crate) fn show_list(values: &[String]) -> String {
     let omitted = values.len().saturating_sub(ITEMS_SHOWN);
     let shown: Vec<String> = values[omitted..].iter().map(|value| show(value)).collect();
     match omitted {

@@ -1,5 +1,6 @@
 //! The checkers.
 
+pub(crate) mod anomalies;
 pub(crate) mod calls;
 pub(crate) mod client;
 pub(crate) mod comparisons;

@@ -615,6 +615,20 @@ fn transactions_are_checked_at_their_isolation_level() {
 }
 
 #[test]
+fn each_kind_of_anomaly_has_a_common_name_and_whole_transactions() {
+    let verdicts = run("list-append: { max_steps: 4 }", Fault::OldSnapshots).verdicts;
+    let Some((_, Verdict::Invalid(witness))) = verdicts.iter().find(|it| it.0 == "isolation")
+    else {
+        panic!("{verdicts:#?}");
+    };
+    let details = witness.details.join("\n");
+    assert!(witness.summary.contains("Also found: "), "{witness:#?}");
+    for part in ["read skew (G-single):", "committed): ", "; append", " -> ["] {
+        assert!(details.contains(part), "no {part:?} in {details}");
+    }
+}
+
+#[test]
 fn a_bank_keeps_its_total_and_has_no_overdrafts() {
     let strict = "bank: { isolation: strict-serializable }";
     let weak = "bank: { settle: 40s }";

@@ -2,6 +2,7 @@
 
 use crate::{
     checks::{
+        anomalies,
         calls::{Call, any_request, calls},
         durable,
         raw::{history_of, list},
@@ -16,7 +17,7 @@ use crate::{
 use squall_history::View;
 use squall_judge::{Checker, Verdict, check_with_model};
 use squall_linear::{
-    RawCall, RawOutcome, Value as Raw,
+    HistoryVerdict, RawCall, RawOutcome, Value as Raw,
     txn::{self, Level},
 };
 use squall_scenario::{
@@ -204,7 +205,18 @@ fn check_isolation(view: &View<'_>) -> Verdict {
         Guarantee::StrongSessionSerializable => Level::StrongSessionSerializable,
         _ => Level::StrictSerializable,
     };
-    check_with_model(view, &history_of(calls), |history, options| {
-        txn::check(history, txn::Workload::ListAppend, level, options)
-    })
+    let (history, mut found) = (history_of(calls.iter().copied()), Vec::new());
+    let mut verdict = check_with_model(view, &history, |history, options| {
+        let result = txn::check(history, txn::Workload::ListAppend, level, options)?;
+        if let HistoryVerdict::Anomalies(all) = &result.verdict {
+            found.clone_from(all);
+        }
+        Ok(result)
+    });
+    if let Verdict::Invalid(witness) = &mut verdict
+        && !found.is_empty()
+    {
+        anomalies::describe(witness, &found, &calls);
+    }
+    verdict
 }

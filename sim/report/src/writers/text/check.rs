@@ -168,7 +168,8 @@ fn describe_call(call: &RawCall) -> String {
 }
 
 fn anomaly(out: &mut String, found: &Anomaly, history: Option<&RawHistory>) {
-    say!(out, "\n{}:", found.kind);
+    let name = squall_judge::internal::common_name(found.kind).map(|it| format!(" {it}"));
+    say!(out, "\n{}:{}", found.kind, name.unwrap_or_default());
     found
         .steps
         .iter()
