@@ -1,4 +1,4 @@
-# Fails with --set 'isolation=read committed'.
+# Fails with --set 'isolation=read committed', and shows write skew with 'isolation=repeatable read'.
 format: 1
 name: postgresql-contention
 about: Transactions compete for two rows, without faults.
