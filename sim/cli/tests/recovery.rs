@@ -75,6 +75,19 @@ fn an_old_key_must_not_hang() {
 }
 
 #[test]
+fn data_must_be_readable_without_faults() {
+    for (mode, code, text) in [
+        ("decays", 1, "the final `read k1` never succeeded"),
+        ("lacks-a-key", 4, "a final read never succeeded"),
+    ] {
+        let project = project(&[mode], "n1", &[]);
+        let load = "workloads: [register: { clients: 2, keys: 4, think: 50ms }]\n";
+        project.scenario(2, &[load, "liveness: { within: 20s }\n"]);
+        project.expect(RUN, code, &[text]);
+    }
+}
+
+#[test]
 fn retries_do_not_hide_a_node_that_fails() {
     let project = project(&["none", "none", "read-only"], "n3", &[REGISTER, STATED]);
     project.expect(RUN, 1, &["`write` of k", " on n3 still failed"]);

@@ -13,4 +13,5 @@ pub use crate::{
     },
     symptom::{Symptom, SymptomKind, symptom_of, symptom_of_model, symptom_of_operation},
     tolerance::LOST_TOLERANCE,
+    unreadable::FAULT_FREE,
 };

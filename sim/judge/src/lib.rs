@@ -69,6 +69,7 @@ mod slack;
 mod stall;
 mod symptom;
 mod tolerance;
+mod unreadable;
 mod unwritable;
 mod verdict;
 

@@ -6,6 +6,7 @@ use crate::{
     Checker, Verdict, Witness, disk_errors::DiskErrors, lasting_errors::check_errors,
     leaderless::no_leader_hint, leadership::check_leadership, no_workload,
     readiness::check_readiness, sink::Sink, tolerance::check_tolerance,
+    unreadable::check_final_reads,
 };
 use squall_collections::{Lookup, LookupSet, internal::Collect};
 use squall_history::{
@@ -172,22 +173,6 @@ fn check_recovery(view: &View<'_>) -> Verdict {
         .unwrap_or(Verdict::Valid)
 }
 
-/// Returns `unknown` if a final read never succeeded.
-fn check_final_reads(view: &View<'_>) -> Verdict {
-    let mut last = None;
-    for (_, entry) in view.entries() {
-        match &entry.what {
-            EntryKind::Fail { op, why, .. } | EntryKind::Info { op, why } => last = Some((op, why)),
-            EntryKind::Event { event, .. } if *event == FINAL_READ_FAILED => {
-                let attempt = last.map_or(String::new(), |(op, why)| format!(" ({op}: {why})"));
-                return Verdict::Unknown(format!("a final read never succeeded{attempt}"));
-            }
-            _ => {}
-        }
-    }
-    Verdict::Valid
-}
-
 /// Finds a command that still met an outage when the time for the recovery had passed.
 fn unserved_command(view: &View<'_>, since: SimTime, within: Duration) -> Option<Verdict> {
     view.entries().find_map(|(_, entry)| match &entry.what {
@@ -284,7 +269,7 @@ fn check_replicas(
 
 /// Failure codes that mean that the service rejected one particular request. Such a failure is no
 /// evidence that the service cannot write.
-const REJECTIONS: [&str; 5] = [
+pub(crate) const REJECTIONS: [&str; 5] = [
     "invalid-argument",
     "out-of-range",
     "not-found",

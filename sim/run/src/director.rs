@@ -35,9 +35,10 @@ use crate::{
     timeouts,
 };
 use squall_effect::Party;
-use squall_history::{AvailableUntil, ClientId, EntryKind, NodeId, SimTime};
+use squall_history::{AvailableUntil, ClientId, EntryKind, FaultRef, NodeId, SimTime};
+use squall_judge::internal::{FAULT_FREE, FINAL_READ_FAILED};
 use squall_machine::{LinkProfile, SimEnv};
-use squall_scenario::ClientOptions;
+use squall_scenario::{ClientOptions, Cluster};
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 use tokio::sync::Notify;
 
@@ -314,6 +315,10 @@ impl Director {
         }
         driver.thin_after(overdue());
         self.final_reads(&driver, reads, until).await;
+        // A service that has not recovered already has a violation.
+        if driver.has_recovered() {
+            self.note_failed_reads();
+        }
         // The remaining steps take some time even if the service has recovered.
         let usual_end = || context.now() + context.plan.liveness.within / 2;
         let since = usual_end();
@@ -347,6 +352,24 @@ impl Director {
         if !self.is_probe {
             let has_stragglers = replicas == Replicas::Straggling;
             loss::try_losses(&self.interpreter, &self.pack, &driver, has_stragglers).await;
+        }
+    }
+
+    /// If a final read has failed, captures the stacks, and records whether nothing can explain that.
+    fn note_failed_reads(&self) {
+        let context = &self.context;
+        let is_failure = |it: &EntryKind| matches!(it, EntryKind::Event { event, .. } if *event == FINAL_READ_FAILED);
+        // Probe runs end their load with an idle phase, which does not touch the service.
+        let is_fault = |it: &EntryKind| matches!(it, EntryKind::Effect(it) if it.fault != FaultRef::heal() && it.fault.kind != "load-idle");
+        if context.recorder.has_recorded(is_failure) {
+            context.note_stuck();
+            if !context.recorder.has_recorded(is_fault)
+                && context.plan.cluster.network.loss == Cluster::default().network.loss
+                && context.plan.bandwidth().is_none()
+            {
+                let event = FAULT_FREE;
+                context.record(EntryKind::Event { event, node: None });
+            }
         }
     }
 

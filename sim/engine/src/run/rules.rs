@@ -38,6 +38,7 @@ fn general_rule(checker: &str, kind: &str) -> Option<&'static str> {
         ("liveness", "lasting-errors") => {
             "After the faults end, errors must return to their level without faults."
         }
+        ("liveness", "unreadable") => "Without faults, stored data must remain readable.",
         ("liveness", "unstable-leader") => "After the faults end, leadership must settle.",
         ("liveness", "lagging-replica") => "After the faults end, every replica must catch up.",
         ("liveness", "not-rejoined") => {
