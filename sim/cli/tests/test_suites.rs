@@ -169,7 +169,7 @@ fn each_rust_test_has_its_own_result() {
 #[test]
 #[ignore = "needs Go; CI runs it"]
 fn go_tests_are_found_behind_make_and_run_with_the_race_detector() {
-    let makefile = "test:\n\t@echo testing\n\tgo test -race=false -run 'Sub/good|Skip'\n\
+    let makefile = "test:\n\t@echo testing\n\tgo test -race=false -coverprofile=c.out -run 'Sub/good|Skip'\n\
         more: test\n\ttouch made $(shell touch evaluated)\n";
     let dir = project(
         &[
@@ -208,6 +208,28 @@ fn an_excused_failure_or_a_new_panic_prevents_a_pass() {
     );
     let summary = rows(&dir, "--count 150 -- ./suite lost", 4)[0]["summary"].to_string();
     assert!(summary.contains("panicked at suite.rs:7"), "{summary}");
+}
+
+#[test]
+#[ignore = "needs Cargo; CI runs it"]
+fn a_test_gets_the_variables_and_libraries_of_cargo() {
+    let manifest = "[package]\nname = 'a'\nedition = '2021'\n[lib]\npath = 'a.rs'\nproc-macro = true\n[workspace]";
+    let dir = project(
+        &[
+            ("Cargo.toml", manifest),
+            (
+                "config.toml",
+                "[env]\nAPP_MODE = 'test'\nAPI_TOKEN = 'sesame'",
+            ),
+            (
+                "a.rs",
+                r#"#[test] fn mode() { std::env::var("APP_MODE").unwrap(); std::env::var("API_TOKEN").unwrap_err(); }"#,
+            ),
+        ],
+        "mkdir .cargo; mv config.toml .cargo",
+    );
+    let found = rows(&dir, "-- cargo test --offline --target-dir target", 4);
+    assert_eq!(results(&found), "mode=single-threaded");
 }
 
 #[test]

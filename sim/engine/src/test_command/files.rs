@@ -24,7 +24,7 @@ use std::{
     fs,
     path::{Path, PathBuf},
 };
-use variables::{Shell, Variables, may_be_secret, python_of, withhold_credentials};
+use variables::{Shell, Variables, is_system, may_be_secret, python_of, withhold_credentials};
 
 pub(super) const UNDISTURBED: &str = "undisturbed";
 pub(super) const SCHEDULES: &str = "schedules";
@@ -88,7 +88,7 @@ impl TestCommand {
             // A crate's library and its binary have the same name.
             let twins = all.iter().filter(|it| it.name.starts_with(&name)).count();
             name.extend((twins > 0).then(|| format!("-{}", twins + 1)));
-            if ["make", "gmake"].contains(&whole.label()) {
+            if ["make", "gmake", "cargo"].contains(&whole.label()) {
                 withhold_credentials(&mut program, self);
             }
             let mut files = self.write_program(&program, name, &shell, reports)?;
@@ -328,7 +328,8 @@ impl TestFiles {
         let outputs = ["runs", "tests", "latest"].map(|it| reports.join(it));
         let excluded = outputs.iter().filter_map(|it| relative(it, root));
         let mut mounts = Map::new();
-        for path in &command.mounts {
+        let libraries = program.libraries.iter().filter(|it| !is_system(it));
+        for path in command.mounts.iter().chain(libraries) {
             let real = path.canonicalize().map_err(Error::io(path))?;
             if is_in_project(&real, root) {
                 continue;

@@ -1,6 +1,7 @@
 //! Finds the programs of a command. `go test` and `cargo test` run natively, with a runner that
 //! records each test binary instead of starting it.
 
+mod cargo;
 mod ctest;
 mod junit;
 mod make;
@@ -21,7 +22,7 @@ use std::{
 const RECORDER: &str = r#"set -e
 to=$(mktemp -d "${0%/*}/call.XXXXXX")
 printf '%s\0' "$(pwd -P)" "$@" >"$to/words"
-env -0 | grep -zE '^(CARGO_(MANIFEST|PKG|BIN_EXE)_|OUT_DIR=)' >"$to/env" || true
+env -0 >"$to/env"
 case $1 in *.test) cp "$1" "$to/binary" ;; esac
 "#;
 
@@ -42,6 +43,8 @@ pub(super) struct Program {
     pub(super) binary: String,
     pub(super) args: Vec<String>,
     pub(super) env: BTreeMap<String, String>,
+    /// The directories with the shared libraries that the build has provided.
+    pub(super) libraries: Vec<PathBuf>,
     /// A temporary copy of a binary that no longer exists.
     pub(super) copy: Option<PathBuf>,
     /// This Go test, built with `-race`.
@@ -133,14 +136,16 @@ pub(super) fn programs(
     };
     let mut all = match (tool, head.last().map(String::as_str)) {
         ("go", Some("test")) => go_programs(&native, rest, wanted, scratch)?,
-        ("cargo", Some("test" | "t")) => record(tool, scratch, |runner| {
-            let mut cargo = native();
-            configure_cargo(&mut cargo, rest, runner)?;
-            cargo.args(rest);
-            Ok(cargo)
-        })?,
+        ("cargo", Some("test" | "t")) => {
+            record(tool, scratch, cargo::keep_own_variables, |runner| {
+                let mut cargo = native();
+                configure_cargo(&mut cargo, rest, runner)?;
+                cargo.args(rest);
+                Ok(cargo)
+            })?
+        }
         ("cargo", Some("nextest")) if rest.first().is_some_and(|it| it == "run" || it == "r") => {
-            nextest::programs(native(), &rest[1..])?
+            nextest::programs(native(), &rest[1..], scratch)?
         }
         ("go" | "cargo", _) => {
             return Err(Error::Usage(format!(
@@ -196,7 +201,7 @@ fn go_programs(
     scratch: &Path,
 ) -> Result<Vec<Program>, Error> {
     let build = |with_race: bool| {
-        record("go", scratch, |runner| {
+        record("go", scratch, detach_from_go, |runner| {
             let mut go = go_test();
             if with_race {
                 go.args(["-race", "-vet=off"]).stderr(Stdio::piped());
@@ -226,17 +231,31 @@ fn go_programs(
     Ok(all)
 }
 
-/// Runs the command that `configure` makes from a runner, and returns the programs that it starts.
+/// Removes the shell's variables from a recorded call, and the paths into Go's temporary directory.
+fn detach_from_go(program: &mut Program) {
+    program.env.clear();
+    program.args.retain(|it| {
+        !matches!(
+            it.split_once('='),
+            Some(("-test.coverprofile" | "-test.gocoverdir", _))
+        )
+    });
+}
+
+/// Runs the command that `configure` makes from a runner, and returns the programs that it starts,
+/// after `adjust` has changed each.
 fn record(
     tool: &str,
     scratch: &Path,
+    adjust: fn(&mut Program),
     configure: impl FnOnce(&str) -> Result<Command, Error>,
 ) -> Result<Vec<Program>, Error> {
     let dir = tempfile::tempdir_in(scratch)
         .map_err(Error::io(scratch))?
         .keep();
     let output = configure(&write_script(&dir, RECORDER)?)?.output();
-    let (output, all) = (output.map_err(Error::io(Path::new(tool)))?, calls_in(&dir)?);
+    let (output, mut all) = (output.map_err(Error::io(Path::new(tool)))?, calls_in(&dir)?);
+    all.iter_mut().for_each(adjust);
     let problem = match (output.status.success(), all.is_empty()) {
         (true, false) => return Ok(all),
         (true, true) => "had no test binary to run",
@@ -294,20 +313,17 @@ fn configure_cargo(cargo: &mut Command, args: &[String], runner: &str) -> Result
     if !own.any(|arg| CARGO_TARGETS.iter().any(|it| arg.starts_with(it))) {
         cargo.arg("--tests");
     }
-    for libc in ["GNU", "MUSL"] {
-        cargo.env(
-            format!("CARGO_TARGET_X86_64_UNKNOWN_LINUX_{libc}_RUNNER"),
-            runner,
-        );
-    }
+    cargo::set_runner(cargo, runner);
     Ok(())
 }
 
 fn recorded(call: &Path) -> Result<Program, Error> {
-    let read = |name| fs::read_to_string(call.join(name)).map_err(Error::io(call));
-    let (words, env) = (read("words")?, read("env")?);
+    let words = fs::read_to_string(call.join("words")).map_err(Error::io(call))?;
+    let env = fs::read(call.join("env")).map_err(Error::io(call))?;
     let mut words = words.split_terminator('\0').map(String::from);
-    let env = env.split('\0').filter_map(|it| it.split_once('='));
+    let env = env
+        .split(|it| *it == 0)
+        .filter_map(|it| str::from_utf8(it).ok()?.split_once('='));
     Ok(Program {
         dir: words.next().unwrap_or_default().into(),
         binary: words.next().unwrap_or_default(),

@@ -49,6 +49,10 @@ const DIGITS_MAX: usize = 3;
 /// The directories of the host that every test can read.
 const SYSTEM_DIRS: [&str; 5] = ["/bin", "/lib", "/lib64", "/sbin", "/usr"];
 
+pub(super) fn is_system(path: &Path) -> bool {
+    SYSTEM_DIRS.iter().any(|it| path.starts_with(it))
+}
+
 /// Returns whether `name` matches one of `patterns`, which may start or end with `*`.
 fn is_among(name: &str, patterns: &str) -> bool {
     let name = name.to_ascii_uppercase();
@@ -73,16 +77,16 @@ pub(super) fn may_be_secret(name: &str, value: &str) -> bool {
     !is_plain && env::var(name).is_ok_and(|it| it == value)
 }
 
-/// Removes the variables of a makefile that look like credentials, so that no report stores them.
+/// Removes the variables of a makefile or of Cargo that look like credentials, so that no report
+/// stores them.
 pub(super) fn withhold_credentials(program: &mut Program, command: &TestCommand) {
     let is_secret = |name: &String, value: &mut String| {
-        !name.starts_with("CARGO_PKG_")
+        !is_among(name, "CARGO_PKG_* *_BIN_EXE_*")
             && (is_among(name, CREDENTIALS) || (value.contains("://") && value.contains('@')))
     };
     for (name, _) in program.env.extract_if(.., is_secret) {
-        let note = format!(
-            "the makefile's {name} may be a secret. If a test needs it, pass `--env {name}`"
-        );
+        let note =
+            format!("the build's {name} may be a secret. If a test needs it, pass `--env {name}`");
         program
             .notes
             .extend((!command.env.contains_key(&name)).then_some(note));
@@ -117,7 +121,7 @@ impl Shell {
             path.is_absolute()
                 && path.exists()
                 && !is_in_project(path, root)
-                && !SYSTEM_DIRS.iter().any(|it| path.starts_with(it))
+                && !is_system(path)
                 && !command
                     .mounts
                     .iter()
@@ -187,7 +191,6 @@ impl Shell {
 /// the program is compiled. The result is a bare name if pyenv has to select the version.
 pub(super) fn python_of(program: &Program) -> Option<PathBuf> {
     const NAME: &str = "python3";
-    let is_system = |path: &Path| SYSTEM_DIRS.iter().any(|it| path.starts_with(it));
     let (found, own) = (which::which(NAME).ok()?, program.dir.join(&program.binary));
     let prefix = found.parent()?.parent()?;
     let is_script = || {

@@ -1,9 +1,17 @@
 //! Finds the programs of `cargo nextest run`, through `cargo nextest list`.
 
-use super::{Program, read_json};
+use super::{
+    Program, RECORDER, calls_in,
+    cargo::{keep_own_variables, set_runner},
+    read_json, write_script,
+};
 use crate::Error;
 use serde::Deserialize;
-use std::{collections::BTreeMap, path::PathBuf, process::Command};
+use std::{
+    collections::BTreeMap,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 /// The options that only control how nextest runs tests and reports them, without and with a value.
 const RUN_FLAGS: [&str; 9] = [
@@ -33,6 +41,13 @@ const RUN_OPTIONS: [&str; 13] = [
     "--message-format-version",
 ];
 
+/// The variables that have the same value in every simulated run.
+const FIXED_VARIABLES: [(&str, &str); 3] = [
+    ("NEXTEST", "1"),
+    ("NEXTEST_RUN_ID", "00000000-0000-4000-8000-000000000000"),
+    ("NEXTEST_TEST_PHASE", "run"),
+];
+
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
 struct List {
@@ -42,7 +57,6 @@ struct List {
 #[derive(Deserialize)]
 #[serde(rename_all = "kebab-case")]
 struct Suite {
-    package_name: String,
     binary_path: String,
     cwd: PathBuf,
     testcases: BTreeMap<String, Case>,
@@ -62,7 +76,11 @@ struct Match {
 }
 
 /// `cargo` ends with the word `nextest`, and `args` follow the word `run`.
-pub(super) fn programs(mut cargo: Command, args: &[String]) -> Result<Vec<Program>, Error> {
+pub(super) fn programs(
+    mut cargo: Command,
+    args: &[String],
+    scratch: &Path,
+) -> Result<Vec<Program>, Error> {
     cargo.args(["list", "--message-format=json"]);
     let mut args = args.iter().map(String::as_str);
     while let Some(arg) = args.next() {
@@ -76,11 +94,16 @@ pub(super) fn programs(mut cargo: Command, args: &[String]) -> Result<Vec<Progra
             cargo.arg(arg);
         }
     }
+    // nextest lists the tests of a binary with the variables with which it runs them.
+    let dir = tempfile::tempdir_in(scratch).map_err(Error::io(scratch))?;
+    let runner = write_script(dir.path(), &format!("{RECORDER}exec \"$@\"\n"))?;
+    set_runner(&mut cargo, &runner);
     let list: List = read_json(cargo, "cargo nextest list")?;
-    Ok(list.rust_suites.into_values().filter_map(program).collect())
+    let (suites, calls) = (list.rust_suites.into_values(), calls_in(dir.path())?);
+    Ok(suites.filter_map(|it| program(it, &calls)).collect())
 }
 
-fn program(suite: Suite) -> Option<Program> {
+fn program(suite: Suite, calls: &[Program]) -> Option<Program> {
     let cases = &suite.testcases;
     let runs_ignored = cases
         .values()
@@ -102,17 +125,18 @@ fn program(suite: Suite) -> Option<Program> {
     } else if names.len() < cases.len() {
         args.extend(["--exact".to_string()].into_iter().chain(names));
     }
-    let env = [
-        ("CARGO_MANIFEST_DIR", suite.cwd.display().to_string()),
-        ("CARGO_PKG_NAME", suite.package_name),
-        ("NEXTEST", "1".to_string()),
-    ];
-    Some(Program {
+    let call = calls.iter().find(|it| it.binary == suite.binary_path);
+    let mut program = Program {
         dir: suite.cwd,
         binary: suite.binary_path,
         args,
-        env: env.map(|(name, value)| (name.to_string(), value)).into(),
+        env: call.map(|it| it.env.clone()).unwrap_or_default(),
         isolates_tests: true,
         ..Program::default()
-    })
+    };
+    keep_own_variables(&mut program);
+    program
+        .env
+        .extend(FIXED_VARIABLES.map(|it| (it.0.into(), it.1.into())));
+    Some(program)
 }
