@@ -5,7 +5,10 @@ pub use crate::{
     compat::hosts::named_hosts,
     early_faults::{EarlyFaults, find_early_faults},
     finding::Finding,
-    liveness::{DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE, is_rejection},
+    liveness::{
+        DELIVERED_LATE, FINAL_READ_FAILED, OVERLOADED, RECOVERED_LATE, is_rejection,
+        unreadable::FAULT_FREE,
+    },
     no_panic::{NO_PANIC, finding_of, findings, program_findings, row_of, rows, rule_of},
     sink::Sink,
     stall::{
@@ -13,5 +16,4 @@ pub use crate::{
     },
     symptom::{Symptom, SymptomKind, symptom_of, symptom_of_model, symptom_of_operation},
     tolerance::LOST_TOLERANCE,
-    unreadable::FAULT_FREE,
 };

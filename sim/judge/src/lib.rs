@@ -69,7 +69,6 @@ mod slack;
 mod stall;
 mod symptom;
 mod tolerance;
-mod unreadable;
 mod unwritable;
 mod verdict;
 

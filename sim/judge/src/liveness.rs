@@ -2,11 +2,12 @@
 //! an operation successfully, a write succeeds, leadership settles, every running replica is ready
 //! and catches up, and errors return to their level without faults.
 
+pub(crate) mod unreadable;
+
 use crate::{
     Checker, Verdict, Witness, disk_errors::DiskErrors, lasting_errors::check_errors,
     leaderless::no_leader_hint, leadership::check_leadership, no_workload,
     readiness::check_readiness, sink::Sink, tolerance::check_tolerance,
-    unreadable::check_final_reads,
 };
 use squall_collections::{Lookup, LookupSet, internal::Collect};
 use squall_history::{
@@ -161,7 +162,7 @@ fn check_recovery(view: &View<'_>) -> Verdict {
     // Of equally bad verdicts, this selects the last.
     let all = [
         check_tolerance(view),
-        check_final_reads(view),
+        unreadable::check_final_reads(view),
         writes,
         check_errors(view, healed),
         check_readiness(view),
@@ -269,7 +270,7 @@ fn check_replicas(
 
 /// Failure codes that mean that the service rejected one particular request. Such a failure is no
 /// evidence that the service cannot write.
-pub(crate) const REJECTIONS: [&str; 5] = [
+const REJECTIONS: [&str; 5] = [
     "invalid-argument",
     "out-of-range",
     "not-found",

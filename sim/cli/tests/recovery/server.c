@@ -55,7 +55,7 @@ int main(int argc, char **argv) {
         if ((AGAIN("tenth") || IS("always-tenth")) && requests % 10 == 0) status = 500;
         else if ((AGAIN("read-only") || IS("follower")) && is_write) status = 503;
         else if (IS("second-read-only") && restarted == 1 && is_write) status = 503;
-        else if (IS("lacks-a-key") && is_old) status = 500;
+        else if (IS("lacks-a-key") && !strcmp(key, "k4")) status = 500;
         else if (IS("promoted") && !restarted && is_write) status = 503;
         else if (AGAIN("warms-up") && age < 40 && requests % 3 == 0) status = 503;
         else if ((AGAIN("old-read-only") || IS("always-read-only")) && is_old && is_write) status = 500;

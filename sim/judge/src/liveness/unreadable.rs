@@ -1,9 +1,7 @@
 //! The rule of `liveness` for a final read that never succeeds.
 
-use crate::{
-    Verdict, Witness,
-    liveness::{FINAL_READ_FAILED, REJECTIONS},
-};
+use super::{FINAL_READ_FAILED, REJECTIONS};
+use crate::{Verdict, Witness};
 use squall_history::{CompletedOp, EntryKind, Event, EventKind, View, internal::Access};
 
 /// The event recorded after a failed final read if nothing has disturbed the service or its network.
