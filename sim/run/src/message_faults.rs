@@ -8,8 +8,7 @@ use squall_history::{
 use squall_machine::{HostId, internal::SentMessage};
 use squall_scenario::{
     Plan,
-    faults::{self, Requirement},
-    internal::{MessageAction, MessageRule},
+    internal::{MessageAction, MessageRule, selects_messages},
 };
 use squall_wire::internal::{Fate, Treatment};
 use std::{
@@ -27,7 +26,7 @@ pub(crate) const MESSAGE_MATCHED: Event = Event::custom(&EventKind {
 /// Returns whether a fault of the plan selects messages, or waits for one.
 pub(crate) fn needs_messages(plan: &Plan) -> bool {
     plan.faults.iter().any(|it| {
-        faults::find(it.fault.kind()).is_some_and(|kind| kind.requires(Requirement::Messages))
+        selects_messages(&*it.fault)
             || it
                 .when
                 .call_filter()

@@ -17,6 +17,7 @@ pub mod need {
     pub use crate::faults::need::{KILL, LOAD, OUTAGE, POWER_LOSS, RESET, STALL, STOP};
 }
 
+pub use crate::faults::message::selects_messages;
 pub use crate::faults::message_rule::{MessageAction, MessageRule};
 pub use crate::model::{Aim, CANDIDATES_PER_RUN, Capacity, FAULTS_EXTENDED, NODES_MAX, WhatIf};
 pub use crate::model::{LIST_TESTS, PlannedWarmUp, WARM_UP_CLIENT, WARMED_UP, after_warm_up};

@@ -9,7 +9,9 @@ use squall_history::{
     Event, LostOperation, NodeId,
     calls::{CallFilter, CallPoint, Callers, FileCall, Period, Side, site_pattern},
 };
-use squall_scenario::{Plan, PlannedStart, Span, Trigger, When, faults::Family};
+use squall_scenario::{
+    Plan, PlannedStart, Span, Trigger, When, faults::Family, internal::selects_messages,
+};
 use std::time::Duration;
 
 /// The longest pause between two faults that keep their distance.
@@ -60,14 +62,17 @@ pub(super) fn proposals(
     survey: &Survey,
     lost: &[LostOperation],
 ) -> Vec<Plan> {
-    let (index, _) = group[0];
+    let (index, start) = group[0];
     let fault = &plan.planned_faults()[index];
     let Some((at, node)) = survey.effects.get(&fault.id).copied() else {
         return vec![];
     };
     let before = Before {
         survey,
-        at,
+        at: match selects_messages(&*plan.faults[index].fault) {
+            true => start,
+            false => at,
+        },
         names_node: plan.nodes() > 1,
     };
     let (is_crash, mut anchors) = (is_crash(&plan.faults[index]), Vec::new());
@@ -209,5 +214,36 @@ impl Before<'_> {
         };
         let step = last(&self.survey.events).filter(|it| it.delay <= 2 * GAP_MAX);
         step.into_iter().chain(last(&writes)).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_scenario::{plan, testing::parse};
+
+    #[test]
+    fn a_fault_on_messages_is_anchored_before_the_messages_that_it_skips() {
+        let source = "
+format: 1
+name: skip
+workloads: [notes: {}]
+duration: 9s
+faults: [{ id: drop, at: 2s, message: { drop: { skip: 2, for: 5s } } }]
+";
+        let (plan, seconds) = (
+            plan(&parse("skip", source).unwrap(), 1),
+            Duration::from_secs,
+        );
+        let survey = Survey {
+            writes: [1, 3, 4].map(seconds).into(),
+            effects: [("drop".into(), (seconds(6), None))].into(),
+            ..Survey::default()
+        };
+        let anchored = proposals(&plan, &groups(&plan)[0], &survey, &[]);
+        let When::On(trigger) = anchored[0].faults[0].when else {
+            panic!("the fault has no trigger");
+        };
+        assert_eq!((trigger.count, trigger.after), (1, Span::fixed(seconds(1))));
     }
 }

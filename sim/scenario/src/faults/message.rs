@@ -75,6 +75,12 @@ arguments! {
     }
 }
 
+/// Returns whether `fault` selects messages. Its first effect is then its first match, which can
+/// be much later than its start.
+pub fn selects_messages(fault: &dyn super::Fault) -> bool {
+    super::find(fault.kind()).is_some_and(|kind| kind.requires(Requirement::Messages))
+}
+
 impl Selector {
     /// Draws a selection of the messages that `target` sends or receives.
     fn draw(

@@ -20,7 +20,7 @@ mod links;
 mod load;
 pub(crate) mod long_fault;
 mod members;
-mod message;
+pub(crate) mod message;
 pub(crate) mod message_rule;
 pub(crate) mod need;
 mod partition;

@@ -3,6 +3,7 @@
 
 use super::oracle::FailingRun;
 use crate::{
+    faults::message::selects_messages,
     model::{Scenario, ScheduledFault, When, after_warm_up},
     plan::Plan,
 };
@@ -254,8 +255,12 @@ fn recorded_firings(plan: &Plan, run: &FailingRun) -> Option<BTreeMap<usize, Vec
                 && effect.change != EffectChange::Boot
         };
         if firings.last().is_none_or(is_over) {
+            let fault = &plan.faults[index];
             firings.push(Firing {
-                at,
+                at: match fault.when {
+                    When::At(start) if selects_messages(&*fault.fault) => start,
+                    _ => at,
+                },
                 hosts: vec![],
                 leader: leader.or(leader_before),
                 severity: 0.0,

@@ -307,3 +307,10 @@ fn faults_follow_renumbered_clients_and_nodes() {
     let clients = [2, 3].map(|id| Party::Client(ClientId(id)));
     assert_eq!(targets, [clients, [node(1), node(3)]]);
 }
+
+#[test]
+fn a_fault_on_messages_fires_at_its_start_and_not_at_its_first_match() {
+    let plan = large("  - { id: link, at: 7s, message: { drop: { skip: 50, for: 3s } } }");
+    let evidence = Evidence::new(&plan, &chain_run());
+    assert_eq!(evidence.suspects[0].firings[0].at, Duration::from_secs(7));
+}
