@@ -376,6 +376,17 @@ fn one_stream_watches_keys_of_several_groups() {
                 notified.insert(progress.watch_id);
             }
             assert_eq!(notified, ids);
+            // Responses follow the order of the requests, whichever groups serve them.
+            for (i, watch_id) in ids.into_iter().enumerate() {
+                send(RequestUnion::CancelRequest(WatchCancelRequest { watch_id }));
+                create(&format!("{i}/"), &format!("{i}0"));
+                create("0", "9");
+                let responses = [next().await, next().await, next().await];
+                assert_eq!(
+                    responses.map(|it| (it.created, it.canceled)),
+                    [(false, true), (true, false), (true, true)]
+                );
+            }
         })
         .await;
     });

@@ -1,4 +1,4 @@
-//! The built-in cluster completes large transfers on slow links, and keeps its leaders meanwhile.
+//! The built-in cluster elects leaders and completes large transfers on slow links.
 
 use squall_etcd::Etcd;
 use squall_history::{Entry, EntryKind, Event, SimTime};
@@ -120,4 +120,43 @@ faults:
     let history = valid_history(source, 1);
     assert_eq!(count(&history, Event::ShardMoved, 10..27), 1);
     assert_eq!(count(&history, Event::ElectionStarted, 7..27), 0);
+}
+
+#[test]
+fn members_connect_over_a_round_trip_that_exceeds_the_election_timeout() {
+    let source = "
+format: 1
+name: far
+cluster: { nodes: 3, election_timeout: 1s..2s, eager_elections: true }
+clients: { timeout: 7s }
+workloads:
+  - register: { clients: 1, think: 500ms, mix: { put: 1 } }
+duration: 12s
+faults:
+  - { at: 3s, delay: { target: all, by: 600ms, for: 9s } }
+  - { at: 3s, kill: { target: all, restart_after: 100ms } }
+liveness: { within: 30s }
+";
+    let history = valid_history(source, 1);
+    assert_eq!(count(&history, Event::LeaderChanged, 3..12), 1);
+}
+
+#[test]
+fn the_target_of_a_transfer_has_a_whole_election_timeout() {
+    let source = "
+format: 1
+name: transfer
+cluster: { nodes: 3, election_timeout: 1s..2s, eager_elections: true }
+workloads:
+  - register: { clients: 1, think: 500ms }
+duration: 6s
+faults:
+  - { at: 3s, message: { delay: { request: TransferLeader, by: 900ms, for: 1s } } }
+  - { at: 3s, transfer-leader: {} }
+";
+    let history = valid_history(source, 1);
+    let arrival = SimTime(0) + Duration::from_millis(3900);
+    let (before, after) = history.split_at(history.partition_point(|it| it.t < arrival));
+    assert_eq!(count(before, Event::ElectionStarted, 3..6), 0);
+    assert_eq!(count(after, Event::LeaderChanged, 3..6), 1);
 }
