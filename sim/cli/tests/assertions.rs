@@ -147,7 +147,8 @@ fn merged_shards_list_what_no_run_reached() {
             &["2 of 3 evaluated"],
         );
     }
-    assert_eq!(project.read("records.jsonl").matches("rare").count(), 2);
+    let records = project.read("records.jsonl");
+    assert_eq!(records.lines().filter(|it| it.contains("rare")).count(), 2);
     for (format, part) in [
         ("text", "never reached: \"<b>\\u001b[1m\" at node.sh:7"),
         (
