@@ -62,15 +62,7 @@ fn should_succeed(read: &CompletedOp, ops: &[CompletedOp]) -> bool {
         Access::Members(all) => !all.is_empty(),
         other => matches!(other, Access::Read(Some(_)) | Access::Count(1..)),
     };
-    let is_readable = |key: &&str| {
-        let deletes =
-            |op: &CompletedOp| op.ask.accesses_to(key, None).contains(&Access::Write(None));
-        served().any(|op| op.ask.named_keys().contains(key))
-            && (!ops.iter().any(deletes)
-                || similar()
-                    .flat_map(accesses)
-                    .any(|it| it == Access::Read(None)))
-    };
+    let is_known = |key: &&str| served().any(|op| op.ask.named_keys().contains(key));
     let keys = read.ask.named_keys();
     // A dequeue may block by design once its queue is empty.
     if read.ask.may_write() {
@@ -78,6 +70,8 @@ fn should_succeed(read: &CompletedOp, ops: &[CompletedOp]) -> bool {
     } else if keys.is_empty() || similar().flat_map(accesses).next().is_none() {
         served().any(|op| op.ask == read.ask)
     } else {
-        similar().flat_map(accesses).any(is_data) && keys.iter().all(is_readable)
+        // Any key may be absent: deleted, evicted, or named only by a rejected write.
+        let has_read = |data| similar().flat_map(accesses).any(|it| is_data(it) == data);
+        has_read(true) && has_read(false) && keys.iter().all(is_known)
     }
 }
