@@ -22,7 +22,7 @@ use std::{
 const RECORDER: &str = r#"set -e
 to=$(mktemp -d "${0%/*}/call.XXXXXX")
 printf '%s\0' "$(pwd -P)" "$@" >"$to/words"
-env -0 >"$to/env"
+cat /proc/$$/environ >"$to/env"
 case $1 in *.test) cp "$1" "$to/binary" ;; esac
 "#;
 

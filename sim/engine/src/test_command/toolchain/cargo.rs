@@ -10,15 +10,19 @@ const LIBRARY_PATH: &str = "LD_LIBRARY_PATH";
 const PACKAGE: [&str; 4] = ["CARGO_BIN_EXE_", "CARGO_MANIFEST_", "CARGO_PKG_", "OUT_DIR"];
 
 /// The variables that describe the host or the recording shell, and the beginnings of further ones.
-const HOST: [&str; 9] = [
+const HOST: [&str; 13] = [
     "CARGO",
     "CARGO_HOME",
     "CARGO_MAKEFLAGS",
+    "HOME",
     "OLDPWD",
     "PATH",
     "PWD",
     "RUST_RECURSION_COUNT",
     "SHLVL",
+    "TEMP",
+    "TMP",
+    "TMPDIR",
     "_",
 ];
 const HOST_PREFIXES: [&str; 4] = [
@@ -44,8 +48,10 @@ pub(super) fn keep_own_variables(program: &mut Program) {
     program.env.retain(|name, value| {
         let starts_with = |all: &[&str]| all.iter().any(|it| name.starts_with(it));
         let is_inherited = env::var(name).is_ok_and(|it| it == *value);
-        starts_with(&PACKAGE)
-            || !(is_inherited || HOST.contains(&name.as_str()) || starts_with(&HOST_PREFIXES))
+        let is_of_host = HOST.contains(&name.as_str())
+            || starts_with(&HOST_PREFIXES)
+            || name.to_ascii_uppercase().ends_with("_PROXY");
+        starts_with(&PACKAGE) || !(is_inherited || is_of_host)
     });
     keep_libraries(program, &search_path);
 }
@@ -71,7 +77,12 @@ fn keep_libraries(program: &mut Program, search_path: &str) {
     if !needed.is_empty() {
         let kept = search_path
             .split(':')
-            .filter(|it| needed.contains(it) || is_inherited(it));
+            .filter(|it| needed.contains(it) || is_inherited(it))
+            // A directory is mounted only at its real path.
+            .map(|it| match fs::canonicalize(it) {
+                Ok(real) if needed.contains(&it) => real.display().to_string(),
+                _ => it.to_string(),
+            });
         program
             .env
             .insert(LIBRARY_PATH.to_string(), Vec::from_iter(kept).join(":"));
@@ -95,6 +106,8 @@ mod tests {
             let added = [
                 ("APP_MODE", "added"),
                 ("RUSTUP_HOME", "/added"),
+                ("TMPDIR", "/added"),
+                ("http_proxy", "added"),
                 (LIBRARY_PATH, &search_path),
             ];
             program.env.extend(env::vars());
