@@ -169,7 +169,7 @@ impl Report {
 
     fn push_text(&mut self, line: &str) {
         let (all, tally) = (&mut self.results, &mut self.tally);
-        let ran = tally.ran;
+        let (ran, had_tap_passed) = (tally.ran, self.tap.stream.has_passed());
         self.go.push(line, &mut all[Format::Go as usize], tally);
         self.libtest
             .push(line, &mut all[Format::Libtest as usize], tally);
@@ -183,6 +183,8 @@ impl Report {
         // totals are comments in its own TAP.
         if tally.ran > ran && !line.starts_with('#') {
             self.tap.stream = tap::Stream::default();
+            self.summaries.ends_with_failure = false;
+        } else if !had_tap_passed && self.tap.stream.has_passed() {
             self.summaries.ends_with_failure = false;
         }
     }

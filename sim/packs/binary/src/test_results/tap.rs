@@ -34,6 +34,10 @@ impl Stream {
                 .map_or(self.has_version, |it| self.results < it)
     }
 
+    pub(super) fn has_passed(&self) -> bool {
+        self.results > 0 && self.planned == Some(self.results) && !self.has_failed()
+    }
+
     /// It takes two kinds of line to show a failure, because any program may print one of them.
     pub(super) fn has_failed(&self) -> bool {
         let kinds = [

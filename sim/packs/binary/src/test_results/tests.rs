@@ -297,6 +297,8 @@ fn programs_and_commands_agree_on_the_result_of_a_runner() {
             true,
         ),
         ("Tests run: 2,  Failures: 1", true),
+        ("Tests run: 2,  Failures: 1|ok 1|1..1", false),
+        ("ok 1|1..1|Tests run: 2,  Failures: 1", true),
         ("[  1 tests successful  ]|[  1 tests failed  ]", true),
         ("[  1 tests successful  ]|[  0 tests failed  ]", false),
         ("50% tests passed, 1 tests failed out of 2", true),
