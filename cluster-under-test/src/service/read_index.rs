@@ -88,7 +88,7 @@ impl<E: Env> Replica<E> {
         quorum.confirmed.insert(self.id);
         quorum.confirmed.extend(
             requester
-                .filter(|requester| requester.promised <= term)
+                .filter(|requester| requester.promised <= term && !E::bug(Bug::StaleContact))
                 .map(|requester| requester.member),
         );
         others.retain(|(id, _)| !quorum.confirmed.contains(id));
@@ -155,7 +155,11 @@ impl<E: Env> Replica<E> {
         };
         let (mut in_flight, mut pending, mut failed) =
             (FuturesUnordered::new(), BTreeSet::new(), vec![]);
-        let mut to_send = quorum.missing();
+        // The planted bug imitates openraft, which asks every voter for every read.
+        let mut to_send = match E::bug(Bug::StaleContact) {
+            true => usize::MAX,
+            false => quorum.missing(),
+        };
         let mut retry_timer = E::sleep(self.election_timeout / 16);
         loop {
             for member in remaining.drain(..to_send.min(remaining.len())) {
