@@ -3,7 +3,7 @@ format: 1
 name: damaged-length-and-end-mark
 about: Bit flips in the length of a log record looked like a torn write, so a node restarted without its synced vote.
 seed: "235115229565"
-world_seed: 2530873706233539694
+world_seed: 5
 cluster: { nodes: 3, network: { latency: 10ms..30ms } }
 workloads:
   - { script: { clients: 1, ops: [{ client: 1, at: 43ms, put: { key: "{t1}kv/2", value: v1 } }] } }

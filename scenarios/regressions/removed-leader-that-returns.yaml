@@ -1,36 +1,40 @@
 # A leader applied its own removal and restarted before it exited, so it never learned of the removal.
 # It then led a data group, which never added the next member.
+# The lost messages leave group 0 without a leader until the removed node has won the other groups.
 format: 1
 name: removed-leader-that-returns
-about: A removed leader restarts with its old data, and a learner joins afterwards.
-seed: "7"
-world_seed: 1697286515633662263
-cluster: { nodes: 3, pre_vote: false, snapshot_every: 20, shards: 2, disk: { sync: 1ms..20ms } }
+about: A removed leader restarts with its old data while a learner joins.
+seed: "9"
+world_seed: 4370260408859005641
+cluster: { nodes: 3, snapshot_every: 20, shards: 3 }
 workloads:
-  - { shard: { clients: 3, think: 20ms, seed: 1071537932509595211 } }
+  - { shard: { clients: 2, think: 100ms, seed: 7461160508736359481 } }
 duration: 6s
 faults:
-  - id: partition-1
-    as: side
-    when: { event: membership-proposed, after: 448us }
-    repeat: 2
-    partition: { groups: [[subject, { other: 1 }]], for: 1394.678ms }
-  - id: kill-1
-    when: { event: snapshot-installed }
-    kill: { target: subject, power_loss: true, restart_after: 100ms }
-  - id: replace-1
-    at: 1000.89ms
-    replace: { target: n3, return_after: 439.15ms }
-  - id: snapshot-1
-    at: 1586.916ms
-    snapshot: { target: n3 }
-  - id: shrink-1
-    at: 1676.625ms
-    shrink: { target: leader, return_after: 976.607ms }
   - id: grow-1
-    at: 2071.401ms
+    at: 985ms
     grow: { learner: true }
-  - id: snapshot-2
-    at: 3145.058ms
-    snapshot: { target: leader }
+  - id: message-drop-1
+    at: 1s
+    message: { drop: { request: TransferLeader, for: 1s } }
+  - id: message-drop-2
+    at: 1s
+    message: { drop: { request: PreVote, from: followers, for: 2.5s } }
+  - id: shrink-1
+    as: old
+    at: 1s
+    shrink: { target: leader, return_after: 450ms }
+  - id: snapshot-1
+    at: 1.2s
+    snapshot: { target: { as: old } }
+  - id: kill-1
+    at: 1.4s
+    kill: { target: [n1, n2, n3], restart_after: 50ms }
 liveness: { within: 20s }
+regression:
+  attempts: 5
+  violation: liveness/lagging-replica
+  failed: 19
+  timings: 20
+  faults: [grow-1, message-drop-1, message-drop-2, snapshot-1, kill-1]
+  after_startup: true

@@ -3,39 +3,41 @@
 # docs/findings/openraft-truncate-before-snapshot.
 format: 1
 name: truncated-before-snapshot
-seed: "200"
-world_seed: 3
-cluster:
-  nodes: 3
-  heartbeat: 100ms
-  election_timeout: 300ms..600ms
-  snapshot_every: 10
-  network: { latency: 1ms..8ms }
-  disk: { sync: 2ms }
+about: A replaced leader with a long uncommitted log loses power while it installs a snapshot.
+seed: "13"
+world_seed: 3602088349785984597
+cluster: { nodes: 3, eager_elections: true, snapshot_every: 10 }
 workloads:
-  - { kv: { clients: 30, keys: 4, think: 1ms..300ms, mix: { put: 1 }, seed: 9164434812270140324 } }
-duration: 9s
+  - { kv: { clients: 9, keys: 4, think: 200ms..600ms, mix: { get: 1, put: 8 }, seed: 8612678713815127458 } }
+clients: { timeout: 100ms }
+duration: 4s
 faults:
-  - id: partition-2
-    at: 4786.651ms
-    partition: { isolate: leader, direction: from, for: 1322.837ms }
-  - id: failpoint-3
-    at: 5561.36ms
+  - id: message-hold-1
+    as: old
+    at: 1s
+    message: { hold: { response: Append, to: leader, for: 2.5s } }
+  - id: load-spike-1
+    at: 1s
+    load: { spike: { times: 20, for: 700ms } }
+  - id: message-drop-1
+    at: 1.1s
+    message: { drop: { request: Append, from: { as: old }, for: 2s } }
+  - id: partition-1
+    at: 1.7s
+    partition: { isolate: { as: old }, for: 1202.907ms }
+  - id: failpoint-1
+    at: 2s
     failpoint:
       point: during-snapshot-install
-      target: [n1, n2, n3]
+      target: { as: old }
       action: power-loss
-      for: 1.5s
-      restart_after: 300ms
-  - id: failpoint-4
-    at: 7254.066ms
-    failpoint:
-      point: during-snapshot-install
-      target: [n1, n2, n3]
-      action: power-loss
-      for: 1.5s
-      restart_after: 300ms
-  - id: partition-3
-    at: 7420.693ms
-    partition: { isolate: leader, for: 953.986ms }
-liveness: { heal: all, within: 15s }
+      for: 2s
+      restart_after: 100ms
+liveness: { within: 20s }
+regression:
+  attempts: 5
+  violation: raft/committed-lost
+  failed: 16
+  timings: 20
+  faults: [message-hold-1, load-spike-1, message-drop-1, partition-1, failpoint-1]
+  after_startup: true
