@@ -77,11 +77,11 @@ fn an_old_key_must_not_hang() {
 #[test]
 fn data_must_be_readable_without_faults() {
     for (mode, code, text) in [
-        ("decays", 1, "the final `read k1` never succeeded"),
+        ("decays", 1, "the final `read k4` never succeeded"),
         ("lacks-a-key", 4, "a final read never succeeded"),
     ] {
         let project = project(&[mode], "n1", &[]);
-        let load = "workloads: [register: { clients: 2, keys: 4, think: 50ms }]\n";
+        let load = "workloads: [register: { clients: 2, keys: 4, think: 50ms, mix: { read: 4, write: 1 } }]\n";
         project.scenario(2, &[load, "liveness: { within: 20s }\n"]);
         project.expect(RUN, code, &[text]);
     }

@@ -51,7 +51,7 @@ int main(int argc, char **argv) {
         sscanf(request, "%7s /%31[^= ]=%31s", method, key, value);
         int is_write = !strcmp(method, "PUT"), is_old = !strcmp(key, "k1"), age = time(NULL) - start;
         if (AGAIN("old-hangs") && is_old && !is_write) continue;
-        if (IS("decays") && is_old && !is_write && age > 1) continue;
+        if (IS("decays") && !strcmp(key, "k4") && !is_write && age > 1) continue;
         if ((AGAIN("tenth") || IS("always-tenth")) && requests % 10 == 0) status = 500;
         else if ((AGAIN("read-only") || IS("follower")) && is_write) status = 503;
         else if (IS("second-read-only") && restarted == 1 && is_write) status = 503;
