@@ -51,6 +51,26 @@ fn a_lost_reply_is_not_excused_by_refusing_the_only_retry() {
 }
 
 #[test]
+#[ignore = "slow; CI runs it"]
+fn an_outage_may_cut_off_the_rest_of_a_response_in_an_unknown_protocol() {
+    let project = Project::new("");
+    project.compile(include_str!("two_parts.c"));
+    let drop = "{ at: 1s, message: { drop: { response: any, count: 1, for: 400ms } } }";
+    for fault in [drop, RESET, RESTART] {
+        set_up(&project, "good", fault, "sleep 0.85; s", ("", ""));
+        project.expect(RUN, 0, &["1 unknown"]);
+    }
+    set_up(
+        &project,
+        "good",
+        drop,
+        "sleep 0.85; s || { s; false; }",
+        ("", ""),
+    );
+    project.expect(RUN, UNKNOWN, &["protocol"]);
+}
+
+#[test]
 fn a_lost_write_is_reported_with_its_experiments() {
     let project = project();
     let script = retrying(&format!("{READ_BACK} || ! echo timeout"));

@@ -78,6 +78,16 @@ impl Observed {
         periods.filter(|it| it.is_outage())
     }
 
+    /// Returns whether the test did more from `time` on than find that a connection was lost.
+    fn has_request_since(&self, time: SimTime) -> bool {
+        let is_only_lost = |it: &Period| {
+            it.is_outage()
+                && (it.signs.iter()).all(|it| it.reply == Reply::Lost && it.from == it.until)
+        };
+        let mut periods = self.record.iter().flat_map(|it| &it.periods);
+        periods.any(|it| it.last >= time && !is_only_lost(it))
+    }
+
     fn has_outage_after_thaw(&self) -> bool {
         (self.outcome.thawed).is_some_and(|thawed| self.outages().any(|it| it.until >= thawed))
     }
@@ -397,6 +407,52 @@ impl<'i, 'l> Inquiry<'i, 'l> {
         self.observe(variation, moment, trial)
     }
 
+    /// Returns whether the freeze at `moment` began within a response that the test needs. The end of
+    /// an unclassified response is unknown, and the freeze alone lets its rest arrive.
+    fn needs_rest_of_response(
+        &mut self,
+        moment: &Moment<'_>,
+        hidden: &Observed,
+        twin: &Observed,
+        thaw: SimTime,
+    ) -> Result<bool, Halt> {
+        let spans_freeze =
+            |it: &Period| it.is_unclassified && it.from <= moment.at && it.until >= thaw;
+        if moment.next != Next::Outage
+            || !(twin.record.iter()).any(|it| it.periods.iter().any(spans_freeze))
+        {
+            return Ok(false);
+        }
+        // The rest can arrive together with the last part that the test read. That part must still
+        // arrive if the test went on to use the recovered service.
+        let from = match hidden.has_request_since(thaw) {
+            true => moment.at + 2 * LEAD,
+            false => moment.at,
+        };
+        let cut = Cut {
+            node: None,
+            from,
+            until: thaw - LEAD,
+            kind: CutKind::Silence,
+            loses_reply: false,
+            port: None,
+        };
+        let trial = Trial {
+            faults_end: Some(moment.spared),
+            freeze: Some(Freeze {
+                at: moment.at,
+                until: Some(thaw),
+                resets: true,
+            }),
+            cuts: vec![cut],
+            ..Trial::default()
+        };
+        Ok(self
+            .observe(Variation::LostReply, moment, trial)?
+            .has_failed
+            == Some(true))
+    }
+
     fn without_fault(&mut self, moment: &Moment<'_>) -> Result<Observed, Halt> {
         self.without_fault_but(Variation::NoFault, moment, Vec::new())
     }
@@ -501,6 +557,14 @@ impl<'i, 'l> Inquiry<'i, 'l> {
             return Ok(Cause::Freeze);
         } else if self.case.is_due_to_restart()? {
             return Ok(Cause::Decided(Ruling::Restart));
+        } else if is_unserved && self.needs_rest_of_response(moment, &hidden, &twin, thaw)? {
+            // A test that continues may have repeated a request that had already taken effect.
+            let rest = moment.period.until..self.case.test.ended.unwrap_or(SimTime::MAX);
+            let continues = |it: &Period| !it.is_outage() && rest.contains(&it.from);
+            return Ok(match self.case.execution.periods.iter().any(continues) {
+                true => Cause::Decided(self.unclear(Doubt::UnknownProtocol)),
+                false => Cause::Freeze,
+            });
         }
         let thaw = thaw
             + if is_unserved {
