@@ -1,4 +1,4 @@
-# A leader misses the responses to entries that its followers go on to commit. It is then cut off, and
+# A leader misses the responses to entries that its followers later commit. It is then cut off, and
 # collects more entries than its successor, whose snapshot therefore ends inside that tail.
 format: 1
 name: swarm-long-tail

@@ -155,7 +155,7 @@ impl<E: Env> Replica<E> {
         };
         let (mut in_flight, mut pending, mut failed) =
             (FuturesUnordered::new(), BTreeSet::new(), vec![]);
-        // The planted bug imitates openraft, which asks every voter for every read.
+        // The planted bug imitates openraft, which queries every voter for every read.
         let mut to_send = match E::bug(Bug::StaleContact) {
             true => usize::MAX,
             false => quorum.missing(),
