@@ -65,6 +65,7 @@ mod preemption;
 mod printed_commands;
 mod probes;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod process_ids;
 mod process_trees;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod project;

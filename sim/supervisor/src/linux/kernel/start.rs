@@ -22,7 +22,7 @@ use crate::{
         end::End,
         fs::{FileSystem, Locks, Outside},
         objects::{Device, Edges, FileTable, Network, Object, Pipe, SignalBoard, TimerFds},
-        tracee::{Cpu, Launch, PROCESS_ID, TracedThread, check_cpu_level, sdk_environment},
+        tracee::{Cpu, Launch, TracedThread, check_cpu_level, sdk_environment},
     },
     program::{CommandRequest, DATA_DIR, OutputFn, OutputStream, Program},
     script::SCRIPT_PATH,
@@ -184,12 +184,13 @@ impl Kernel {
         let mut fs = FileSystem::new(&disk, outside).map_err(|it| cannot_mount(program, it))?;
         let (mut first, main) = launch(program, &mut fs, random, is_test)?;
         let settings = first_settings(program, &first, program.cpus);
-        let init = Init::of(&program.container);
+        let init = Init::of(&program.container, &process, streams.earlier_programs);
         let (pid, parent) = init.first_and_parent();
         first.signals.harmless = if pid == INIT { u64::MAX } else { 0 };
         let mut kernel = Kernel {
             processes: BTreeMap::from([(pid, first)]),
             family: BTreeMap::from([(pid, Member::new(parent, pid, pid))]),
+            last_thread_id: init.last_id(),
             init,
             host_name: (program.container.host_name.clone()).unwrap_or_else(|| process.host_name()),
             killed: VecDeque::new(),
@@ -197,7 +198,6 @@ impl Kernel {
             pid,
             threads: vec![Thread::new(pid, pid, main, settings)],
             current: 0,
-            last_thread_id: PROCESS_ID,
             cpus: program.cpus,
             cpu: Cpu::of(program),
             clock,

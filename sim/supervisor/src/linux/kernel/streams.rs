@@ -5,7 +5,7 @@ use squall_machine::Process;
 
 pub(super) struct Streams {
     /// The number of programs that the machine's process started before this one.
-    earlier_programs: u32,
+    pub(super) earlier_programs: u32,
     /// The machine's seed at the last check.
     seed: u64,
 }

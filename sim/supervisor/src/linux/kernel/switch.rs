@@ -61,7 +61,7 @@ impl Kernel {
             None if id == INIT => {
                 let credentials = match &self.init {
                     Init::Forwarder(credentials) => credentials.clone(),
-                    Init::Manager | Init::Program => Credentials::default(),
+                    Init::Manager { .. } | Init::Program => Credentials::default(),
                 };
                 Some(Settings::first("init", self.cpus, credentials))
             }

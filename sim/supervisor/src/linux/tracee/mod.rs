@@ -53,9 +53,5 @@ pub(crate) use thread::{CRASH_SIGNALS, TracedThread};
 pub(crate) use tracer::{prepare_clone, prepare_template, prepare_thread, reclaim_core};
 pub(crate) use watchdog::{LoopEvidence, Watchdog};
 
-/// The id of a program's first process, unless that is 1. The ids of later threads and processes
-/// count up from it.
-pub(crate) const PROCESS_ID: u32 = 100;
-
 /// The lowest signal of which several instances can be pending.
 pub(crate) const FIRST_REALTIME_SIGNAL: i32 = 32;
