@@ -89,6 +89,7 @@ mod targets;
 mod test_command;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod test_environment;
+mod test_nesting;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod test_suites;
 mod tidy;

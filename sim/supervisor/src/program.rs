@@ -232,6 +232,12 @@ pub enum ProcessEvent<'a> {
         /// True if the stack shows a failed comparison, a bad index or an arithmetic error.
         is_failed_check: bool,
     },
+    /// The next bytes of the program's output are from this process, and the previous ones were not.
+    #[doc(hidden)]
+    Prints {
+        /// True if it is the program's first process.
+        is_first: bool,
+    },
     /// A thread of the process has ended after catching a Rust panic.
     #[doc(hidden)]
     PanicCaught,

@@ -51,6 +51,7 @@ mod start_order;
 mod startup;
 mod stuck;
 mod test_environment;
+mod test_nesting;
 mod test_output;
 mod test_program;
 mod test_results;

@@ -8,6 +8,7 @@ use crate::{
     incidents::Monitor,
     output::{generalize, observations},
     startup::{cpu_note, note_line, unavailable_note},
+    test_nesting::Nesting,
     test_output::{summarize, title},
     test_results::{Report, TestStatus},
     test_threads::TestThreads,
@@ -65,6 +66,7 @@ pub(crate) fn with_output_variable(mut check: Invocation) -> Invocation {
 struct Transcript {
     lines: VecDeque<String>,
     report: Report,
+    nesting: Nesting,
     threads: TestThreads,
     secrets: Secrets,
     /// The processes that have called `exit`, and continue only to be examined.
@@ -76,6 +78,7 @@ struct Transcript {
 impl Transcript {
     fn push(&mut self, line: &str) {
         self.report.push(line, None);
+        self.nesting.follow(&self.report);
         let line = self.secrets.hide(line);
         self.threads.push(&line);
         if !line.trim().is_empty() {
@@ -89,6 +92,7 @@ impl Transcript {
 
     /// Returns false for an event that a process would not have had if it had exited at once.
     fn observe(&mut self, pid: u32, event: ProcessEvent<'_>) -> bool {
+        self.nesting.observe(pid, event, &self.report);
         match event {
             ProcessEvent::Executed { path, file }
                 if self.go_test.is_none() && is_go_test(path.as_ref(), file) =>
@@ -296,7 +300,9 @@ impl TestRun<'_> {
                 let has_runner = transcript.report.ran_some_test();
                 let death = transcript.threads.take_failure(has_runner);
                 let failure = death.filter(|_| !self.was_disturbed());
-                if let Some(incident) = failure.or_else(|| transcript.hidden_skips()) {
+                let doubt = || transcript.nesting.doubt(&transcript.report);
+                if let Some(incident) = failure.or_else(doubt).or_else(|| transcript.hidden_skips())
+                {
                     self.monitor.record(incident);
                 }
                 for panic in transcript.threads.panics() {

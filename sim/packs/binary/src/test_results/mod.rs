@@ -129,6 +129,8 @@ pub(crate) struct Report {
     /// then. Their later lines may be parts of messages.
     first_failure: Option<(usize, Vec<Test>)>,
     tally: Tally,
+    /// True once the results of one runner have followed the failure of another.
+    has_superseded_failure: bool,
     go: go::Reader,
     libtest: libtest::Reader,
     pytest: python::Pytest,
@@ -168,6 +170,8 @@ impl Report {
     }
 
     fn push_text(&mut self, line: &str) {
+        let had_tap_failed = self.tap.stream.has_failed();
+        let had_totals_failed = self.ends_with_failed_totals();
         let (all, tally) = (&mut self.results, &mut self.tally);
         let (ran, had_tap_passed) = (tally.ran, self.tap.stream.has_passed());
         self.go.push(line, &mut all[Format::Go as usize], tally);
@@ -184,9 +188,28 @@ impl Report {
         if tally.ran > ran && !line.starts_with('#') {
             self.tap.stream = tap::Stream::default();
             self.summaries.ends_with_failure = false;
+            self.has_superseded_failure |= had_tap_failed;
+            tally.passes += 1;
         } else if !had_tap_passed && self.tap.stream.has_passed() {
             self.summaries.ends_with_failure = false;
+            tally.passes += 1;
         }
+        self.has_superseded_failure |= had_totals_failed && !self.ends_with_failed_totals();
+    }
+
+    fn ends_with_failed_totals(&self) -> bool {
+        self.tally.ends_with_failure || self.summaries.ends_with_failure
+    }
+
+    /// Returns whether passing results have followed the failure of a runner. Either a test has
+    /// started that runner, or a script has dropped its exit code.
+    pub(crate) fn has_superseded_failure(&self) -> bool {
+        self.has_superseded_failure
+    }
+
+    /// Returns a number that grows with each line that can supersede a failure.
+    pub(crate) fn passes(&self) -> usize {
+        self.tally.passes
     }
 
     /// Returns whether any runner has reported a failure, even if the report yields no test.
@@ -199,9 +222,7 @@ impl Report {
 
     /// Returns whether the outermost runner has failed, and not only one that a test has started.
     pub(crate) fn ends_with_failure(&self) -> bool {
-        self.tally.ends_with_failure
-            || self.summaries.ends_with_failure
-            || self.tap.stream.has_failed()
+        self.ends_with_failed_totals() || self.tap.stream.has_failed()
     }
 
     /// Describes a failure that the exit code does not show.

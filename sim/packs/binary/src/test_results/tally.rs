@@ -9,6 +9,8 @@ pub(super) struct Tally {
     pub(super) has_open_failure: bool,
     /// True if no totals of a pass have followed the last failure.
     pub(super) ends_with_failure: bool,
+    /// Grows with each result that can supersede a failure.
+    pub(super) passes: usize,
     pub(super) has_skipped: bool,
     /// True if a test was skipped since the last `PASS`, which Go prints in any case.
     pub(super) is_pass_empty: bool,
@@ -27,6 +29,7 @@ impl Tally {
     /// Adds the totals of a run in which this number of tests ran, and none failed.
     pub(super) fn pass(&mut self, tests: usize) {
         (self.has_open_failure, self.ends_with_failure) = (false, false);
+        self.passes += 1;
         self.count(tests);
     }
 

@@ -447,7 +447,9 @@ fn write_stream(k: &mut Kernel, request: &Request, bytes: &[u8]) -> Reply<usize>
         Object::Socket(socket) => socket.transport.send(message),
         Object::Pipe(pipe) => pipe.write(bytes),
         Object::Output(stream) => {
-            k.output.write(*stream, bytes);
+            let (stream, pid) = (*stream, k.pid());
+            k.output.set_writer(pid, pid == k.init.first_and_parent().0);
+            k.output.write(stream, bytes);
             k.find_messages(id, bytes);
             Ok(bytes.len())
         }

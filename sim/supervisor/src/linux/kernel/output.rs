@@ -25,6 +25,8 @@ pub(crate) struct Output {
     pub(crate) observer: Option<ProcessObserver>,
     /// The unfinished line that each process has written to descriptor 2.
     partial_errors: BTreeMap<u32, Vec<u8>>,
+    /// The process that wrote last.
+    writer: Option<u32>,
     /// True while `on_line` runs, and after it has panicked.
     pub(crate) is_in_callback: bool,
 }
@@ -37,9 +39,17 @@ impl Output {
             secrets: Secrets::default(),
             observer: None,
             partial_errors: BTreeMap::new(),
+            writer: None,
             is_in_callback: false,
             partial: Default::default(),
             limits: [if has_input { RESPONSE_MAX } else { LINE_MAX }, LINE_MAX],
+        }
+    }
+
+    /// Reports that the process `pid` is about to write, unless it also wrote last.
+    pub(crate) fn set_writer(&mut self, pid: u32, is_first: bool) {
+        if self.writer.replace(pid) != Some(pid) {
+            self.observe(pid, ProcessEvent::Prints { is_first });
         }
     }
 
