@@ -9,17 +9,19 @@ build_debug
 build_release
 cargo build --release --locked --example misbehaving
 
-# The slow stage `exhaustive` passes a filter for the tests that this one skips.
-options=(--locked --no-fail-fast -- --ignored --skip tune_ --skip real_file_systems "${@:---skip=::full_}")
+# The slow stage `exhaustive` passes the other group.
+group=${1:-default}
 status=0
+
+# long_tests SKIPPED CARGO-OPTION...: runs the group's tests in all selected programs that SKIPPED does not list.
+long_tests() {
+  local runner="target.'cfg(all())'.runner = ['$root/.ci/long-tests', '$group', '$1']"
+  cargo test --locked --no-fail-fast --config "$runner" "${@:2}" || status=$?
+}
+
 # These test programs use the libraries and the binary of the release build.
 optimised=(commands etcd supervisor)
-cargo test --release --package={squall,squall-tests,squall-supervisor} "${optimised[@]/#/--test=}" "${options[@]}" || status=$?
-
-others=$(cargo metadata --no-deps --format-version 1 | python3 -c '
-import json, sys
-targets = [target for package in json.load(sys.stdin)["packages"] for target in package["targets"]]
-print(*("--test=" + it["name"] for it in targets if it["kind"] == ["test"] and it["name"] not in sys.argv))' "${optimised[@]}")
-read -ra others <<<"$others"
-cargo test --workspace --lib --bins "${others[@]}" "${options[@]}" || status=$?
+long_tests '' --release --package={squall,squall-tests,squall-supervisor} "${optimised[@]/#/--test=}"
+# Unlike `--lib` and `--bins`, `--tests` selects only programs that the stage `test` has built.
+long_tests "${optimised[*]}" --workspace --tests
 exit "$status"
