@@ -4,10 +4,16 @@ use crate::{
     call_state::Hold, contacts::ContactLog, process_table::ProcessTable, signal_state::Signals,
 };
 use squall_history::SeededStream;
-use std::sync::{
-    Arc, Mutex, OnceLock,
-    atomic::{AtomicBool, AtomicU32, Ordering},
+use std::{
+    sync::{
+        Arc, Mutex, OnceLock,
+        atomic::{AtomicBool, AtomicU32, Ordering},
+    },
+    task::{Context, Poll, Waker},
 };
+
+/// The incarnation with which a process uses another host's disk. Real ones count from 1.
+pub(crate) const GUEST: u32 = 0;
 
 /// A change to a host that matters to a process which holds state outside the machine, such as
 /// memory-mapped files.
@@ -43,6 +49,9 @@ pub(crate) struct Boot {
     pub(crate) process_table: OnceLock<Box<dyn ProcessTable>>,
     pub(crate) contacts: ContactLog,
     pub(crate) hold: Hold,
+    /// True once a disk of another host has lost power while the process had a file open there.
+    is_evicted: AtomicBool,
+    eviction_waker: Mutex<Option<Waker>>,
     alive: AtomicBool,
     rng: Mutex<SeededStream>,
 }
@@ -62,6 +71,8 @@ impl Boot {
             process_table: OnceLock::new(),
             contacts: ContactLog::default(),
             hold: Hold::default(),
+            is_evicted: AtomicBool::new(false),
+            eviction_waker: Mutex::new(None),
             alive: AtomicBool::new(true),
             rng: Mutex::new(rng),
         }
@@ -76,6 +87,31 @@ impl Boot {
     /// Marks the process as dead, so that its handles have no further effect.
     pub(crate) fn mark_dead(&self) {
         self.alive.store(false, Ordering::Relaxed);
+    }
+
+    pub(crate) fn is_evicted(&self) -> bool {
+        self.is_evicted.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn evict(&self) {
+        self.is_evicted.store(true, Ordering::Relaxed);
+        let waker = self
+            .eviction_waker
+            .lock()
+            .expect("this mutex is never poisoned")
+            .take();
+        waker.into_iter().for_each(Waker::wake);
+    }
+
+    pub(crate) fn poll_eviction(&self, cx: &Context<'_>) -> Poll<()> {
+        if self.is_evicted() {
+            return Poll::Ready(());
+        }
+        *self
+            .eviction_waker
+            .lock()
+            .expect("this mutex is never poisoned") = Some(cx.waker().clone());
+        Poll::Pending
     }
 
     pub(crate) fn listener(&self) -> Option<HostListener> {

@@ -237,6 +237,7 @@ impl Machine {
     /// Empties a disk on which no file is open. This does not count as a [wipe](Self::was_wiped).
     pub fn clear_disk(&self, host: HostId) {
         let (_, mut state) = self.lock();
+        state.hosts[host.0].evict_guests();
         let disk = &mut state.hosts[host.0].disk;
         let was_wiped = disk.wiped;
         disk.wipe();

@@ -5,7 +5,10 @@ use crate::{
     preemption::ActivePreemption,
 };
 use squall_env::Http2;
-use std::sync::Arc;
+use std::{
+    any::Any,
+    sync::{Arc, Weak},
+};
 
 /// A computer that runs at most one process. Its address and power state are in
 /// [`crate::net::Nic`].
@@ -19,6 +22,8 @@ pub(crate) struct Host {
     pub(crate) disk: DiskState,
     /// The file system in memory.
     pub(crate) memory: DiskState,
+    /// The processes of other hosts that use the disk, each with the value that its handles share.
+    pub(crate) guests: Vec<(Weak<dyn Any + Send + Sync>, Weak<Boot>)>,
     /// The running process, if any.
     pub(crate) boot: Option<Arc<Boot>>,
     /// The armed failpoints.
@@ -39,4 +44,14 @@ pub(crate) struct Host {
     pub(crate) must_reboot: bool,
     /// The registry of HTTP/2 connections and calls, if HTTP/2 faults are enabled.
     pub(crate) http2: Option<Arc<Http2>>,
+}
+
+impl Host {
+    /// Evicts the guests that have a file open, and not only the disk itself.
+    pub(crate) fn evict_guests(&self) {
+        let holders = self.guests.iter().filter(|it| it.0.strong_count() > 1);
+        holders
+            .filter_map(|it| it.1.upgrade())
+            .for_each(|it| it.evict());
+    }
 }

@@ -74,6 +74,7 @@ mod failpoint;
 mod failpoint_state;
 mod faults;
 mod freeze;
+mod guests;
 mod heartbeat;
 mod host;
 mod hosting;

@@ -4,6 +4,7 @@
 //! lock is never contended. It is never held while a task is polled or dropped.
 
 use crate::{
+    boot::GUEST,
     call_state::CallObserver,
     clock::{Clock, Timers},
     disk::{DiskProfile, DiskState},
@@ -140,6 +141,7 @@ pub(crate) fn new_host(config: &MachineConfig, id: HostId) -> (Host, Nic) {
         clock: Clock::new(start),
         disk: DiskState::new(config.disk.clone(), DiskState::rngs(seed, &label)),
         memory: DiskState::in_memory(),
+        guests: Vec::new(),
         boot: None,
         failpoints: Vec::new(),
         preemptions: Vec::new(),
@@ -305,7 +307,7 @@ impl State {
         let running = self.hosts[host].boot.as_ref().map(|boot| boot.incarnation);
         let powered = self.net.nics[host].powered;
         assert!(
-            running == Some(incarnation) && powered,
+            (running == Some(incarnation) && powered) || incarnation == GUEST,
             "incarnation {incarnation} of {} attempted I/O, but the running incarnation is \
              {running:?} (host powered: {powered})",
             self.hosts[host].label

@@ -7,7 +7,7 @@
 //! because madsim would otherwise drop its futures inside `kill()`, on the supervisor's task.
 
 use crate::{
-    boot::{Boot, HostEvent},
+    boot::{Boot, GUEST, HostEvent},
     ids::HostId,
     machine::Machine,
     queue::TimerEvent,
@@ -86,7 +86,17 @@ impl Process {
     /// Returns whether the process has not been killed and has not exited.
     #[inline]
     pub fn is_alive(&self) -> bool {
-        self.boot.is_alive()
+        self.boot.is_alive() && !(self.incarnation == GUEST && self.boot.is_evicted())
+    }
+
+    /// Returns a handle that lives as long as this process, but acts on `host`.
+    pub(crate) fn on_host(&self, host: usize, incarnation: u32) -> Process {
+        Process {
+            machine: self.machine.clone(),
+            host,
+            incarnation,
+            boot: self.boot.clone(),
+        }
     }
 
     pub(crate) fn signals(&self) -> &Signals {
@@ -439,6 +449,7 @@ impl Machine {
             if let Some(loss_mode) = loss_mode {
                 entry.must_reboot = self.node_of(host).is_some();
                 state.net.nics[host.0].powered = false;
+                entry.evict_guests();
                 entry.memory.clear_memory();
                 let files = entry.disk.power_loss(now, loss_mode);
                 if !files.is_empty() {

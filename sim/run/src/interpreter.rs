@@ -360,6 +360,7 @@ impl Interpreter {
             }
             Effect::Wipe { node } => {
                 machine.end(machine.node(node), Some(PowerLoss::Chance));
+                machine.evict_guests(machine.node(node));
                 machine.wipe_disk(machine.node(node));
                 self.membership.state(node).has_joined = false;
                 self.membership.state(node).is_prepared = false;
