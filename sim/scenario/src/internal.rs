@@ -4,10 +4,11 @@ use crate::{
     Plan, Scenario,
     faults::build::CrashState,
     language::Value,
-    model::States,
+    model::{States, document_tree},
     probe,
     values::{Number, Set},
-    yaml::{flow, suggest},
+    vocabulary::Decoder,
+    yaml::{Diagnostic, Diagnostics, Node, flow, name_keys, suggest},
 };
 use std::{fmt, str::FromStr};
 
@@ -35,6 +36,43 @@ pub static FAULT_KINDS: &[crate::faults::FaultKind] = crate::faults::REGISTRY;
 /// Returns whether `node` is empty, or an unquoted `~` or `null`.
 pub fn is_null(node: &crate::yaml::Node) -> bool {
     node.is_null()
+}
+
+/// Decodes one part of a file.
+///
+/// # Errors
+/// Returns all errors in that part.
+pub fn decode_node<V: Value>(node: &Node) -> Result<V, Vec<Diagnostic>> {
+    let mut decoder = Decoder::default();
+    match V::read(&mut decoder, node) {
+        Some(value) if decoder.mistakes.is_empty() => Ok(value),
+        _ => {
+            name_keys(&mut decoder.mistakes, node);
+            Err(decoder.mistakes)
+        }
+    }
+}
+
+/// Like [`parse_value_with`](crate::parse_value_with), but `expand` first adds values to the tree.
+/// `complete` receives its result.
+///
+/// # Errors
+/// Returns the errors of the first step that has any.
+pub fn parse_expanded<V: Value, T>(
+    name: &str,
+    source: &str,
+    expand: impl FnOnce(&mut Node) -> Result<T, Vec<Diagnostic>>,
+    complete: impl FnOnce(&mut V, T) -> Vec<Diagnostic>,
+) -> Result<V, Diagnostics> {
+    let source = &*squall_input::normalize(source);
+    let failed = |errors| Diagnostics::new(name, source, errors);
+    let mut tree = document_tree(name, source)?;
+    let expansion = expand(&mut tree).map_err(failed)?;
+    let mut value = decode_node(&tree).map_err(failed)?;
+    match complete(&mut value, expansion) {
+        errors if errors.is_empty() => Ok(value),
+        errors => Err(failed(errors)),
+    }
 }
 
 /// Returns the changes that an experiment has made to the power losses of `plan`.

@@ -107,19 +107,7 @@ pub fn parse_value_with<V: language::Value>(
     source: &str,
     complete: impl FnOnce(&mut V) -> Vec<yaml::Diagnostic>,
 ) -> Result<V, Diagnostics> {
-    let source = &*squall_input::normalize(source);
-    let tree = model::document_tree(name, source)?;
-    let mut decoder = Decoder::default();
-    match V::read(&mut decoder, &tree) {
-        Some(mut value) if decoder.mistakes.is_empty() => match complete(&mut value) {
-            errors if errors.is_empty() => Ok(value),
-            errors => Err(Diagnostics::new(name, source, errors)),
-        },
-        _ => {
-            yaml::name_keys(&mut decoder.mistakes, &tree);
-            Err(Diagnostics::new(name, source, decoder.mistakes))
-        }
-    }
+    internal::parse_expanded(name, source, |_| Ok(()), |value, ()| complete(value))
 }
 
 /// Returns the value of a top-level key of a YAML file, without checking the rest of the file.
