@@ -142,6 +142,132 @@ fn a_node_must_be_healthy_again_after_a_restart() {
 }
 
 #[test]
+fn a_health_check_must_pass_again_after_the_faults() {
+    for (recovery, code) in [(":", INVALID), ("sleep 9; rm stuck", 0)] {
+        let project = Project::new(&format!(
+            "binary: sh\nargs: [-c, 'sleep 3; : > stuck; {recovery}; sleep 9999']\n{PASSES}\n\
+             health: {{ run: [sh, -c, 'echo checking; test ! -e stuck'], interval: 1s }}"
+        ));
+        let output = project.run("cluster: { nodes: 1 }", &[], code);
+        let is_named =
+            output.contains("its health check passed earlier, but now exited with code 1");
+        assert_eq!(is_named, code == INVALID, "{output}");
+    }
+}
+
+#[test]
+fn a_restart_policy_decides_only_whether_a_node_restarts() {
+    let listed = "expected_failures: [{ kind: exit, matches: signal 11 }]";
+    for (ending, policy, keys, code, part) in [
+        ("kill -SEGV $$", "always", "", INVALID, "SIGSEGV"),
+        ("kill -SEGV $$", "always", listed, 0, "accepted"),
+        ("exit 3", "on-failure", "", INVALID, "exited with code 3"),
+        ("exit 0", "always", "", 0, "accepted"),
+        ("exit 0", "on-failure", "", 0, "finished with code 0"),
+        ("exit 0", "never", "", INVALID, "`job: true`"),
+    ] {
+        let project = Project::new(&format!(
+            "binary: sh\n{PASSES}\n{keys}\nsetup: []\nnodes:\n  web: {{ count: 1, args: [-c, sleep 999] }}\n  \
+             worker: {{ count: 1, clients: false, restart: {policy}, \
+             args: [-c, 'test -e ran && echo restarted && sleep 999; : > ran; sleep 3; {ending}'] }}"
+        ));
+        let output = project.run("", &[], code);
+        assert_has(&output, &[part]);
+        let restarts = policy == "always" || ending == "exit 3";
+        assert!(!restarts || output.contains("restarted"), "{output}");
+    }
+}
+
+#[test]
+#[ignore = "needs python3; CI runs it"]
+fn a_restarted_node_may_die_of_an_outage_but_not_of_a_bug_in_its_handling() {
+    for (handler, code) in [("raise", 0), ("{{}}[1]", INVALID)] {
+        let project = Project::new(&format!(
+            "binary: python3\n{PASSES}\nnodes:\n  \
+             db: {{ count: 1, ports: {{ client: 80 }}, args: [-Ic, 'import socket, time; s = socket.create_server((\"\", 80)); time.sleep(999)'] }}\n  \
+             worker: {{ count: 1, clients: false, restart: always, depends_on: {{ db: healthy }}, args: [-Ic, \
+             \"import socket\\ntry: socket.create_connection(('db', 80), 3).recv(1)\\nexcept TimeoutError: __import__('time').sleep(999)\\nexcept OSError: {handler}\"] }}"
+        ));
+        let faults = "faults: [{ at: 1s, kill: { target: db, restart_after: 1s } }]";
+        let output = project.run(faults, &[], code);
+        assert_has(
+            &output,
+            &[if code == 0 {
+                "exited (expected): Connection"
+            } else {
+                "KeyError"
+            }],
+        );
+    }
+}
+
+/// Returns a project whose role `db` writes a file without a sync after 2 s, to a volume that `others` share.
+fn shared_volume(others: &str, check: &str) -> Project {
+    Project::new(&format!(
+        "binary: sh\nvolumes: {{ /store: {{ shared: store }} }}\nchecks: {{ {check} }}\nnodes:\n  {others}\n  \
+         owner: {{ count: 1, job: true, args: [-c, 'flock /store/lock echo prepared > /store/seed'] }}\n  \
+         db: {{ count: 1, depends_on: {{ owner: completed }}, args: [-c, 'test -e ran || {{{{ : > ran; sync; sleep 2; \
+         cat /store/seed > /store/data; }}}}; flock /store/lock sleep 999'] }}"
+    ))
+}
+
+const LOSE_DB: &str = "faults: [{ at: 3s, disk: { lose-unsynced: { target: db } } }]";
+
+#[test]
+fn a_shared_volume_has_the_faults_and_the_locks_of_its_lasting_writer() {
+    let backup = |keys: &str| {
+        format!(
+            "backup: {{ count: 1, depends_on: {{ db: started }}, args: [-c, sleep 999], {keys} }}"
+        )
+    };
+    let reader = backup("volumes: { /store: { shared: store, read_only: true } }");
+    for (others, node) in [("", "db"), (&*reader, "backup"), (&*backup(""), "backup")] {
+        let check = format!(
+            "kept: {{ on: {node}, run: [sh, -c, 'cat /store/seed; test -s /store/data'] }}"
+        );
+        let project = shared_volume(others, &check);
+        let output = project.run("faults: [{ at: 3s, kill: { target: db } }]", &[], 0);
+        let has_second_writer = !others.is_empty() && others != reader;
+        assert_eq!(
+            output.contains("disk faults on a shared volume"),
+            has_second_writer,
+            "{output}"
+        );
+        assert_has(
+            &project.run(LOSE_DB, &[], INVALID),
+            &["failed a check: kept", "prepared"],
+        );
+    }
+}
+
+#[test]
+fn other_nodes_change_a_volume_on_a_disk_and_restart_if_it_loses_an_open_file() {
+    let script = "echo booted; mkdir -p /store/d; cd /store/d; echo abc > a; ln -sf a l; mv a b; chmod 640 b; \
+                  truncate -s 2 b; sync b; sleep 3; test -s /store/data && exec 3< /store/data; sleep 999";
+    let others =
+        format!("backup: {{ count: 1, depends_on: {{ db: started }}, args: [-c, '{script}'] }}");
+    let check = "seen: { on: db, run: [sh, -c, 'cd /store/d; echo $(cat b) $(readlink l) $(stat -c %a b) $(ls).'] }";
+    let project = shared_volume(&others, check);
+    let output = project.run(LOSE_DB, &[], 0);
+    assert_has(
+        &output,
+        &["ab a 640 b l.", "one of its open files has lost power"],
+    );
+    assert_eq!(output.matches("booted").count(), 2, "{output}");
+}
+
+#[test]
+fn a_pass_says_that_a_volume_of_several_equal_writers_has_no_faults() {
+    let project = Project::new(&format!(
+        "binary: sh\nargs: [-c, sleep 999]\nvolumes: {{ /v: {{ shared: v }} }}\nnodes: {{ web: {{ count: 2 }} }}\n{PASSES}"
+    ));
+    assert_has(
+        &project.run("", &[], 0),
+        &["unchecked disk faults on a shared volume"],
+    );
+}
+
+#[test]
 fn on_failure_repeats_a_job_until_it_succeeds() {
     let project = Project::new(&format!(
         "binary: sh\n{PASSES}\nnodes:\n  web: {{ count: 1, args: [-c, sleep 999] }}\n  \

@@ -1,4 +1,4 @@
-//! Detects changes to the keys of Compose files that a system file repeats.
+//! Detects changes to the keys of Compose files that a system file with a `checksum` repeats.
 
 use crate::read::{Project, Value};
 use std::collections::BTreeSet;
@@ -23,7 +23,29 @@ fn outline(value: &Value, path: &str, lines: &mut BTreeSet<String>) {
     }
 }
 
+/// Returns whether any part of `value` is written with a substitution.
+fn has_variable(value: &Value) -> bool {
+    match (&value.written, value.entries()) {
+        (Some(text), _) => text.replace("$$", "").contains('$'),
+        (None, Ok(entries)) => entries.iter().any(has_variable),
+        (None, Err(_)) => value.as_text().is_none() && value.items().iter().any(has_variable),
+    }
+}
+
 impl Project {
+    /// Returns whether the value of a service's `key` depends on a variable, which the checksum misses.
+    pub fn depends_on_variable(&self, service: &str, key: &str) -> bool {
+        let own = self
+            .declared("services", service)
+            .ok()
+            .and_then(|it| it.get(key));
+        let files = self
+            .root
+            .get(key)
+            .filter(|_| ["configs", "secrets"].contains(&key));
+        own.is_some_and(|it| has_variable(it) || files.is_some_and(has_variable))
+    }
+
     /// Returns a checksum of the services' names and copied keys. It ignores their order, and the values
     /// of variables unless they are part of a name or a mount point.
     pub fn checksum(&self) -> String {

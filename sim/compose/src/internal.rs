@@ -1,5 +1,7 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
+pub use crate::build::pull_command;
 pub use crate::launch::Launch;
-pub use crate::read::{Files, Project, Sources, find_files};
-pub use crate::translate::{Choices, Translation, translate};
+pub use crate::names::Names;
+pub use crate::read::{FileKind, Files, Project, Sources, clean, find_files};
+pub use crate::translate::{Choices, Translation, role_name, translate};

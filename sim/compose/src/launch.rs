@@ -1,6 +1,7 @@
-//! The parts of a service that can contain secrets. They are read whenever a system file is loaded.
+//! The parts of a service that no key of a role holds, mainly because they can contain secrets.
 
 use crate::{
+    names::Names,
     read::{Project, Value, dotenv},
     secrets::hidden_part,
     words,
@@ -27,6 +28,10 @@ pub struct Launch {
     pub files: Vec<(String, String)>,
     /// The name and the text of each value to hide.
     pub secrets: BTreeSet<(String, String)>,
+    /// The service's derived names, and its `extra_hosts`.
+    pub names: Names,
+    /// True if standard input stays open.
+    pub has_open_input: bool,
     /// The files that were read.
     pub inputs: Vec<PathBuf>,
 }
@@ -43,6 +48,9 @@ impl Launch {
         launch.add_command(service)?;
         launch.health = health_command(service)?.filter(|it| !it.is_empty());
         launch.add_files(project, service)?;
+        launch.names = Names::of(project, service)?;
+        launch.has_open_input =
+            service.flag_at("stdin_open", false)? || service.flag_at("tty", false)?;
         if launch
             .texts()
             .chain(launch.env.keys())
@@ -98,7 +106,7 @@ impl Launch {
         let mut values = dotenv::Values::new();
         for item in service.items_at("env_file") {
             let path = item.get("path").unwrap_or(item).path()?;
-            let is_absent = !item.flag_at("required", true)? && !(project.files.is_file)(&path);
+            let is_absent = !item.flag_at("required", true)? && !project.files.is_file(&path);
             if is_absent || self.inputs.contains(&path) {
                 continue;
             }
@@ -150,6 +158,7 @@ impl Launch {
                             .files
                             .private_bytes(&file.path()?)
                             .map_err(|it| file.error(it))?;
+                        self.inputs.push(file.path()?);
                         String::from_utf8_lossy(&bytes).into_owned()
                     }
                     None => {

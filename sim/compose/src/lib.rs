@@ -2,10 +2,12 @@
 //!
 //! Only Squall's own crates use this one. Each error is a message that starts with a file and a line.
 
+mod build;
 mod checksum;
 #[doc(hidden)]
 pub mod internal;
 mod launch;
+mod names;
 mod read;
 mod secrets;
 mod translate;

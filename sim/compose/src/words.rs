@@ -1,4 +1,13 @@
-//! Splits the text of `command` or `entrypoint` into words.
+//! Splits the text of `command` or `entrypoint` into words, and quotes words for a shell.
+
+/// Returns `word` as a shell must read it.
+pub(crate) fn quote(word: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "_-./:@+".contains(c);
+    match !word.is_empty() && word.chars().all(is_plain) {
+        true => word.to_string(),
+        false => format!("'{}'", word.replace('\'', r"'\''")),
+    }
+}
 
 /// Splits `text` as Compose does. No shell is involved, and an unquoted operator ends the command.
 pub(crate) fn split(text: &str) -> Result<Vec<String>, &'static str> {

@@ -52,6 +52,8 @@ pub enum IncidentKind {
     Deadlock,
     /// A thread computed without end. The run is then aborted.
     EndlessLoop,
+    /// A node exited, and its restart policy or a fault makes that acceptable.
+    Exit,
 }
 
 impl IncidentKind {
@@ -66,6 +68,7 @@ impl IncidentKind {
             IncidentKind::ThreadCrash => ("thread-crash", "had a thread crash"),
             IncidentKind::Deadlock => ("deadlock", "has a deadlock"),
             IncidentKind::EndlessLoop => ("endless-loop", "has an endless loop"),
+            IncidentKind::Exit => ("exit", "exited"),
             IncidentKind::ClientCrash => ("client-crash", "crashed"),
             IncidentKind::ClientAssertion => ("client-assertion", "failed an assertion"),
             IncidentKind::RestartLoop => ("restart-loop", "exited soon after its start"),

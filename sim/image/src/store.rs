@@ -28,6 +28,8 @@ pub struct Store {
     /// The places that are searched for names after `images/`.
     search_path: Vec<PathBuf>,
     report: fn(&str),
+    /// The command that builds the image which is sought, if it is known.
+    build: Option<String>,
 }
 
 /// An archive or a layout, with those of its images that are of interest.
@@ -100,7 +102,14 @@ impl Store {
             cache,
             search_path,
             report,
+            build: None,
         })
+    }
+
+    /// Returns a store whose error for a missing image gives the command `build`, if there is one.
+    pub fn with_build_command(self, build: Option<&str>) -> Store {
+        let build = build.map(str::to_string);
+        Store { build, ..self }
     }
 
     /// Opens a silent store whose cache is in `dir`.
@@ -109,6 +118,7 @@ impl Store {
             cache: Cache::within(dir)?,
             search_path: Vec::new(),
             report: |_| {},
+            build: None,
         })
     }
 
@@ -291,6 +301,8 @@ impl Store {
             advice
         } else if is_collection(&reference::split_path(name, dir).0) {
             format!("For the layout at this path, write `./{name}`")
+        } else if let Some(command) = &self.build {
+            format!("Build it with `{command}`")
         } else if name.starts_with(REMOTE) {
             format!("Put the output of `docker save` in {}", places[0])
         } else {

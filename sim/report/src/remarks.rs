@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";
 
 /// The events that mark an omitted check, each with that check and the reason.
-const SKIPS: [(&str, &str, &str); 6] = [
+const SKIPS: [(&str, &str, &str); 8] = [
     (
         "faults-not-held",
         "progress between faults",
@@ -40,6 +40,16 @@ const SKIPS: [(&str, &str, &str); 6] = [
         "unseen-restarts-untested",
         "durability",
         "no test passed across an unseen restart; vary `after_responses`",
+    ),
+    (
+        "volume-without-faults",
+        "disk faults on a shared volume",
+        "they reach at most one writer; mount it read-only where a node only reads",
+    ),
+    (
+        "health-skipped",
+        "health after the faults",
+        "a check failed while a member was down or damaged",
     ),
     (
         "isolation-untested",

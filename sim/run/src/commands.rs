@@ -1,6 +1,8 @@
 //! Decides when and where the setup steps, actions and checks of a system file run, and records
 //! their results. The nodes run them.
 
+mod containers;
+
 use crate::{
     assertions::invalid_message, command_failure::CommandFailure, context::RunContext,
     membership::Membership,
@@ -57,12 +59,16 @@ pub(crate) async fn await_commands(context: &RunContext, membership: &Membership
     }
 }
 
-/// Runs the checks, and records those that fail or cannot run.
+/// Runs the health checks and the checks, and records those that fail or cannot run.
 pub(crate) async fn run_checks(context: &RunContext, membership: &Membership, has_recovered: bool) {
     let commands = Commands {
         context,
         membership,
     };
+    containers::note_volumes(context, membership);
+    if has_recovered {
+        containers::check_health(context, membership).await;
+    }
     let all = context.plan.commands().iter();
     for check in all.filter(|it| it.phase == CommandPhase::Check) {
         let mut ready = membership.members();
@@ -103,7 +109,9 @@ pub(crate) fn start_action(
         };
         own.record_effect(&fault, vec![Party::Node(node)], change, result);
     };
-    let Some((process, handler)) = membership.command_handler(node) else {
+    let has_completed = membership.state(node).has_completed;
+    let Some((process, handler)) = membership.command_handler(node).filter(|_| !has_completed)
+    else {
         return record(EffectResult::NoTarget, Some("the node is down".to_string()));
     };
     record(EffectResult::Asked, None);
@@ -140,7 +148,7 @@ impl Commands<'_> {
     fn select(self, on: Placement, mut nodes: Vec<NodeId>) -> Vec<NodeId> {
         let plan = &self.context.plan;
         let jobs = plan.jobs(plan.nodes());
-        nodes.retain(|it| !jobs.contains(it));
+        nodes.retain(|it| !jobs.contains(it) && !self.membership.state(*it).has_completed);
         match on {
             Placement::One => nodes.truncate(1),
             Placement::Leader => nodes.retain(|it| Some(*it) == self.context.recorder.leader()),

@@ -1,6 +1,6 @@
 //! The state that a run tracks for each node across its boots: readiness, upgrades and disk faults.
 
-use crate::{context::RunContext, restarts::RestartQueue};
+use crate::{command_failure::CommandFailure, context::RunContext, restarts::RestartQueue};
 use squall_history::{
     DiskHealth, EntryKind, IncidentKind, NodeId, Op, SimTime,
     internal::{Identity, error_incident},
@@ -8,6 +8,7 @@ use squall_history::{
 use squall_machine::Process;
 use std::{
     collections::BTreeMap,
+    pin::Pin,
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
@@ -18,6 +19,10 @@ const RESTARTS_MAX: u32 = 32;
 
 /// A function that describes why a node is not ready. It must only read memory.
 type Diagnosis = Box<dyn Fn() -> String + Send>;
+
+/// A function that runs a node's health check once, in the node's process.
+pub(crate) type HealthCheck =
+    Arc<dyn Fn() -> Pin<Box<dyn Future<Output = Result<(), CommandFailure>> + Send>> + Send + Sync>;
 
 /// The state of one node that outlives its processes.
 #[derive(Default)]
@@ -62,6 +67,10 @@ pub(crate) struct NodeState {
     pub(crate) stop_signal: Option<String>,
     /// The grace period that replaces those of faults.
     pub(crate) stop_grace: Option<Duration>,
+    /// The health check of the current process, if it has one.
+    pub(crate) health_check: Option<HealthCheck>,
+    /// True if the node can write to a volume that its own disk faults do not reach.
+    pub(crate) has_volume_without_faults: bool,
     requested_restarts: u32,
     /// True while a fault makes the disk return errors or, for a binary, makes it full.
     is_failing: bool,
@@ -82,7 +91,7 @@ impl SharedState {
 impl NodeState {
     /// Resets the state that belongs to one process.
     pub(crate) fn begin_boot(&mut self) {
-        self.starting = None;
+        (self.starting, self.health_check) = (None, None);
         self.boots += 1;
         self.has_served = false;
         self.awaits_restart = false;

@@ -1,6 +1,6 @@
-//! The parts of a node's [`Lifecycle`] that containers need: start order, jobs, caches and stops.
+//! The parts of a node's [`Lifecycle`] that containers need: start order, health, jobs, caches and stops.
 
-use crate::lifecycle::Lifecycle;
+use crate::lifecycle::{HealthCheck, Lifecycle};
 use squall_history::NodeId;
 use std::time::Duration;
 
@@ -62,6 +62,30 @@ impl Lifecycle {
     pub fn set_stop(&self, signal: Option<String>, grace: Option<Duration>) {
         let mut state = self.state.lock();
         (state.stop_signal, state.stop_grace) = (signal, grace);
+    }
+
+    /// Declares the health check of the current process, which must pass again after the faults.
+    #[doc(hidden)]
+    pub fn set_health_check(&self, check: HealthCheck) {
+        self.state.lock().health_check = Some(check);
+    }
+
+    /// Declares that the node can write to a volume that its own disk faults do not reach.
+    #[doc(hidden)]
+    pub fn note_volume_without_faults(&self) {
+        self.state.lock().has_volume_without_faults = true;
+    }
+
+    /// Returns whether another node, on which this one may depend, is down or not ready.
+    #[doc(hidden)]
+    pub fn is_another_node_unready(&self) -> bool {
+        let machine = &self.context.machine;
+        let mut others = self.states.iter().filter(|it| *it.0 != self.node);
+        others.any(|(id, state)| {
+            let is_running = machine.is_running(machine.node(*id));
+            let state = state.lock();
+            state.boots > 0 && !state.has_completed && (!is_running || state.starting.is_some())
+        })
     }
 
     /// Reports that the program cannot use its data.

@@ -1,5 +1,6 @@
 //! The settings that give a program its own root, user and volumes.
 
+use squall_history::NodeId;
 use squall_image::internal::Image;
 use std::{path::PathBuf, sync::Arc};
 
@@ -27,6 +28,8 @@ pub struct Container {
     pub host_name: Option<String>,
     /// The signal that the program gets instead of a fault's SIGTERM.
     pub stop_signal: Option<i32>,
+    /// True if the end of the first process, like that of a child, reports the outage that it met.
+    pub follows_main_traffic: bool,
 }
 
 /// A user with its groups.
@@ -78,4 +81,19 @@ pub enum VolumeKind {
     Memory,
     /// A store without faults, which all nodes that give this name share.
     Shared(String),
+    /// The disk of one node, which shares the volume with others.
+    Hosted(HostedVolume),
+}
+
+/// One node's mount of a shared volume that is on a disk.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HostedVolume {
+    /// The volume's name.
+    pub name: String,
+    /// The node that has the disk, unless that is this one.
+    pub home: Option<NodeId>,
+    /// The directory on that disk.
+    pub dir: String,
+    /// True if no other node runs at the same time, so that this one's locks are complete.
+    pub is_alone: bool,
 }

@@ -1,8 +1,9 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
-pub use crate::container::{Container, User, VolumeKind, VolumeMount};
+pub use crate::container::{Container, HostedVolume, User, VolumeKind, VolumeMount};
 pub use crate::host::containers::{describe_file, locate_image, open_image};
 pub use crate::host::withheld::{withheld_files, withhold};
+pub use crate::layout::disk_dir;
 pub use crate::platform::check_platform;
 pub use crate::secrets::Secrets;
 pub use crate::traffic::{Exchange, Reply};

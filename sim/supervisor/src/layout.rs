@@ -1,10 +1,11 @@
 //! The places at which a program sees the host's files.
 
 use crate::{
-    container::{VolumeKind, VolumeMount},
+    container::{HostedVolume, VolumeKind, VolumeMount},
     host,
-    program::{INSTALL_DIR, PROJECT_DIR, Program, Project},
+    program::{DATA_DIR, INSTALL_DIR, PROJECT_DIR, Program, Project},
 };
+use squall_machine::internal::VOLUMES_DIR;
 use std::{
     collections::BTreeMap,
     path::{Path, PathBuf},
@@ -44,8 +45,20 @@ pub(crate) fn is_system_path(at: &str) -> bool {
 /// is the same on all nodes.
 pub(crate) fn seed_path(volume: &VolumeMount) -> String {
     match &volume.kind {
-        VolumeKind::Shared(name) => format!("{SHARED_SEEDS}/{name}"),
+        VolumeKind::Shared(name) | VolumeKind::Hosted(HostedVolume { name, .. }) => {
+            format!("{SHARED_SEEDS}/{name}")
+        }
         VolumeKind::Disk | VolumeKind::Memory => volume.at.trim_end_matches('/').to_string(),
+    }
+}
+
+/// Returns the directory of a node's disk that holds its volume at the mount point `at`.
+pub fn disk_dir(at: &str, has_image: bool) -> String {
+    let at = at.trim_end_matches('/');
+    match below(at, DATA_DIR) {
+        _ if has_image => at.trim_start_matches('/').to_string(),
+        Some(rest) => rest.to_string(),
+        None => format!("{VOLUMES_DIR}{at}"),
     }
 }
 

@@ -7,7 +7,10 @@ use squall_engine::{Error, Systems, internal::project::BisectService, night::Job
 use std::path::{Path, PathBuf};
 #[cfg(feature = "binary")]
 use {
-    squall_binary::{BinaryPack, HostNeeds, Overrides, SystemFile},
+    squall_binary::{
+        BinaryPack, HostNeeds, Overrides, SystemFile,
+        internal::{image_problems, stale_copy_warning},
+    },
     squall_engine::scenario,
     squall_run::Pack,
     std::{
@@ -61,6 +64,11 @@ impl SystemOptions {
     /// Returns `None`, because this build has no system files.
     pub(crate) fn service(&self, _count: Option<u64>) -> Result<Option<BisectService>, Error> {
         Ok(None)
+    }
+
+    /// Returns nothing, because this build has no system files.
+    pub(crate) fn resolved_roles(&self) -> Result<Vec<(String, String)>, Error> {
+        Ok(Vec::new())
     }
 
     /// Does nothing, because this build has no system files.
@@ -219,6 +227,20 @@ impl SystemOptions {
         file.iter().for_each(warn_about_ports);
     }
 
+    /// Returns the name of each role, with the keys that it gets from Compose files.
+    pub(crate) fn resolved_roles(&self) -> Result<Vec<(String, String)>, Error> {
+        let file = self
+            .system
+            .as_deref()
+            .map(SystemFile::load)
+            .transpose()
+            .map_err(convert)?;
+        Ok(file
+            .iter()
+            .flat_map(squall_binary::internal::resolved_roles)
+            .collect())
+    }
+
     /// Returns the service whose commits `bisect` searches, if a system file was given.
     pub(crate) fn service(&self, count: Option<u64>) -> Result<Option<BisectService>, Error> {
         let Some(path) = &self.system else {
@@ -232,12 +254,17 @@ impl SystemOptions {
         }))
     }
 
-    /// Warns if the system file tests a project that contains neither the file nor the current
-    /// directory. That happens in a copy of a project whose system file has not moved with it.
+    /// Warns if the system file is stale, or tests a project that contains neither the file nor the
+    /// current directory. That happens in a copy of a project whose system file has not moved with it.
     pub(crate) fn warn_about_project(&self) {
+        let file = self
+            .system
+            .as_ref()
+            .and_then(|it| SystemFile::load(it).ok());
+        warn_once(file.as_ref().and_then(stale_copy_warning));
         let other_project = || {
             let path = self.system.as_ref()?;
-            let project = SystemFile::load(path).ok()?.test_project()?;
+            let project = file.as_ref()?.test_project()?;
             let project = project.canonicalize().ok()?;
             let places = [path.canonicalize().ok()?, std::env::current_dir().ok()?];
             let is_other = !places.iter().any(|it| it.starts_with(&project));
@@ -264,6 +291,7 @@ impl SystemOptions {
         );
         extras.programs.extend(needs.programs);
         extras.images.extend(needs.images);
+        extras.image_commands.extend(needs.image_commands);
         extras.files.push(path.clone());
         extras.files.extend(needs.files);
         extras.secret_files = squall_supervisor::internal::withheld_files();
@@ -330,12 +358,17 @@ pub(crate) fn name_or_file<'a>(
     Ok((given, builtin.clone()))
 }
 
-/// Prints the warning about the ports of `file`, unless it has been printed.
+/// Prints the warning about the ports of `file`, if there is one.
 #[cfg(feature = "binary")]
 fn warn_about_ports(file: &SystemFile) {
+    warn_once(squall_binary::internal::default_port_warning(file));
+}
+
+/// Prints a warning, unless it has been printed.
+#[cfg(feature = "binary")]
+fn warn_once(warning: Option<String>) {
     static PRINTED: Mutex<Vec<String>> = Mutex::new(Vec::new());
     let mut printed = PRINTED.lock().expect("this mutex is never poisoned");
-    let warning = squall_binary::internal::default_port_warning(file);
     if let Some(warning) = warning.filter(|it| !printed.contains(it)) {
         eprintln!("warning: {warning}");
         printed.push(warning);
@@ -364,7 +397,8 @@ fn system_file_beside(input: &Path) -> Option<PathBuf> {
             && path.is_file()
             && scenario::read_source(path).is_ok_and(|source| {
                 // The substring check avoids parsing most scenarios.
-                source.contains("binary") && SystemFile::is_system_file(&source)
+                (source.contains("binary") || source.contains("compose"))
+                    && SystemFile::is_system_file(&source)
             })
     };
     let mut dirs = [Some(dir), above, Some(Path::new(""))]
@@ -416,7 +450,13 @@ pub(crate) fn lint(path: &Path) -> Option<Result<(), Error>> {
     let source = scenario::read_source(path).ok()?;
     let parse = || {
         let file = SystemFile::parse(path, &source).map_err(convert);
-        file.map(|file| warn_about_ports(&file))
+        file.map(|file| {
+            warn_about_ports(&file);
+            warn_once(stale_copy_warning(&file));
+            image_problems(&file)
+                .into_iter()
+                .for_each(|it| warn_once(Some(it)));
+        })
     };
     SystemFile::is_system_file(&source).then(parse)
 }

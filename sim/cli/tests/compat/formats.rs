@@ -185,11 +185,11 @@ fn x_squall_gives_the_released_roles() {
         "init --compose compose/compose.yaml --test true again",
         0,
     );
-    let [now, recorded] = ["again", "compose"].map(|project| {
-        let source = read(&dir, &format!("{project}/system.yaml"));
-        serde_yaml::from_str::<serde_yaml::Value>(&source).unwrap()["nodes"].clone()
-    });
-    let [now, recorded] = [now, recorded].map(|it| serde_json::to_value(it).unwrap());
+    let now = expect_exit(&squall(&dir.path().join("again"), &["list", "roles"]), 0);
+    let now = serde_yaml::from_str::<serde_yaml::Value>(&now).unwrap();
+    let recorded =
+        serde_yaml::from_str::<serde_yaml::Value>(&read(&dir, "compose/system.yaml")).unwrap();
+    let [now, recorded] = [&now, &recorded["nodes"]].map(|it| serde_json::to_value(it).unwrap());
     assert_contains(&now, &recorded, "nodes");
     assert_eq!(
         json!([

@@ -94,6 +94,13 @@ fn a_test_reaches_published_ports_and_nothing_stores_a_secret() {
         assert_no_secret(&path.to_string_lossy(), &fs::read(path).unwrap());
     }
 
+    let record = saved.iter().find(|it| it.ends_with("run.json")).unwrap();
+    let record = fs::read_to_string(record).unwrap();
+    assert!(
+        record.contains("\"role b\"") && record.contains("8002"),
+        "{record}"
+    );
+
     let run = saved
         .iter()
         .find(|it| it.ends_with("plan.yaml"))
@@ -140,4 +147,42 @@ fn a_test_reaches_published_ports_and_nothing_stores_a_secret() {
         fs::write(elsewhere.path().join(name), contents).unwrap();
     }
     expect_exit(&replay(), 0);
+}
+
+#[test]
+fn a_service_has_the_names_and_the_standard_input_that_docker_gives_it() {
+    let services = "name: shop
+services:
+  db: { image: app:1, command: sleep 999, scale: 2 }
+  console: { image: app:1, command: cat, stdin_open: true, extra_hosts: ['self.test:127.0.0.1'] }
+";
+    let system = "format: 1
+name: shop
+compose: { files: [compose.yaml] }
+checks: { names: { on: console, run: [getent, ahostsv4, shop-db-2, self.test, db.shop_default] }, own: { on: console, run: [getent, hosts, self.test] } }
+";
+    let idle = "format: 1\nname: idle\nduration: 1s\nworkloads: []\n";
+    let temporary = project(&[
+        ("compose.yaml", services),
+        ("system.yaml", system),
+        ("idle.yaml", idle),
+    ]);
+    let dir = temporary.path();
+    TestImage::new()
+        .tools(&["getent"])
+        .write(&dir.join("images/app.tar"), "app:1");
+    expect_exit(&squall(dir, "run idle.yaml --system system.yaml --save"), 0);
+    let saved = files_below(&dir.join("reports"));
+    let log = fs::read_to_string(saved.iter().find(|it| it.ends_with("n3.log")).unwrap()).unwrap();
+    assert!(!log.contains("fd00:"), "{log}");
+    let found = log.lines().filter(|it| it.contains("STREAM"));
+    let addresses = found.filter_map(|line| {
+        line.split(' ')
+            .rfind(|it| it.starts_with("10.0.") || it.starts_with("127."))
+    });
+    assert_eq!(
+        Vec::from_iter(addresses),
+        ["10.0.0.2", "127.0.0.1", "10.0.0.1"],
+        "{log}"
+    );
 }

@@ -3,9 +3,12 @@
 use squall_input::internal::bounded;
 use squall_scenario::yaml::SOURCE_MAX;
 use std::{
+    cell::RefCell,
+    collections::BTreeSet,
     fs::File,
     io,
     path::{Component, Path, PathBuf},
+    rc::Rc,
 };
 
 /// The names that Compose searches for, in its order of preference.
@@ -22,24 +25,73 @@ const OVERRIDES: [&str; 4] = [
     "docker-compose.override.yaml",
 ];
 
+/// The type of an existing file, after any links.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum FileKind {
+    /// A regular file.
+    File,
+    /// A directory.
+    Dir,
+    /// A socket, a device or a pipe.
+    Special,
+}
+
 /// The functions through which a project's files are read.
-#[derive(Clone, Copy)]
+#[derive(Clone)]
 pub struct Files {
-    /// Returns whether a path leads to a regular file.
-    pub is_file: fn(&Path) -> bool,
+    /// Returns the type of the file to which a path leads, if there is one.
+    pub kind: fn(&Path) -> Option<FileKind>,
+    /// Returns the absolute form of a path.
+    pub absolute: fn(&Path) -> io::Result<PathBuf>,
     /// Opens a Compose file.
     pub open: fn(&Path) -> io::Result<File>,
     /// Opens a file whose contents must not be stored.
     pub open_private: fn(&Path) -> io::Result<File>,
+    /// The paths that have been sought in vain. All clones share them.
+    pub absent: Rc<RefCell<BTreeSet<PathBuf>>>,
 }
 
 impl Files {
-    /// The functions of the standard library.
-    pub const DIRECT: Files = Files {
-        is_file: Path::is_file,
-        open: |path| File::open(path),
-        open_private: |path| File::open(path),
-    };
+    /// Returns the functions of the standard library.
+    pub fn direct() -> Files {
+        Files {
+            kind: |path| {
+                path.metadata()
+                    .ok()
+                    .map(|it| match (it.is_file(), it.is_dir()) {
+                        (true, _) => FileKind::File,
+                        (_, true) => FileKind::Dir,
+                        _ => FileKind::Special,
+                    })
+            },
+            absolute: |path| std::path::absolute(path),
+            open: |path| File::open(path),
+            open_private: |path| File::open(path),
+            absent: Rc::default(),
+        }
+    }
+
+    pub(crate) fn kind_of(&self, path: &Path) -> Option<FileKind> {
+        let kind = (self.kind)(path);
+        if kind.is_none() {
+            self.absent.borrow_mut().insert(path.to_path_buf());
+        }
+        kind
+    }
+
+    pub(crate) fn is_file(&self, path: &Path) -> bool {
+        self.kind_of(path) == Some(FileKind::File)
+    }
+
+    /// Returns the override file that Compose adds to `given`, if that is one file with a standard name.
+    pub fn override_of(&self, given: &[PathBuf]) -> Option<PathBuf> {
+        let [only] = given else { return None };
+        NAMES.iter().find(|name| only.ends_with(name))?;
+        let mut all = OVERRIDES
+            .iter()
+            .map(|name| clean(&only.with_file_name(name)));
+        all.find(|it| self.is_file(it))
+    }
 
     pub(crate) fn text(&self, path: &Path) -> Result<String, String> {
         decode(path, self.bytes(path, self.open)?)
@@ -54,7 +106,7 @@ impl Files {
     }
 
     fn bytes(&self, path: &Path, open: fn(&Path) -> io::Result<File>) -> Result<Vec<u8>, String> {
-        if !(self.is_file)(path) {
+        if !self.is_file(path) {
             return Err(format!(
                 "{} is missing or is not a regular file",
                 path.display()
@@ -72,12 +124,11 @@ fn decode(path: &Path, bytes: Vec<u8>) -> Result<String, String> {
         .map_err(|error| format!("{}: {error}", path.display()))
 }
 
-/// Replaces each directory in `given` with its Compose file. If `adds_override` is true, a single file
-/// with a standard name is followed by its override file.
+/// Replaces each directory in `given` with its Compose file.
 ///
 /// # Errors
 /// If a directory has no Compose file.
-pub fn find_files(given: &[PathBuf], adds_override: bool) -> Result<Vec<PathBuf>, String> {
+pub fn find_files(given: &[PathBuf]) -> Result<Vec<PathBuf>, String> {
     let find = |path: &PathBuf| match path.is_dir() {
         true => (NAMES
             .iter()
@@ -91,22 +142,11 @@ pub fn find_files(given: &[PathBuf], adds_override: bool) -> Result<Vec<PathBuf>
         }),
         false => Ok(clean(path)),
     };
-    let mut files = given.iter().map(find).collect::<Result<Vec<_>, _>>()?;
-    if let [only] = &files[..]
-        && adds_override
-        && NAMES.iter().any(|name| only.ends_with(name))
-    {
-        let found = OVERRIDES
-            .iter()
-            .map(|name| only.with_file_name(name))
-            .find(|it| it.is_file());
-        files.extend(found);
-    }
-    Ok(files)
+    given.iter().map(find).collect()
 }
 
 /// Removes `.` and `..` from a path without following links, as Compose does.
-pub(crate) fn clean(path: &Path) -> PathBuf {
+pub fn clean(path: &Path) -> PathBuf {
     let mut result = PathBuf::new();
     for part in path.components() {
         match part {

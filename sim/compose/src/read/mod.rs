@@ -9,7 +9,6 @@ mod substitute;
 mod value;
 mod variables;
 
-pub(crate) use files::clean;
-pub use files::{Files, find_files};
+pub use files::{FileKind, Files, clean, find_files};
 pub use project::{Project, Sources};
 pub(crate) use value::Value;

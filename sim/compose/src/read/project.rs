@@ -41,6 +41,9 @@ pub struct Project {
     pub name: String,
     /// The Compose files and the `.env` files that were read.
     pub inputs: Vec<PathBuf>,
+    pub(crate) sources: Sources,
+    /// True if the name is [`Sources::default_name`], which Compose itself does not know.
+    pub(crate) has_given_name: bool,
     pub(crate) root: Value,
     pub(crate) variables: Variables,
     pub(crate) files: Files,
@@ -55,7 +58,7 @@ impl Project {
         let paths = Vec::from_iter(sources.files.iter().map(|it| clean(it)));
         let dir = parent(paths.first().ok_or("no Compose file is given")?);
         let mut reader = Reader {
-            files,
+            files: files.clone(),
             inputs: Vec::new(),
         };
         let mut variables = reader.variables(
@@ -67,7 +70,7 @@ impl Project {
             let dir = clean(&std::path::absolute(dir.join(".")).ok()?);
             Some(dir.file_name()?.to_string_lossy().into_owned())
         });
-        let name = reader.name(&paths, &variables, &default.unwrap_or_default())?;
+        let (name, is_default) = reader.name(&paths, &variables, &default.unwrap_or_default())?;
         variables
             .defaults
             .insert(NAME_VARIABLE.into(), name.clone());
@@ -83,6 +86,8 @@ impl Project {
         Ok(Project {
             name,
             inputs: reader.inputs,
+            sources: sources.clone(),
+            has_given_name: is_default && sources.default_name.is_some(),
             root,
             variables,
             files,
@@ -101,6 +106,17 @@ impl Project {
             .origin
             .variables
             .substitute(text)
+    }
+
+    /// Returns the names of all services, even of those that are not enabled.
+    pub fn services(&self) -> Vec<String> {
+        let all = self.root.entries_at("services").unwrap_or_default();
+        all.iter().map(|it| it.key.clone()).collect()
+    }
+
+    /// Returns the paths that would have changed the result so far, if they had existed.
+    pub fn absent_inputs(&self) -> Vec<PathBuf> {
+        self.files.absent.borrow().iter().cloned().collect()
     }
 
     /// Returns the entry `name` of a top-level section such as `services`. An error has no location.
@@ -147,18 +163,19 @@ impl Reader {
         mut paths: Vec<PathBuf>,
     ) -> Result<Variables, String> {
         if paths.is_empty() {
-            paths.extend(Some(dir.join(".env")).filter(|it| (self.files.is_file)(it)));
+            paths.extend(Some(dir.join(".env")).filter(|it| self.files.is_file(it)));
         }
         self.inputs.extend_from_slice(&paths);
-        outer.extended(&paths, self.files)
+        outer.extended(&paths, &self.files)
     }
 
+    /// Returns the project's name, and whether that is the `default`.
     fn name(
         &mut self,
         paths: &[PathBuf],
         variables: &Variables,
         default: &str,
-    ) -> Result<String, String> {
+    ) -> Result<(String, bool), String> {
         let mut names = vec![default.to_string()];
         for path in paths {
             for node in self.parse(path)?.iter().filter_map(|it| it.get("name")) {
@@ -169,6 +186,7 @@ impl Reader {
             }
         }
         names.extend(variables.get(NAME_VARIABLE));
+        let is_default = names[1..].iter().all(String::is_empty);
         let mut name = names
             .into_iter()
             .rfind(|it| !it.is_empty())
@@ -180,7 +198,7 @@ impl Reader {
                 "{}:1: the project needs a name of ASCII letters: add `name`",
                 paths[0].display()
             )),
-            name => Ok(name.to_string()),
+            name => Ok((name.to_string(), is_default)),
         }
     }
 
@@ -270,7 +288,7 @@ impl Reader {
     }
 
     fn local_file(&self, value: &Value) -> Result<PathBuf, String> {
-        let path = Some(value.path()?).filter(|it| (self.files.is_file)(it));
+        let path = Some(value.path()?).filter(|it| self.files.is_file(it));
         path.ok_or_else(|| value.expected("an existing local file"))
     }
 

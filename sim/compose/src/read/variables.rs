@@ -50,7 +50,7 @@ impl Variables {
     pub(super) fn extended(
         &self,
         paths: &[impl AsRef<Path>],
-        files: Files,
+        files: &Files,
     ) -> Result<Variables, String> {
         let mut defaults = Values::new();
         for path in paths.iter().map(AsRef::as_ref) {

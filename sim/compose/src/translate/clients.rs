@@ -42,7 +42,10 @@ pub(super) fn fronts<'p>(all: &[Service<'p>], choices: &Choices) -> Result<Vec<F
                 "no service keeps running, so there is nothing to test".into()
             }
             Some(port) => {
-                format!("--port: no service has the TCP port {port} in `ports` or `expose`")
+                format!(
+                    "{}: no service has the TCP port {port} in `ports` or `expose`",
+                    choices.source("--port", "port")
+                )
             }
             None => {
                 "no service has a TCP port for clients: add `ports` to one, or pass --test".into()

@@ -73,14 +73,14 @@ pub(super) const TOP: Keys = Keys {
 };
 
 pub(super) const SERVICE: Keys = Keys {
-    used: "build command container_name entrypoint environment expose group_add hostname image init links \
-           network_mode platform profiles read_only restart scale stop_grace_period stop_signal tmpfs user working_dir",
+    used: "build command container_name entrypoint environment expose extra_hosts group_add hostname image init links \
+           network_mode platform profiles read_only restart scale stdin_open stop_grace_period stop_signal tmpfs tty user working_dir",
     ignored: "annotations attach blkio_config cap_add cap_drop cgroup cgroup_parent cpu_count cpu_percent \
               cpu_period cpu_quota cpu_rt_period cpu_rt_runtime cpu_shares cpus cpuset develop dns dns_opt \
-              dns_search domainname extra_hosts isolation label_file labels logging mac_address mem_limit \
+              dns_search domainname isolation label_file labels logging mac_address mem_limit \
               mem_reservation mem_swappiness memswap_limit oom_kill_disable oom_score_adj pids_limit \
-              pull_policy pull_refresh_after runtime security_opt shm_size stdin_open storage_opt sysctls \
-              tty ulimits userns_mode",
+              pull_policy pull_refresh_after runtime security_opt shm_size storage_opt sysctls \
+              ulimits userns_mode",
     rejected: &[
         (
             "credential_spec device_cgroup_rules devices gpus privileged",

@@ -8,20 +8,26 @@ mod role;
 mod services;
 mod volumes;
 
+pub use role::role_name;
 pub use services::Choices;
 
-use crate::{launch::Launch, read::Project};
+use crate::{
+    launch::Launch,
+    names::{HOST_GATEWAY, extra_hosts_of},
+    read::Project,
+};
 use remarks::Remarks;
+use serde_yaml::Mapping;
 use services::Service;
 use std::{collections::BTreeSet, path::Path};
 
-const HELP: &str = "To change a service only for Squall, pass an override file with a further --compose. \
-                    To leave it out, pass --skip SERVICE";
+const HELP: &str = "To change a service only for Squall, add an override file to `compose.files`, or with a \
+                    further --compose. To leave it out, use `compose.skip` or --skip";
 
 /// The result of [`translate`].
 pub struct Translation {
-    /// The lines below `nodes`.
-    pub roles: String,
+    /// The name and the keys of each role.
+    pub roles: Vec<(String, Mapping)>,
     /// The number of nodes.
     pub nodes: u32,
     /// The first service that serves clients.
@@ -46,7 +52,7 @@ pub fn translate(
     let mut remarks = Remarks::default();
     keys::TOP.check(&project.root, "", "", &mut remarks);
     let services = services::select(project, choices, &mut remarks)?;
-    let mut mounts = volumes::Mounts::new(show);
+    let mut mounts = volumes::Mounts::new(&project.files, show);
     for service in &services {
         keys::SERVICE.check(service.value, "", service.name, &mut remarks);
         remarks.check(Launch::of(project, service.name));
@@ -60,9 +66,9 @@ pub fn translate(
         fronts: fronts.as_deref().unwrap_or_default(),
         mounts: &mounts,
     };
-    let mut roles = String::new();
+    let mut roles = Vec::new();
     for service in &services {
-        let role = role::write(service, &context, &mut remarks);
+        let role = role::of(service, &context, &mut remarks);
         roles.extend(remarks.check(role));
     }
     if !remarks.errors.is_empty() {
@@ -93,6 +99,32 @@ fn notes(project: &Project, services: &[Service<'_>], mut remarks: Remarks) -> V
         remarks.note(format!(
             "these variables are not set, and count as empty: {unset}."
         ));
+    }
+    for service in services {
+        let hosts = extra_hosts_of(service.value).unwrap_or_default();
+        if hosts.iter().any(|it| it.2 == HOST_GATEWAY) {
+            remarks.ignore(HOST_GATEWAY, service.name);
+        }
+        let restart = service.value.text_at("restart").ok().flatten();
+        if restart.is_some_and(|it| it.starts_with("on-failure"))
+            && !service.is_job
+            && service.ports.is_empty()
+        {
+            remarks.note(format!(
+                "if `{0}` is meant to finish, pass --job {0}, or give its role `job: true`.",
+                service.name
+            ));
+        }
+        if service.value.flag_at("tty", false) == Ok(true) {
+            remarks.note("`tty` keeps standard input open, but no program gets a terminal.".into());
+        }
+    }
+    if !services.iter().any(|it| it.is_cache) {
+        remarks.note(
+            "no service may lose data that a test has written. If one does by design, as Redis does with its \
+             default settings, pass --cache SERVICE, or add `nodes: { SERVICE: { cache: true } }` to system.yaml."
+                .into(),
+        );
     }
     let networks = services.iter().map(|it| {
         BTreeSet::from_iter(

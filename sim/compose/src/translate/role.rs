@@ -1,9 +1,9 @@
-//! Writes the role of one service.
+//! Derives the role of one service.
 
 use super::{clients::Front, remarks::Remarks, services::Service, volumes::Mounts};
 use crate::{launch::health_command, read::Value};
 use serde_yaml::{Mapping, Value as Yaml};
-use squall_scenario::{format_duration, yaml::flow};
+use squall_scenario::format_duration;
 use std::collections::BTreeSet;
 
 /// The parts of a project on which a role depends.
@@ -36,7 +36,7 @@ impl Keys {
 }
 
 /// Returns the name of a service's role. A system file reserves `first` for its placeholders.
-fn role_name(service: &str) -> &str {
+pub fn role_name(service: &str) -> &str {
     if service == "first" {
         "first-service"
     } else {
@@ -53,12 +53,12 @@ pub(super) fn image(project: &str, service: &Value) -> Result<String, String> {
     }
 }
 
-/// Returns the lines of the role, indented for `nodes`.
-pub(super) fn write(
+/// Returns the name and the keys of the role.
+pub(super) fn of(
     service: &Service<'_>,
     context: &Context<'_>,
     remarks: &mut Remarks,
-) -> Result<String, String> {
+) -> Result<(String, Mapping), String> {
     let (value, mut role) = (service.value, Keys::default());
     check_machine(value, remarks)?;
     role.set("service", service.name);
@@ -113,23 +113,7 @@ pub(super) fn write(
             .map(format_duration),
     );
     role.set("stop", stop.0);
-    let lines = String::from_iter(role.0.iter().map(|(key, value)| line(key, value, "    ")));
-    Ok(format!(
-        "  {}:\n{lines}",
-        flow(&role_name(service.name).into())
-    ))
-}
-
-fn line(key: &Yaml, value: &Yaml, indent: &str) -> String {
-    const WIDTH: usize = 110;
-    let whole = format!("{indent}{}: {}\n", flow(key), flow(value));
-    let Some(entries) = value.as_mapping().filter(|_| whole.len() > WIDTH) else {
-        return whole;
-    };
-    let lines = entries
-        .iter()
-        .map(|(key, value)| line(key, value, &format!("{indent}  ")));
-    format!("{indent}{}:\n{}", flow(key), String::from_iter(lines))
+    Ok((role_name(service.name).to_string(), role.0))
 }
 
 fn check_machine(service: &Value, remarks: &mut Remarks) -> Result<(), String> {

@@ -22,6 +22,18 @@ pub struct Choices {
     pub port: Option<u16>,
     /// The command line of the test, if that is the workload.
     pub test: Option<String>,
+    /// True if these come from a system file, and not from a command line.
+    pub is_stored: bool,
+}
+
+impl Choices {
+    /// Returns the name by which errors refer to a choice, which has this flag or this key.
+    pub(super) fn source(&self, flag: &str, key: &str) -> String {
+        match self.is_stored {
+            true => format!("`compose.{key}`"),
+            false => flag.to_string(),
+        }
+    }
 }
 
 pub(super) struct Service<'p> {
@@ -42,9 +54,9 @@ pub(super) fn select<'p>(
     remarks: &mut Remarks,
 ) -> Result<Vec<Service<'p>>, String> {
     for (flag, names) in [
-        ("--cache", &choices.caches),
-        ("--job", &choices.jobs),
-        ("--skip", &choices.skipped),
+        ("--cache".to_string(), &choices.caches),
+        ("--job".to_string(), &choices.jobs),
+        (choices.source("--skip", "skip"), &choices.skipped),
     ] {
         for name in names {
             project
@@ -124,7 +136,10 @@ fn disabled(project: &Project, choices: &Choices) -> Result<Vec<String>, String>
         .iter()
         .find(|name| !services.iter().any(|it| has(it, name)))
     {
-        return Err(format!("--profile: no service has the profile {unknown:?}"));
+        return Err(format!(
+            "{}: no service has the profile {unknown:?}",
+            choices.source("--profile", "profiles")
+        ));
     }
     let enabled = match choices.profiles.is_empty() {
         true => project
@@ -166,7 +181,7 @@ fn dependencies<'p>(
                 .map_err(|it| entry.error(it))?;
             if disabled.iter().any(|it| it == name) {
                 return Err(entry.error(format!(
-                    "`{}` needs `{name}`: enable it with --profile",
+                    "`{}` needs `{name}`: enable its profile with --profile or `compose.profiles`",
                     service.key
                 )));
             }

@@ -3,13 +3,10 @@
 use super::{remarks::Remarks, services::Service};
 use crate::{
     launch::source_of,
-    read::{Project, Value, clean},
+    read::{FileKind, Files, Project, Value, clean},
 };
 use serde_yaml::{Mapping, Value as Yaml};
-use std::{
-    collections::BTreeSet,
-    path::{Path, PathBuf},
-};
+use std::path::{Path, PathBuf};
 
 /// The directories whose contents belong to a running kernel.
 const KERNEL_DIRS: [&str; 3] = ["/dev", "/proc", "/sys"];
@@ -35,14 +32,16 @@ struct Mount<'p> {
 /// The mounts of all services.
 pub(super) struct Mounts<'p> {
     all: Vec<Mount<'p>>,
+    files: &'p Files,
     /// Returns a path of the host as the system file must write it.
     show: &'p dyn Fn(&Path) -> String,
 }
 
 impl<'p> Mounts<'p> {
-    pub(super) fn new(show: &'p dyn Fn(&Path) -> String) -> Mounts<'p> {
+    pub(super) fn new(files: &'p Files, show: &'p dyn Fn(&Path) -> String) -> Mounts<'p> {
         Mounts {
             all: Vec::new(),
+            files,
             show,
         }
     }
@@ -82,10 +81,10 @@ impl<'p> Mounts<'p> {
             for grant in service.value.entries_at(section)? {
                 if let Some(file) = source_of(project, section, grant)?.get("file") {
                     // The file of a secret has been read already.
-                    if section == "configs" && !file.path()?.exists() {
+                    if section == "configs" && project.files.kind_of(&file.path()?).is_none() {
                         return Err(file.expected("an existing file"));
                     }
-                    add(&grant.key, host_source(file)?, true);
+                    add(&grant.key, host_source(project, file)?, true);
                 }
             }
         }
@@ -97,10 +96,7 @@ impl<'p> Mounts<'p> {
         let (mut volumes, mut mounts) = (Mapping::new(), Mapping::new());
         for mount in self.all.iter().filter(|it| it.service == service) {
             let target = Yaml::from(mount.target.as_str());
-            let volume = match (
-                self.shared_name(mount, remarks),
-                self.contents(mount, remarks),
-            ) {
+            let volume = match (self.shared_name(mount), self.contents(mount, remarks)) {
                 _ if mount.source == Source::Memory => "memory".into(),
                 (None, None) if !mount.is_read_only => "disk".into(),
                 (None, Some(path)) if mount.is_read_only => {
@@ -143,9 +139,9 @@ impl<'p> Mounts<'p> {
                 remarks.note(format!("other services do not see what `{}` writes to {}, unless they mount exactly that path.", other.service, (self.show)(written)));
             }
         }
-        if !path.exists() {
+        if self.files.kind_of(path).is_none() {
             remarks.note(format!(
-                "{shown} does not exist, so a new volume replaces it."
+                "{shown} does not exist, so runs use a new volume until it appears."
             ));
             return None;
         }
@@ -153,7 +149,7 @@ impl<'p> Mounts<'p> {
     }
 
     /// Returns the name of the shared volume, if several nodes mount the source and one can change it.
-    fn shared_name(&self, mount: &Mount<'_>, remarks: &mut Remarks) -> Option<String> {
+    fn shared_name(&self, mount: &Mount<'_>) -> Option<String> {
         let name = short_name(&mount.source)?;
         let users = || self.all.iter().filter(|it| it.source == mount.source);
         if (users().count() == 1 && mount.nodes == 1) || users().all(|it| it.is_read_only) {
@@ -163,15 +159,10 @@ impl<'p> Mounts<'p> {
             .all
             .iter()
             .filter(|it| short_name(&it.source).as_ref() == Some(&name));
-        let name = match namesakes.position(|it| it.source == mount.source)? {
+        Some(match namesakes.position(|it| it.source == mount.source)? {
             0 => name,
             index => format!("{name}--{index}"),
-        };
-        let services = Vec::from_iter(BTreeSet::from_iter(users().map(|it| it.service))).join(", ");
-        remarks.note(format!(
-            "the nodes of {services} share the volume `{name}`, so it has no disk faults."
-        ));
-        Some(name)
+        })
     }
 }
 
@@ -195,7 +186,7 @@ fn source(project: &Project, entry: &Value) -> Result<Source, String> {
     let kind = entry.required("type")?;
     match (kind.text()?, entry.text_at("source")?) {
         ("tmpfs", _) => Ok(Source::Memory),
-        ("bind", _) => host_source(entry.required("source")?),
+        ("bind", _) => host_source(project, entry.required("source")?),
         ("volume", None) => Ok(Source::Anonymous),
         ("volume", Some(name)) => {
             let declared = source_of(project, "volumes", entry)?;
@@ -211,14 +202,12 @@ fn source(project: &Project, entry: &Value) -> Result<Source, String> {
     }
 }
 
-fn host_source(value: &Value) -> Result<Source, String> {
-    let path = clean(&std::path::absolute(value.path()?).map_err(|it| value.error(it))?);
+fn host_source(project: &Project, value: &Value) -> Result<Source, String> {
+    let path = clean(&(project.files.absolute)(&value.path()?).map_err(|it| value.error(it))?);
     let is_special = path.extension().is_some_and(|it| it == "sock")
         || path.parent().is_none()
         || KERNEL_DIRS.iter().any(|it| path.starts_with(it))
-        || path
-            .metadata()
-            .is_ok_and(|it| !it.is_file() && !it.is_dir());
+        || project.files.kind_of(&path) == Some(FileKind::Special);
     if is_special {
         return Err(value.error(format!(
             "{} cannot be mounted: a node has no access to the host's sockets, devices or kernel",

@@ -126,6 +126,8 @@ pub struct JobExtras {
     pub files: Vec<PathBuf>,
     /// The names of the container images that the service needs, and that are not among `files`.
     pub images: Vec<String>,
+    /// The name of each of `images` that Docker can build or pull, with the shell command for that.
+    pub image_commands: Vec<(String, String)>,
     /// The canonical paths of the files that may have secrets, which no job file may contain.
     pub secret_files: Vec<PathBuf>,
     /// The Debian packages to install on a new machine.

@@ -61,7 +61,18 @@ pub(super) fn steps(
     match host {
         Host::Local => search_path = local_path(extras, on_warning).join("\n"),
         Host::Remote => {
-            check_provided(options, extras, on_warning)?;
+            let mut extras = extras.clone();
+            // GitHub's runners have Docker. The user's own commands may already provide the images.
+            if options.scheduler == Scheduler::Github
+                && !extras.has_commands()
+                && options.image.is_none()
+            {
+                for (image, command) in std::mem::take(&mut extras.image_commands) {
+                    extras.images.retain(|it| *it != image);
+                    install.push(command);
+                }
+            }
+            check_provided(options, &extras, on_warning)?;
             packages = install_packages(&extras.packages, options.scheduler == Scheduler::Github);
         }
         Host::Image => {}

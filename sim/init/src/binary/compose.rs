@@ -9,8 +9,11 @@ use crate::{
     Error, File, NEXT_STEPS, change_dir, project_file::PROJECT_FILE, reject_existing, resolve,
     write_files,
 };
-use squall_build::shell_quote;
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    fs, io,
+    path::{Path, PathBuf},
+};
 
 const FILES: [(&str, &str); 2] = [
     (
@@ -27,22 +30,34 @@ const FILES: [(&str, &str); 2] = [
 pub struct ComposeSystem {
     /// The project's name.
     pub name: String,
-    /// The Compose files.
+    /// The Compose files that the user has named.
     pub files: Vec<PathBuf>,
+    /// Those files, and any override file.
+    pub read_files: Vec<PathBuf>,
     /// The files that replace `.env`.
     pub env_files: Vec<PathBuf>,
-    /// The checksum of the keys that the roles repeat.
-    pub checksum: String,
-    /// The lines below `nodes`.
-    pub roles: String,
+    /// False if runs must not look for an override file.
+    pub has_override_file: bool,
+    /// The profiles to enable.
+    pub profiles: Vec<String>,
+    /// The services to leave out.
+    pub skipped: Vec<String>,
+    /// The roles that the user has declared as caches.
+    pub caches: Vec<String>,
+    /// The roles that the user has declared as jobs.
+    pub jobs: Vec<String>,
+    /// The port that the user has chosen for clients.
+    pub port: Option<u16>,
     /// The number of nodes.
     pub nodes: u32,
     /// The first service that serves clients.
     pub front: String,
     /// The host and the port at which clients reach that service.
     pub address: Option<(String, u16)>,
-    /// The services that need a build, each with its image.
-    pub builds: Vec<(String, String)>,
+    /// The shell command that builds the images of the services, if any needs that.
+    pub build_command: Option<String>,
+    /// The images that it builds.
+    pub built_images: BTreeSet<String>,
     /// The notes for the summary.
     pub notes: Vec<String>,
     /// The date on which runs start, as `YYYY-MM-DD`.
@@ -107,11 +122,20 @@ impl ComposeDraft {
         if !system.env_files.is_empty() {
             sources += &format!(", env_files: [{}]", list(&system.env_files));
         }
-        sources += &format!(", checksum: {}", quote(&system.checksum));
+        if !system.has_override_file {
+            sources += ", override_file: false";
+        }
+        for (key, names) in [("profiles", &system.profiles), ("skip", &system.skipped)] {
+            let names = Vec::from_iter(names.iter().map(|it| quote(it))).join(", ");
+            sources.extend((!names.is_empty()).then(|| format!(", {key}: [{names}]")));
+        }
+        sources.extend(system.port.map(|it| format!(", port: {it}")));
         let value = |placeholder: &str| match placeholder {
             "NAME" => Some(quote(&system.name)),
             "SOURCES" => Some(sources.clone()),
-            "ROLES" => Some(system.roles.clone()),
+            "ROLES" => Some(overrides(system)),
+            // The services determine the number of nodes, and more may be added.
+            "CLUSTER" => scenarios::value("CLUSTER", None, system.test.is_some()),
             "DATE" => Some(quote(&system.date)),
             "CLIENTS" => Some(clients.trim_end().to_string()),
             other => scenarios::value(
@@ -120,7 +144,7 @@ impl ComposeDraft {
                 system.test.is_some(),
             ),
         };
-        let files = Vec::from_iter(templates.iter().map(|(name, template)| File {
+        let mut files = Vec::from_iter(templates.iter().map(|(name, template)| File {
             path: root.join(name),
             contents: if name.ends_with(".yaml") {
                 fill(template, &value)
@@ -129,10 +153,17 @@ impl ComposeDraft {
             },
         }));
         reject_existing(&files)?;
+        files.extend(ignore_reports(&root)?);
         let summary = format!(
             "Read {}\nWrote {} to {}\n{}{}{advice}. Then:\n{}{NEXT_STEPS}",
-            Vec::from_iter(system.files.iter().map(|it| it.to_string_lossy())).join(", "),
-            Vec::from_iter(templates.iter().map(|it| it.0)).join(", "),
+            Vec::from_iter(system.read_files.iter().map(|it| it.to_string_lossy())).join(", "),
+            Vec::from_iter(
+                files
+                    .iter()
+                    .flat_map(|it| it.path.strip_prefix(&root))
+                    .map(Path::to_string_lossy)
+            )
+            .join(", "),
             root.display(),
             String::from_iter(system.notes.iter().map(|note| format!("Note: {note}\n"))),
             build_advice(system),
@@ -155,29 +186,53 @@ impl ComposeDraft {
     }
 }
 
+/// Returns the `nodes` of the system file, or else an example of them in a comment.
+fn overrides(system: &ComposeSystem) -> String {
+    let mut lines = String::new();
+    for role in BTreeSet::from_iter(system.caches.iter().chain(&system.jobs)) {
+        let keys = [("cache: true", &system.caches), ("job: true", &system.jobs)];
+        let keys = Vec::from_iter(keys.iter().filter(|it| it.1.contains(role)).map(|it| it.0));
+        lines += &format!("  {}: {{ {} }}\n", quote(role), keys.join(", "));
+    }
+    match lines.is_empty() {
+        true => "# nodes:\n#   SERVICE: { cache: true }\n".to_string(),
+        false => format!("nodes:\n{lines}"),
+    }
+}
+
+/// Returns the `.gitignore` of `root` with an entry for saved runs, unless it has one or is not plain text.
+fn ignore_reports(root: &Path) -> Result<Option<File>, Error> {
+    let path = root.join(".gitignore");
+    let mut contents = match fs::read_to_string(&path) {
+        Ok(text) => text,
+        Err(error) if error.kind() == io::ErrorKind::NotFound => String::new(),
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => return Ok(None),
+        Err(error) => return Err(Error::io(&path)(error)),
+    };
+    if contents
+        .lines()
+        .any(|it| it.trim().trim_matches('/') == "reports")
+    {
+        return Ok(None);
+    }
+    if !contents.is_empty() && !contents.ends_with('\n') {
+        contents.push('\n');
+    }
+    contents += "reports/\n";
+    Ok(Some(File { path, contents }))
+}
+
 fn build_advice(system: &ComposeSystem) -> String {
-    if system.builds.is_empty() {
-        return String::new();
-    }
-    let mut command = "docker compose".to_string();
-    for (option, paths) in [("-f", &system.files), ("--env-file", &system.env_files)] {
-        command.extend(
-            paths
-                .iter()
-                .map(|it| format!(" {option} {}", shell_quote(&it.to_string_lossy()))),
-        );
-    }
-    let services = String::from_iter(
-        system
-            .builds
-            .iter()
-            .map(|it| format!(" {}", shell_quote(&it.0))),
-    );
-    let images =
-        std::collections::BTreeSet::from_iter(system.builds.iter().map(|it| it.1.as_str()));
-    let images = Vec::from_iter(images).join(", ");
-    format!(
-        "Squall builds no images. To build {}, run:\n    {command} build{services}\n",
-        squall_input::escape(&images)
-    )
+    let images = Vec::from_iter(system.built_images.iter().map(String::as_str)).join(", ");
+    let advice = |command| {
+        format!(
+            "Squall builds no images. To build {}, run:\n    {command}\n",
+            squall_input::escape(&images)
+        )
+    };
+    system
+        .build_command
+        .as_ref()
+        .map(advice)
+        .unwrap_or_default()
 }

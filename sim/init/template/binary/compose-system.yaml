@@ -2,12 +2,10 @@
 format: 1
 name: @NAME@
 
-# Each run reads the variables and the commands of every `service` from these files, so no secret
-# is stored here. `checksum` detects other changes, which the roles below must follow.
+# Each run reads these files as Compose does, and makes a role of each service.
 compose: { @SOURCES@ }
 
-# `publish` forwards ports of localhost on the clients' hosts.
-nodes:
+# The changes to those roles (see docs/reference/compose.md).
 @ROLES@
 # The date on which every run starts. TLS certificates must be valid on it.
 date: @DATE@

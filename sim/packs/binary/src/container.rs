@@ -2,12 +2,12 @@
 
 use crate::{
     accounts::Accounts,
-    file::{ContainerKeys, StopSignal, Volume},
+    file::{ContainerKeys, NodeKind, StopSignal, Volume, shared_mounts},
 };
 use squall_image::internal::Image;
 use squall_supervisor::{
     host,
-    internal::{Container, VolumeKind, VolumeMount},
+    internal::{Container, HostedVolume, VolumeKind, VolumeMount, disk_dir},
 };
 use std::{path::Path, sync::Arc};
 
@@ -46,6 +46,7 @@ impl Surroundings {
             has_read_only_root: keys.read_only == Some(true),
             has_init: keys.init == Some(true),
             host_name: keys.hostname.as_ref().map(|it| it.0.clone()),
+            follows_main_traffic: false,
             stop_signal: keys.stop.as_ref().and_then(|it| Some(it.signal?.0)),
         };
         let Some(config) = config else {
@@ -71,6 +72,26 @@ impl Surroundings {
             env.push((name.clone(), value.clone()));
         }
         Ok(Surroundings { container, env })
+    }
+
+    /// Moves each shared volume of `kind`, which is one of `kinds`, to the disk of its home.
+    pub(crate) fn with_homes(mut self, kinds: &[NodeKind], kind: &NodeKind) -> Surroundings {
+        for mount in shared_mounts(kinds, kind) {
+            let volume = self
+                .container
+                .volumes
+                .iter_mut()
+                .find(|it| it.at == mount.at);
+            if let Some((volume, home)) = volume.zip(mount.home) {
+                volume.kind = VolumeKind::Hosted(HostedVolume {
+                    name: mount.name.to_string(),
+                    home: (!mount.is_own).then_some(home.node),
+                    dir: disk_dir(home.at, home.kind.container.image.is_some()),
+                    is_alone: mount.is_alone,
+                });
+            }
+        }
+        self
     }
 
     pub(crate) fn image(&self) -> Option<&Image> {

@@ -21,6 +21,10 @@ pub(crate) struct Circumstances {
     pub(crate) is_first_start: bool,
     /// True if the program exited with 0.
     pub(crate) is_success: bool,
+    /// True if an outage, the start-up or the system file accounts for the program's failure.
+    pub(crate) is_explained: bool,
+    /// True if a disk fault of another node explains the failure, through a shared volume.
+    pub(crate) has_failed_volume: bool,
     /// The system file's restart policy, unless restarts have not helped the node to start.
     pub(crate) restart: Option<Restart>,
 }
@@ -34,7 +38,7 @@ pub(crate) enum Conclusion {
     DiskFailure { restart: bool },
     /// The program could not join while its peers were unreachable or the membership changed.
     JoinFailure,
-    /// The system file's restart policy covers the exit.
+    /// The exit is acceptable, and the program is started again.
     Restart,
     /// The program gave up after a fault on one of its processes.
     LostProcess,
@@ -49,9 +53,10 @@ pub(crate) enum Conclusion {
 pub(crate) fn conclude(cause: &Cause, node: Circumstances) -> Conclusion {
     let is_panic = matches!(cause, Cause::Panic(_));
     let is_crash = !matches!(cause, Cause::Error(_));
-    let is_restarted = match node.restart {
-        Some(Restart::Always) => true,
-        Some(Restart::OnFailure) => !node.is_success,
+    // Only `on-exit` declares that exits are by design. The other policies make no failure acceptable.
+    let is_accepted = match node.restart {
+        Some(Restart::Always) => node.is_success || node.is_explained,
+        Some(Restart::OnFailure) => !node.is_success && node.is_explained,
         Some(Restart::OnExit) => !is_crash,
         Some(Restart::Never) | None => false,
     };
@@ -60,9 +65,9 @@ pub(crate) fn conclude(cause: &Cause, node: Circumstances) -> Conclusion {
     if disk_failed || node.is_disk_damaged {
         let restart = disk_failed || node.is_joining;
         Conclusion::DiskFailure { restart }
-    } else if is_restarted && !node.was_asked_to_stop {
+    } else if (is_accepted || node.has_failed_volume) && !node.was_asked_to_stop {
         Conclusion::Restart
-    } else if is_panic && !is_restarted {
+    } else if is_panic && !is_accepted {
         Conclusion::Panic
     } else if node.was_asked_to_stop {
         Conclusion::Expected
@@ -113,14 +118,25 @@ mod tests {
     }
 
     #[test]
-    fn only_restart_always_covers_a_panic() {
+    fn a_restart_policy_makes_no_failure_acceptable() {
+        use crate::file::Restart as Policy;
+        use Conclusion::{Fatal, Panic, Restart};
         assert_eq!(
-            conclusions(|node| node.restart = Some(Restart::OnExit)),
-            [Conclusion::Restart, Conclusion::Panic]
+            conclusions(|node| node.restart = Some(Policy::OnExit)),
+            [Restart, Panic]
         );
         assert_eq!(
-            conclusions(|node| node.restart = Some(Restart::Always)),
-            [Conclusion::Restart; 2]
+            conclusions(|node| node.restart = Some(Policy::Always)),
+            [Fatal, Panic]
+        );
+        assert_eq!(
+            conclusions(|node| node.restart = Some(Policy::OnFailure)),
+            [Fatal, Panic]
+        );
+        assert_eq!(conclusions(|node| node.is_explained = true), [Fatal, Panic]);
+        assert_eq!(
+            conclusions(|node| (node.restart, node.is_explained) = (Some(Policy::Always), true)),
+            [Restart; 2]
         );
     }
 

@@ -1,10 +1,11 @@
 //! Loads the images that system files name.
 
+use crate::file::{NodeKind, SystemFile};
 use squall_image::internal::{Image, Store};
 use squall_run::internal::pinned;
 use squall_supervisor::internal::{locate_image, open_image};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io::{self, Write},
     path::{Path, PathBuf},
     sync::{Arc, Mutex, PoisonError},
@@ -21,8 +22,32 @@ fn store() -> Result<Store, String> {
 /// Returns the image that a system file in `dir` means by `reference`. The first result lasts for
 /// the whole command. An error names the reference and the fix.
 pub fn load(reference: &str, dir: &Path) -> Result<Arc<Image>, String> {
+    load_with(reference, dir, None)
+}
+
+/// Like [`load`], for an image of `kind`, whose service may know how to build it.
+pub(crate) fn load_for(kind: &NodeKind, reference: &str, dir: &Path) -> Result<Arc<Image>, String> {
+    let is_own = kind
+        .container
+        .image
+        .as_ref()
+        .is_some_and(|it| it.0 == reference);
+    let service = kind.service.as_ref().filter(|_| is_own);
+    load_with(reference, dir, service.and_then(|it| it.build.as_deref()))
+}
+
+/// Returns the error for each image of the nodes of `file` that cannot be loaded.
+pub fn image_problems(file: &SystemFile) -> BTreeSet<String> {
+    let problem =
+        |kind: &NodeKind| load_for(kind, &kind.container.image.as_ref()?.0, &file.dir).err();
+    let mut problems = BTreeSet::new();
+    problems.extend(file.document.kinds().iter().filter_map(problem));
+    problems
+}
+
+fn load_with(reference: &str, dir: &Path, build: Option<&str>) -> Result<Arc<Image>, String> {
     let key = format!("{reference} in {}", dir.display());
-    let fetch = || store()?.fetch(reference, dir);
+    let fetch = || store()?.with_build_command(build).fetch(reference, dir);
     let unpacked = locate_image(&key, || pinned(&key, fetch))?;
     let mut opened = OPENED.lock().unwrap_or_else(PoisonError::into_inner);
     if let Some(image) = opened.get(&unpacked) {

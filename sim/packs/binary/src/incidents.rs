@@ -13,7 +13,7 @@ use crate::{
 };
 use squall_env::{Env, LocalInstant};
 use squall_history::{
-    Incident, IncidentKind,
+    Incident, IncidentKind, NodeId,
     internal::{Subject, error_incident},
 };
 use squall_machine::Process;
@@ -55,12 +55,24 @@ pub(crate) struct Monitor {
     /// The current operation of a client, or the time since its last one.
     period: Mutex<Period>,
     last_crash: Mutex<Option<CrashSite>>,
+    recent: Mutex<Recent>,
+    /// The other nodes whose disks have volumes of this one.
+    volume_homes: Vec<NodeId>,
     /// Whether each process has ended, among those in which a thread has died.
     has_ended: Mutex<BTreeMap<u32, bool>>,
     /// True if the program is a test, which has its own rules for dead threads.
     is_test: bool,
     /// True if the system file guarantees no recovery from a disk error without a restart.
     needs_restart_after_disk_error: bool,
+}
+
+/// The latest events that can account for the exit of a node, which a wrapper script may pass on.
+#[derive(Default)]
+struct Recent {
+    /// The outage that a failed process had met.
+    outage: Option<(LocalInstant, Outage)>,
+    /// The time of a failure that the system file lists.
+    listed: Option<LocalInstant>,
 }
 
 /// The function in which a process crashed.
@@ -80,9 +92,14 @@ impl Monitor {
     }
 
     /// Returns the monitor for one boot of a node of `document`.
-    pub(crate) fn of_node(host: Host, document: &Document) -> Arc<Monitor> {
+    pub(crate) fn of_node(
+        host: Host,
+        document: &Document,
+        volume_homes: Vec<NodeId>,
+    ) -> Arc<Monitor> {
         let guarantees = document.guarantees.to_guarantees();
         Arc::new(Monitor {
+            volume_homes,
             is_test: document.test.is_some(),
             needs_restart_after_disk_error: !guarantees.recovers_from_disk_errors,
             ..Monitor::unshared(host, &document.expected_failures.0)
@@ -101,6 +118,8 @@ impl Monitor {
             busy_port: AtomicU16::new(0),
             period: Mutex::default(),
             last_crash: Mutex::default(),
+            recent: Mutex::default(),
+            volume_homes: Vec::new(),
             has_ended: Mutex::default(),
             is_test: false,
             needs_restart_after_disk_error: false,
@@ -129,6 +148,31 @@ impl Monitor {
         self.last_crash
             .lock()
             .expect("this mutex is never poisoned")
+    }
+
+    fn recent(&self) -> MutexGuard<'_, Recent> {
+        self.recent.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Returns whether the system file or an outage accounts for `exit`, which a failure of this
+    /// `nature` has just caused.
+    pub(crate) fn explains_exit(&self, exit: &Incident, nature: Nature) -> bool {
+        let is_recent = |at: &LocalInstant| SimEnv::now().since(*at) <= Incident::EXIT_WINDOW;
+        let Recent { outage, listed } = *self.recent();
+        listed.as_ref().is_some_and(is_recent)
+            || self.expected.iter().any(|it| it.covers(exit))
+            || self.may_follow_outage(nature, outage.filter(|it| is_recent(&it.0)).map(|it| it.1))
+    }
+
+    /// Returns whether a disk fault of another node can explain a failure of this `nature`, because
+    /// it may have reached one of this node's volumes.
+    pub(crate) fn has_failed_volume(&self, nature: Nature) -> bool {
+        let Host::Node(node, _) = &self.host else {
+            return false;
+        };
+        let mut homes = self.volume_homes.iter().map(|it| node.of_node(*it));
+        let is_error = matches!(nature, Nature::Unhandled | Nature::ErrorExit);
+        homes.any(|it| it.is_disk_damaged() || (is_error && it.has_disk_failed()))
     }
 
     /// Takes the function whose crash has just ended the program. If the exit itself `is_crash`, a
@@ -166,7 +210,10 @@ impl Monitor {
 
     /// Records an incident, unless it repeats an earlier one.
     pub(crate) fn record(&self, mut incident: Incident) {
-        incident.is_expected |= self.expected.iter().any(|it| it.covers(&incident));
+        if self.expected.iter().any(|it| it.covers(&incident)) {
+            incident.is_expected = true;
+            self.recent().listed = Some(SimEnv::now());
+        }
         let mut recorded = self.recorded();
         let mut earlier = recorded
             .iter()
@@ -238,6 +285,9 @@ impl Monitor {
                         at,
                         ends_program,
                     });
+                }
+                if let Some(outage) = end.outage() {
+                    monitor.recent().outage = Some((SimEnv::now(), outage));
                 }
                 let (log, mut reports) = processes.remove(&pid).unwrap_or_default();
                 monitor.on_report(reports.finish());
@@ -314,8 +364,13 @@ impl Monitor {
         match (nature, &self.host) {
             (Nature::Assertion | Nature::Bug, _) => false,
             (_, Host::Client) => is_starting || self.period().has_met_outage(&process()),
-            (Nature::Unhandled | Nature::ErrorExit, Host::Node(..)) => {
+            (Nature::Unhandled | Nature::ErrorExit, Host::Node(node, policy)) => {
+                // A service with such a policy may leave it to a restart to wait for its dependencies.
+                let is_waiting = matches!(policy, Restart::Always | Restart::OnFailure)
+                    && (node.is_another_node_unready()
+                        || (outage.is_some() && node.is_setting_up()));
                 is_starting
+                    || is_waiting
                     || self.disruption().has_occurred
                     // A node that has yet to start refuses connections even without faults.
                     || outage == Some(Outage::Refused)
@@ -348,14 +403,13 @@ impl Monitor {
             return;
         }
         let is_excused = self.excuses_death(&thread.error, is_done);
+        let may_restart = matches!(
+            self.host,
+            Host::Node(_, Restart::Always | Restart::OnFailure)
+        ) && !is_bug(&thread.error);
         let mut incident = thread.into_incident();
         incident.is_expected = is_excused;
-        if !is_main
-            && !matches!(
-                self.host,
-                Host::Node(_, Restart::Always | Restart::OnFailure)
-            )
-        {
+        if !is_main && !may_restart {
             return self.record(incident);
         }
         // If the process is about to exit, the rules for exits apply instead.
@@ -369,7 +423,7 @@ impl Monitor {
         }));
     }
 
-    fn on_crash(self: &Arc<Self>, crash: Crash, end: &ProcessEnd<'_>) {
+    fn on_crash(&self, crash: Crash, end: &ProcessEnd<'_>) {
         let kind = match (&self.host, self.nature(&crash)) {
             // `exit::conclude` classifies the end of a node.
             (Host::Node(..), _) if end.ends_program => return,
@@ -383,6 +437,7 @@ impl Monitor {
         let is_expected = is_consequence
             || self.is_loading_cache.load(Ordering::Relaxed)
             || self.has_disk_failed()
+            || self.has_failed_volume(crash.nature)
             || self.may_follow_outage(self.nature(&crash), end.outage());
         let mut identity = crash.identity;
         if let (Subject::Error(message), Some(name), false) = (
@@ -397,17 +452,6 @@ impl Monitor {
         incident
             .output
             .extend(unavailable_note(end.unavailable).map(note_line));
-        if !matches!(
-            self.host,
-            Host::Node(_, Restart::Always | Restart::OnFailure)
-        ) {
-            return self.record(incident);
-        }
-        // The policy covers a crash that a wrapper script passes on. This task then ends with the node.
-        let monitor = self.clone();
-        drop(SimEnv::spawn(async move {
-            SimEnv::sleep(Incident::EXIT_WINDOW).await;
-            monitor.record(incident);
-        }));
+        self.record(incident);
     }
 }

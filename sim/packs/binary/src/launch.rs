@@ -168,6 +168,11 @@ impl Launch {
             .map(|test| project(file, test))
             .transpose()?;
         Secrets::add_texts_to(program, file.document.secrets().cloned());
+        program.host_aliases.extend(
+            kind.service
+                .iter()
+                .flat_map(|it| it.names.extra_hosts.clone()),
+        );
         program.cpus = kind.cpus;
         program.disk = DiskGuarantees {
             atomic_sectors: kind.disk.atomic_sectors,
@@ -207,7 +212,10 @@ impl Launch {
     ) -> Program {
         let mut program = self.program.clone();
         if let (Some(document), Some(_)) = (&self.with_roles, Process::running()) {
-            program.host_aliases = Topology::current(document).aliases();
+            // The service's own entries take precedence.
+            let mut aliases = Topology::current(document).aliases();
+            aliases.retain(|it| program.host_aliases.iter().all(|own| own.0 != it.0));
+            program.host_aliases.extend(aliases);
         }
         program
             .args

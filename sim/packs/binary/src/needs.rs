@@ -7,7 +7,7 @@ use crate::{
     template::Template,
 };
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     fs::{self, File},
     io::{BufRead, BufReader, Read},
     path::{Path, PathBuf},
@@ -27,6 +27,8 @@ pub struct HostNeeds {
     pub files: BTreeSet<PathBuf>,
     /// The names of the images that are not among `files`.
     pub images: BTreeSet<String>,
+    /// The shell command that builds or pulls each of `images` that a Compose service has.
+    pub image_commands: BTreeMap<String, String>,
     /// The Debian packages to install.
     pub packages: Vec<String>,
     /// The shell commands to run in the system file's directory.
@@ -39,6 +41,23 @@ impl HostNeeds {
         let (mut needs, dir) = (HostNeeds::default(), file.dir.as_path());
         for kind in file.document.kinds() {
             needs.add_binaries(&kind, dir, overrides);
+            if let Some((service, image)) = kind.service.as_ref().zip(kind.container.image.as_ref())
+                && needs.images.contains(&image.0)
+            {
+                // Another service may build the image that this one only names.
+                let commands = &mut needs.image_commands;
+                let pull = service
+                    .pull
+                    .clone()
+                    .filter(|_| !commands.contains_key(&image.0));
+                commands.extend(
+                    service
+                        .build
+                        .clone()
+                        .or(pull)
+                        .map(|it| (image.0.clone(), it)),
+                );
+            }
             for command in file.document.commands_of(&kind) {
                 needs.add_tool(&command.program(), kind.source(false).0, dir);
                 needs.add_named(command.args().iter(), dir);
@@ -78,7 +97,9 @@ impl HostNeeds {
             needs.add_paths(it.options.mounts.0.iter().map(|(_, path)| path), dir);
             needs.add_named(it.templates(), dir);
         }
-        needs.files.extend(file.document.compose_inputs());
+        needs
+            .files
+            .extend(file.document.compose_inputs().filter(|it| it.exists()));
         if let Some(install) = &file.document.install {
             needs.packages = install
                 .packages

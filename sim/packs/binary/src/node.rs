@@ -2,9 +2,13 @@
 
 use crate::{
     command::Invocation,
+    crash::{Nature, is_bug},
     events::{self, CACHE_EMPTIED, JOB_COMPLETED, NODE_EXITED},
     exit::{Circumstances, Conclusion, conclude},
-    file::{Boot, Command, Document, NodeKind, Restart, StopSignal, Topology, with_params},
+    file::{
+        Boot, Command, Document, NodeKind, Restart, StopSignal, Topology, shared_mounts,
+        with_params,
+    },
     incidents::{Host, Monitor},
     output::{Cause, generalize},
     programs::RolePrograms,
@@ -15,9 +19,9 @@ use crate::{
     test_program::{TestRun, with_output_variable},
     test_selection::{select, with_selection},
 };
-use squall_env::{Env, Net};
+use squall_env::{Env, Net, timeout_at};
 use squall_history::{
-    IncidentKind,
+    IncidentKind, NodeId,
     internal::{ExitDetails, Identity, error_incident},
 };
 use squall_machine::Process;
@@ -36,6 +40,7 @@ use std::{
     sync::{Arc, atomic::Ordering::Relaxed},
     time::Duration,
 };
+use tokio::sync::mpsc::unbounded_channel;
 
 /// The time after which a running program counts as ready, if nothing else can show that it is.
 const SETTLING_TIME: Duration = Duration::from_secs(1);
@@ -48,6 +53,12 @@ const CONNECT_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The grace period of a container that specifies none.
 const CONTAINER_GRACE: Duration = Duration::from_secs(10);
+
+/// The longest wait for another node's disk to store what a job has written.
+const JOB_SYNC_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The advice for a role whose program exits with 0.
+const JOB_ADVICE: &str = "If it is meant to finish, give the role `job: true`.";
 
 /// Everything that is needed to boot the nodes of one system file.
 pub(crate) struct Launcher {
@@ -90,7 +101,17 @@ impl Launcher {
             grace.or(launch.has_image().then_some(CONTAINER_GRACE)),
         );
         let host = Host::Node(lifecycle.clone(), kind.restart);
-        let monitor = Monitor::of_node(host, &self.document);
+        let shared = shared_mounts(&self.kinds, kind);
+        let homes = Vec::from_iter(
+            shared
+                .iter()
+                .filter(|it| !it.is_own)
+                .filter_map(|it| Some(it.home?.node)),
+        );
+        if shared.iter().any(|it| it.lacks_faults) {
+            lifecycle.note_volume_without_faults();
+        }
+        let monitor = Monitor::of_node(host, &self.document, homes.clone());
         let progress = Progress {
             secrets: Arc::new(Secrets::of_texts(self.document.secrets())),
             lifecycle: lifecycle.clone(),
@@ -149,6 +170,8 @@ impl Launcher {
         }
         let (args, env) = kind.command(progress.is_upgraded);
         let mut program = launch.with(args, env, &values);
+        let is_restarted = matches!(kind.restart, Restart::Always | Restart::OnFailure);
+        container_mut(&mut program).follows_main_traffic = is_restarted;
         if launch.has_image() {
             let files = kind
                 .files
@@ -221,6 +244,11 @@ impl Launcher {
                 let command = Invocation::new(label, &check.command, &launch, env, &values);
                 let command =
                     command.expect("placeholders are checked when the system file is parsed");
+                let (again, beside) = (command.clone(), runner.clone());
+                lifecycle.set_health_check(Arc::new(move || {
+                    let (command, runner) = (again.clone(), beside.clone());
+                    Box::pin(async move { command.run(&runner).await })
+                }));
                 let (health, dependent) =
                     ((check.clone(), command), dependent_role(&self.kinds, kind));
                 drop(SimEnv::spawn(progress.clone().await_health(
@@ -262,12 +290,30 @@ impl Launcher {
         let retrying = Process::running()
             .filter(|_| !lifecycle.has_joined() && !lifecycle.is_first_boot())
             .inspect(|process| _ = process.take_contacts());
-        let exit = squall_supervisor::run_with(program.clone(), options, on_output).await;
+        let (_input, receiver) = unbounded_channel();
+        options.input = kind
+            .service
+            .iter()
+            .any(|it| it.has_open_input)
+            .then_some(receiver);
+        let process = Process::running().expect("a node runs in a simulated process");
+        let exit = tokio::select! {
+            biased;
+            () = process.evicted(), if !homes.is_empty() => {
+                process.log("squall", "restarts, because the disk of one of its open files has lost power");
+                lifecycle.restart_soon();
+                return Ok(());
+            }
+            exit = squall_supervisor::run_with(program.clone(), options, on_output) => exit,
+        };
         if !lifecycle.was_signalled() {
-            if kind.is_job && matches!(exit, Exit::Code(0)) {
-                node.reporter
-                    .report(events::observation(JOB_COMPLETED.name()));
-                return stay_completed(lifecycle).await;
+            // After a fault, the program may instead have given up, and would then stay down.
+            let may_finish = kind.restart == Restart::OnFailure
+                && !kind.listens
+                && version.health.is_none()
+                && !lifecycle.has_had_faults();
+            if (kind.is_job || may_finish) && matches!(exit, Exit::Code(0)) {
+                return complete(&progress, kind, &homes).await;
             }
             let rejects_data = progress.monitor.is_loading_cache.load(Relaxed)
                 || (kind.is_cache && lifecycle.is_disk_damaged());
@@ -303,7 +349,11 @@ impl Launcher {
         let hint = || {
             startup::hidden_path(&program, &launch.dir, &node.disk).filter(|_| !launch.has_image())
         };
-        finish(&progress, kind, &program, node.joins, exit, is_early, hint).await
+        let timing = Timing {
+            is_early,
+            is_calm: self.is_calm(lifecycle),
+        };
+        finish(&progress, kind, &program, node.joins, exit, timing, hint).await
     }
 
     /// Returns whether no fault has fired yet, or the service has had time to recover from all.
@@ -350,6 +400,30 @@ fn until_listening(node: &NodeContext, port: u16) -> BoxFuture<'static, ()> {
             SimEnv::sleep(CONNECT_INTERVAL).await;
         }
     })
+}
+
+/// Ends a job. It never runs again, so what it has written to the disks of `homes` must last.
+async fn complete(progress: &Progress, kind: &NodeKind, homes: &[NodeId]) -> Result<(), String> {
+    let process = Process::running().expect("a node runs in a simulated process");
+    for home in homes {
+        let disk = process.disk_of(*home);
+        _ = timeout_at::<SimEnv, _>(SimEnv::now() + JOB_SYNC_TIMEOUT, disk.sync_all()).await;
+    }
+    if kind.is_job {
+        progress
+            .reporter
+            .report(events::observation(JOB_COMPLETED.name()));
+    } else {
+        let message = "the program finished with code 0, and `on-failure` does not restart it";
+        let mut exit = error_incident(
+            IncidentKind::Exit,
+            Identity::error(message.into(), None, None),
+            vec![],
+        );
+        exit.is_expected = true;
+        progress.monitor.record(exit);
+    }
+    stay_completed(&progress.lifecycle).await
 }
 
 /// Leaves the host of a finished job idle.
@@ -425,16 +499,24 @@ fn install_files(kind: &NodeKind, values: &Values, disk: &SimDisk) -> io::Result
         })
 }
 
+/// The time at which a program has exited.
+#[derive(Clone, Copy)]
+struct Timing {
+    /// True if it ran only briefly, although there were no faults.
+    is_early: bool,
+    /// The result of [`Launcher::is_calm`].
+    is_calm: bool,
+}
+
 /// Records the program's exit. An error is a fatal exit, which the `no-panic` checker accepts only
-/// after a disk fault. `hint` may explain why the program could not start. `is_early` is true if the
-/// program ran only briefly, although there were no faults.
+/// after a disk fault. `hint` may explain why the program could not start.
 async fn finish(
     progress: &Progress,
     kind: &NodeKind,
     program: &Program,
     joins: bool,
     exit: Exit,
-    is_early: bool,
+    Timing { is_early, is_calm }: Timing,
     hint: impl FnOnce() -> Option<String>,
 ) -> Result<(), String> {
     let lifecycle = &progress.lifecycle;
@@ -443,6 +525,35 @@ async fn finish(
     let has_timed_out = never_started
         && kind.restart != Restart::Never
         && lifecycle.time_without_faults() >= START_TIMEOUT;
+    let nature = match &cause {
+        Cause::Error(_) => Nature::ErrorExit,
+        Cause::Panic(_) if !progress.output().has_panicked() => Nature::Bug,
+        Cause::Panic(message) | Cause::Exception(message) if is_bug(message) => Nature::Bug,
+        Cause::Panic(_) | Cause::Exception(_) => Nature::Unhandled,
+    };
+    let function = progress
+        .monitor
+        .take_failing_function(matches!(cause, Cause::Panic(_)));
+    let (Cause::Panic(message) | Cause::Exception(message) | Cause::Error(message)) = &cause;
+    let message = match progress.monitor.bind_failure() {
+        Some(reason) => format!("{message} ({reason})"),
+        None => message.clone(),
+    };
+    let root_cause = progress.output().root_cause(&message);
+    let function = progress.output().failing_function(function.as_deref());
+    let identity = Identity::error(message, root_cause, function);
+    let incident = |kind| {
+        let output = vec![generalize(&progress.output().excerpt())];
+        error_incident(kind, identity.clone(), output)
+    };
+    // A program may give up on purpose during any fault. The rule for restart loops covers early exits.
+    let may_give_up =
+        nature == Nature::ErrorExit && (!is_calm || is_early || lifecycle.is_setting_up());
+    let is_success = matches!(exit, Exit::Code(0));
+    let is_explained = may_give_up
+        || progress
+            .monitor
+            .explains_exit(&incident(IncidentKind::Exit), nature);
     let circumstances = Circumstances {
         disk_may_fail: lifecycle.has_disk_failed(),
         saw_disk_error: Process::running().is_some_and(|process| process.saw_disk_error()),
@@ -451,21 +562,20 @@ async fn finish(
         lost_process: progress.monitor.disruption().has_occurred,
         is_joining: joins && !lifecycle.has_joined(),
         is_first_start: (never_started && lifecycle.is_first_boot()) || has_timed_out,
-        is_success: matches!(exit, Exit::Code(0)),
+        is_success,
+        is_explained,
+        has_failed_volume: progress.monitor.has_failed_volume(nature),
         restart: Some(kind.restart).filter(|_| !has_timed_out),
     };
     let conclusion = conclude(&cause, circumstances);
-    let function = progress
-        .monitor
-        .take_failing_function(matches!(cause, Cause::Panic(_)));
-    let (Cause::Panic(message) | Cause::Exception(message) | Cause::Error(message)) = cause;
-    let message = match progress.monitor.bind_failure() {
-        Some(reason) => format!("{message} ({reason})"),
-        None => message,
-    };
-    let root_cause = progress.output().root_cause(&message);
-    let function = progress.output().failing_function(function.as_deref());
-    let identity = Identity::error(message, root_cause, function);
+    let is_restarted =
+        kind.restart == Restart::Always || (kind.restart == Restart::OnFailure && !is_success);
+    if is_restarted
+        && !circumstances.was_asked_to_stop
+        && matches!(conclusion, Conclusion::Fatal | Conclusion::Panic)
+    {
+        lifecycle.restart_soon();
+    }
     let printed = [progress.output().excerpt()];
     let notes = || startup::notes(program, &progress.unavailable, &printed);
     // Records the parts of the exit, if it has any besides the message that this returns.
@@ -485,13 +595,13 @@ async fn finish(
             Err(announce(vec![]))
         }
         Conclusion::Restart => {
+            if is_restarted || circumstances.has_failed_volume {
+                let mut accepted = incident(IncidentKind::Exit);
+                accepted.is_expected = true;
+                progress.monitor.record(accepted);
+            }
             if is_early {
-                let output = vec![generalize(&progress.output().excerpt())];
-                progress.monitor.record(error_incident(
-                    IncidentKind::RestartLoop,
-                    identity,
-                    output,
-                ));
+                progress.monitor.record(incident(IncidentKind::RestartLoop));
             }
             progress
                 .reporter
@@ -504,12 +614,15 @@ async fn finish(
             Ok(())
         }
         Conclusion::JoinFailure if lifecycle.restart_after_exit() => Ok(()),
+        Conclusion::Fatal if is_success && kind.role.is_some() && !kind.listens => {
+            Err(announce([notes(), vec![JOB_ADVICE.to_string()]].concat()))
+        }
         Conclusion::JoinFailure | Conclusion::Fatal => Err(announce(notes())),
         Conclusion::StartFailure if progress.monitor.has_failed() => Err(announce(vec![])),
         Conclusion::StartFailure => {
             let excerpt = describe_unavailable(&progress.unavailable) + &printed[0];
             let check = match (exit, &kind.role) {
-                (Exit::Code(0), Some(_)) => "If it is meant to finish, give the role `job: true`.",
+                (Exit::Code(0), Some(_)) => JOB_ADVICE,
                 _ => "Check `args` and `env` in the system file.",
             };
             let hint = startup::cpu_note(program, &printed)

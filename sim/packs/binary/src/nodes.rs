@@ -161,6 +161,13 @@ impl Nodes for BinaryNodes {
         let (document, kinds) = (&self.launcher.document, &self.launcher.kinds);
         let name = "system file".to_string();
         let mut all = vec![Dependency::new(DependencyKind::File, name, document.hash())];
+        all.extend(document.resolved_roles().map(|(name, keys)| {
+            Dependency::new(
+                DependencyKind::File,
+                format!("role {name}"),
+                keys.to_string(),
+            )
+        }));
         all.extend(document.secret_checksums());
         all.extend(command_dependencies(&self.launcher));
         all.extend(self.commands.iter().flat_map(CommandPrograms::dependencies));

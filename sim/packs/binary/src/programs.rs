@@ -285,8 +285,13 @@ impl Replacements<'_> {
         let node = match image.and(replacement) {
             Some(other) => surroundings(file, Some(&other.to_string_lossy()), Path::new(""), keys)
                 .map_err(in_flag),
-            None => surroundings(file, image.map(|it| &*it.0), &file.dir, keys).map_err(in_file),
-        }?;
+            None => image
+                .map(|it| images::load_for(kind, &it.0, &file.dir))
+                .transpose()
+                .and_then(|image| Surroundings::new(image, keys, &file.dir))
+                .map_err(in_file),
+        }?
+        .with_homes(&file.document.kinds(), kind);
         let in_image = image_program(file, kind, &node, self.is_upgrade).map_err(in_file)?;
         let mut main = match (in_image, replacement) {
             (Some(launch), _) => launch,

@@ -141,6 +141,7 @@ async fn supervise(
     scheduler.kernel.commands.requests = options.commands;
     scheduler.kernel.commands.is_program_a_command = options.is_command;
     scheduler.kernel.commands.is_program_a_test = options.is_test;
+    scheduler.kernel.commands.follows_main_traffic = program.container.follows_main_traffic;
     scheduler.kernel.timing.is_punctual = options.is_test;
     scheduler.kernel.net.forward_ports(&program.forwarded_ports);
     let secrets = Secrets::of(program);

@@ -3,8 +3,9 @@
 use super::values::{HostPath, KeyRule, List, Text};
 use serde_json::{Value as Json, json};
 use serde_yaml::Value as Yaml;
+use squall_compose::internal::Names;
 use squall_scenario::{
-    Decoder, Vocabulary,
+    Decoder, Number, Vocabulary,
     language::{Value, arguments, as_written},
     yaml::{Node, SourceLocation},
 };
@@ -17,7 +18,16 @@ arguments! {
         files: List<HostPath>,
         /// the files with the variables for substitution. If omitted, `.env` beside the first file
         env_files: List<HostPath>,
-        /// the checksum of the keys that the roles repeat. It is an error if those change
+        /// whether a single file with a standard name is followed by its override file, if that exists
+        override_file: bool = true,
+        /// the profiles to enable. If omitted, those in `COMPOSE_PROFILES`
+        profiles: List<Text>,
+        /// the services to leave out
+        skip: List<Text>,
+        /// the port that selects the service to which clients connect
+        port: Option<Number<1, 65_535>>,
+        /// for roles with a `service`, the checksum of the keys that they repeat. It is an error if
+        /// those change
         checksum: Option<Text>,
     }
 }
@@ -29,8 +39,23 @@ pub struct ComposeService {
     pub(super) place: SourceLocation,
     /// The name and the text of each value to hide, once the service has been read.
     pub(super) secrets: Vec<(String, String)>,
-    /// The files from which it has been read.
+    /// The files from which it has been read, and the paths that would have changed it if they existed.
     pub(super) inputs: Vec<PathBuf>,
+    /// The keys that saved runs record, in YAML.
+    pub(super) record: Option<String>,
+    pub(super) traits: ServiceTraits,
+}
+
+/// The properties of a service for which a role has no key.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct ServiceTraits {
+    pub names: Names,
+    /// True if standard input stays open.
+    pub has_open_input: bool,
+    /// The shell command that builds the image, if it has one.
+    pub build: Option<String>,
+    /// The shell command that downloads the image otherwise.
+    pub pull: Option<String>,
 }
 
 impl Value for ComposeService {
@@ -42,6 +67,8 @@ impl Value for ComposeService {
             place: node.place,
             secrets: Vec::new(),
             inputs: Vec::new(),
+            record: None,
+            traits: ServiceTraits::default(),
         })
     }
 

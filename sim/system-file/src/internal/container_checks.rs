@@ -58,7 +58,7 @@ fn check_host_program(kind: &NodeKind, error: &mut impl FnMut(&str, &str, &str))
     if kind.upgrade.iter().any(|it| it.image.is_some()) {
         error("upgrade", "only an image can be upgraded to an image", help);
     }
-    if !kind.has_service
+    if kind.service.is_none()
         && keys
             .health
             .iter()

@@ -72,9 +72,10 @@ arguments! {
         /// the final checks that need a node's files or processes, by name. Any other final check is
         /// one of the `commands`, with `phase: after`
         checks: Map<CommandName, PlacedCommand>,
-        /// the Compose files that have the roles' services
+        /// the Compose files, whose services become roles
         compose: Option<ComposeFiles>,
-        /// the roles, in the order of their nodes. The top-level keys are their defaults
+        /// the roles, in the order of their nodes. The top-level keys are their defaults. With
+        /// `compose`, the changes to its roles, and further ones
         nodes: Map<RoleName, Role>,
         /// the program that nodes run after a `rolling-restart` with `upgrade: true`
         upgrade: Option<Upgrade>,
@@ -170,7 +171,7 @@ fn check(document: &Document, check: &mut Check<'_>) {
     check_event_names(document, check);
     check_containers(&document.kinds(), check);
     check_command_images(document, check);
-    check_compose(document, check);
+    check_published_ports(document, check);
     check_workload_options(document, check);
     let outline = Outline {
         has_protocol: document.has_protocol(),
@@ -242,12 +243,8 @@ fn check(document: &Document, check: &mut Check<'_>) {
     }
 }
 
-fn check_compose(document: &Document, check: &mut Check<'_>) {
+fn check_published_ports(document: &Document, check: &mut Check<'_>) {
     let roles = || document.nodes.0.iter().map(|it| &it.1);
-    if document.compose.is_some() && roles().all(|it| it.service.is_none()) {
-        let help = "remove it, or give a role a `service`";
-        check.error("compose", "`compose` has no effect here").help = Some(help.into());
-    }
     let mut ports = Vec::from_iter(roles().flat_map(|it| &it.publish.0).map(|it| &it.0));
     ports.dyn_sort();
     if let Some(pair) = ports.windows(2).find(|it| it[0] == it[1]) {
@@ -346,7 +343,7 @@ impl Document {
             depends_on: Vec::new(),
             is_job: false,
             is_cache: false,
-            has_service: false,
+            service: None,
         };
         if self.nodes.0.is_empty() {
             return vec![default];

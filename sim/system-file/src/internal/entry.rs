@@ -1,14 +1,20 @@
 //! The entry points of the parser. They are not generic, so that only this crate compiles it.
 
-use super::{document::Document, validate};
+use super::{compose_roles, document::Document, validate};
 use serde_json::json;
-use squall_scenario::{Diagnostics, Vocabulary, language::Value};
+use squall_scenario::{Diagnostics, Vocabulary, internal::parse_expanded, language::Value};
 use std::path::Path;
 
 /// Parses and validates the system file called `name`, whose paths are relative to `dir`.
 pub fn parse(name: &str, dir: &Path, source: &str) -> Result<Document, Box<Diagnostics>> {
-    let complete = |document: &mut Document| validate::complete(document, dir);
-    squall_scenario::parse_value_with(name, source, complete).map_err(Box::new)
+    let complete = |document: &mut Document, project| validate::complete(document, dir, project);
+    parse_expanded(
+        name,
+        source,
+        |tree| compose_roles::expand(tree, dir),
+        complete,
+    )
+    .map_err(Box::new)
 }
 
 /// Returns the JSON Schema of system files.

@@ -53,6 +53,7 @@ word_value!(
         IncidentKind::Deadlock,
         IncidentKind::ClientCrash,
         IncidentKind::ClientAssertion,
+        IncidentKind::Exit,
         IncidentKind::RestartLoop,
         IncidentKind::DataRace,
         IncidentKind::Sanitizer

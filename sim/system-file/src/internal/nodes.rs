@@ -3,7 +3,7 @@
 use super::template::Template;
 use super::{
     commands::Command,
-    compose::{ComposeService, PublishedPort},
+    compose::{ComposeService, PublishedPort, ServiceTraits},
     container::ContainerKeys,
     files::{DataFile, DataPath},
     lifecycle::Awaited,
@@ -96,7 +96,8 @@ arguments! {
         job: bool = false,
         /// whether these nodes may lose their data, which they do at every power loss
         cache: bool = false,
-        /// the service in `compose` that supplies the variables and the commands
+        /// the service in `compose` that supplies the variables and the commands. With this key,
+        /// only the listed roles run, and they must repeat the rest of their services
         service: Option<ComposeService>,
         /// the ports of localhost on clients' hosts that lead to this role, each with the role's port
         publish: Map<PublishedPort, Number<1, 65_535>>,
@@ -152,8 +153,8 @@ pub struct NodeKind {
     pub depends_on: Vec<(String, Awaited)>,
     pub is_job: bool,
     pub is_cache: bool,
-    /// True if a Compose service may supply the commands.
-    pub(super) has_service: bool,
+    /// Set if the role is a Compose service, which may supply the commands.
+    pub service: Option<ServiceTraits>,
 }
 
 /// Adds `entries` to `map`, in place of those with the same key.
@@ -205,7 +206,7 @@ impl NodeKind {
             depends_on: role.depends_on.0,
             is_job: role.job,
             is_cache: role.cache,
-            has_service: role.service.is_some(),
+            service: role.service.map(|it| it.traits),
         }
     }
 

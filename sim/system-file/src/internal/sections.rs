@@ -78,9 +78,9 @@ words! {
         Never = "never",
         /// An exit with any code. A crash or an uncaught exception is still a violation.
         OnExit = "on-exit",
-        /// Any exit, even a crash.
+        /// Any exit. A crash or an error that no outage explains is still a violation.
         Always = "always",
-        /// Any exit but one with the code 0.
+        /// Like `always`, but not after the code 0.
         OnFailure = "on-failure",
     }
 }

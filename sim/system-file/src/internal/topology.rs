@@ -26,7 +26,7 @@ pub struct NodeInfo {
     pub kind: usize,
     /// The node's position among those of its role, from 0.
     role_index: u32,
-    /// The names from `hostname` and `aliases`.
+    /// The names from `hostname` and `aliases`, and those that Docker would derive.
     aliases: Vec<String>,
     pub ip: IpAddr,
     pub ports: Ports,
@@ -101,7 +101,13 @@ impl Topology {
             role: kind.role.clone(),
             kind: position,
             role_index,
-            aliases: kind.container.names().cloned().collect(),
+            aliases: (kind.container.names().cloned())
+                .chain(
+                    kind.service
+                        .iter()
+                        .flat_map(|it| it.names.of_container(role_index + 1)),
+                )
+                .collect(),
             ip,
             ports: kind.ports.clone(),
             serves_clients: kind.serves_clients,

@@ -11,6 +11,7 @@ use super::{
     topology::{Boot, NodeInfo, Topology},
     values::List,
 };
+use squall_compose::internal::Project;
 use squall_scenario::{
     Cluster, Placement,
     language::Value,
@@ -22,7 +23,12 @@ use std::path::Path;
 const ERRORS_MAX: usize = 5;
 
 /// Reads the files that `document` copies from `dir`, and returns the document's errors.
-pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
+/// `project` is the one whose services have become the roles, if any has.
+pub(super) fn complete(
+    document: &mut Document,
+    dir: &Path,
+    project: Option<Project>,
+) -> Vec<Diagnostic> {
     let roles = document.nodes.0.iter_mut();
     let files = roles.flat_map(|(_, role)| &mut role.files.0);
     let files = files.chain(&mut document.files.0);
@@ -33,7 +39,7 @@ pub(super) fn complete(document: &mut Document, dir: &Path) -> Vec<Diagnostic> {
             .as_mut()
             .and_then(|it| it.load(dir).err()),
     );
-    errors.extend(compose_services::load(document, dir).err());
+    errors.extend(compose_services::load(document, dir, project).err());
     if document.implies_setup() {
         document.setup.get_or_insert(List(Vec::new()));
     }

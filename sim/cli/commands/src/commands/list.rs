@@ -1,6 +1,7 @@
 //! `squall list`: prints the available faults, workloads and other names, or the complete reference
 //! of the scenario language.
 
+use crate::system_file::SystemOptions;
 use squall_engine::{Error, Exit, Systems, reference};
 use squall_history::Event;
 use squall_judge::Checker;
@@ -35,6 +36,8 @@ enum Topic {
     Events,
     Failpoints,
     Formats,
+    /// The roles that the Compose files of the system file give now, in YAML
+    Roles,
     /// The complete reference of the scenario language, in Markdown
     Reference,
 }
@@ -95,7 +98,7 @@ fn row(name: &str, about: &str) -> [String; 2] {
     [name.to_string(), about.to_string()]
 }
 
-pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
+pub(crate) fn run(args: &Args, systems: &Systems, options: &SystemOptions) -> Result<Exit, Error> {
     if let Some(dir) = &args.out {
         if !matches!(args.topic, Topic::Reference) {
             return Err(Error::Usage(
@@ -114,6 +117,16 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
                 .map(|s| row(s.name(), s.about()))
                 .collect(),
         ),
+        Topic::Roles => {
+            let roles = options.resolved_roles()?;
+            if roles.is_empty() {
+                let message = "no role comes from Compose files: use a system file with `compose`";
+                return Err(Error::Usage(message.to_string()));
+            }
+            for (name, keys) in roles {
+                println!("{name:?}: {keys}");
+            }
+        }
         Topic::Faults => {
             println!("{TRIGGERS}");
             for kind in squall_scenario::internal::FAULT_KINDS {

@@ -1,8 +1,10 @@
 //! Loads system files, which `squall-system-file` parses.
 
+mod containers;
 mod default_ports;
 mod test_files;
 
+pub use containers::{resolved_roles, stale_copy_warning, volume_notes};
 pub use default_ports::default_port_warning;
 pub(crate) use squall_system_file::internal::*;
 pub use test_files::test_files;
@@ -94,7 +96,11 @@ impl SystemFile {
     /// Returns whether YAML text is meant to be a system file rather than a scenario.
     pub fn is_system_file(source: &str) -> bool {
         let has = |key| squall_scenario::has_top_level_key(source, key);
-        (has("binary") || has("image") || has("protocol") || (has("nodes") && !has("workloads")))
+        (has("binary")
+            || has("image")
+            || has("compose")
+            || has("protocol")
+            || (has("nodes") && !has("workloads")))
             && !has("duration")
     }
 

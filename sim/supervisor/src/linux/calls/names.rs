@@ -12,7 +12,7 @@ use crate::linux::{
     abi::{AtFlags, Dir, Mode, Ptr, Symbolic, Text, pack},
     fs::{EXECUTE, Location, WRITE, parent},
     kernel::{Kernel, Reply, unavailable},
-    objects::{DataFile, Object, Status, errno_of},
+    objects::{DataFile, Object, Place, Status, errno_of},
 };
 use libc::dirent64;
 use nix::errno::Errno;
@@ -45,10 +45,15 @@ pub(super) fn initialize(
 /// Updates the time of the directory that has gained or lost the entry at `location`, and reports
 /// `event` for that entry, whose metadata is `status`.
 fn entry_changed(k: &mut Kernel, location: &Location, status: Status, event: u32) -> Reply<()> {
-    let (disk, path) = writable(k, location)?;
-    let dir = disk.status(parent(&path))?;
-    k.fs.store(Status::from(dir).modified_at(k.clock.wall()))?;
-    disk.set_change_time(status.inode, WallTime(k.clock.wall() as i64))?;
+    let (place, path) = k.fs.writable(&location.path())?;
+    let disk = k.fs.volume(place);
+    let dir = place.status(disk.status(parent(&path))?);
+    k.fs.store(dir.modified_at(k.clock.wall()))?;
+    disk.set_change_time(place.id(status.inode), WallTime(k.clock.wall() as i64))?;
+    // Another node's directories cannot be synced.
+    if let Place::Remote(node) = place {
+        k.process.commit_names_of(node);
+    }
     report_entry(k, location, status, event);
     Ok(())
 }
@@ -63,7 +68,8 @@ pub(super) fn create_file(k: &mut Kernel, location: &Location, mode: u32) -> Rep
         reject_if_shared(k, location, "sockets and named pipes")?;
     }
     k.announce_entries(FileCall::Create, &[location])?;
-    let file = open_data(&disk, &path, OpenMode::New)?;
+    let (place, _) = k.fs.writable(&location.path())?;
+    let file = place.file(open_data(&disk, &path, OpenMode::New)?);
     initialize(k, file.status()?, Some(location), mode)?;
     entry_changed(k, location, file.status()?, libc::IN_CREATE)?;
     Ok(file)
@@ -122,8 +128,8 @@ pub(super) fn symlinkat(k: &mut Kernel, target: Text, dir: Dir, path: Text) -> R
     }
     let location = locate_new_file(k, dir, path)?;
     let file = create_file(k, &location, libc::S_IFLNK | 0o777)?;
-    k.fs.volume(file.volume)
-        .set_link_target(file.inode, &target)?;
+    let (place, id) = Place::of(file.volume, file.inode);
+    k.fs.volume(place).set_link_target(id, &target)?;
     Ok(0)
 }
 

@@ -1,11 +1,12 @@
 //! Opening files, directories, devices and named pipes.
 
 use super::{
-    files::{at_once, open_data, open_for_writing, resize},
+    files::{self, at_once, open_data, open_for_writing, resize},
     names::{create_file, initialize},
     notify::report_change,
     paths::{
-        Last, host_error, named_path, open_dir, open_file, read_path, resolve, status_of, wait_for,
+        Last, host_error, locate, named_path, open_dir, open_file, read_path, resolve, status_of,
+        wait_for,
     },
     proc_files::{self, ProcEntry},
 };
@@ -14,7 +15,7 @@ use crate::linux::{
     abi::{Dir, Mode, OpenFlags, Text},
     fs::{Location, READ, WRITE},
     kernel::{Kernel, OnSignal, Reply, Wait, unavailable},
-    objects::{DataFile, FileId, Object, ReadOnlyFile, Status},
+    objects::{DataFile, FileId, Object, Place, ReadOnlyFile, Status},
 };
 use nix::errno::Errno;
 use squall_env::{Disk, OpenMode};
@@ -76,16 +77,38 @@ fn open_as_it_is(k: &mut Kernel, path: &str, status: Status) -> Reply<Object> {
                 return Ok(object);
             }
             let (store, inner) = k.fs.stored_path(path).ok_or(Errno::ENOENT)?;
-            return Ok(Object::DataFile(open_data(
+            return Ok(Object::DataFile(store.file(open_data(
                 k.fs.volume(store),
                 &inner,
                 OpenMode::Existing,
-            )?));
+            )?)));
         }
     };
     Ok(Object::ReadOnlyFile(
         ReadOnlyFile::generated(&bytes, status).map_err(host_error)?,
     ))
+}
+
+/// Like [`open_for_writing`], for a file that may be on another node's disk.
+fn open_in_place(k: &mut Kernel, path: &str) -> Reply<DataFile> {
+    let (place, _) = k.fs.writable(path)?;
+    Ok(place.file(open_for_writing(k, path)?))
+}
+
+/// Handles `truncate`. A file on another node's disk must be opened in its place.
+pub(super) fn truncate(k: &mut Kernel, path: Text, len: i64) -> Reply {
+    let location = locate(k, libc::AT_FDCWD, path, Last::Followed);
+    let is_remote = |it: &Location| matches!(k.fs.writable(&it.path()), Ok((Place::Remote(_), _)));
+    let (Some(location), Ok(len)) = (location.ok().filter(is_remote), u64::try_from(len)) else {
+        return files::truncate(k, path, len);
+    };
+    let status = status_of(k, &location)?;
+    let Object::DataFile(file) = open_existing(k, &location, status, libc::O_WRONLY)? else {
+        return Err(Errno::EINVAL.into());
+    };
+    wait_for(k, file.volume)?;
+    resize(k, &file, len)?;
+    Ok(0)
 }
 
 /// Opens the existing file at `location`, whose metadata is `status`.
@@ -121,7 +144,7 @@ pub(super) fn open_existing(
         (libc::S_IFLNK, _) if !has(libc::O_PATH) => Errno::ELOOP,
         (libc::S_IFSOCK, _) if !has(libc::O_PATH) => Errno::ENXIO,
         _ if status.permit(&user, wanted).is_err() => Errno::EACCES,
-        (libc::S_IFREG, _) if writes => return open_for_writing(k, &path).map(Object::DataFile),
+        (libc::S_IFREG, _) if writes => return open_in_place(k, &path).map(Object::DataFile),
         (kind, _) => {
             return match open_as_it_is(k, &path, status)? {
                 Object::DataFile(file) if kind == libc::S_IFIFO && wanted != 0 => {

@@ -167,7 +167,7 @@ pub(super) fn wait_for(k: &mut Kernel, store: Store) -> Reply<()> {
 
 /// Like [`changeable`], but first waits for the time that a change there takes.
 pub(super) fn prepare_change(k: &mut Kernel, location: &Location) -> Reply<(SimDisk, String)> {
-    wait_for(k, k.fs.writable(&location.path())?.0)?;
+    wait_for(k, k.fs.writable(&location.path())?.0.store())?;
     Ok(changeable(k, location)?)
 }
 
@@ -186,13 +186,12 @@ pub(super) fn changeable(k: &Kernel, location: &Location) -> Result<(SimDisk, St
 /// Ends the run if `location` is on a shared volume, where `feature` would not reach other nodes.
 pub(super) fn reject_if_shared(k: &mut Kernel, location: &Location, feature: &str) -> Reply<()> {
     let path = named_path(k, location)?;
-    match k.fs.stored_path(&path) {
-        Some((Store::Shared, inner)) => Err(unsupported(format!(
-            "{feature} on the shared volume `{}` ({path:?}), which can hold only plain files",
-            inner.split('/').next().unwrap_or_default()
-        ))),
-        _ => Ok(()),
-    }
+    k.fs.plain_volume(&path).map_or(Ok(()), |name| {
+        Err(unsupported(format!(
+            "{feature} on the shared volume `{name}` ({path:?}), where only the node that has it \
+             on its disk can use more than plain files"
+        )))
+    })
 }
 
 /// Converts an error of the host's file system. A lack of resources there ends the run, because it

@@ -267,7 +267,7 @@ fn classify(call: Sysno) -> Class {
         // The contents of files.
         S::lseek => simulated(files::lseek),
         S::ftruncate => simulated(files::ftruncate),
-        S::truncate => simulated(files::truncate),
+        S::truncate => simulated(open::truncate),
         S::fallocate => simulated(files::fallocate),
         S::fsync | S::fdatasync => simulated(files::fsync),
         S::sync => simulated(files::sync),

@@ -104,7 +104,7 @@ fn cpu_topology(cpu: u32) -> [(String, String); 4] {
     values.map(|(name, value)| (format!("{dir}/{name}"), format!("{value}\n")))
 }
 
-/// Returns the lines of `/etc/hosts` for the simulated hosts.
+/// Returns the lines of `/etc/hosts` for the simulated hosts, and for the aliases of other addresses.
 fn host_lines(process: &Process, program: &Program) -> String {
     let lines = process.hosts().into_iter().map(|(name, ip)| {
         let own = program.host_aliases.iter().filter(|(_, of)| *of == ip);
@@ -114,7 +114,11 @@ fn host_lines(process: &Process, program: &Program) -> String {
             _ => format!("{ip} {name}{aliases}\n"),
         }
     });
-    lines.collect()
+    let is_simulated = |ip| process.hosts().iter().any(|it| it.1 == ip);
+    let others = program.host_aliases.iter().filter(|it| !is_simulated(it.1));
+    lines
+        .chain(others.map(|(name, ip)| format!("{ip} {name}\n")))
+        .collect()
 }
 
 /// Returns the generated files by path.

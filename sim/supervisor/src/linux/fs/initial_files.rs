@@ -19,7 +19,10 @@ impl FileSystem {
     /// The error names the file.
     pub(crate) fn install(&self, files: &[(String, Vec<u8>)]) -> Result<(), String> {
         let is_new = !self.is_in_layer("/");
-        let is_in_memory = |path: &str| matches!(self.stored_path(path), Some((Store::Memory, _)));
+        let is_in_memory = |path: &str| {
+            self.stored_path(path)
+                .is_some_and(|it| it.0 == Store::Memory.into())
+        };
         let mut files = files.iter().filter(|it| is_new || is_in_memory(&it.0));
         let root = Credentials::of(&User {
             id: 0,
@@ -58,7 +61,9 @@ impl FileSystem {
         self.add_to_layer((store, &inner), Origin::Empty(inner.clone(), 0o755), status)?;
         let inode = self.status(path)?.inode;
         contents.map_or(Ok(()), |it| {
-            self.volume(store).fill(inode, it).map_err(errno_of)
+            self.volume(store)
+                .fill(store.id(inode), it)
+                .map_err(errno_of)
         })
     }
 }

@@ -3,11 +3,12 @@
 use super::sdk_paths::SDK_FILE;
 use crate::{
     container::{VolumeKind, VolumeMount},
-    layout::{Layout, below, is_system_path, seed_path},
+    layout::{Layout, below, disk_dir, is_system_path, seed_path},
+    linux::objects::Place,
     program::{DATA_DIR, PROJECT_DIR, PYTHON_HOOK_DIR, Program, Project},
 };
 use squall_image::internal::Image;
-use squall_machine::internal::{ROOT_LAYER, Store, VOLUMES_DIR};
+use squall_machine::internal::{ROOT_LAYER, Store};
 use std::{
     collections::{BTreeMap, BTreeSet},
     ops::Bound,
@@ -53,7 +54,7 @@ impl Origin {
 /// The directory of a store that holds a mount's changes.
 #[derive(Clone)]
 pub(super) struct Layer {
-    pub(super) store: Store,
+    pub(super) place: Place,
     pub(super) dir: String,
 }
 
@@ -81,6 +82,10 @@ pub(super) struct Mount {
     pub(super) is_alias: bool,
     /// A directory of the layer that belongs to other mounts, and does not exist in this one.
     pub(super) hidden: Option<&'static str>,
+    /// The name of the volume, if other nodes mount it too.
+    pub(super) shared_name: Option<String>,
+    /// True if the locks and mappings of this node's kernel would not reach the volume's other users.
+    pub(super) has_plain_files_only: bool,
 }
 
 impl Mount {
@@ -91,12 +96,12 @@ impl Mount {
         }
     }
 
-    fn writable(source: Option<Origin>, store: Store, dir: &str) -> Mount {
-        let dir = dir.trim_start_matches('/').to_string();
+    fn writable(source: Option<Origin>, place: impl Into<Place>, dir: &str) -> Mount {
+        let (place, dir) = (place.into(), dir.trim_start_matches('/').to_string());
         Mount {
             source,
-            device: format!("{store:?} {dir}"),
-            layer: Some(Layer { store, dir }),
+            device: format!("{place:?} {dir}"),
+            layer: Some(Layer { place, dir }),
             ..Mount::default()
         }
     }
@@ -242,26 +247,36 @@ impl MountTable {
 
     fn add_volume(&mut self, volume: &VolumeMount, boot: u32) {
         let (given, at) = (volume.at.trim_end_matches('/'), self.canonical(&volume.at));
-        let (store, dir) = match (&volume.kind, &self.image) {
-            (VolumeKind::Disk, Some(_)) => (Store::Disk, given.to_string()),
-            (VolumeKind::Disk, None) => match below(given, DATA_DIR) {
-                Some(rest) => (Store::Disk, rest.to_string()),
-                None => (Store::Disk, format!("{VOLUMES_DIR}{given}")),
-            },
-            (VolumeKind::Memory, _) => (Store::Memory, of_boot(boot, given)),
-            (VolumeKind::Shared(name), _) => (Store::Shared, name.replace('/', "-")),
+        let (place, dir): (Place, _) = match &volume.kind {
+            VolumeKind::Disk => (Store::Disk.into(), disk_dir(given, self.has_image())),
+            VolumeKind::Memory => (Store::Memory.into(), of_boot(boot, given)),
+            VolumeKind::Shared(name) => (Store::Shared.into(), name.replace('/', "-")),
+            VolumeKind::Hosted(it) => (
+                it.home.map_or(Store::Disk.into(), Place::Remote),
+                it.dir.clone(),
+            ),
+        };
+        let (shared_name, has_plain_files_only) = match &volume.kind {
+            VolumeKind::Disk | VolumeKind::Memory => (None, false),
+            VolumeKind::Shared(name) => (Some(name.clone()), true),
+            VolumeKind::Hosted(it) => (Some(it.name.clone()), it.home.is_some() && !it.is_alone),
         };
         let source = match &self.image {
             _ if volume.from.is_some() => Some(Origin::Outside(seed_path(volume))),
-            _ if store == Store::Memory => temporary(&dir),
+            _ if place == Store::Memory.into() => temporary(&dir),
             Some(image) if image.find(&at).is_some() => {
                 Some(Origin::Image(image.clone(), at.clone()))
+            }
+            Some(_) if volume.kind == VolumeKind::Disk => {
+                Some(Origin::Empty(given.to_string(), 0o755))
             }
             _ => Some(Origin::Empty(dir.clone(), 0o755)),
         };
         let mount = Mount {
             is_read_only: volume.is_read_only,
-            ..Mount::writable(source, store, &dir)
+            shared_name,
+            has_plain_files_only,
+            ..Mount::writable(source, place, &dir)
         };
         self.mounts.insert(at, mount);
     }
@@ -302,7 +317,7 @@ impl MountTable {
             let layer = mount
                 .layer
                 .as_ref()
-                .filter(|it| it.store == store && !mount.is_alias)?;
+                .filter(|it| it.place == store.into() && !mount.is_alias)?;
             let rest = if layer.dir.is_empty() {
                 path
             } else {
@@ -325,7 +340,7 @@ impl MountTable {
             !mount.is_alias && (self.has_image() || mount.layer.is_some() || *at == "/proc")
         });
         let lines = (1..).zip(listed).map(|(id, (at, mount))| {
-            let kind = match (at, mount.layer.as_ref().map(|it| it.store)) {
+            let kind = match (at, mount.layer.as_ref().map(|it| it.place.store())) {
                 ("/proc", _) => "proc",
                 ("/sys", _) => "sysfs",
                 ("/dev", _) | (_, Some(Store::Memory)) => "tmpfs",

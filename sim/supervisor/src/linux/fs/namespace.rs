@@ -9,27 +9,30 @@ use super::{
 use crate::{
     host,
     layout::{below, is_sdk_library},
-    linux::objects::{DataFile, Directory, NamedPipes, Notifier, Object, Status, errno_of},
+    linux::objects::{DataFile, Directory, NamedPipes, Notifier, Object, Place, Status, errno_of},
 };
 use nix::errno::Errno;
 use squall_collections::internal::Collect;
 use squall_env::WallTime;
+use squall_history::NodeId;
 use squall_machine::{
-    FileAttributes, SimDisk,
+    FileAttributes, Process, SimDisk,
     internal::{Adoption, AnyOrigin, LayerLookup, Store, is_in_root_layer},
 };
-use std::sync::Arc;
+use std::{collections::BTreeMap, sync::Arc};
 
 /// The place that has an existing file's metadata.
 enum Holder {
-    /// A store, with the path there.
-    Layer(Store, String),
+    /// A file system, with the path there.
+    Layer(Place, String),
     Source(Origin),
 }
 
 pub(crate) struct FileSystem {
     /// The roots of the stores, in the order of their declaration.
     stores: [SimDisk; 3],
+    /// The disks of the other nodes that have a volume of this one.
+    remote: BTreeMap<NodeId, SimDisk>,
     pub(crate) outside: Outside,
     pub(crate) named_pipes: NamedPipes,
     pub(crate) notifier: Notifier,
@@ -46,7 +49,15 @@ fn typed(origin: &AnyOrigin) -> Option<&Origin> {
 
 impl FileSystem {
     pub(crate) fn new(disk: &SimDisk, outside: Outside) -> Result<FileSystem, Errno> {
+        let remote = outside
+            .mounts
+            .all()
+            .filter_map(|(_, it)| match it.layer.as_ref()?.place {
+                Place::Remote(node) => Some((node, Process::running()?.disk_of(node))),
+                Place::Own(_) => None,
+            });
         let fs = FileSystem {
+            remote: remote.collect(),
             stores: [Store::Disk, Store::Memory, Store::Shared].map(|it| disk.store(it)),
             outside,
             named_pipes: NamedPipes::default(),
@@ -73,42 +84,60 @@ impl FileSystem {
             return Ok(());
         };
         // The layers of nested volumes are nested too, and must not hide the outer one's files.
-        if self.stored_path(parent(at)) == Some((layer.store, parent(&layer.dir).to_string())) {
+        if self.stored_path(parent(at)) == Some((layer.place, parent(&layer.dir).to_string())) {
             self.adopt(parent(at))?;
         }
         // As in Docker, a shared volume gets the files of the first image that has any for it.
-        if layer.store == Store::Shared && matches!(source, Origin::Empty(..)) {
+        if mount.shared_name.is_some() && matches!(source, Origin::Empty(..)) {
             return Ok(());
         }
         self.add_to_layer(
-            (layer.store, &layer.dir),
+            (layer.place, &layer.dir),
             source.clone(),
             source.status(&self.outside)?,
         )
     }
 
-    pub(crate) fn volume(&self, store: Store) -> &SimDisk {
-        &self.stores[store as usize]
+    pub(crate) fn volume(&self, place: impl Into<Place>) -> &SimDisk {
+        match place.into() {
+            Place::Own(store) => &self.stores[store as usize],
+            Place::Remote(node) => &self.remote[&node],
+        }
+    }
+
+    /// Returns the file system that has the file with this metadata, and the file's id there.
+    pub(crate) fn volume_of(&self, status: Status) -> Result<(&SimDisk, u64), Errno> {
+        let (place, id) = Place::of(status.volume.ok_or(Errno::EROFS)?, status.inode);
+        Ok((self.volume(place), id))
+    }
+
+    /// Returns the name of the volume that has `path`, if it can hold only plain files for this node.
+    pub(crate) fn plain_volume(&self, path: &str) -> Option<&str> {
+        let (mount, _) = self.outside.mounts.find(path);
+        mount
+            .shared_name
+            .as_deref()
+            .filter(|_| mount.has_plain_files_only)
     }
 
     /// Returns the store that has, or would have, the file at `path`, and its path there.
-    pub(crate) fn stored_path(&self, path: &str) -> Option<(Store, String)> {
+    pub(crate) fn stored_path(&self, path: &str) -> Option<(Place, String)> {
         let (mount, rest) = self.outside.mounts.find(path);
-        mount.layer.as_ref().map(|it| (it.store, it.path(rest)))
+        mount.layer.as_ref().map(|it| (it.place, it.path(rest)))
     }
 
     /// Like [`FileSystem::stored_path`], unless the mount is read-only.
-    pub(crate) fn writable(&self, path: &str) -> Result<(Store, String), Errno> {
+    pub(crate) fn writable(&self, path: &str) -> Result<(Place, String), Errno> {
         let (mount, rest) = self.outside.mounts.find(path);
         let layer = mount.writable_layer().ok_or(Errno::EROFS)?;
-        Ok((layer.store, layer.path(rest)))
+        Ok((layer.place, layer.path(rest)))
     }
 
     /// Returns the path on the disk under which faults can be aimed at the file, if they can.
     pub(crate) fn fault_target(&self, path: &str) -> Option<String> {
         let (store, path) = self.stored_path(path)?;
         let is_disposable = self.outside.mounts.has_image() && is_in_root_layer(&path);
-        (store == Store::Disk && !is_disposable).then_some(path)
+        (store == Store::Disk.into() && !is_disposable).then_some(path)
     }
 
     /// Returns whether `path` is a mount point or leads to one, so that it cannot be removed.
@@ -132,12 +161,12 @@ impl FileSystem {
             Some(layer) => {
                 let inner = layer.path(rest);
                 match self
-                    .volume(layer.store)
+                    .volume(layer.place)
                     .find_in_layer(&inner)
                     .map_err(errno_of)?
                 {
                     LayerLookup::Found(it) => {
-                        return Ok((Holder::Layer(layer.store, inner), it.into()));
+                        return Ok((Holder::Layer(layer.place, inner), layer.place.status(it)));
                     }
                     // Squall supplies this library in every directory of the root.
                     _ if is_sdk_library(path) && is_in_root_layer(&inner) => {
@@ -151,9 +180,13 @@ impl FileSystem {
             }
         };
         let examine = |origin: Origin| {
-            let status = Status {
-                volume: mount.layer.as_ref().map(|it| it.store),
-                ..origin.status(&self.outside)?
+            let status = origin.status(&self.outside)?;
+            let status = match &mount.layer {
+                Some(layer) => layer.place.status(status),
+                None => Status {
+                    volume: None,
+                    ..status
+                },
             };
             Ok((Holder::Source(origin), status))
         };
@@ -192,7 +225,9 @@ impl FileSystem {
     /// Returns the origin of a directory, or of a file whose contents are unchanged.
     fn origin(&self, holder: &Holder, status: Status) -> Option<Origin> {
         match holder {
-            Holder::Layer(store, _) => typed(&self.volume(*store).origin(status.inode)?).cloned(),
+            Holder::Layer(store, _) => {
+                typed(&self.volume(*store).origin(store.id(status.inode))?).cloned()
+            }
             Holder::Source(origin) => Some(origin.clone()),
         }
     }
@@ -236,7 +271,9 @@ impl FileSystem {
         }
         match self.find(path)? {
             (_, status) if !status.is_dir() => Err(Errno::ENOTDIR),
-            (Holder::Source(_), status) => Ok(Directory::Outside(path.to_string(), status)),
+            (Holder::Source(_) | Holder::Layer(Place::Remote(_), _), status) => {
+                Ok(Directory::Outside(path.to_string(), status))
+            }
             (Holder::Layer(store, inner), _) => {
                 let dir = self.volume(store).open_dir(&inner).map_err(errno_of)?;
                 Ok(Directory::Writable(Arc::new(dir)))
@@ -316,12 +353,12 @@ impl FileSystem {
 
     pub(super) fn add_to_layer(
         &self,
-        (store, inner): (Store, &str),
+        (store, inner): (Place, &str),
         origin: Origin,
         status: Status,
     ) -> Result<(), Errno> {
         let adoption = Adoption {
-            id: status.inode,
+            id: store.id(status.inode),
             len: (status.kind() == libc::S_IFREG).then_some(status.len),
             attributes: attributes(status),
             owner: status.owner,
@@ -343,27 +380,27 @@ impl FileSystem {
         }
         let bytes = source.read(0, usize::MAX)?;
         self.volume(store)
-            .fill(source.status.inode, &bytes)
+            .fill(store.id(source.status.inode), &bytes)
             .map_err(errno_of)?;
         Ok(true)
     }
 
     /// Stores the type, the permissions and the times in `status`, whose file must be in its layer.
     pub(crate) fn store(&self, status: Status) -> Result<(), Errno> {
-        let disk = self.volume(status.volume.ok_or(Errno::EROFS)?);
-        disk.set_attributes(status.inode, attributes(status))
+        let (disk, id) = self.volume_of(status)?;
+        disk.set_attributes(id, attributes(status))
             .map_err(errno_of)?;
-        disk.set_access_time(status.inode, WallTime(status.accessed))
+        disk.set_access_time(id, WallTime(status.accessed))
             .map_err(errno_of)?;
-        disk.set_change_time(status.inode, WallTime(status.changed))
+        disk.set_change_time(id, WallTime(status.changed))
             .map_err(errno_of)
     }
 
     /// Like [`FileSystem::store`], but includes the owner.
     pub(crate) fn store_with_owner(&self, status: Status) -> Result<(), Errno> {
         self.store(status)?;
-        let disk = self.volume(status.volume.ok_or(Errno::EROFS)?);
-        disk.set_owner(status.inode, status.owner).map_err(errno_of)
+        let (disk, id) = self.volume_of(status)?;
+        disk.set_owner(id, status.owner).map_err(errno_of)
     }
 }
 

@@ -31,6 +31,8 @@ pub(crate) struct Commands {
     pub(crate) is_program_a_command: bool,
     /// The value of `RunOptions::is_test`.
     pub(crate) is_program_a_test: bool,
+    /// The value of `Container::follows_main_traffic`.
+    pub(crate) follows_main_traffic: bool,
     /// The value of `RunOptions::finds_deadlocks`.
     pub(crate) finds_deadlocks: bool,
     /// The value of `RunOptions::test_selection`, until it has completed.

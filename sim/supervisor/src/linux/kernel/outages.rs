@@ -1,4 +1,4 @@
-//! Follows the traffic of a program's child processes, which shows whether one crashed in an outage.
+//! Follows the traffic of a program's processes, which shows whether one crashed in an outage.
 
 use super::state::Kernel;
 use crate::traffic::{Outage, Reply, Traffic};
@@ -15,8 +15,9 @@ impl Kernel {
     /// Returns the record for a socket that the current process creates, if it needs one.
     pub(crate) fn traffic_for_socket(&mut self) -> Option<Traffic> {
         let (of_command, is_observed) = (self.commands.traffic(), self.output.observer.is_some());
+        let follows_main = self.commands.follows_main_traffic;
         let process = self.own_process();
-        match is_observed && !process.is_main && process.command.is_none() {
+        match is_observed && (follows_main || !process.is_main) && process.command.is_none() {
             true => Some(process.traffic.get_or_insert_default().clone()),
             false => of_command,
         }

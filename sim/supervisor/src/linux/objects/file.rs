@@ -1,6 +1,6 @@
 //! Open files, directories and devices.
 
-use super::errors::errno_of;
+use super::{errors::errno_of, place::Place};
 use nix::{
     errno::Errno,
     sys::memfd::{MFdFlags, memfd_create},
@@ -134,7 +134,29 @@ impl DataFile {
     }
 
     pub(crate) fn status(&self) -> Result<Status, Errno> {
-        self.file.status().map(Status::from).map_err(errno_of)
+        let (place, _) = Place::of(self.volume, self.inode);
+        Ok(place.status(self.file.status().map_err(errno_of)?))
+    }
+}
+
+impl Place {
+    /// Converts the metadata that this place or its source has reported.
+    pub(crate) fn status(self, status: impl Into<Status>) -> Status {
+        let status = status.into();
+        Status {
+            volume: Some(self.store()),
+            inode: self.inode(status.inode),
+            ..status
+        }
+    }
+
+    /// Converts a file that has been opened in this place.
+    pub(crate) fn file(self, file: DataFile) -> DataFile {
+        DataFile {
+            volume: self.store(),
+            inode: self.inode(file.inode),
+            ..file
+        }
     }
 }
 
@@ -189,7 +211,7 @@ pub(crate) struct DirEntry {
 pub(crate) enum Directory {
     /// A directory on a writable file system.
     Writable(Arc<SimDir>),
-    /// The read-only directory at this absolute path.
+    /// The directory at this absolute path, which is unchanged or on another node's disk.
     Outside(String, Status),
 }
 

@@ -10,6 +10,7 @@ mod file;
 mod notify;
 mod open_file;
 mod pipe;
+mod place;
 mod signal_fd;
 mod socket;
 mod table;
@@ -23,6 +24,7 @@ pub(crate) use file::{DataFile, Device, DirEntry, Directory, ReadOnlyFile, Statu
 pub(crate) use notify::{Inotify, Notifier};
 pub(crate) use open_file::{EventFd, Object, OpenFile};
 pub(crate) use pipe::{NamedPipes, Pipe};
+pub(crate) use place::Place;
 pub(crate) use signal_fd::SignalBoard;
 pub(crate) use socket::{
     Address, Header, Incoming, Interface, NAME_SERVER, Network, Outgoing, PassedFile, Socket,

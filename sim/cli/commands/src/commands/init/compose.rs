@@ -43,12 +43,16 @@ pub(super) fn create(_dir: &Path, _args: &Args) -> Result<String, String> {
 /// Writes the project into `dir`, and returns a summary.
 #[cfg(feature = "binary")]
 pub(super) fn create(dir: &Path, args: &Args) -> Result<String, String> {
-    use squall_compose::internal::{Choices, Files, Project, Sources, find_files, translate};
+    use squall_compose::internal::{
+        Choices, Files, Project, Sources, find_files, role_name, translate,
+    };
     use squall_init::internal::{ComposeDraft, ComposeSystem, path_from};
 
-    let stack = &args.stack;
+    let (stack, reader) = (&args.stack, Files::direct());
+    let given = find_files(&stack.compose)?;
+    let added = reader.override_of(&given).filter(|_| !stack.no_override);
     let sources = Sources {
-        files: find_files(&stack.compose, !stack.no_override)?,
+        files: given.iter().cloned().chain(added).collect(),
         env_files: stack.env_file.clone(),
         default_name: None,
     };
@@ -59,28 +63,50 @@ pub(super) fn create(dir: &Path, args: &Args) -> Result<String, String> {
         skipped: stack.skip.clone(),
         port: args.port,
         test: args.test.clone(),
+        is_stored: false,
     };
-    let project = Project::load(&sources, Files::DIRECT)?;
+    let project = Project::load(&sources, reader)?;
     let translation = translate(&project, &choices, &|path| path_from(dir, path))?;
-    let system = ComposeSystem {
-        checksum: project.checksum(),
+    let built = Vec::from_iter(translation.builds.iter().map(|it| it.0.as_str()));
+    let runs = |role: &String| translation.roles.iter().any(|it| it.0 == *role);
+    let roles = |services: &[String]| {
+        Vec::from_iter(
+            services
+                .iter()
+                .map(|it| role_name(it).to_string())
+                .filter(runs),
+        )
+    };
+    let mut system = ComposeSystem {
+        build_command: project.build_command(&built),
+        built_images: translation.builds.iter().map(|it| it.1.clone()).collect(),
         name: project.name,
-        files: sources.files,
+        files: given,
+        read_files: sources.files,
         env_files: sources.env_files,
-        roles: translation.roles,
+        has_override_file: !stack.no_override,
+        caches: roles(&choices.caches),
+        jobs: roles(&choices.jobs),
+        profiles: choices.profiles,
+        skipped: choices.skipped,
+        port: choices.port,
         nodes: translation.nodes,
         front: translation.front,
         address: translation.address,
-        builds: translation.builds,
         notes: translation.notes,
         date: super::start_date(),
         test: choices.test,
         has_python_client: args.client == Some(super::Client::Python),
     };
-    let draft = ComposeDraft::new(dir, &system).map_err(|error| error.to_string())?;
-    let (path, text) = draft.system_file();
-    squall_binary::SystemFile::parse(path, text).map_err(|error| {
+    let draft =
+        |system: &ComposeSystem| ComposeDraft::new(dir, system).map_err(|error| error.to_string());
+    let first = draft(&system)?;
+    let (path, text) = first.system_file();
+    let file = squall_binary::SystemFile::parse(path, text).map_err(|error| {
         format!("nothing was written, because the system file for these services would be invalid:\n{error}")
     })?;
-    draft.write().map_err(|error| error.to_string())
+    system
+        .notes
+        .extend(squall_binary::internal::volume_notes(&file));
+    draft(&system)?.write().map_err(|error| error.to_string())
 }

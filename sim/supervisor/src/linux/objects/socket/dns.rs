@@ -84,16 +84,18 @@ impl NameServer {
             ]);
         };
         add("localhost", Ipv4Addr::LOCALHOST, Ipv6Addr::LOCALHOST);
-        for (name, ip) in hosts {
-            if let IpAddr::V4(ip) = ip {
-                add(&name, ip, host_ipv6(ip));
+        for (name, ip) in &hosts {
+            if let IpAddr::V4(ip) = *ip {
+                add(name, ip, host_ipv6(ip));
             }
         }
         for (alias, ip) in aliases {
             if let IpAddr::V4(ip) = ip {
                 let name = alias.to_ascii_lowercase();
                 records.push((name.clone(), A, ip.octets().to_vec()));
-                records.push((name, AAAA, host_ipv6(*ip).octets().to_vec()));
+                if hosts.iter().any(|it| it.1 == *ip) {
+                    records.push((name, AAAA, host_ipv6(*ip).octets().to_vec()));
+                }
             }
         }
         NameServer { records }

@@ -1,0 +1,54 @@
+//! The file systems that can hold a node's files, including the disks of other nodes.
+//!
+//! To the rest of the kernel, a file on another node's disk is in [`Store::Shared`], and its inode number
+//! includes that node.
+
+use squall_history::NodeId;
+use squall_machine::internal::Store;
+
+/// The position of the node in an inode number. The ids of all stores are shorter.
+const NODE_SHIFT: u32 = 48;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Place {
+    Own(Store),
+    Remote(NodeId),
+}
+
+impl From<Store> for Place {
+    fn from(store: Store) -> Place {
+        Place::Own(store)
+    }
+}
+
+impl Place {
+    /// Returns the place of the file of `store` that has this inode number, and its id there.
+    pub(crate) fn of(store: Store, inode: u64) -> (Place, u64) {
+        match inode >> NODE_SHIFT {
+            node @ 1.. if store == Store::Shared => (
+                Place::Remote(NodeId(node as u32)),
+                inode & ((1 << NODE_SHIFT) - 1),
+            ),
+            _ => (Place::Own(store), inode),
+        }
+    }
+
+    pub(crate) fn store(self) -> Store {
+        match self {
+            Place::Own(store) => store,
+            Place::Remote(_) => Store::Shared,
+        }
+    }
+
+    /// Returns the id in this place of the file with this inode number.
+    pub(crate) fn id(self, inode: u64) -> u64 {
+        Place::of(self.store(), inode).1
+    }
+
+    pub(super) fn inode(self, id: u64) -> u64 {
+        match self {
+            Place::Own(_) => id,
+            Place::Remote(node) => id | u64::from(node.0) << NODE_SHIFT,
+        }
+    }
+}
