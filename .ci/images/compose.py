@@ -2,7 +2,7 @@
 
 Usage: compose.py SQUALL DOCKER_COMPOSE PROBE [CASE...]
 
-Variables and commands are not in the generated file, so each project also runs, with the probe as
+The listed roles have no variables and commands, so each project also runs, with the probe as
 every program.
 """
 
@@ -139,6 +139,7 @@ def expected_role(name: str, project: Json) -> Json:
         "service": name,
         "image": service.get("image", f"{project['name']}-{name}"),
         "count": count(service),
+        "stdin_open": service.get("stdin_open") or service.get("tty"),
         "job": "service_completed_successfully" in conditions,
         "publish": {it["published"].split("-")[0]: it["target"] for it in ports},
         "workdir": service.get("working_dir"),
@@ -152,15 +153,19 @@ def expected_role(name: str, project: Json) -> Json:
 
 
 def generated_system(case: Case) -> Any:
-    """Parses system.yaml as an extension in a Compose file, whose keys must be strings."""
-    text = re.sub(r" (\d+): ", r' "\1": ', (case.root / "system.yaml").read_text())
+    """Parses system.yaml and its roles as an extension in a Compose file."""
+    roles = case.run(SQUALL, "list", "roles")
+    text = (case.root / "system.yaml").read_text() + "nodes:\n  " + roles.replace("\n", "\n  ")
     (case.root / "wrapped.yaml").write_text("services: {}\nx-system:\n  " + text.replace("\n", "\n  "))
     return case.config("-f", "wrapped.yaml", *([] if "-f" in case.options else case.options))["x-system"]
 
 
 def observed_launches(case: Case, system: Json) -> Iterator[Json]:
     roles = {name: {"service": name, "count": 1, "image": "../probe.tar"} for name in system["nodes"]}
-    probe = {"format": 1, "name": system["name"], "compose": system["compose"], "nodes": roles}
+    # Roles with a `service` neither select services nor add the override file.
+    override = [] if "-f" in case.options else [it.name for it in case.root.glob("compose.override.*")]
+    compose = {"files": system["compose"]["files"] + override, "env_files": system["compose"].get("env_files", [])}
+    probe = {"format": 1, "name": system["name"], "compose": compose, "nodes": roles}
     # Without a check, the verdict would be unknown.
     probe["checks"] = {"runs": {"run": ["check", "--quiet"]}}
     (case.root / "probe.yaml").write_text(json.dumps(probe))

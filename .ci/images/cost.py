@@ -53,6 +53,7 @@ def write_host_system(path: Path) -> None:
     Path("host/passwd").write_text("".join(f"{name}:x:{number}:{number}::/:/bin/sh\n" for name, number in USERS.items()))
     Path("host/group").write_text("".join(f"{name}:x:{number}:\n" for name, number in USERS.items()))
     system = yaml.safe_load(Path("system.yaml").read_text())
+    system["nodes"] = yaml.safe_load(subprocess.check_output(["squall", "list", "roles"]))
     services = yaml.safe_load(Path("compose.yaml").read_text())["services"]
     system.update(user="root", env={"PATH": "/usr/sbin:/usr/bin"}, mounts={"/etc/passwd": "host/passwd", "/etc/group": "host/group"})
     for name, role in system["nodes"].items():
