@@ -178,7 +178,7 @@ fn a_failure_shrinks_to_the_faults_on_messages_that_it_needs() {
 
 #[test]
 #[ignore = "slow; CI runs it"]
-fn the_classics_of_raft_fail_with_their_bugs_in_nine_of_ten_seeds() {
+fn full_the_classics_of_raft_fail_with_their_bugs_in_nine_of_ten_seeds() {
     let cases = [
         ("figure-8-step-by-step", "commit-old-term"),
         ("a-stale-vote", "stale-vote-counts"),
