@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Whatever real ext4, XFS and btrfs leave after a power loss is possible in the disk model.
+# Whatever real ext4, XFS and btrfs leave after a power loss is possible in the disk model, and ext4 tears writes and fails as its model does.
 # shellcheck source=.ci/lib.sh
 source "$(dirname "$0")/../lib.sh"
 

@@ -62,6 +62,18 @@ fn one_request_in_ten_must_not_fail_for_good() {
 }
 
 #[test]
+fn a_node_whose_journal_is_aborted_is_restarted() {
+    let project = project(&["syncs"], "n1", &[]);
+    let fault =
+        "faults: [{ at: 1s, disk: { io-error: { target: n1, once: true, for: 500ms } } }]\n";
+    project.scenario(2, &[fault, REGISTER, STATED, "checkers: [liveness]\n"]);
+    project.expect(RUN, 0, &["node-restarted 1"]);
+    let writable = "nodes: { a: { count: 1, args: [syncs] } }\ndisk: { journaled_names: false }\n";
+    project.write("system.yaml", &format!("{SYSTEM}{writable}"));
+    assert!(!project.expect(RUN, 0, &[]).contains("node-restarted"));
+}
+
+#[test]
 fn an_old_key_must_accept_writes() {
     let parts = ["`write` of k1 still failed 48 of 48 times"];
     project(&["old-read-only"], "n1", &[ROTATING, STATED]).expect(RUN, 1, &parts);

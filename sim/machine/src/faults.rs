@@ -224,6 +224,13 @@ impl Machine {
         hosts[host.0].disk.clear_faults(queue, host.0, now);
     }
 
+    /// Returns whether a disk error has made a host's file system read-only. Its next process finds it
+    /// mounted again.
+    #[doc(hidden)]
+    pub fn is_disk_read_only(&self, host: HostId) -> bool {
+        self.lock().1.hosts[host.0].disk.is_read_only()
+    }
+
     /// Returns the host's files that a power loss could change, each with its number of unsynced
     /// bytes.
     pub fn unsynced_files(&self, host: HostId) -> BTreeMap<String, usize> {

@@ -1,4 +1,4 @@
-//! Restarts the nodes that have had disk errors, for services that need this to resume.
+//! Restarts the nodes that have had disk errors, if their service or their file system needs this to resume.
 
 use crate::{driver::Driver, interpreter::Interpreter};
 use squall_effect::Effect;
@@ -21,19 +21,20 @@ fn affected_nodes(interpreter: &Interpreter) -> Vec<NodeId> {
 
 /// Returns the nodes that must be restarted before the service has to make progress.
 pub(crate) fn nodes_needing_restart(interpreter: &Interpreter) -> Vec<NodeId> {
-    match interpreter
-        .context
-        .plan
-        .profile()
-        .guarantees
-        .recovers_from_disk_errors
-    {
-        true => Vec::new(),
-        false => affected_nodes(interpreter),
+    let (context, machine) = (&interpreter.context, &interpreter.context.machine);
+    let recovers = context.plan.profile().guarantees.recovers_from_disk_errors;
+    // No service can recover on a file system that must be mounted again.
+    let is_read_only = |id: &NodeId| machine.is_disk_read_only(machine.node(*id));
+    if recovers && !interpreter.membership.started().iter().any(is_read_only) {
+        return Vec::new();
     }
+    let mut nodes = affected_nodes(interpreter);
+    nodes.retain(|id| !recovers || is_read_only(id));
+    nodes
 }
 
-/// Kills and starts the processes of `nodes`. Their hosts keep running, so no data is lost.
+/// Kills and starts the processes of `nodes`. Their hosts keep running, so no data is lost unless
+/// a journal has been aborted.
 pub(crate) fn restart(interpreter: &Interpreter, nodes: &[NodeId]) {
     let power_loss = None;
     for &node in nodes {

@@ -36,7 +36,7 @@ static int count(const char *name, int change) {
 }
 
 int main(int argc, char **argv) {
-    int restarted = count("boots", 1), on = 1;
+    int restarted = count("boots", 1), on = 1, directory = open(".", O_RDONLY);
     time_t start = time(NULL);
     if (AGAIN("slow")) sleep(15);
     signal(SIGPIPE, SIG_IGN);
@@ -59,6 +59,7 @@ int main(int argc, char **argv) {
         else if (IS("promoted") && !restarted && is_write) status = 503;
         else if (AGAIN("warms-up") && age < 40 && requests % 3 == 0) status = 503;
         else if ((AGAIN("old-read-only") || IS("always-read-only")) && is_old && is_write) status = 500;
+        else if (IS("syncs") && is_write && fsync(directory)) status = 500;
         else if (!strcmp(key, "push")) sprintf(key, "m%d", count("tail", 1)), store(key, value);
         else if (!strcmp(key, "pop") && AGAIN("redelivers") && age < 90) status = 404;
         else if (!strcmp(key, "pop")) sprintf(key, "m%d", count("head", 0)), count("head", (status = load(key, value)) == 200);

@@ -31,6 +31,7 @@ impl DiskState {
             file.journal_write(offset..offset + data.len(), names);
         }
         file.write_as(call, now, offset, data);
+        self.note_cached(inode, offset..offset + data.len());
     }
 
     pub(super) fn truncate(&mut self, inode: u64, len: usize) {

@@ -125,10 +125,12 @@ impl SimDisk {
     /// `NotADirectory` if its parent is not a directory.
     pub fn mkdir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            state
-                .store(host, self.volume)
-                .names
-                .create_dir(&self.path(path))
+            let disk = state.store(host, self.volume);
+            // Linux reports an existing name first, which `mkdir -p` relies on.
+            if disk.names.current.get(&self.path(path)).is_err() {
+                disk.check_writable()?;
+            }
+            disk.names.create_dir(&self.path(path))
         })
     }
 
@@ -139,11 +141,9 @@ impl SimDisk {
     /// `NotFound`, `NotADirectory` or `DirectoryNotEmpty`.
     pub fn rmdir(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
-            state
-                .store(host, self.volume)
-                .names
-                .remove(&self.path(path), true)
-                .map(drop)
+            let disk = state.store(host, self.volume);
+            disk.check_writable()?;
+            disk.names.remove(&self.path(path), true).map(drop)
         })
     }
 

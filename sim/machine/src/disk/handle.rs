@@ -21,7 +21,10 @@ use std::{
     io,
     ops::Range,
     pin::Pin,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     task::{Context, Poll},
 };
 
@@ -41,6 +44,7 @@ pub struct SimFile {
     pub(super) volume: Store,
     pub(super) inode: u64,
     errors: ErrorCursor,
+    pub(super) is_direct: AtomicBool,
 }
 
 impl SimDisk {
@@ -150,6 +154,7 @@ impl SimFile {
             volume,
             inode,
             errors: ErrorCursor::new(file.sync_error),
+            is_direct: AtomicBool::new(false),
         }
     }
 
@@ -164,8 +169,28 @@ impl SimFile {
         change: impl FnOnce(&mut DiskState) -> io::Result<T>,
     ) -> io::Result<T> {
         on_disk(&self.process, |_, state, host| {
-            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Write)?;
+            check_write(&mut state.hosts[host], self.volume)?;
             change(state.store(host, self.volume))
+        })
+    }
+
+    /// Returns up to `len` bytes from `offset`. If `may_evict` is false, all pages stay in the cache.
+    pub(super) fn read(&self, offset: usize, len: usize, may_evict: bool) -> io::Result<Vec<u8>> {
+        let is_direct = self.is_direct.load(Ordering::Relaxed);
+        on_disk(&self.process, |now, state, host| {
+            note_read(state, now, host, self.volume);
+            let disk = state.store(host, self.volume);
+            if may_evict {
+                disk.inode(self.inode).reclaim();
+            }
+            let admitted = disk.admit_read(self.inode, offset, len, is_direct);
+            state.hosts[host].saw_injected_error |= admitted != Ok(len);
+            let len = admitted.map_err(|errno| io::Error::from_raw_os_error(errno.number()))?;
+            let file = state.store(host, self.volume).inode(self.inode);
+            Ok(match is_direct {
+                true => file.read_direct(offset, len),
+                false => file.read(offset, len),
+            })
         })
     }
 
@@ -179,6 +204,7 @@ impl SimFile {
             return Ok(0);
         }
         on_disk(&self.process, |_, state, host| {
+            state.store(host, self.volume).check_writable()?;
             let admitted =
                 state
                     .store(host, self.volume)
@@ -285,6 +311,7 @@ impl BlockingSync {
             process.report_call(Side::Before, call);
         }
         on_disk(process, |now, state, host| {
+            state.hosts[host].disk.check_writable()?;
             let (ticket, at) = start_sync(state, now, host, target);
             state.hosts[host]
                 .disk
@@ -402,12 +429,13 @@ fn note_read(state: &State, now: SimTime, host: usize, volume: Store) {
     }
 }
 
-/// Returns an error if a fault makes this access fail.
-fn check_fault(host: &mut Host, volume: Store, access: DiskAccess) -> io::Result<()> {
+/// Returns an error if a fault makes a write fail.
+fn check_write(host: &mut Host, volume: Store) -> io::Result<()> {
     if volume != Store::Disk {
         return Ok(());
     }
-    let injected = host.disk.injected_error(access);
+    host.disk.check_writable()?;
+    let injected = host.disk.injected_error(DiskAccess::Write);
     report(host, injected.map(|(_, errno)| errno))
 }
 
@@ -451,7 +479,10 @@ pub(super) async fn reported_sync(
 ) -> io::Result<()> {
     let call = sync_call(process, node);
     process.pass_call(Side::Before, call.as_ref()).await;
-    let result = sync(process, errors, target)?.await;
+    let result = match sync(process, errors, target) {
+        Ok(syncing) => syncing.await,
+        Err(error) => Err(error),
+    };
     process.pass_call(Side::After, call.as_ref()).await;
     result
 }
@@ -462,6 +493,7 @@ pub(super) fn sync<'f>(
     target: impl FnOnce(&mut DiskState) -> SyncTarget,
 ) -> io::Result<SyncFuture<'f>> {
     let ticket = on_disk(process, |now, state, host| {
+        state.hosts[host].disk.check_writable()?;
         let (ticket, at) = start_sync(state, now, host, target);
         let State { hosts, queue, .. } = state;
         hosts[host].disk.schedule_sync(queue, host, ticket, at);
@@ -500,7 +532,9 @@ impl Disk for SimDisk {
                     format!("{path} is a directory"),
                 )),
                 (Err(error), OpenMode::Existing) => Err(error),
-                (Err(_), OpenMode::OrCreate | OpenMode::New) => disk.create(path),
+                (Err(_), OpenMode::OrCreate | OpenMode::New) => {
+                    disk.check_writable().and_then(|()| disk.create(path))
+                }
             }?;
             Ok(SimFile::open(&self.process, self.volume, disk, inode))
         })
@@ -518,6 +552,7 @@ impl Disk for SimDisk {
     async fn rename(&self, from: &str, to: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
             let disk = state.store(host, self.volume);
+            disk.check_writable()?;
             let replaced = disk.names.rename(&self.path(from), &self.path(to))?;
             if let Ok(Node::File(inode)) = disk.names.current.get(&self.path(to)) {
                 let (rename, is_disposable) = (disk.names.changes, disk.is_disposable(to));
@@ -543,6 +578,7 @@ impl Disk for SimDisk {
     async fn remove(&self, path: &str) -> io::Result<()> {
         on_disk(&self.process, |_, state, host| {
             let disk = state.store(host, self.volume);
+            disk.check_writable()?;
             let removed = disk.names.remove(&self.path(path), false)?;
             disk.journal_attributes(removed);
             free_space_of(disk, removed);
@@ -592,12 +628,7 @@ fn free_space_of(disk: &mut DiskState, node: Node) {
 
 impl File for SimFile {
     async fn read_at(&self, offset: u64, len: usize) -> io::Result<Vec<u8>> {
-        on_disk(&self.process, |now, state, host| {
-            note_read(state, now, host, self.volume);
-            check_fault(&mut state.hosts[host], self.volume, DiskAccess::Read)?;
-            let disk = state.store(host, self.volume);
-            Ok(disk.inode(self.inode).read(offset as usize, len))
-        })
+        self.read(offset as usize, len, false)
     }
 
     async fn write_at(&self, offset: u64, data: Vec<u8>) -> io::Result<()> {

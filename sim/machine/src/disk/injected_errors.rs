@@ -1,7 +1,8 @@
-//! Decides which accesses a fault makes fail, and which writes it cuts short.
+//! Decides which accesses a fault makes fail, and which reads and writes it cuts short.
 
-use super::{BLOCK, DiskState};
+use super::{BLOCK, DiskState, inode::Aftermath};
 use squall_effect::{DiskAccess, DiskChange, Errno};
+use squall_history::stream;
 
 /// A fault that affects an access, and its error.
 pub(super) type Injected = (DiskChange, Errno);
@@ -11,7 +12,61 @@ impl DiskState {
     pub(super) fn injected_error(&mut self, access: DiskAccess) -> Option<Injected> {
         let injected = self.draw_error(access, access != DiskAccess::Write)?;
         self.end_if_single(&injected.0);
+        if access == DiskAccess::Write {
+            self.note_failed_write(&injected);
+        }
         Some(injected)
+    }
+
+    /// Decides what follows from the failure of the sync `ticket`. This changes no other random choice.
+    pub(super) fn aftermath(&self, ticket: u64) -> Aftermath {
+        let mut rng = stream(
+            self.fault_rng.clone().bits(),
+            &format!("failed sync {ticket}"),
+        );
+        Aftermath {
+            strands_blocks: rng.ratio(3, 4),
+            evicts_pages: rng.ratio(1, 4),
+            aborts_journal: rng.ratio(1, 8),
+        }
+    }
+
+    /// Returns the number of bytes that faults let a read of `len` bytes return, or its error.
+    pub(super) fn admit_read(
+        &mut self,
+        inode: u64,
+        offset: usize,
+        len: usize,
+        is_direct: bool,
+    ) -> Result<usize, Errno> {
+        // Linux returns the bytes before a page that fails, and the next read tries it again.
+        let len_before = |page: usize| (page > offset && !is_direct).then(|| page - offset);
+        let len = match self.inodes[&inode].first_unreadable(offset, len, is_direct) {
+            Some(page) => len_before(page).ok_or(Errno::Eio)?,
+            None => len,
+        };
+        if !self.fails_reads() {
+            return Ok(len);
+        }
+        if !self.guarantees.is_ext4() {
+            let error = self.injected_error(DiskAccess::Read);
+            return error.map_or(Ok(len), |(_, errno)| Err(errno));
+        }
+        let bytes = offset..offset.saturating_add(len).min(self.inodes[&inode].len());
+        let Some(uncached) = self.first_uncached(inode, bytes.clone(), is_direct) else {
+            return Ok(len);
+        };
+        let Some((fault, errno)) = self.draw_error(DiskAccess::Read, true) else {
+            if !is_direct {
+                self.note_cached(inode, bytes);
+            }
+            return Ok(len);
+        };
+        if let Some(len) = len_before(uncached) {
+            return Ok(len);
+        }
+        self.end_if_single(&fault);
+        Err(errno)
     }
 
     /// Returns the number of bytes that faults let a write of `len` bytes store, or its error.
@@ -40,6 +95,7 @@ impl DiskState {
             }
         }
         self.end_if_single(&fault);
+        self.note_failed_write(&(fault, errno));
         Err(errno)
     }
 

@@ -9,13 +9,15 @@
 //! ```
 //!
 //! Killing a process loses no data, because the kernel keeps its page cache. Syncs are served in
-//! order, each with a random latency from the disk's profile. Cache misses are not modelled, so
-//! reads take no time. Old changes become durable without a sync (see [`writeback`]).
+//! order, each with a random latency from the disk's profile. Reads take no time, and only
+//! a fault reveals whether they need the device (see [`cache`]). Old changes become durable without a
+//! sync (see [`writeback`]).
 //!
 //! **Architecture Invariant:** a power loss never changes data that a completed `sync_data`
 //! covered, except after a fault: a failed sync, a misdirected write (see [`inode`]) or corruption.
 
 mod blocking;
+mod cache;
 mod describe;
 mod dir;
 mod handle;
@@ -28,6 +30,7 @@ mod names;
 mod placeholders;
 mod posix;
 mod power_loss;
+mod read_only;
 mod sync_errors;
 mod tree;
 mod volume;
@@ -96,6 +99,14 @@ pub struct DiskGuarantees {
     /// A sync of a directory makes them all durable, and a sync of a file those that preceded the
     /// last change to its own metadata.
     pub journaled_names: bool,
+}
+
+impl DiskGuarantees {
+    /// Returns whether the disk follows the ext4 model, which leaves out what only other file systems
+    /// do.
+    fn is_ext4(self) -> bool {
+        self.atomic_sectors && self.journaled_names
+    }
 }
 
 /// The permissions and modification time of a file or directory. They are durable at once.
@@ -205,6 +216,9 @@ pub(crate) struct DiskState {
     allocates_blocks: bool,
     /// The error that follows a write which a fault has cut short.
     next_write_error: Option<injected_errors::Injected>,
+    /// The blocks of files that have been read or written since reads began to fail.
+    cached: BTreeSet<(u64, usize)>,
+    read_only: Option<read_only::ReadOnly>,
     /// True if an allocation has failed since the host's last boot.
     pub(crate) ran_out_of_space: bool,
     /// True if the disk has been replaced with an empty one.
@@ -236,6 +250,8 @@ pub(crate) struct DiskState {
     free_at: SimTime,
     syncs: BTreeMap<u64, Box<PendingSync>>,
     next_ticket: u64,
+    /// The value of `next_ticket` when the host's latest process started.
+    first_ticket_of_process: u64,
     /// The ticket (id) of the latest sync that completed, or 0 if none has.
     last_completed: u64,
     /// The time at which the latest successful sync completed.
@@ -265,6 +281,8 @@ impl DiskState {
             free: 0,
             allocates_blocks: false,
             next_write_error: None,
+            cached: BTreeSet::new(),
+            read_only: None,
             ran_out_of_space: false,
             wiped: false,
             inodes: BTreeMap::new(),
@@ -288,6 +306,7 @@ impl DiskState {
             free_at: SimTime(0),
             syncs: BTreeMap::new(),
             next_ticket: 1,
+            first_ticket_of_process: 1,
             last_completed: 0,
             last_sync: None,
             lost_operations: Vec::new(),
@@ -297,6 +316,8 @@ impl DiskState {
     /// Prepares the disk for a new process. A fault that has ended must not make that process fail.
     pub(crate) fn note_boot(&mut self) {
         self.ran_out_of_space = false;
+        self.remount();
+        self.inodes.values_mut().for_each(Inode::forget_read_errors);
         if !self.fails_syncs() {
             self.inodes
                 .values_mut()
@@ -499,6 +520,9 @@ impl DiskState {
     /// Completes a sync, making the data that it covers durable, even if the requesting process has
     /// died. Returns true if the write was misdirected.
     pub(crate) fn sync_done(&mut self, ticket: u64) -> bool {
+        if self.guarantees.is_ext4() {
+            self.check_journal(ticket);
+        }
         let Some(sync) = self.syncs.get_mut(&ticket) else {
             return false;
         };
@@ -532,15 +556,16 @@ impl DiskState {
                 } else {
                     self.misdirection()
                 };
+                let failure = errno.map(|errno| (errno, self.aftermath(ticket)));
                 let Some(inode) = self.inodes.get_mut(&inode) else {
                     return false;
                 };
                 inode.last_sync = Some(began);
-                match (errno, distance) {
-                    (Some(errno), _) => {
+                match (failure, distance) {
+                    (Some((errno, aftermath)), _) => {
                         SyncError::record(&mut inode.sync_error, ticket, errno);
                         inode.note_failing_sync(&coverage, began);
-                        inode.fail_sync(coverage);
+                        inode.fail_sync(coverage, aftermath);
                     }
                     (None, None) => inode.complete_sync(coverage),
                     (None, Some(distance)) => return inode.misdirect_sync(coverage, distance),
@@ -650,6 +675,7 @@ impl DiskState {
         self.origins.clear();
         self.adopted.clear();
         self.owners.clear();
+        self.read_only = None;
         self.wiped = true;
     }
 }
@@ -688,6 +714,9 @@ impl DiskState {
             } else {
                 leaves
             };
+        }
+        if !self.fails_reads() {
+            self.cached.clear();
         }
         self.faults.push(change);
     }

@@ -158,9 +158,10 @@ impl SimDisk {
     /// Sets the attributes of the file or directory whose [`FileStatus::id`] is `id`.
     ///
     /// # Errors
-    /// If the process is dead.
+    /// If the process is dead, or a fault has made the disk read-only.
     pub fn set_attributes(&self, id: u64, attributes: FileAttributes) -> io::Result<()> {
         self.with_state(|disk| {
+            disk.check_writable()?;
             // A write within the tick of the previous one leaves the inode as it is.
             let is_same = |old: FileAttributes| {
                 old.mode == attributes.mode
@@ -243,6 +244,7 @@ impl SimDisk {
         self.with_state(|disk| match disk.names.current.get(&self.path(from))? {
             Node::Dir(_) => Err(io::ErrorKind::PermissionDenied.into()),
             file => {
+                disk.check_writable()?;
                 disk.names.link(&self.path(to), file)?;
                 disk.journal_attributes(file);
                 Ok(())

@@ -43,6 +43,8 @@ impl DiskState {
             self.blocking.len()
         );
         self.free_at = SimTime(0);
+        self.read_only = None;
+        self.cached.clear();
         let protected = self.protected_files();
         self.names.power_loss(kept);
         let is_lost = |id: &u64| self.names.current.links(Node::File(*id)) == 0;

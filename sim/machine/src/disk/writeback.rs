@@ -30,7 +30,7 @@ impl DiskState {
     /// Makes the changes before `expired` durable. Returns false if the device is failing or they
     /// may still be reverted.
     pub(crate) fn write_back_before(&mut self, expired: SimTime) -> bool {
-        if self.has_blocking_syncs() || self.fails_syncs() {
+        if self.has_blocking_syncs() || self.fails_syncs() || self.has_aborted_journal() {
             return false;
         }
         self.dirty.retain(|id| {

@@ -1,5 +1,6 @@
 //! The behaviour of files at a power loss, on a full disk and after a failed sync.
 
+mod device_errors;
 mod durability;
 mod outcomes;
 mod real_file_systems;

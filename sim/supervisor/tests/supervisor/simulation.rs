@@ -69,6 +69,11 @@ impl Running {
         assert_eq!(self.lines.recv().await.as_deref(), Some(expected));
     }
 
+    /// Waits for the next line.
+    pub async fn line(&mut self) -> String {
+        self.lines.recv().await.expect("the program has ended")
+    }
+
     /// Waits for the program to end, and returns the rest of its output.
     pub async fn finish(mut self) -> Output {
         let exit = self.exit.await.expect("the program was killed");

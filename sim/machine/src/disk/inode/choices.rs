@@ -1,7 +1,7 @@
 //! The circumstances and the random choices of one power loss.
 
 use super::layer::OldSector;
-use crate::disk::{DiskGuarantees, SECTOR};
+use crate::disk::{BLOCK, DiskGuarantees, SECTOR};
 use squall_effect::PowerLoss;
 use squall_history::{SeededStream, SimTime, stream};
 
@@ -105,7 +105,13 @@ impl Loss<'_> {
     }
 
     /// Returns the new length of a file that appends have grown from `durable` to `len` bytes.
-    pub(super) fn surviving_prefix(&mut self, durable: usize, len: usize) -> usize {
+    /// `sizes` has its length after each of them.
+    pub(super) fn surviving_prefix(
+        &mut self,
+        durable: usize,
+        len: usize,
+        sizes: &[usize],
+    ) -> usize {
         if len <= durable {
             return len;
         }
@@ -120,7 +126,16 @@ impl Loss<'_> {
             Fate::Torn => {
                 let (first, last) = (durable / unit, len.div_ceil(unit));
                 let units = first + self.below((last - first) as u64 + 1) as usize;
-                (units * unit).clamp(durable, len)
+                let end = (units * unit).clamp(durable, len);
+                if !self.guarantees.is_ext4() || end == durable || end == len {
+                    return end;
+                }
+                // ext4 records a length that the file has had, or the end of the pages that it has
+                // written.
+                let pages = [end - end % BLOCK, end.next_multiple_of(BLOCK)];
+                let ends = sizes.iter().copied().chain(pages);
+                let nearest = ends.filter(|it| durable < *it && *it < len);
+                nearest.min_by_key(|it| it.abs_diff(end)).unwrap_or(durable)
             }
         }
     }

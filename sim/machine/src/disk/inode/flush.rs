@@ -4,20 +4,21 @@ use super::{
     Inode,
     layer::{CutBlock, Layer, OldSectors, clip, merge},
     operations::Operation,
+    sectors_of,
 };
 use crate::disk::{BLOCK, SECTOR, WHOLE_FILE, WRITEBACK_INTERVAL};
 use squall_history::{FileChange, SimTime};
 use std::{mem::take, ops::Range};
 
 /// The most truncations of one file that a power loss can undo. Each holds the data that it removed.
-const TRUNCATIONS_MAX: usize = 4;
+pub(super) const TRUNCATIONS_MAX: usize = 4;
 
 /// The changes that a sync covers.
 #[derive(Clone)]
 pub(crate) struct Coverage {
     /// The number of the sync among those of its file, counted from 1.
     sync: u64,
-    bytes: Range<usize>,
+    pub(super) bytes: Range<usize>,
 }
 
 impl Coverage {
@@ -42,37 +43,23 @@ impl Inode {
 
     /// Makes the changes that a sync covers durable.
     pub(crate) fn complete_sync(&mut self, coverage: Coverage) {
+        self.uncommitted.clear();
         let covered = self.take_covered(coverage);
         self.repair(covered);
-    }
-
-    /// Fails a sync. As on Linux, the pages that it covers are marked clean, so no later sync writes
-    /// them.
-    pub(crate) fn fail_sync(&mut self, coverage: Coverage) {
-        let covered = self.take_covered(coverage);
-        merge(&mut self.failed, covered);
-    }
-
-    /// Makes the data of failed syncs durable after all, unless the latest failure was reported.
-    pub(crate) fn cancel_unreported_failure(&mut self) {
-        if self
-            .sync_error
-            .take_if(|error| !error.is_reported)
-            .is_some()
-        {
-            self.failed.clear();
-        }
     }
 
     /// Completes a sync, but writes its data `distance` sectors past the correct position, wrapping
     /// around within the file. Returns false if no data was misdirected.
     pub(crate) fn misdirect_sync(&mut self, coverage: Coverage, distance: usize) -> bool {
         let sectors = self.data.len().div_ceil(SECTOR);
+        self.uncommitted.clear();
         let covered = self.take_covered(coverage);
         let is_misdirected =
             sectors > distance && covered.values().any(|before| !before.by_extension);
         for (sector, before) in covered {
-            self.failed.remove(&sector);
+            if !self.stranded.contains(&(sector * SECTOR / BLOCK)) {
+                self.failed.remove(&sector);
+            }
             self.stray.remove(&sector);
             if is_misdirected && !before.by_extension && sector < sectors {
                 let mut whole = self.sector(sector).to_vec();
@@ -97,6 +84,9 @@ impl Inode {
     pub(crate) fn write_back(&mut self, time: SimTime) {
         let count = self.layers.partition_point(|layer| layer.since < time);
         self.cut_block.take_if(|cut| cut.since < time);
+        if count > 0 || self.uncommitted.last().is_some_and(|it| it.since < time) {
+            self.uncommitted.clear();
+        }
         let written = self.flush(count, WHOLE_FILE);
         self.repair(written);
     }
@@ -105,6 +95,7 @@ impl Inode {
     pub(crate) fn limit_truncations(&mut self) {
         let mut pending = (0..self.layers.len()).filter(|at| self.layers[*at].truncation.is_some());
         if let Some(at) = pending.nth_back(TRUNCATIONS_MAX) {
+            self.uncommitted.clear();
             self.flush(at + 1, 0..0);
         }
     }
@@ -114,29 +105,34 @@ impl Inode {
         if self.is_clean() {
             return;
         }
-        let per_page = BLOCK / SECTOR;
         for sector in written.into_keys() {
             // Linux writes whole pages, including the parts that a failed sync left in the cache.
-            let first = sector / per_page * per_page;
-            for neighbour in first..first + per_page {
-                self.failed.remove(&neighbour);
+            let block = sector * SECTOR / BLOCK;
+            if !self.stranded.contains(&block) {
+                for neighbour in sectors_of(block..block + 1) {
+                    self.failed.remove(&neighbour);
+                }
             }
             self.misplaced.remove(&sector);
             self.stray.remove(&sector);
         }
     }
 
-    fn take_covered(&mut self, Coverage { sync, bytes }: Coverage) -> OldSectors {
+    /// Returns the number of layers that a sync covers.
+    pub(super) fn count_covered(&self, &Coverage { sync, .. }: &Coverage) -> usize {
         assert!(
             sync <= self.syncs,
             "cannot complete sync {sync} of a file whose latest sync is number {}",
             self.syncs
         );
-        let count = self
-            .layers
-            .partition_point(|layer| layer.syncs_before < sync);
-        self.track_cut_block(count, &bytes);
-        self.flush(count, bytes)
+        self.layers
+            .partition_point(|layer| layer.syncs_before < sync)
+    }
+
+    pub(super) fn take_covered(&mut self, coverage: Coverage) -> OldSectors {
+        let count = self.count_covered(&coverage);
+        self.track_cut_block(count, &coverage.bytes);
+        self.flush(count, coverage.bytes)
     }
 
     /// Stops tracking what the first `count` layers did to the length and to the pages that hold
@@ -144,11 +140,7 @@ impl Inode {
     fn flush(&mut self, count: usize, bytes: Range<usize>) -> OldSectors {
         self.commit_truncations(count);
         if bytes != WHOLE_FILE {
-            let per_page = BLOCK / SECTOR;
-            return self.flush_sectors(
-                count,
-                bytes.start / BLOCK * per_page..bytes.end.div_ceil(BLOCK) * per_page,
-            );
+            return self.flush_blocks(count, bytes.start / BLOCK..bytes.end.div_ceil(BLOCK));
         }
         let mut flushed = OldSectors::new();
         for layer in self.layers.drain(..count) {
@@ -157,9 +149,11 @@ impl Inode {
         flushed
     }
 
-    fn flush_sectors(&mut self, count: usize, sectors: Range<usize>) -> OldSectors {
+    fn flush_blocks(&mut self, count: usize, blocks: Range<usize>) -> OldSectors {
+        let sectors = sectors_of(blocks.clone());
         let (later, mut flushed) = (self.layers.split_off(count), OldSectors::new());
         for layer in &mut self.layers {
+            layer.first_writes.take(blocks.clone());
             merge(
                 &mut flushed,
                 layer
@@ -187,6 +181,7 @@ impl Inode {
             let is_close = newer.since < older.since + WRITEBACK_INTERVAL && !older.is_submitted;
             if is_close {
                 merge(&mut older.before, take(&mut newer.before));
+                older.first_writes.extend(take(&mut newer.first_writes));
                 for operation in take(&mut newer.operations.0) {
                     older.operations.push(operation);
                 }
@@ -249,11 +244,13 @@ impl Inode {
     pub(super) fn forget_beyond(&mut self, len: usize, count: usize) {
         for layer in &mut self.layers[..count] {
             clip(&mut layer.before, len);
+            layer.first_writes.take(len.div_ceil(BLOCK)..usize::MAX);
             layer.stored_before = layer.stored_before.min(len);
             layer.padded_len_before = None;
         }
         self.cut_block.take_if(|cut| len < cut.offset);
         clip(&mut self.failed, len);
+        self.stranded.split_off(&len.div_ceil(BLOCK));
         clip(&mut self.misplaced, len);
         self.stray.split_off(&len.div_ceil(SECTOR));
     }

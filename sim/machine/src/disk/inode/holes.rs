@@ -32,6 +32,22 @@ impl Holes {
             .sum()
     }
 
+    pub(super) fn contains(&self, block: usize) -> bool {
+        self.overlapping(block..block + 1).next().is_some()
+    }
+
+    /// Returns the holes among `blocks`.
+    pub(super) fn blocks_in(&self, blocks: Range<usize>) -> impl Iterator<Item = usize> {
+        let holes = self.overlapping(blocks.clone());
+        holes.flat_map(move |hole| hole.start.max(blocks.start)..hole.end.min(blocks.end))
+    }
+
+    pub(super) fn insert(&mut self, block: usize) {
+        if !self.contains(block) {
+            self.add(block..block + 1);
+        }
+    }
+
     /// Adds `blocks`, of which none may be a hole already.
     pub(super) fn add(&mut self, blocks: Range<usize>) {
         if !blocks.is_empty() {

@@ -42,7 +42,6 @@ impl Inode {
     pub(crate) fn journal_write(&mut self, bytes: Range<usize>, names: u64) {
         let blocks = bytes.start / BLOCK..bytes.end.div_ceil(BLOCK);
         let unused = [&self.holes, &self.unwritten].map(|set| set.count_in(blocks.clone()));
-        self.unwritten.take(blocks);
         if bytes.end > self.len() || unused != [0, 0] {
             self.positions.allocation = Some((bytes, names));
         }
@@ -96,6 +95,7 @@ impl Inode {
         else {
             return;
         };
+        self.uncommitted.clear();
         self.commit_truncations(last + 1);
         let next = self.layers.get(last + 1);
         let stored = next.map_or(self.data.len(), |next| next.stored_before);

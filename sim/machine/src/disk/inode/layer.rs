@@ -1,7 +1,7 @@
 //! A batch of changes to a file that are not durable yet.
 
-use super::{holes::Holes, operations::Operations};
-use crate::disk::SECTOR;
+use super::{holes::Holes, operations::Operations, sectors_of};
+use crate::disk::{BLOCK, SECTOR};
 use squall_history::SimTime;
 use std::collections::BTreeMap;
 
@@ -43,6 +43,7 @@ pub(super) struct Truncation {
     pub(super) len: usize,
     pub(super) tail: Vec<u8>,
     pub(super) holes: Holes,
+    pub(super) unwritten: Holes,
 }
 
 /// Bytes that a durable truncation removed, but that remain in their block until it is written.
@@ -67,6 +68,8 @@ pub(super) struct Layer {
     /// The file's previous padded length, if it changed.
     pub(super) padded_len_before: Option<usize>,
     pub(super) before: OldSectors,
+    /// The blocks that had never been written before this layer.
+    pub(super) first_writes: Holes,
     pub(super) truncation: Option<Box<Truncation>>,
     pub(super) operations: Operations,
     /// True if the kernel has started to write these changes without a sync.
@@ -80,6 +83,13 @@ impl Layer {
     /// begun.
     pub(super) fn is_being_written(&self, syncs: u64) -> bool {
         self.is_submitted || self.syncs_before != syncs
+    }
+
+    /// Returns whether this layer writes to `block`, or removes any of it.
+    pub(super) fn changes(&self, block: usize) -> bool {
+        let is_cut = |cut: &Truncation| cut.len < (block + 1) * BLOCK;
+        let mut written = self.before.range(sectors_of(block..block + 1));
+        written.next().is_some() || self.truncation.as_deref().is_some_and(is_cut)
     }
 
     pub(super) fn is_empty(&self) -> bool {

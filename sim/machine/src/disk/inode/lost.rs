@@ -69,7 +69,20 @@ impl Comparison<'_> {
             (survival != Survival::Whole)
                 .then(|| self.describe(operation, earlier.last(), survival))
         };
-        failed.chain(pending).filter_map(lost).collect()
+        let others = failed.chain(pending).filter_map(lost);
+        self.lost_uncommitted_truncations().chain(others).collect()
+    }
+
+    fn lost_uncommitted_truncations(&self) -> impl Iterator<Item = LostOperation> {
+        let is_cut = |layer: &&Layer| layer.truncation.is_some();
+        let pending = self.before.layers.iter().filter(is_cut).count();
+        let cuts = Vec::from_iter(self.before.uncommitted.iter().filter(is_cut));
+        let surviving = (cuts.len() + pending).saturating_sub(self.lost_truncations);
+        let lost = cuts
+            .into_iter()
+            .skip(surviving)
+            .flat_map(|it| &it.operations.0);
+        lost.map(|operation| self.describe(operation, None, Survival::Nothing))
     }
 
     /// Returns what is left of an operation. It belongs to the last of the `earlier` layers, or to a

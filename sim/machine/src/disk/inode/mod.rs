@@ -1,6 +1,7 @@
 //! The contents of one file, and the changes to them that are not durable.
 
 mod choices;
+mod failure;
 mod flush;
 mod growth;
 mod holes;
@@ -16,12 +17,13 @@ mod undo;
 
 pub(super) use choices::Loss;
 pub(crate) use choices::LossChooser;
+pub(super) use failure::Aftermath;
 pub(super) use flush::Coverage;
 pub(super) use journal::Metadata;
 pub(super) use lost::Comparison;
 pub(super) use undo::Undo;
 
-use super::{SECTOR, WRITEBACK_INTERVAL, sync_errors::SyncError};
+use super::{BLOCK, SECTOR, WRITEBACK_INTERVAL, sync_errors::SyncError};
 use holes::Holes;
 use journal::Positions;
 use layer::{CutBlock, Layer, OldSector, OldSectors, Truncation};
@@ -44,7 +46,8 @@ pub(crate) struct Inode {
     /// zeros that take no memory, so that preallocating a large file is cheap.
     padded_len: usize,
     holes: Holes,
-    /// The blocks that are reserved, but have not been written.
+    /// The blocks that are allocated, but read as zeros on the device until a write to them is
+    /// committed. ext4 calls them unwritten extents.
     unwritten: Holes,
     positions: Positions,
     /// True if closing the file starts to write its data, because it has been truncated.
@@ -63,6 +66,14 @@ pub(crate) struct Inode {
     failed: OldSectors,
     /// The writes to those sectors.
     failed_operations: Operations,
+    /// The blocks among those sectors that stay unwritten for as long as their pages are cached.
+    stranded: BTreeSet<usize>,
+    /// The blocks that cannot be read from the device for as long as they are unwritten.
+    unreadable: BTreeSet<usize>,
+    /// True if the kernel evicts the pages of those sectors before they are read.
+    is_reclaimable: bool,
+    /// The changes of length that only failed syncs have covered. They precede `layers`.
+    uncommitted: Vec<Layer>,
     /// The old contents of sectors whose new data was written to the wrong position on the disk.
     /// `stray` holds the new data, keyed by the sector that received it. Reads show the damage only
     /// after the page cache is lost.
@@ -141,6 +152,11 @@ impl Inode {
         &mut self.data[bytes]
     }
 
+    fn block_mut(&mut self, block: usize) -> &mut [u8] {
+        let [start, end] = [block, block + 1].map(|it| (it * BLOCK).min(self.data.len()));
+        &mut self.data[start..end]
+    }
+
     /// Returns the latest layer, if a write at the time `now` belongs to it.
     fn open_layer(&self, now: SimTime) -> Option<&Layer> {
         self.layers.last().filter(|last| {
@@ -215,7 +231,13 @@ impl Inode {
         }
         let end = offset + bytes.len();
         self.mark_dirty(now, offset..end, call);
-        self.fill_holes(offset..end);
+        let holes = self.fill_holes(offset..end);
+        let reserved = self.unwritten.take(offset / BLOCK..end.div_ceil(BLOCK));
+        if holes.count() + reserved.count() > 0 {
+            let at = self.layer_at(now);
+            self.layers[at].first_writes.extend(holes);
+            self.layers[at].first_writes.extend(reserved);
+        }
         self.data[offset..end].copy_from_slice(bytes);
     }
 
@@ -236,8 +258,15 @@ impl Inode {
             0 => std::mem::take(&mut self.data),
             kept => self.data.split_off(kept),
         };
+        self.unreadable.split_off(&len.div_ceil(BLOCK));
+        let unwritten = self.unwritten.take(len.div_ceil(BLOCK)..usize::MAX);
         let holes = self.clip_holes();
-        layer.truncation = Some(Box::new(Truncation { len, tail, holes }));
+        layer.truncation = Some(Box::new(Truncation {
+            len,
+            tail,
+            holes,
+            unwritten,
+        }));
         let operation = Operation::new(FileChange::Truncate, now, len..len);
         layer.operations.push(operation);
         self.layers.push(layer);
@@ -268,16 +297,25 @@ impl Inode {
         self.data.truncate(len);
         self.padded_len = self.padded_len.min(len);
         self.clip_holes();
+        self.uncommitted.clear();
         self.commit_truncations(self.layers.len());
         self.forget_beyond(len, self.layers.len());
         self.layers.retain(|layer| !layer.is_empty());
         lost
     }
 
-    /// Returns whether the file has no sectors from a failed or misdirected sync.
+    /// Returns whether the file has nothing left from a failed or misdirected sync.
     fn is_clean(&self) -> bool {
-        self.failed.is_empty() && self.misplaced.is_empty() && self.stray.is_empty()
+        self.failed.is_empty()
+            && self.stranded.is_empty()
+            && self.uncommitted.is_empty()
+            && self.misplaced.is_empty()
+            && self.stray.is_empty()
     }
+}
+
+fn sectors_of(blocks: Range<usize>) -> Range<usize> {
+    blocks.start * (BLOCK / SECTOR)..blocks.end * (BLOCK / SECTOR)
 }
 
 /// Returns the part of sector `n` that lies within the first `len` bytes of a file.

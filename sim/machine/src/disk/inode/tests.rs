@@ -155,7 +155,7 @@ fn data_of_failed_sync_is_durable_only_after_rewrite() {
             inode.complete_sync(layer);
             inode.write(START, 0, &[2; SECTOR]);
             let layer = inode.begin_sync(WHOLE_FILE);
-            inode.fail_sync(layer);
+            inode.fail_sync(layer, Aftermath::default());
             if let Some(offset) = rewritten {
                 inode.write(START, offset, &[2; SECTOR]);
             }
@@ -265,6 +265,7 @@ fn only_a_journal_keeps_appends_in_order() {
             let head = inode.begin_sync(WHOLE_FILE);
             inode.complete_sync(head);
             inode.write(START, 100, &[2; 1000]);
+            inode.write(START, 1100, &[3; 4000]);
             cut_power(&mut inode, PowerLoss::Chance, guarantees, seed);
             (inode.len(), inode.data().contains(&0))
         };
@@ -272,9 +273,57 @@ fn only_a_journal_keeps_appends_in_order() {
     };
     assert_eq!(
         outcomes(EXT4),
-        [100, 512, 1024, 1100].map(|len| (len, false)).into()
+        [100, 1100, BLOCK, 5100].map(|len| (len, false)).into()
     );
-    assert!(outcomes(POSIX).contains(&(1100, true)));
+    assert!(outcomes(POSIX).contains(&(5100, true)));
+}
+
+#[test]
+fn lost_first_write_leaves_the_block_unwritten() {
+    let new_bytes = |seed| {
+        let mut inode = Inode::default();
+        inode.resize_sparse(START, BLOCK);
+        inode.write_back(SimTime::MAX);
+        for mode in [PowerLoss::Everything, PowerLoss::Torn] {
+            inode.write(START, 0, &[1; BLOCK]);
+            cut_power(&mut inode, mode, EXT4, seed);
+        }
+        inode.data().iter().filter(|byte| **byte == 1).count()
+    };
+    assert_eq!(
+        BTreeSet::from_iter((0..20).map(new_bytes)),
+        [0, BLOCK].into()
+    );
+}
+
+#[test]
+fn stranded_block_is_repaired_only_by_truncation_or_eviction() {
+    type Repair = fn(&mut Inode);
+    let repairs: [(Repair, bool); 4] = [
+        (|_| {}, false),
+        (|inode| inode.truncate(START, 1), false),
+        (|inode| inode.truncate(START, 0), true),
+        (|inode| inode.evict(0..1), true),
+    ];
+    for (index, (repair, is_safe)) in repairs.into_iter().enumerate() {
+        for guarantees in [EXT4, POSIX] {
+            let mut inode = Inode::default();
+            inode.write(START, 0, &[1; 100]);
+            let sync = inode.begin_sync(WHOLE_FILE);
+            let aftermath = Aftermath {
+                strands_blocks: true,
+                ..Aftermath::default()
+            };
+            inode.fail_sync(sync, aftermath);
+            repair(&mut inode);
+            inode.write(START, 0, &[2; 1000]);
+            let sync = inode.begin_sync(WHOLE_FILE);
+            inode.complete_sync(sync);
+            cut_power(&mut inode, PowerLoss::Chance, guarantees, 1);
+            let surviving = inode.data().iter().filter(|byte| **byte != 0).count();
+            assert_eq!(surviving, if is_safe { 1000 } else { 0 }, "repair {index}");
+        }
+    }
 }
 
 /// A file that records every version of itself, and the oldest that each page may return to.
@@ -321,7 +370,7 @@ impl Oracle {
             _ => {
                 let (coverage, bytes, began) = syncs.remove(0);
                 if rng.ratio(1, 8) {
-                    inode.fail_sync(coverage);
+                    inode.fail_sync(coverage, Aftermath::default());
                     // Only a sync after a rewrite makes these pages durable.
                     syncs.clear();
                     inode.write(now, 0, &data);

@@ -144,7 +144,10 @@ pub(super) fn fcntl(k: &mut Kernel, fd: i32, command: Command, argument: u64) ->
             true => return Err(Errno::ESRCH.into()),
             false => k.files.set_owner(id, value),
         },
-        libc::F_SETFL => open.flags = open.flags & !SETTABLE | value & SETTABLE,
+        libc::F_SETFL => {
+            open.flags = open.flags & !SETTABLE | value & SETTABLE;
+            open.apply_flags();
+        }
         libc::F_GETPIPE_SZ | libc::F_SETPIPE_SZ => {
             let Object::Pipe(pipe) = &open.object else {
                 return Err(Errno::EBADF.into());

@@ -37,7 +37,11 @@ const STRING_MAX: usize = 128 << 10;
 const STRINGS_MAX: usize = (2 << 20) - 8192;
 
 fn copy_to_host(k: &Kernel, source: &DataFile) -> Reply<File> {
-    let bytes = read_data(k, source, 0, source.status()?.len as usize)?;
+    let len = source.status()?.len as usize;
+    let bytes = read_data(k, source, 0, len)?;
+    if bytes.len() < len {
+        return Err(Errno::EIO.into());
+    }
     let mut file = File::from(
         memfd_create("squall-executable", MFdFlags::MFD_CLOEXEC)
             .map_err(End::failed("copy an executable"))?,

@@ -69,8 +69,12 @@ pub(super) fn collect_stores(k: &Kernel, inode: u64, bytes: Range<u64>) -> Resul
 }
 
 pub(super) fn read_data(k: &Kernel, file: &DataFile, offset: u64, len: usize) -> Reply<Vec<u8>> {
+    let mappings = k.mappings();
+    if !mappings.is_mapped(file.inode) {
+        return Ok(file.file.read_unmapped(offset, len)?);
+    }
     let mut bytes = at_once(file.file.read_at(offset, len))?;
-    k.mappings()
+    mappings
         .after_read(file.inode, offset, &mut bytes)
         .map_err(End::failed("read a mapped file"))?;
     Ok(bytes)
@@ -203,9 +207,9 @@ fn sync_disk(k: &mut Kernel) -> Reply {
     await_sync(k)
 }
 
-/// Handles `fadvise64`, `readahead` and `sync_file_range`. They can start to write a file's data, but
-/// make nothing durable.
-pub(super) fn advise(k: &mut Kernel, fd: i32, _offset: i64, _len: i64) -> Reply {
+/// Handles `fadvise64`, `readahead` and `sync_file_range`. They can start to write a file's data or
+/// evict its pages, but make nothing durable.
+pub(super) fn advise(k: &mut Kernel, fd: i32, offset: i64, len: i64) -> Reply {
     let (number, [_, _, _, how, ..]) = k.thread().traced.call();
     let starts_writeback = match number as i64 {
         libc::SYS_sync_file_range => how as u32 & libc::SYNC_FILE_RANGE_WRITE != 0,
@@ -222,6 +226,13 @@ pub(super) fn advise(k: &mut Kernel, fd: i32, _offset: i64, _len: i64) -> Reply 
         let file = file.clone();
         collect_stores(k, file.inode, DataFile::ALL)?;
         file.file.start_writeback()?;
+        if number as i64 == libc::SYS_fadvise64 && !k.mappings().is_mapped(file.inode) {
+            let end = match len {
+                0 => u64::MAX,
+                _ => (offset as u64).saturating_add(len as u64),
+            };
+            file.file.evict(offset as u64..end)?;
+        }
     }
     Ok(0)
 }

@@ -160,6 +160,10 @@ impl Mappings {
         self.mirrors.is_empty()
     }
 
+    pub(crate) fn is_mapped(&self, inode: u64) -> bool {
+        self.mirrors.contains_key(&inode)
+    }
+
     /// Returns whether a file may have stores that have not been found yet.
     pub(crate) fn may_have_stores(&self, inode: u64) -> bool {
         self.mirrors.get(&inode).is_some_and(|it| it.is_writable)

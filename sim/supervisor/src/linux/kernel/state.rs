@@ -137,6 +137,9 @@ impl Kernel {
     pub(crate) fn open(&mut self, object: Object, flags: i32) -> Result<i32, Errno> {
         let fd = self.fds().lowest_free(0)?;
         let id = self.files.add(object, flags & !libc::O_CLOEXEC);
+        if flags & libc::O_DIRECT != 0 {
+            self.files.get(id).apply_flags();
+        }
         self.assign(fd, id, flags & libc::O_CLOEXEC != 0);
         Ok(fd)
     }

@@ -85,6 +85,13 @@ impl OpenFile {
         self.flags & flag != 0
     }
 
+    /// Passes `O_DIRECT` on to the disk, after the flags have been set.
+    pub(crate) fn apply_flags(&self) {
+        if let Object::DataFile(file) = &self.object {
+            file.file.set_direct(self.has_flag(libc::O_DIRECT));
+        }
+    }
+
     pub(crate) fn is_readable(&self) -> bool {
         self.flags & libc::O_ACCMODE != libc::O_WRONLY && !self.has_flag(libc::O_PATH)
     }

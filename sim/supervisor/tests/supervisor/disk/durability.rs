@@ -113,6 +113,15 @@ fn results_of_other_file_systems_are_possible_only_in_the_posix_model() {
             "create a 5; sync; create b 5; rename b a; rename a c; fsync c",
             "a=A*5 c=C*5",
         ),
+        ("create a 0; sync; append a 1500", "a=C*512"),
+        (
+            "create a 0; truncate a 1024; sync; write a 0 1024",
+            "a=0*512,D*512",
+        ),
+        (
+            "create a 0; fallocate a 0 1024; sync; write a 0 1024",
+            "a=D*512,0*512",
+        ),
         (
             "create a 5000; sync; truncate a 500; write-dsync a 8192 10",
             "a=A*4096,0*4096,D*10",

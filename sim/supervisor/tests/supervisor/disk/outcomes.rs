@@ -1,6 +1,7 @@
 //! Decides whether the disk model can leave given files after a sequence of operations.
 
 use crate::{programs::program, simulation::Node};
+use squall_effect::{DiskAccess, DiskChange, Errno, Probability};
 use squall_history::{SeededStream, stream};
 use squall_machine::{
     DiskGuarantees, FileContents, FileImage, Machine, MachineConfig, ObservationLog,
@@ -76,17 +77,45 @@ pub fn after<T: Send + 'static>(
     guarantees: DiskGuarantees,
     inspect: impl FnOnce(&Node) -> T + Send + 'static,
 ) -> T {
-    let (mut program, mut config) = (applying(operations), MachineConfig::minimal(1));
+    observe(1, operations, guarantees, inspect).0
+}
+
+/// Like [`after`], for any seed. Also returns the program's output.
+pub fn observe<T: Send + 'static>(
+    seed: u64,
+    operations: &str,
+    guarantees: DiskGuarantees,
+    inspect: impl FnOnce(&Node) -> T + Send + 'static,
+) -> (T, Vec<String>) {
+    let (mut program, mut config) = (applying(operations), MachineConfig::minimal(seed));
     program.disk = guarantees;
     // Timestamps must not advance faster than in a native run.
     config.disk.sync_min = Duration::from_micros(10);
     config.disk.sync_max = config.disk.sync_min;
-    let control = |machine| async move {
+    let control = |machine: Arc<Machine>| async move {
         let node = Node::new(&machine, 1);
-        node.start_until_ready(program).await;
+        let (mut running, mut lines) = (node.start(program), Vec::new());
+        let fail = |access, denominator| {
+            let (on, errno, numerator) = (vec![access], Errno::Eio, 1);
+            let rate = Probability {
+                numerator,
+                denominator,
+            };
+            machine.add_disk_fault(node.host, DiskChange::Errors { on, errno, rate });
+        };
+        loop {
+            match running.line().await.as_str() {
+                "ready" => break,
+                "fail writes" => fail(DiskAccess::Sync, 1),
+                "fail reads" => fail(DiskAccess::Read, 1),
+                "fail some-reads" => fail(DiskAccess::Read, 2),
+                "fail none" => machine.clear_disk_faults(node.host),
+                line => lines.push(line.to_string()),
+            }
+        }
         node.sleep(Duration::from_millis(1)).await;
         node.machine.end_process(node.host, false);
-        inspect(&node)
+        (inspect(&node), lines)
     };
     let result = Machine::run_watched(config, Arc::new(ObservationLog::default()), control);
     result
@@ -141,6 +170,12 @@ impl Choices {
         let end = list.len().min(start + *rng.pick(&[1, 1, 2, 8]));
         list[start..end].fill(draw(rng, count));
     }
+}
+
+/// Returns the results of `count` power losses.
+pub fn sample(node: &Node, count: usize) -> Vec<Files> {
+    let rng = &mut stream(0, "sample");
+    Vec::from_iter((0..count).map(|_| Choices::default().apply(node, rng)))
 }
 
 /// Measures how much two results differ: first in names, then in lengths, and then in sectors.
