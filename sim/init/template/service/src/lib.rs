@@ -15,13 +15,19 @@ use tokio::io::{AsyncBufReadExt, AsyncWriteExt, BufReader};
 struct Store {
     file: fs::File,
     values: BTreeMap<String, String>,
+    /// False if a write or a sync of `file` has failed.
+    is_intact: bool,
 }
 
 impl Store {
     fn open() -> io::Result<Store> {
         let mut values = BTreeMap::new();
+        let bytes = match fs::read("ledger") {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            result => result?,
+        };
         // A power loss can cut the last line short or leave zeros in it. That line was never acknowledged, so it is dropped.
-        let text = String::from_utf8_lossy(&fs::read("ledger").unwrap_or_default()).into_owned();
+        let text = String::from_utf8_lossy(&bytes);
         for line in text
             .split_inclusive('\n')
             .filter_map(|line| line.strip_suffix('\n'))
@@ -40,14 +46,24 @@ impl Store {
         file.sync_all()?;
         fs::rename("ledger.new", "ledger")?;
         fs::File::open(".")?.sync_all()?;
-        Ok(Store { file, values })
+        Ok(Store {
+            file,
+            values,
+            is_intact: true,
+        })
     }
 
     fn put(&mut self, key: &str, value: &str) -> io::Result<()> {
+        // After a failed sync, even later writes to the same file can be lost, so this starts a new one.
+        if !self.is_intact {
+            *self = Store::open()?;
+        }
+        self.is_intact = false;
         self.file.write_all(format!("{key} {value}\n").as_bytes())?;
         if !bug!("no-sync", "a write is acknowledged before it is durable") {
             self.file.sync_all()?;
         }
+        self.is_intact = true;
         self.values.insert(key.to_string(), value.to_string());
         Ok(())
     }
