@@ -9,6 +9,8 @@ restart: on-exit
 fatal: ["cannot open the database: (.*)"]
 # After most disk errors, the database is read-only until it is reopened.
 guarantees: { recovers_from_disk_errors: false }
+# `current-manifest-deleted` needs a file system that stays writable after a failed sync of a directory, unlike the ext4 model.
+disk: { atomic_sectors: false }
 # There is only one copy of the data, and no UDP.
 unsupported_faults: [wipe, disk-bitflip, disk-truncate, disk-misdirect, duplicate]
 actions:
