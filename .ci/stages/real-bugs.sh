@@ -41,7 +41,7 @@ for plan in replication/{lagging-follower,isolated-leader} unwritten-entries/par
 done
 reproduce liveness/not-served d-engine-unwritten-entries/failed-apply.yaml --system d-engine-0.2.4/system.yaml
 reproduce no-panic/refusal raft-engine-recovery/failed-rotation.yaml --system raft-engine-0.4.2/system.yaml
-reproduce no-panic/refusal failed-syncs/redis.yaml --system redis-aof-8.8.0/system.yaml
+reproduce no-panic/refusal failed-syncs/redis.yaml --system redis-aof-8.8.0/posix.yaml
 install_conda seaweedfs 4.18
 install_debian curl
 PATH=$PATH:$tools/seaweedfs-4.18/bin
