@@ -24,11 +24,12 @@ const LOSSY: &str = "faults:\n- { at: 400ms, pause: { target: n1, for: 50ms } }\
 fn project(faults: &str) -> Project {
     let project = Project::new();
     fs::create_dir(project.path().join("shared")).unwrap();
-    project.write("shared/counted", "x");
+    project.write("shared/counted", "");
+    project.write("shared/data", "x");
     let dir = project.path().join("shared").display().to_string();
     project.system(&format!(
-        "args: [slow]\nmounts: {{ /shared: '{dir}' }}\nsetup: [{{ run: [cp, /shared/counted, copy] }}]\n\
-         checks: {{ synced: {{ run: [test, -s, copy] }} }}"
+        "args: [slow]\nmounts: {{ /shared: '{dir}' }}\nsetup: [{{ run: [cp, /shared/counted, /shared/data, .] }}]\n\
+         checks: {{ synced: {{ run: [test, -s, data] }} }}"
     ));
     project.scenario(1, &[LOAD, faults]);
     project
@@ -40,6 +41,7 @@ fn opens(project: &Project, line: &str, clones: &str, code: i32) -> usize {
 }
 
 /// Runs a command, and returns how often it opened the file `shared/counted`, and its output.
+/// The file must be empty, because Squall itself opens any other input to hash it.
 #[track_caller]
 pub(crate) fn opens_and_output(dir: &Path, line: &str, clones: &str, code: i32) -> (usize, String) {
     let watcher = inotify::init(CreateFlags::NONBLOCK | CreateFlags::CLOEXEC).unwrap();

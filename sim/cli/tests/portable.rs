@@ -155,7 +155,9 @@ fn a_replay_names_the_child_or_library_that_changed() {
         0,
         "/opt/system/server: sha256:",
     );
-    let library = output.lines().find(|it| it.contains("/opt/system/link.so"));
+    let library = output
+        .lines()
+        .find(|it| it.contains("/opt/system/extra.so"));
     assert!(library.unwrap().ends_with("-> absent"), "{output}");
 }
 

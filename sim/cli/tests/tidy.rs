@@ -562,6 +562,7 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/engine/src/regression/header.rs",
     "sim/history/src/compat/prose.rs",
     "sim/init/src/existing.rs",
+    "sim/supervisor/src/linux/fs/outside/inputs.rs",
     // This fills in a placeholder of its own messages, and decides nothing.
     "sim/scenario/src/yaml/decode.rs",
 ];

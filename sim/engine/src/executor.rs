@@ -24,6 +24,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use squall_report::RunStatus;
 use squall_scenario::Plan;
 use std::{
+    collections::BTreeSet,
     ops::ControlFlow,
     path::Path,
     sync::{
@@ -102,6 +103,8 @@ pub(crate) struct Executor<'a> {
     idle: Mutex<Vec<Worker>>,
     /// False once a forking worker has failed to start. Each task then gets a new program.
     can_fork: AtomicBool,
+    /// The keys of what the programs in its workers have observed of the host.
+    observed: Mutex<BTreeSet<String>>,
 }
 
 impl<'a> Executor<'a> {
@@ -122,6 +125,7 @@ impl<'a> Executor<'a> {
             },
             idle: Mutex::default(),
             can_fork: AtomicBool::new(true),
+            observed: Mutex::default(),
         }
     }
 
@@ -152,6 +156,12 @@ impl<'a> Executor<'a> {
 
     pub(crate) fn is_cancelled(&self) -> bool {
         self.options.cancel.load(Ordering::Relaxed)
+    }
+
+    /// Returns the keys of the inputs that the runs in workers have observed, if they are `wanted`.
+    pub(crate) fn observed(&self, wanted: impl Fn(&String) -> bool) -> Vec<String> {
+        let all = self.observed.lock().unwrap_or_else(PoisonError::into_inner);
+        all.iter().filter(|key| wanted(key)).cloned().collect()
     }
 
     /// See [`Pool::stream`].
@@ -224,7 +234,7 @@ impl<'a> Executor<'a> {
                 is_contained: options.is_contained,
                 time_limit,
             };
-            let result = worker.run(&task, terms, clones, options);
+            let result = worker.run(&task, terms, (clones, &self.observed), options);
             self.idle().extend(worker.is_alive().then_some(worker));
             // A forked process retains freed memory, including that of earlier runs. Only a new
             // process shows whether this run exceeds the limit.
@@ -243,7 +253,8 @@ impl<'a> Executor<'a> {
             is_contained: options.is_contained,
             time_limit,
         };
-        let result = Worker::start(false, options)?.run(&task, terms, clones, options);
+        let result =
+            Worker::start(false, options)?.run(&task, terms, (clones, &self.observed), options);
         result.expect("a worker that does not fork is the process of its run")
     }
 

@@ -182,7 +182,7 @@ pub fn keep_measured(
         experiment.under(Timings::Whole, number).plan,
         KeptPlan::Given,
     );
-    let reused = store.resume(&stored, &own, &mut given.sample);
+    let reused = store.resume(&stored, &own, &mut given.sample, systems);
     let mut alternatives = Vec::new();
     if !limits.exact {
         let original = plan_path(&opened.path);
@@ -217,7 +217,7 @@ pub fn keep_measured(
             better = Some(anchored);
         }
     }
-    store.save(&stored, Some(&own), &given.sample);
+    store.save(&stored, Some(&own), &given.sample, systems);
 
     let (kept, own_run) = (
         better.as_ref().unwrap_or(&given),

@@ -51,7 +51,6 @@ pub mod bundle;
 mod cause;
 pub mod check;
 pub mod clock;
-mod environment;
 mod error;
 mod error_control;
 mod executor;
@@ -62,6 +61,7 @@ mod feedback;
 mod further_runs;
 pub mod history;
 mod input;
+mod inputs;
 #[doc(hidden)]
 pub mod internal;
 pub mod interrupt;
@@ -96,9 +96,9 @@ pub mod verify;
 mod violation;
 
 pub use budget::process_cpu_s;
-pub use environment::EnvironmentMismatch;
 pub use error::{Aborted, BINARY_NONDETERMINISM_CAUSES, Error, NONDETERMINISM_CAUSES};
 pub use executor::entry::{serve_if_worker, worker_options};
 pub use exit_code::Exit;
+pub use inputs::EnvironmentMismatch;
 pub use systems::Systems;
 pub use violation::Violation;

@@ -21,6 +21,7 @@ pub use error::{MergeError, ShardDifference};
 use crate::{
     Error,
     artifacts::create_report_dir,
+    inputs::InputLog,
     known::KnownSources,
     sweep::{
         SweepEvent, SweepOutcome,
@@ -79,6 +80,7 @@ pub fn merge_with_known_failures(
     on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
 ) -> Result<SweepOutcome, Error> {
     let (inputs, _extracted_archives) = input::load_all(paths, options.trust_commit)?;
+    let observed = input::observed_by_all(&inputs)?;
     let mut sources = sources.or_recorded(&inputs[0].manifest.known_failures);
     let known = sources.load(vec![])?;
     let dir = create_report_dir(&options.reports)?;
@@ -106,6 +108,7 @@ pub fn merge_with_known_failures(
         manifest.retain_common_environment(&input.manifest.environment);
     }
     manifest.save(&dir)?;
+    InputLog::write(&dir, observed)?;
 
     sweep.selected = expectations(manifest.runs(None));
     sweep.context = manifest.context();

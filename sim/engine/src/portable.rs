@@ -32,9 +32,8 @@ impl Results {
         bundle::require_plan(&saved)?;
         let replay = Replay::open(saved.dir(), systems)?;
         let pack = systems.get(&replay.plan.system)?;
-        // Later commands read the files that these fingerprints cover.
+        // Later commands read the files that this fingerprint covers.
         pack.environment();
-        saved.shrunk_run().environment_mismatch(&*pack);
         let original = match run_once(&replay.plan, systems) {
             Err(Error::Aborted(aborted)) if saved.digest().is_none() => aborted.to_string(),
             result => {

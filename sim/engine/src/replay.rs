@@ -16,6 +16,7 @@ use crate::{
     bundle::RunInput,
     executor::Job,
     history,
+    inputs::Scope,
     regression::{self, header},
     run::{
         CheckedRun, Recording, isolated_history,
@@ -67,8 +68,8 @@ pub struct Replay<'a> {
     /// The differences between the current build of the program and the build that saved the run,
     /// if there are any.
     pub build_mismatch: Option<BuildMismatch>,
-    /// The differences between the current binaries, libraries, CPU and kernel and those of the
-    /// saved run, if there are any.
+    /// The differences between the current programs, the files that they read, the CPU and the
+    /// kernel and those of the saved run, if there are any.
     pub environment_mismatch: Option<EnvironmentMismatch>,
     /// The command line that replays the plan.
     pub command: String,
@@ -215,11 +216,20 @@ impl<'a> Replay<'a> {
         Ok((!matches).then_some(saved))
     }
 
+    /// Returns a line for each input that differs from the saved run's, each preceded by a newline.
+    /// Unlike `environment_mismatch`, it includes those that seldom matter, such as modification times.
+    #[doc(hidden)]
+    pub fn changed_inputs(&self) -> Option<String> {
+        let exact = SavedRun::new(&self.input.path).mismatch(&*self.pack, Scope::Exact);
+        let mismatch = exact.as_ref().or(self.environment_mismatch.as_ref())?;
+        Some(mismatch.changes.to_string())
+    }
+
     /// Checks that a [digest mismatch](Replay::digest_mismatch) can be explained by a change of
     /// build or environment. Succeeds if either differs from that of the saved run, and otherwise
     /// fails with [`Error::NonDeterminism`].
     pub fn require_other_build(&self, saved: &SavedDigest) -> Result<(), Error> {
-        if self.build_mismatch.is_some() || self.environment_mismatch.is_some() {
+        if self.build_mismatch.is_some() || self.changed_inputs().is_some() {
             return Ok(());
         }
         Err(Error::NonDeterminism(format!(

@@ -184,7 +184,9 @@ pub fn score(
         Some(path) => classes::read(path, &selection::bugs(&sets, &[], systems)?)?,
         None => classes::Classes::new(),
     };
-    let stores = sets.iter().map(|set| Store::open(set, options, on_event));
+    let stores = sets
+        .iter()
+        .map(|set| Store::open(set, options, systems, on_event));
     let stores = stores.collect::<Result<Vec<_>, _>>()?;
 
     // Going base by base gives every bug a result early. Alternating between the sets exposes both
@@ -365,6 +367,7 @@ impl Queue<'_> {
                     on_event(ScoreEvent::Progress(&trial));
                 }
             }
+            store.inputs.update(&launcher.executor)?;
             store.save(&trial)?;
             if is_finished {
                 on_event(ScoreEvent::TrialFinished {

@@ -263,6 +263,7 @@ pub(crate) fn shrink_within(
     };
     let mut lab = Lab::new(&executor, &on_progress);
     let run_dir = options.out.is_none().then(|| saved.shrunk_run());
+    let mut store = Store::create(&out, &shrunk.to_yaml_text());
     let own = run_from_scratch(&mut lab, &shrunk, &target, run_dir, budget);
     let mut sample = Sample::new(&shrunk, Timings::AfterSetup, !target.is_plain());
     let measured = lab.measure(
@@ -273,12 +274,14 @@ pub(crate) fn shrink_within(
         |_| false,
     );
     errors.record(&shrunk, measured);
-    let (tally, mut store) = (
-        sample.tally(&target),
-        Store::create(&out, &shrunk.to_yaml_text()),
-    );
+    let tally = sample.tally(&target);
     store.violation = Some(target.clone());
-    store.save(&shrunk, own.as_ref().ok().and_then(Option::as_ref), &sample);
+    store.save(
+        &shrunk,
+        own.as_ref().ok().and_then(Option::as_ref),
+        &sample,
+        systems,
+    );
 
     let error = own.and_then(|_| errors.check(&out.with_extension("error.yaml")));
     let report = ShrinkReport {

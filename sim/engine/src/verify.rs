@@ -314,7 +314,7 @@ pub fn verify(
     let now = Tally::of(sample.results.iter().map(has_bug));
     if earlier.failed == 0 && now.failed > 0 {
         for_next.rate = now.rate();
-        store.save(&plan, None, &sample);
+        store.save(&plan, None, &sample, systems);
     }
     let mut example = example.map(|(number, run)| (attempt_plan(&plan, number), run));
     let mut nearby = None;

@@ -1,5 +1,6 @@
 //! Items for Squall's own crates. They are not part of the API, and may change in any release.
 
+pub mod inputs;
 pub mod platform;
 
 pub use crate::{

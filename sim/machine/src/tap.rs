@@ -193,6 +193,10 @@ pub trait Tap: Send + Sync {
     /// Receives the path of a file that a supervised binary executes or loads as a library.
     fn code(&self, _path: &str) {}
 
+    /// Receives the key of something that a supervised binary has observed of the host.
+    #[doc(hidden)]
+    fn input(&self, _key: &str) {}
+
     /// Returns whether this tap wants to receive system calls through [`Tap::system_call`].
     fn wants_system_calls(&self) -> bool {
         false

@@ -63,6 +63,10 @@ impl Tap for NewEvents {
         self.pass(|tap| tap.code(path));
     }
 
+    fn input(&self, key: &str) {
+        self.next.input(key);
+    }
+
     fn wants_system_calls(&self) -> bool {
         self.next.wants_system_calls()
     }

@@ -31,6 +31,7 @@ struct State {
     error: Option<io::Error>,
     output: BTreeMap<Party, NodeOutput>,
     code: BTreeSet<String>,
+    inputs: BTreeSet<String>,
 }
 
 impl BinaryRecorder {
@@ -45,6 +46,7 @@ impl BinaryRecorder {
             error: None,
             output: BTreeMap::new(),
             code: BTreeSet::new(),
+            inputs: BTreeSet::new(),
         };
         Ok(BinaryRecorder {
             window,
@@ -84,6 +86,12 @@ impl BinaryRecorder {
     /// Returns the paths at which programs found the libraries and other programs that they loaded.
     pub fn code(&self) -> BTreeSet<String> {
         self.state().code.clone()
+    }
+
+    /// Returns the keys of what programs observed of the host.
+    #[doc(hidden)]
+    pub fn inputs(&self) -> BTreeSet<String> {
+        self.state().inputs.clone()
     }
 
     /// Returns the nodes' output and the client programs' standard error in order of time, as log
@@ -174,6 +182,10 @@ impl Tap for BinaryTap {
 
     fn code(&self, path: &str) {
         self.recorder.state().code.insert(path.to_string());
+    }
+
+    fn input(&self, key: &str) {
+        self.recorder.state().inputs.insert(key.to_string());
     }
 
     fn wants_system_calls(&self) -> bool {

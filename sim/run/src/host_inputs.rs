@@ -1,19 +1,15 @@
-//! The files of the host that a system's runs depend on, for caching their results.
+//! The files of the host that a system's runs depend on.
 
-use std::path::PathBuf;
+pub(crate) mod build;
 
-/// Tracks what the programs of a system read from the host.
+use squall_machine::internal::inputs::HostView;
+
+/// Gives access to what the programs of a system can read from the host.
 pub trait HostInputs: Send + Sync {
     /// Returns a text that identifies the places at which the programs and their mounts were found.
     fn locations(&self) -> String;
 
-    /// Records what programs observe, until this process exits. Its runs must not be cloned.
-    fn record(&self);
-
-    /// Returns the observations so far, or `None` if they are not being recorded.
-    fn recorded(&self) -> Option<String>;
-
-    /// Returns the files that were read, or `None` if any of the `recorded` observations would be
-    /// different now. The caller must compare the files' contents.
-    fn files_if_current(&self, recorded: &str) -> Option<Vec<PathBuf>>;
+    /// Returns the present view of each program, in a fixed order. Returns `None` if an archive
+    /// replaces the host, because that has only the files which its own runs need.
+    fn views(&self) -> Option<Vec<Box<dyn HostView>>>;
 }

@@ -4,7 +4,7 @@ pub use crate::call_log::redact_calls;
 pub use crate::client_program::{ClientProgram, StartedProgram};
 pub use crate::command_host::evidence::{ExecutionEvidence, Request, TestResult};
 pub use crate::entry_points::{run_with_pauses, run_with_traffic};
-pub use crate::host_inputs::HostInputs;
+pub use crate::host_inputs::{HostInputs, build::BuildInputs};
 pub use crate::link_survey::Links;
 pub use crate::pauses::{PauseFn, Resumption};
 pub use crate::pins::{pinned, pins_for_worker};

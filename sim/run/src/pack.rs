@@ -262,7 +262,7 @@ pub trait Pack: Send + Sync {
         vec![]
     }
 
-    /// Returns the tracker of the host's files that runs read, if runs depend on nothing else but
+    /// Returns the host's files that runs can read, if runs depend on nothing else but
     /// these, the plan, the [`environment`](Pack::environment) and this build.
     #[doc(hidden)]
     fn host_inputs(&self) -> Option<&dyn HostInputs> {

@@ -44,6 +44,10 @@ impl Tap for Tee {
         self.next.code(path);
     }
 
+    fn input(&self, key: &str) {
+        self.next.input(key);
+    }
+
     fn wants_system_calls(&self) -> bool {
         self.next.wants_system_calls()
     }

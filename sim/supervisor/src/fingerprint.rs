@@ -11,8 +11,9 @@ use sha2::{Digest, Sha256};
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
     fs, io,
-    os::unix::fs::FileExt,
+    os::unix::fs::{FileExt, MetadataExt},
     path::{Component, Path, PathBuf},
+    sync::{Mutex, PoisonError},
 };
 
 /// The directories that dynamic loaders search last. Programs cannot see `/etc/ld.so.cache`.
@@ -25,6 +26,10 @@ const DEFAULT_LIBRARY_DIRS: [&str; 7] = [
     "/usr/lib",
     "/usr/local/lib",
 ];
+
+/// The size in bytes from which a file's hash is computed only once. A smaller file can be written
+/// twice within one tick of the file system's clock.
+const REMEMBERED_SIZE: u64 = 64 << 10;
 
 /// Returns what the behavior of `program` depends on, apart from its arguments, its environment
 /// variables and its data. The program is not executed.
@@ -115,18 +120,10 @@ pub fn fingerprint(program: &Program) -> BTreeMap<String, String> {
 }
 
 /// Returns the hash of each file of the host that one of `programs` sees at `path`. For a
-/// directory of a project, whose path ends with a slash, returns its names joined by slashes.
+/// directory, whose path ends with a slash, returns its names joined by slashes.
 pub fn file_hashes<'a>(programs: impl Iterator<Item = &'a Program>, path: &str) -> Vec<String> {
-    if path.ends_with('/') {
-        let listing = |it: &Program| crate::layout::project_listing(it.project.as_ref()?, path);
-        return programs.filter_map(listing).collect();
-    }
-    let files = programs.map(|program| Loader::new(program).host_path(path.as_ref()));
-    let files = BTreeSet::from_iter(files).into_iter();
-    files
-        .filter(|file| host::is_file(file))
-        .map(|file| hash(&file))
-        .collect()
+    let found = programs.filter_map(|program| program.host_view()?.observe(path));
+    Vec::from_iter(BTreeSet::from_iter(found.map(|it| it.state)))
 }
 
 fn file_name(path: &Path) -> String {
@@ -134,12 +131,25 @@ fn file_name(path: &Path) -> String {
     name.to_string_lossy().into_owned()
 }
 
-fn hash(file: &Path) -> String {
-    let mut hasher = Sha256::new();
-    match host::open(file).and_then(|mut file| io::copy(&mut file, &mut hasher)) {
-        Ok(_) => format!("sha256:{}", hex::encode(hasher.finalize())),
-        Err(error) => format!("unreadable ({})", error.kind()),
-    }
+/// Returns `sha256:` and the hash of a file, or the reason why it cannot be read.
+pub(crate) fn hash(file: &Path) -> String {
+    /// The device, the inode, the size and the time of the last change, which no user can set.
+    type Version = (u64, u64, u64, i64, i64);
+    static KNOWN: Mutex<BTreeMap<Version, String>> = Mutex::new(BTreeMap::new());
+    let known = || KNOWN.lock().unwrap_or_else(PoisonError::into_inner);
+    let compute = || -> io::Result<String> {
+        let (mut file, mut hasher) = (host::open(file)?, Sha256::new());
+        let it = file.metadata()?;
+        let version = (it.dev(), it.ino(), it.size(), it.ctime(), it.ctime_nsec());
+        if let Some(hash) = known().get(&version) {
+            return Ok(hash.clone());
+        }
+        io::copy(&mut file, &mut hasher)?;
+        let hash = format!("sha256:{}", hex::encode(hasher.finalize()));
+        known().extend((it.size() >= REMEMBERED_SIZE).then(|| (version, hash.clone())));
+        Ok(hash)
+    };
+    compute().unwrap_or_else(|error| format!("unreadable ({})", error.kind()))
 }
 
 /// The parts of an ELF file that determine which other files are loaded. All paths are as the

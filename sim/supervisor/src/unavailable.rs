@@ -4,9 +4,17 @@ use crate::{
     platform::PROBLEM,
     program::{CpuModel, Exit, OutputStream, Program, Requirement, RunOptions, UnavailableCalls},
 };
-use squall_machine::Process;
+use squall_machine::{Process, internal::inputs::HostView};
 use std::{convert::Infallible, io, process::ExitStatus};
 use tokio::sync::mpsc::UnboundedReceiver;
+
+impl Program {
+    /// Returns `None`, because no program observes the host on this platform.
+    #[doc(hidden)]
+    pub fn host_view(&self) -> Option<Box<dyn HostView>> {
+        None
+    }
+}
 
 /// Aborts the run as unsupported, because this platform cannot run programs.
 pub async fn run(

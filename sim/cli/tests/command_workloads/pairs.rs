@@ -115,7 +115,7 @@ fn a_pass_states_that_unseen_restarts_only_broke_logins() {
 #[ignore = "slow; CI runs it"]
 fn experiments_continue_from_a_pause_and_agree_with_reruns() {
     let project = project();
-    project.write("shared/counted", "x", 0o644);
+    project.write("shared/counted", "", 0o644);
     let script = format!("[ $k != 1 ] || cat /shared/counted; {READ_BACK}");
     let mounts = "mounts: { /shared: ./shared }";
     set_up(&project, "forget", RESTART, &script, ("", mounts));

@@ -1,10 +1,11 @@
 //! The files of a saved run.
 
 use crate::{
-    EnvironmentMismatch, Error, Systems, build_info,
-    environment::{self, Environment},
-    history, scenario,
+    EnvironmentMismatch, Error, Systems, build_info, history,
+    inputs::{Environment, Host, Record, Scope},
+    scenario,
 };
+use serde::Deserialize;
 use serde_json::Value;
 use squall_history::History;
 use squall_report::CommandLine;
@@ -141,19 +142,24 @@ impl SavedRun {
     }
 
     /// Compares the environment of the saved run with the current [`Pack::environment`], and the
-    /// programs and libraries that it loaded with the current ones. Returns `None` if they match,
-    /// or if `run.json` is missing or unreadable.
+    /// files that its programs observed with the current ones. Returns `None` if they match, or if
+    /// `run.json` is missing or unreadable.
     pub fn environment_mismatch(&self, pack: &dyn Pack) -> Option<EnvironmentMismatch> {
+        self.mismatch(pack, Scope::Notable)
+    }
+
+    /// Like [`SavedRun::environment_mismatch`], for the inputs in `scope`.
+    pub(crate) fn mismatch(&self, pack: &dyn Pack, scope: Scope) -> Option<EnvironmentMismatch> {
         let text = fs::read_to_string(self.provenance_path()).ok()?;
         let run: Value = serde_json::from_str(&text).ok()?;
         let read = |key: &str| -> Environment {
             serde_json::from_value(run[key].clone()).unwrap_or_default()
         };
-        let (mut saved, mut current, loaded) =
-            (read("environment"), pack.environment(), read("loaded"));
-        current.extend(environment::of_code(pack, loaded.keys()));
-        saved.extend(loaded);
-        (saved != current).then_some(EnvironmentMismatch { saved, current })
+        let observed = match Record::deserialize(&run["inputs"]) {
+            Ok(record) => Host::of(pack).changes(&record, scope),
+            Err(_) => Host::of_hashes(pack).changes(&Record::of_loaded(read("loaded")), scope),
+        };
+        EnvironmentMismatch::of(read("environment"), pack.environment(), observed)
     }
 
     /// Compares the build that saved the run with the running build. Returns `None` if the builds

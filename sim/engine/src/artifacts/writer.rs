@@ -5,9 +5,10 @@ use super::{
     saved_run::{FORMAT, SavedRun},
 };
 use crate::{
-    Error, build_info, environment,
+    Error, build_info,
     executor::has_time_for_rerun,
     history,
+    inputs::Host,
     process::hostname,
     project::from_current_dir,
     run::{CheckedRun, Recording},
@@ -153,9 +154,9 @@ pub fn save_recorded_to(
         let mut provenance = provenance(plan, checked);
         if !details.environment.is_empty() {
             provenance["environment"] = json!(details.environment);
-            let mut loaded = environment::of_code(&*checked.pack, recording.code().iter());
-            loaded.retain(|_, hash| details.environment.values().all(|known| known != hash));
-            provenance["loaded"] = json!(loaded);
+            let inputs = Host::of(&*checked.pack).record(&recording.inputs());
+            provenance["loaded"] = json!(inputs.to_loaded(&details.environment));
+            provenance["inputs"] = json!(inputs);
         }
         // The log is by far the largest file, and the run can be replayed without it.
         if let Err(error) = recording.save_calls(&staging.calls_path()) {

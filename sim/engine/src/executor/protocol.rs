@@ -62,6 +62,8 @@ pub(super) struct Reply<T> {
     pub(super) has_template: bool,
     /// The reason why the worker has stopped using clones.
     pub(super) cannot_clone: Option<String>,
+    /// The keys of what programs have observed of the host, apart from those in earlier replies.
+    pub(super) inputs: Vec<String>,
 }
 
 /// The serializable form of an [`Error`].

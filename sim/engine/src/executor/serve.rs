@@ -3,7 +3,7 @@
 use super::protocol::{Failure, Message, Reply, Task, Terms, to_line};
 use crate::{Error, Systems, budget::process_cpu_s, clock::unix_ms, process::die_with_parent};
 use rustix::process::{Pid, WaitOptions, getpid, getppid, waitpid};
-use squall_machine::internal::platform;
+use squall_machine::internal::{inputs, platform};
 use std::{
     fs::File,
     io::{self, BufRead, BufReader, Write},
@@ -81,6 +81,7 @@ fn respond<T: Task>(json: &str, systems: &Systems) -> Result<String, Error> {
         cpu_s,
         has_template: clones.has_template(),
         cannot_clone: cannot_clone.map(String::from),
+        inputs: inputs::take_new(),
     }))
 }
 

@@ -9,9 +9,10 @@ use super::{
 use crate::{Error, budget::add_worker_cpu_s, process::write_unlocked};
 use rustix::process::{Pid, Signal, kill_process_group};
 use serde::de::DeserializeOwned;
-use squall_machine::internal::platform;
+use squall_machine::internal::{inputs, platform};
 use squall_report::RunStatus;
 use std::{
+    collections::BTreeSet,
     io::{self, BufRead, BufReader, ErrorKind, PipeReader, Read, Write},
     os::{
         fd::{AsRawFd, OwnedFd},
@@ -20,6 +21,7 @@ use std::{
     path::Path,
     process::{Child, Stdio},
     sync::{
+        Mutex, PoisonError,
         atomic::{AtomicBool, Ordering},
         mpsc,
     },
@@ -127,13 +129,13 @@ impl Worker {
         self.process.is_some()
     }
 
-    /// Executes `task`, and disables `clones` if the worker cannot use any. Returns `None` if a forking
-    /// worker died, which is not the fault of the task.
+    /// Executes `task`, adds the keys of its inputs to `observed`, and disables `clones` if the worker
+    /// cannot use any. Returns `None` if a forking worker died, which is not the fault of the task.
     pub(super) fn run<T: Task>(
         &mut self,
         task: &T,
         terms: Terms,
-        clones: &Clones,
+        (clones, observed): (&Clones, &Mutex<BTreeSet<String>>),
         options: WorkerOptions<'_>,
     ) -> Option<Result<T::Output, Error>> {
         if !terms.may_share {
@@ -152,6 +154,8 @@ impl Worker {
             Ok(Message::Done(reply)) => {
                 (self.runs, self.cpu_s) = (runs + 1, self.cpu_s + reply.cpu_s);
                 add_worker_cpu_s(reply.cpu_s);
+                inputs::extend(reply.inputs.iter().cloned());
+                (observed.lock().unwrap_or_else(PoisonError::into_inner)).extend(reply.inputs);
                 reply.cannot_clone.iter().for_each(|it| clones.disable(it));
                 // Memory left over from earlier runs must not use up much of the next run's limit.
                 let bytes = REUSE_BYTES.min(options.limits.memory.unwrap_or(u64::MAX) / 4);

@@ -2,9 +2,9 @@
 
 use super::Experiment;
 use crate::{
-    Error, Systems, build_info, environment,
+    Error, Systems, build_info,
     executor::{Executor, Job, job_cpu_s},
-    history,
+    history, inputs,
     later::{THOROUGH, add_later_violations},
     overrides_def::OverridesDef,
     run::{CheckedRun, Recording, run_with_overrides},
@@ -110,8 +110,7 @@ pub(crate) fn attempt_result(plan: &Plan, checked: &CheckedRun) -> RunResult {
 #[derive(Serialize, Deserialize)]
 pub(crate) struct OwnRun {
     pub(crate) result: RunResult,
-    /// A hash of the history, the programs, the libraries that they loaded and their system calls,
-    /// whose log has a hash of all data that they read. It is `None` if the run was not recorded.
+    /// A hash of the history, the system's environment and the system calls. It is `None` if the run was not recorded.
     observed: Option<String>,
 }
 
@@ -122,9 +121,8 @@ impl OwnRun {
             let calls = tempfile::NamedTempFile::new()?;
             recording.write_calls(calls.path())?;
             let (pack, mut hasher) = (&checked.pack, Sha256::new());
-            let named = environment::of_all(std::iter::once(pack));
-            let loaded = environment::of_code(&**pack, recording.code().iter());
-            serde_json::to_writer(&mut hasher, &(&checked.run.digest, named, loaded))?;
+            let environment = inputs::environment(std::iter::once(pack));
+            serde_json::to_writer(&mut hasher, &(&checked.run.digest, environment))?;
             io::copy(&mut fs::File::open(calls.path())?, &mut hasher)?;
             Ok(hex::encode(hasher.finalize()))
         };
@@ -143,7 +141,7 @@ impl OwnRun {
         OwnRun { result, observed }
     }
 
-    /// Returns a hash of everything that is known to affect the runs of `plan`, of which this is one.
+    /// Returns a hash that identifies this run of `plan`, and the build that made it.
     pub(super) fn identity(&self, plan: &Plan) -> Option<String> {
         let (observed, build) = (self.observed.as_ref()?, &build_info::current().fingerprint);
         let (lock, plan) = (build_info::LOCK_HASH, plan.to_yaml_text());

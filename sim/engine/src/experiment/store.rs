@@ -1,18 +1,28 @@
 //! Stores the samples of a plan beside it, as `NAME.samples.json`, for the next command.
 //!
 //! A sample stands for new runs only if the plan's own timing has just been repeated, and that run
-//! has the [identity](OwnRun::identity) under which the sample was stored. Any other sample only
-//! shows how often the plan failed earlier.
+//! has the [identity](OwnRun::identity) under which the sample was stored, and none of the inputs of its
+//! runs has changed. Any other sample only shows how often the plan failed earlier.
 
 use super::{OwnRun, Sample, Timings};
-use crate::{Error, artifacts::SavedRun, violation::Target};
+use crate::{
+    Error, Systems,
+    artifacts::SavedRun,
+    clock,
+    inputs::{Host, Record, Scope},
+    violation::Target,
+};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_input::internal::atomic;
 use squall_judge::EARLY_FAULTS;
+use squall_machine::internal::inputs;
 use squall_report::{RunStatus, internal::RunResult};
 use squall_scenario::{ATTEMPTS_MAX, Plan};
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    time::SystemTime,
+};
 
 const FORMAT: u64 = 1;
 
@@ -29,11 +39,16 @@ pub(crate) struct Store {
     /// The file, unless none is to be written.
     #[serde(skip)]
     path: Option<PathBuf>,
+    /// A time before the first run of the next sample.
+    #[serde(skip, default = "clock::now")]
+    opened: SystemTime,
 }
 
 #[derive(Serialize, Deserialize)]
 struct Stored {
     identity: Option<String>,
+    #[serde(default, skip_serializing_if = "Record::is_empty")]
+    inputs: Record,
     sample: Sample,
 }
 
@@ -57,6 +72,7 @@ impl Store {
             violation: None,
             samples: Vec::new(),
             path: is_file.then(|| path_for(plan)),
+            opened: clock::now(),
         }
     }
 
@@ -99,12 +115,19 @@ impl Store {
 
     /// Fills the empty `sample` with the stored results, if `own`, a new run of `plan`, proves that
     /// they would be the same now. Returns their number.
-    pub(crate) fn resume(&self, plan: &Plan, own: &OwnRun, sample: &mut Sample) -> usize {
+    pub(crate) fn resume(
+        &self,
+        plan: &Plan,
+        own: &OwnRun,
+        sample: &mut Sample,
+        systems: &Systems,
+    ) -> usize {
         let found = self.samples.iter().find(|stored| {
             stored.sample.timings == sample.timings
                 && stored.sample.has_later_violations >= sample.has_later_violations
                 && stored.identity.is_some()
                 && stored.identity == own.identity(plan)
+                && Host::of_all(systems.all()).matches(&stored.inputs)
         });
         if let Some(stored) = found {
             sample.clone_from(&stored.sample);
@@ -114,7 +137,13 @@ impl Store {
 
     /// Adds `sample`, and writes the file. Without `own`, the run of `plan` that preceded the sample,
     /// it will never be resumed. A store that cannot be written only costs the next command time.
-    pub(crate) fn save(mut self, plan: &Plan, own: Option<&OwnRun>, sample: &Sample) {
+    pub(crate) fn save(
+        mut self,
+        plan: &Plan,
+        own: Option<&OwnRun>,
+        sample: &Sample,
+        systems: &Systems,
+    ) {
         let Some(path) = self.path.take() else {
             return;
         };
@@ -127,9 +156,21 @@ impl Store {
         };
         if !sample.results.is_empty() {
             let identity = own.and_then(|own| own.identity(plan));
-            self.samples
-                .retain(|it| it.sample.timings != sample.timings);
-            self.samples.push(Stored { identity, sample });
+            // The runs of a resumed sample have not been repeated in this process.
+            let mut keys = inputs::all();
+            for old in self
+                .samples
+                .extract_if(.., |it| it.sample.timings == sample.timings)
+            {
+                keys.extend(old.inputs.keys().cloned());
+            }
+            let host = Host::of_all(systems.all()).since(self.opened, Scope::Contents);
+            let inputs = own.map(|_| host.record(&keys)).unwrap_or_default();
+            self.samples.push(Stored {
+                identity,
+                inputs,
+                sample,
+            });
         }
         let json = serde_json::to_string(&self).expect("results serialize to JSON");
         _ = atomic::write(&path, json + "\n");

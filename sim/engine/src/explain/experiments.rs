@@ -82,15 +82,16 @@ pub(super) fn find_failing_timings(
     if !runner.is_stopped() {
         // Without this run, the stored results are merely not reused.
         let own = runner.lab.run_own(plan, false).ok();
+        let systems = runner.lab.executor.systems();
         reused = own
             .as_ref()
-            .map_or(0, |own| store.resume(plan, own, &mut sample));
+            .map_or(0, |own| store.resume(plan, own, &mut sample, systems));
         let is_enough = |tally: Tally| tally.failed >= FAILING_SEEDS_MAX;
         let measured = (plan, &mut sample);
         runner
             .lab
             .measure(target, measured, TRIED_SEEDS_MAX, runner.budget, is_enough)?;
-        store.save(plan, own.as_ref(), &sample);
+        store.save(plan, own.as_ref(), &sample, systems);
     }
     let (finished, unfinished): (Vec<_>, Vec<_>) = (1..)
         .zip(&sample.results)

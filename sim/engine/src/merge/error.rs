@@ -26,10 +26,10 @@ pub enum MergeError {
         /// The first difference that was found.
         difference: ShardDifference,
     },
-    /// Two inputs tested different binaries.
+    /// Two inputs tested different binaries, or ones that read different files.
     #[error(
-        "{} and {} are not shards of one sweep: they tested different binaries (first -> \
-         second):{differences}",
+        "{} and {} are not shards of one sweep: they tested different binaries or files \
+         (first -> second):{differences}",
         first.display(),
         second.display()
     )]

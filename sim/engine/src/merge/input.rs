@@ -4,7 +4,7 @@ use super::error::{MergeError, ShardDifference};
 use crate::{
     Error,
     bundle::unzip,
-    environment::software_differences,
+    inputs::{Changes, InputLog, Record, Scope},
     sweep::{
         legacy,
         manifest::{MANIFEST_FILE, Manifest, MergedShard},
@@ -28,6 +28,8 @@ pub(super) struct InputSweep {
     pub(super) dir: PathBuf,
     pub(super) manifest: Manifest,
     pub(super) record_files: Vec<PathBuf>,
+    /// What its runs observed of the host.
+    observed: Record,
     /// The text of the sweep's first record. It breaks ties when the inputs are sorted, so that the
     /// merged result does not depend on the order of the arguments.
     first_record: String,
@@ -75,16 +77,42 @@ pub(super) fn load_all(
                 difference,
             }));
         }
-        let (a, b) = (&first.manifest.environment, &other.manifest.environment);
-        if let Some(differences) = software_differences(a, b) {
-            return Err(Error::Merge(MergeError::DifferentEnvironment {
-                first: first.dir.clone(),
-                second: other.dir.clone(),
-                differences,
-            }));
-        }
+        require_same_inputs(first, other)?;
     }
     Ok((inputs, extracted))
+}
+
+/// Returns what the runs of all `sweeps` observed of the host. Fails if they disagree on a file.
+pub(super) fn observed_by_all(sweeps: &[InputSweep]) -> Result<Record, Error> {
+    let mut all = Record::default();
+    for (index, sweep) in sweeps.iter().enumerate() {
+        let unsettled = Changes::between(&sweep.observed, &sweep.observed, Scope::Checkout);
+        if !unsettled.is_empty() {
+            let reason =
+                format!("this sweep mixes several versions of files. Repeat it:{unsettled}");
+            return Err(Error::invalid_file(&sweep.dir, reason));
+        }
+        if !Changes::between(&all, &sweep.observed, Scope::Checkout).is_empty() {
+            let mut earlier = sweeps[..index].iter();
+            earlier.try_for_each(|it| require_same_inputs(it, sweep))?;
+        }
+        all.include(&sweep.observed);
+    }
+    Ok(all)
+}
+
+fn require_same_inputs(first: &InputSweep, second: &InputSweep) -> Result<(), Error> {
+    let changes = Changes::between(&first.observed, &second.observed, Scope::Checkout)
+        .with_environments(&first.manifest.environment, &second.manifest.environment)
+        .of_software();
+    match changes.is_empty() || std::ptr::eq(first, second) {
+        true => Ok(()),
+        false => Err(Error::Merge(MergeError::DifferentEnvironment {
+            first: first.dir.clone(),
+            second: second.dir.clone(),
+            differences: changes.to_string(),
+        })),
+    }
 }
 
 /// Returns the sweep directories at or below `root`. Symbolic links are not followed, because
@@ -157,6 +185,7 @@ impl InputSweep {
             _ = BufReader::new(file).read_line(&mut first_record);
         }
         Ok(InputSweep {
+            observed: InputLog::read(&dir)?,
             dir,
             manifest,
             record_files,

@@ -124,10 +124,11 @@ impl Recording {
         error
     }
 
-    pub(crate) fn code(&self) -> BTreeSet<String> {
+    /// Returns the keys of what the programs observed of the host.
+    pub(crate) fn inputs(&self) -> BTreeSet<String> {
         self.binaries
             .as_ref()
-            .map(|it| it.code())
+            .map(|it| it.inputs())
             .unwrap_or_default()
     }
 

@@ -1,28 +1,29 @@
 //! Stores the responses of probe runs in the user's cache directory.
 //!
 //! A file's name is the hash of what is known before the run: the build, the system and the probe's
-//! plan. The file lists what the run's programs observed of the host, which must be unchanged. Any
-//! error counts as a miss.
+//! plan. The file has the [`Record`] of the run's inputs, which must be unchanged. Any error counts
+//! as a miss.
 
-use crate::{build_info, clock, environment};
+use crate::{
+    build_info, clock,
+    inputs::{self, Host, Record, Scope},
+};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_collections::internal::DynSort;
 use squall_input::internal::atomic;
-use squall_run::{Pack, internal::HostInputs};
+use squall_run::Pack;
 use std::{
-    collections::BTreeMap,
     env,
     fs::{self, File},
     io,
-    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
     sync::Arc,
-    time::{Duration, SystemTime},
+    time::SystemTime,
 };
 
 /// The directory within the user's cache. Its name has the version of the files' format.
-const DIRECTORY: &str = "squall/probes-1";
+const DIRECTORY: &str = "squall/probes-2";
 
 /// The size in bytes above which the files that were used least recently are removed.
 const SIZE_MAX: u64 = 64 << 20;
@@ -30,31 +31,20 @@ const SIZE_MAX: u64 = 64 << 20;
 /// The second line of a file. The first is its hash.
 #[derive(Serialize, Deserialize)]
 struct Stored {
-    /// The result of [`HostInputs::recorded`].
-    observations: String,
-    /// The hash of the contents of all files that were read.
-    contents: String,
+    inputs: Record,
     response: String,
 }
 
 pub(super) struct Cache<'p> {
     dir: PathBuf,
-    inputs: &'p dyn HostInputs,
+    pack: &'p dyn Pack,
     /// The part of the key that all probes share.
     system: String,
     opened: SystemTime,
-    /// The hashes of the files that have been read so far.
-    hashes: BTreeMap<PathBuf, String>,
 }
 
 fn hash(text: impl AsRef<[u8]>) -> String {
     hex::encode(Sha256::digest(text))
-}
-
-fn hash_file(path: &Path) -> io::Result<String> {
-    let mut hasher = Sha256::new();
-    io::copy(&mut File::open(path)?, &mut hasher)?;
-    Ok(hex::encode(hasher.finalize()))
 }
 
 fn user_cache() -> Option<PathBuf> {
@@ -66,7 +56,7 @@ impl<'p> Cache<'p> {
     /// Returns `None` if the cache is turned off, or if the inputs of the system's runs are unknown.
     pub(super) fn open(pack: &'p Arc<dyn Pack>) -> Option<Cache<'p>> {
         let is_enabled = env::var_os("SQUALL_CACHE").is_none_or(|it| it != "0");
-        let (inputs, opened) = (pack.host_inputs().filter(|_| is_enabled)?, clock::now());
+        let (host, opened) = (pack.host_inputs().filter(|_| is_enabled)?, clock::now());
         let dir = user_cache()?.join(DIRECTORY);
         // A response includes the probe's cost, which depends on the build's profile.
         let build = (
@@ -74,13 +64,12 @@ impl<'p> Cache<'p> {
             build_info::LOCK_HASH,
             build_info::PROFILE,
         );
-        let environment = environment::of_all([pack].into_iter());
+        let environment = inputs::environment([pack].into_iter());
         Some(Cache {
             dir,
-            inputs,
-            system: hash(format!("{build:?} {environment:?} {}", inputs.locations())),
+            pack: &**pack,
+            system: hash(format!("{build:?} {environment:?} {}", host.locations())),
             opened,
-            hashes: BTreeMap::new(),
         })
     }
 
@@ -88,43 +77,26 @@ impl<'p> Cache<'p> {
         self.dir.join(hash(format!("{} {request}", self.system)))
     }
 
-    /// Returns the hash of the files in `observations`, or `None` if the host differs from those or
-    /// a file has changed since the cache was opened. A probe may then have read another version.
-    fn contents(&mut self, observations: &str) -> Option<String> {
-        let mut all = Sha256::new();
-        for path in self.inputs.files_if_current(observations)? {
-            if !self.hashes.contains_key(&path) {
-                self.hashes.insert(path.clone(), hash_file(&path).ok()?);
-            }
-            let file = fs::metadata(&path).ok()?;
-            let changed = Duration::new(file.ctime().try_into().ok()?, file.ctime_nsec() as u32);
-            (SystemTime::UNIX_EPOCH + changed < self.opened).then_some(())?;
-            all.update(&self.hashes[&path]);
-        }
-        Some(hex::encode(all.finalize()))
-    }
-
     /// Returns the stored response to `request`, if it is still valid.
-    pub(super) fn get(&mut self, request: &str) -> Option<String> {
+    pub(super) fn get(&self, request: &str) -> Option<String> {
         let path = self.path(request);
         let text = fs::read_to_string(&path).ok()?;
         let (_, json) = (text.split_once('\n')).filter(|(sum, json)| *sum == hash(json))?;
         let stored: Stored = serde_json::from_str(json).ok()?;
-        (self.contents(&stored.observations)? == stored.contents).then_some(())?;
+        Host::of(self.pack).matches(&stored.inputs).then_some(())?;
         _ = File::open(path).and_then(|file| file.set_modified(clock::now()));
         Some(stored.response)
     }
 
-    /// Stores the response of a probe whose programs made these observations, if that is possible.
-    pub(super) fn put(&mut self, request: &str, response: &str, observations: String) {
-        let Some(contents) = self.contents(&observations) else {
+    /// Stores the response of a probe whose programs observed the inputs `keys`. If one of those has
+    /// changed since the cache was opened, the probe may have read another version.
+    pub(super) fn put(&self, request: &str, response: &str, keys: &[String]) {
+        let host = Host::of(self.pack).since(self.opened, Scope::Exact);
+        let (inputs, response) = (host.record(keys), response.to_string());
+        if inputs.is_empty() || !inputs.is_settled() {
             return;
-        };
-        let stored = Stored {
-            observations,
-            contents,
-            response: response.to_string(),
-        };
+        }
+        let stored = Stored { inputs, response };
         let json = serde_json::to_string(&stored).expect("strings serialize to JSON");
         let text = format!("{}\n{json}", hash(&json));
         _ = fs::create_dir_all(&self.dir)
@@ -154,6 +126,7 @@ fn trim(dir: &Path, size_max: u64) -> io::Result<()> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::time::Duration;
 
     #[test]
     fn the_files_that_were_used_least_recently_are_removed() {

@@ -113,24 +113,21 @@ pub(crate) fn measure(
 ) -> Result<f64, Error> {
     let pack = systems.get(&loaded.scenario.system)?;
     let (may_share, mut cache) = (pack.may_share_process(), None);
-    let executor = Executor::new(systems, 1, cancel).contained(LIMITS);
     measure_from(loaded, systems, &mut |request| {
         if may_share && require_workers().is_err() {
             return Ok((Ok(respond(request, process_cpu_s(), systems).0), false));
         }
         // Opening the cache hashes the programs, and most scenarios have no probes.
         let cache = cache.get_or_insert_with(|| Cache::open(&pack));
-        if let Some(response) = cache.as_mut().and_then(|it| it.get(request)) {
+        if let Some(response) = cache.as_ref().and_then(|it| it.get(request)) {
             return Ok((Ok(response), true));
         }
-        let task = ProbeTask {
-            request: request.into(),
-            tracked_system: cache.is_some().then(|| pack.name().to_string()),
-        };
+        let executor = Executor::new(systems, 1, cancel).contained(LIMITS);
+        let task = ProbeTask(request.into());
         let response = match executor.call(task, Isolation::Fresh { may_share }) {
-            Ok((response, observations)) => {
-                if let Some((cache, observations)) = cache.as_mut().zip(observations) {
-                    cache.put(request, &response, observations);
+            Ok((response, is_complete)) => {
+                if let Some(cache) = cache.as_ref().filter(|_| is_complete) {
+                    cache.put(request, &response, &executor.observed(|_| true));
                 }
                 Ok(response)
             }
@@ -145,24 +142,15 @@ pub(crate) fn measure(
 
 /// A request of [`measure_with`]. It needs a process of its own.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct ProbeTask {
-    request: String,
-    /// The system whose observations of the host to record, for the cache.
-    tracked_system: Option<String>,
-}
+pub(crate) struct ProbeTask(String);
 
 impl Task for ProbeTask {
     const NAME: &'static str = "probe";
-    /// The response and, if that may be cached, the observations.
-    type Output = (String, Option<String>);
+    /// The response, and whether it may be cached.
+    type Output = (String, bool);
 
     fn execute(self, systems: &Systems) -> Result<Self::Output, Error> {
-        let pack = self.tracked_system.map(|it| systems.get(&it)).transpose()?;
-        let inputs = pack.as_ref().and_then(|it| it.host_inputs());
-        inputs.into_iter().for_each(|it| it.record());
-        let (response, is_complete) = respond(&self.request, 0.0, systems);
-        let observations = inputs.filter(|_| is_complete).and_then(|it| it.recorded());
-        Ok((response, observations))
+        Ok(respond(&self.0, 0.0, systems))
     }
 }
 

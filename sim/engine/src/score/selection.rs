@@ -2,9 +2,8 @@
 
 use super::{OnEvent, ScoreError, ScoreEvent, ScoreOptions, bug_param::BugParam};
 use crate::{
-    Error, Systems,
-    environment::Environment,
-    input,
+    Error, Systems, input,
+    inputs::Environment,
     scenario::{self, LoadedScenario, find_files},
     sweep::{schedule::ScenarioEntry, selection::load_entries},
 };

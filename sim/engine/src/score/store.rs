@@ -3,7 +3,12 @@
 //! A trial can have several lines, if it was continued or repeated. The last one counts.
 
 use super::{OnEvent, ScoreEvent, ScoreOptions, Trial, selection::ScenarioSet};
-use crate::{Error, build_info, process, sweep::schedule::ScenarioEntry};
+use crate::{
+    Error, Systems, build_info,
+    inputs::{Host, InputLog, Record, Scope},
+    process,
+    sweep::schedule::ScenarioEntry,
+};
 use sha2::{Digest, Sha256};
 use squall_input::internal::atomic;
 use std::{
@@ -27,14 +32,16 @@ pub(super) struct Store {
     file: File,
     scenarios: Vec<ScenarioEntry>,
     trials: Mutex<Trials>,
+    pub(super) inputs: InputLog,
 }
 
 impl Store {
     /// Opens or creates the directory for `set`, and reads its results unless `options.fresh` is
-    /// set.
+    /// set. It discards them if a file that their runs read has changed.
     pub(super) fn open(
         set: &ScenarioSet,
         options: &ScoreOptions,
+        systems: &Systems,
         on_event: OnEvent<'_>,
     ) -> Result<Store, Error> {
         let dir = options
@@ -58,6 +65,12 @@ impl Store {
             .append(true)
             .open(&path);
         let mut file = opened.map_err(Error::io(&path))?;
+        let mut inputs = InputLog::read(&dir)?;
+        if !(Host::of_all(systems.all()).changes(&inputs, Scope::Checkout)).is_empty() {
+            file.set_len(0).map_err(Error::io(&path))?;
+            inputs = Record::default();
+            InputLog::write(&dir, Record::default())?;
+        }
         file.read_to_end(&mut bytes).map_err(Error::io(&path))?;
         if bytes.last().is_some_and(|last| *last != b'\n') {
             file.write_all(b"\n").map_err(Error::io(&path))?;
@@ -75,6 +88,7 @@ impl Store {
             file,
             scenarios,
             trials: Mutex::new(trials),
+            inputs: InputLog::new(&dir, 1, inputs),
         })
     }
 

@@ -6,6 +6,7 @@ use crate::{
     executor::Executor,
     experiment::find_failure,
     input,
+    inputs::Scope,
     run::CheckedRun,
     violation::{Failure, Selection},
 };
@@ -84,7 +85,10 @@ impl Origin {
         let (digest, stored) = (saved.digest()?, input::read(&saved.plan_path()).ok()?);
         // An option such as `--set` may have changed the plan.
         stored.contains(&plan.to_yaml_text()).then_some(())?;
-        saved.environment_mismatch(&*pack).is_none().then_some(())?;
+        saved
+            .mismatch(&*pack, Scope::Exact)
+            .is_none()
+            .then_some(())?;
         let run = Run {
             history: saved.load_history(&*pack).ok()?,
             stopped: digest.stopped_after.is_some(),

@@ -43,10 +43,10 @@ pub enum SweepError {
         .0.display()
     )]
     DifferentBuild(PathBuf),
-    /// The sweep cannot be resumed, because the binaries under test have changed.
+    /// The sweep cannot be resumed, because the binaries, or files that they read, have changed.
     #[error(
-        "cannot resume the sweep in {}: it tested different binaries. Use the same ones, or start \
-         a new sweep (saved -> current):{differences}",
+        "cannot resume the sweep in {}: it tested different binaries or files. Use the same \
+         ones, or start a new sweep (saved -> current):{differences}",
         dir.display()
     )]
     DifferentEnvironment {

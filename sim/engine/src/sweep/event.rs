@@ -80,6 +80,10 @@ pub enum SweepEvent<'a> {
     },
     /// The first run has shown that the lines of a program cannot be measured, for this reason.
     LinesMissing(&'a str),
+    /// Files that the runs read have changed during the sweep, so its results describe several
+    /// versions. The text has a line for each file, preceded by a newline.
+    #[doc(hidden)]
+    InputsChanged(&'a str),
     /// The sweep has finished executing runs, and will start no more.
     RunsEnded,
     /// Failures are about to be shrunk. The receiver should write its reports for these results

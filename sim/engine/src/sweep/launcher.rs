@@ -15,6 +15,7 @@ use crate::{
     clock::unix_ms,
     executor::{Executor, Isolation},
     history::first_difference,
+    inputs::InputLog,
     process::hostname,
     run::{
         differs_from_clone,
@@ -146,6 +147,8 @@ pub(crate) struct Launcher<'a> {
     pub(crate) known: KnownFailures,
     pub(crate) causes: Ledger,
     pub(crate) on_event: OnEvent<'a>,
+    /// The log for what the runs observe of the host, if their records are stored.
+    pub(crate) inputs: Option<InputLog>,
     /// The directory for the histories that are compared.
     /// The part of a request's cutoff that is meant for the start of a worker and its template.
     pub(crate) startup: Duration,
@@ -162,6 +165,7 @@ impl<'a> Launcher<'a> {
             known,
             causes: Ledger::default(),
             on_event: &|_| {},
+            inputs: None,
             startup: Duration::ZERO,
             dir: dir.to_path_buf(),
             confirmed: Mutex::default(),
@@ -202,6 +206,18 @@ impl<'a> Launcher<'a> {
             twice: recheck,
         });
         Ok(run)
+    }
+
+    /// Reports the inputs that have changed since the first run.
+    pub(super) fn check_inputs(&self) -> Result<(), Error> {
+        let changes = self
+            .inputs
+            .as_ref()
+            .map(|it| it.close(self.executor.systems()));
+        if let Some(changes) = changes.transpose()?.filter(|it| !it.is_empty()) {
+            (self.on_event)(SweepEvent::InputsChanged(&changes.to_string()));
+        }
+        Ok(())
     }
 
     /// Executes a run, and neither confirms nor investigates its failure.
@@ -280,25 +296,27 @@ impl<'a> Launcher<'a> {
         };
         let cutoff = request.cutoff.filter(|_| !is_repeated);
         task.clone_limit = cutoff.and_then(|it| it.checked_sub(self.startup));
-        self.executor
-            .call_within(task, isolation, cutoff)
-            .or_else(|error| {
-                let record = error.to_result(&request.scenario, &request.seed);
-                let is_cut_off = cutoff.is_some()
-                    && matches!(
-                        error,
-                        Error::Unfinished {
-                            status: RunStatus::TimedOut,
-                            ..
-                        }
-                    );
-                record
-                    .map(|it| SeedRun {
-                        is_cut_off,
-                        ..it.into()
-                    })
-                    .ok_or(error)
-            })
+        let result = self.executor.call_within(task, isolation, cutoff);
+        self.inputs
+            .iter()
+            .try_for_each(|it| it.update(&self.executor))?;
+        result.or_else(|error| {
+            let record = error.to_result(&request.scenario, &request.seed);
+            let is_cut_off = cutoff.is_some()
+                && matches!(
+                    error,
+                    Error::Unfinished {
+                        status: RunStatus::TimedOut,
+                        ..
+                    }
+                );
+            record
+                .map(|it| SeedRun {
+                    is_cut_off,
+                    ..it.into()
+                })
+                .ok_or(error)
+        })
     }
 
     /// Returns true for a failure that is not known, and for the first instance of a known one.

@@ -8,7 +8,7 @@ use super::{
     settings::Settings,
     shard::Shard,
 };
-use crate::{Error, build_info, environment::Environment, known::KnownSources};
+use crate::{Error, build_info, inputs::Environment, known::KnownSources};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use squall_input::internal::atomic;

@@ -23,9 +23,9 @@ use crate::{
     budget::process_cpu_s,
     cause::{CauseOptions, Ledger, SweepSize},
     clock::unix_ms,
-    environment::software_differences,
     executor::{Executor, spawn},
     feedback,
+    inputs::{Host, InputLog, Scope},
     known::KnownSources,
     scenario,
 };
@@ -69,7 +69,8 @@ impl PreparedSweep {
 
     /// Prepares to continue the sweep in `dir`, such as `reports/latest`.
     ///
-    /// Fails if the build, a binary or a scenario file has changed since the sweep was started.
+    /// Fails if the build, a scenario file, a binary or a file that a run read has changed since the
+    /// sweep was started.
     pub fn resume(
         dir: &Path,
         options: &SweepOptions,
@@ -123,7 +124,12 @@ impl PreparedSweep {
         }
         manifest.scenarios = scenarios;
         if let Some(dir) = resumed_dir.clone() {
-            if let Some(differences) = software_differences(&manifest.environment, &environment) {
+            let changes = Host::of_all(systems.all())
+                .changes(&InputLog::read(&dir)?, Scope::Checkout)
+                .with_environments(&manifest.environment, &environment)
+                .of_software();
+            if !changes.is_empty() {
+                let differences = changes.to_string();
                 return Err(SweepError::DifferentEnvironment { dir, differences }.into());
             }
             manifest.retain_common_environment(&environment);
@@ -389,7 +395,7 @@ impl PreparedSweep {
             deadline,
         };
         launcher.causes = Ledger::new(self.settings.causes, size);
-        launcher.on_event = on_event;
+        (launcher.on_event, launcher.inputs) = (on_event, Some(log.input_log(dir)));
         for failure in log.sweep.failures() {
             let result = log.sweep.failed_result(&failure.scenario, &failure.seed);
             result.inspect(|it| launcher.causes.note(it));
@@ -403,7 +409,9 @@ impl PreparedSweep {
             deadline,
             on_event,
         };
-        runner.execute(log)
+        let mut execution = runner.execute(log);
+        execution.error = execution.error.or(launcher.check_inputs().err());
+        execution
     }
 }
 

@@ -12,7 +12,8 @@ use super::{
     usage::Usage,
 };
 use crate::{
-    Error, feedback::Feedback, known::KnownSources, project::relocate, violation::save_target,
+    Error, feedback::Feedback, inputs::InputLog, known::KnownSources, project::relocate,
+    violation::save_target,
 };
 use squall_collections::internal::DynSort;
 use squall_report::{
@@ -129,6 +130,11 @@ impl RecordLog {
         };
         log.refresh(on_event)?;
         Ok(log)
+    }
+
+    /// Returns a new log for the inputs of this process's runs.
+    pub(super) fn input_log(&self, dir: &Path) -> InputLog {
+        InputLog::new(dir, self.file_number, Default::default())
     }
 
     /// Reads the records that other processes have appended since the last call.

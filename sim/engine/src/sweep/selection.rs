@@ -7,9 +7,9 @@ use super::{
     shard::Shard,
 };
 use crate::{
-    Error, Systems,
-    environment::{self, Environment},
-    input, known, project, regression,
+    Error, Systems, input,
+    inputs::{self, Environment},
+    known, project, regression,
     scenario::{self, find_files, is_plan},
 };
 use sha2::{Digest, Sha256};
@@ -247,7 +247,7 @@ pub(crate) fn load_entries<'a>(
     let packs = systems.all().iter().filter(|pack| is_used(pack.name()));
     Ok((
         loaded.iter().map(entry).collect(),
-        environment::of_all(packs),
+        inputs::environment(packs),
     ))
 }
 

@@ -1,5 +1,6 @@
 //! Writes the system file and the scenarios of a test command.
 
+mod build;
 mod mentions;
 mod paths;
 mod scenarios;
@@ -8,7 +9,7 @@ mod variables;
 use super::{
     options::{RACE_DIVISOR, TestCommand},
     runner::Runner,
-    toolchain::{self, Program, Wanted},
+    toolchain::{Program, Wanted},
 };
 use crate::{
     Error, input,
@@ -80,9 +81,7 @@ impl TestCommand {
         let has_race_runs = self.seeds.end.saturating_sub(self.seeds.start) >= RACE_DIVISOR
             || kept.iter().any(|it| it.ends_with("-race"));
         let race = with_race && single_tests && has_race_runs;
-        for mut program in
-            toolchain::programs(&whole, Wanted { single_tests, race }, scratch.path())?
-        {
+        for mut program in build::build(&whole, Wanted { single_tests, race }, scratch.path())? {
             program.require_tests()?;
             let mut name = self.system_name(&program, &kept);
             // A crate's library and its binary have the same name.
@@ -134,6 +133,7 @@ impl TestCommand {
             notes: program.notes.clone(),
         };
         files.write(program, reports)?;
+        files.write_build_inputs(program)?;
         Ok(files)
     }
 

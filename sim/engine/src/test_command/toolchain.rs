@@ -6,13 +6,14 @@ mod ctest;
 mod junit;
 mod make;
 mod nextest;
+mod sources;
 
 use super::runner::Runner;
 use crate::Error;
 use serde::de::DeserializeOwned;
 use squall_collections::internal::DynSort;
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fs,
     path::{Path, PathBuf},
     process::{Command, Stdio},
@@ -47,6 +48,11 @@ pub(super) struct Program {
     pub(super) libraries: Vec<PathBuf>,
     /// A temporary copy of a binary that no longer exists.
     pub(super) copy: Option<PathBuf>,
+    /// The files from which a toolchain has built the binary, if one has. The name `*SUFFIX` stands
+    /// for the list of such names in its directory.
+    pub(super) sources: BTreeSet<PathBuf>,
+    /// Those of the sources whose edits the toolchain notices only by their modification times.
+    pub(super) dated_sources: BTreeSet<PathBuf>,
     /// This Go test, built with `-race`.
     pub(super) race: Option<Box<Program>>,
     /// The name of each test that has arguments of its own, and those arguments.
@@ -135,17 +141,20 @@ pub(super) fn programs(
         native
     };
     let mut all = match (tool, head.last().map(String::as_str)) {
-        ("go", Some("test")) => go_programs(&native, rest, wanted, scratch)?,
+        ("go", Some("test")) => {
+            sources::with_go(go_programs(&native, rest, wanted, scratch)?, command)
+        }
         ("cargo", Some("test" | "t")) => {
-            record(tool, scratch, cargo::keep_own_variables, |runner| {
+            let built = record(tool, scratch, cargo::keep_own_variables, |runner| {
                 let mut cargo = native();
                 configure_cargo(&mut cargo, rest, runner)?;
                 cargo.args(rest);
                 Ok(cargo)
-            })?
+            });
+            sources::with_cargo(built?)
         }
         ("cargo", Some("nextest")) if rest.first().is_some_and(|it| it == "run" || it == "r") => {
-            nextest::programs(native(), &rest[1..], scratch)?
+            sources::with_cargo(nextest::programs(native(), &rest[1..], scratch)?)
         }
         ("go" | "cargo", _) => {
             return Err(Error::Usage(format!(

@@ -1,22 +1,23 @@
-//! Tracks the files of the host that the programs of a system file read.
+//! The files of the host that the runs of a system file depend on.
+
+pub(crate) mod build;
+mod definition;
 
 use crate::{
     command_host::CommandPrograms,
     file::SystemFile,
     programs::{Overrides, client_program, node_programs},
 };
-use squall_image::internal::split_cached_path;
+use definition::Definition;
+use squall_machine::internal::inputs::HostView;
 use squall_run::internal::HostInputs;
-use squall_supervisor::{host, internal::is_current};
-use std::{
-    path::PathBuf,
-    sync::atomic::{AtomicBool, Ordering::Relaxed},
-};
+use squall_supervisor::{Program, host};
+use std::sync::OnceLock;
 
 pub(crate) struct Inputs {
     file: SystemFile,
     overrides: Overrides,
-    is_recording: AtomicBool,
+    programs: OnceLock<Vec<Program>>,
 }
 
 impl Inputs {
@@ -24,38 +25,37 @@ impl Inputs {
         Inputs {
             file,
             overrides: overrides.clone(),
-            is_recording: AtomicBool::new(false),
+            programs: OnceLock::new(),
         }
+    }
+
+    /// Returns the programs of the nodes, the client and the commands.
+    fn programs(&self) -> &[Program] {
+        self.programs.get_or_init(|| {
+            let (file, document) = (&self.file, &self.file.document);
+            let roles = node_programs(file, &document.kinds(), &self.overrides).unwrap_or_default();
+            let client = document.client.iter();
+            let client = client.flat_map(|it| client_program(file, &it.binary, &it.mounts));
+            let (client, commands) = (Vec::from_iter(client), CommandPrograms::find(file));
+            let of_nodes = roles.iter().flat_map(|it| it.launches());
+            let of_commands = commands.iter().flatten().flat_map(|it| it.programs());
+            let all = of_nodes.chain(&client).map(|it| &it.program);
+            all.chain(of_commands).cloned().collect()
+        })
     }
 }
 
 impl HostInputs for Inputs {
     fn locations(&self) -> String {
-        let (file, document) = (&self.file, &self.file.document);
-        let roles = node_programs(file, &document.kinds(), &self.overrides).unwrap_or_default();
-        let client = document.client.iter();
-        let client = client.flat_map(|it| client_program(file, &it.binary, &it.mounts));
-        let (client, commands) = (Vec::from_iter(client), CommandPrograms::find(file));
-        let of_nodes = roles.iter().flat_map(|it| it.launches());
-        let of_commands = commands.iter().flatten().flat_map(|it| it.programs());
-        let all = of_nodes.chain(&client).map(|it| &it.program);
-        format!("{:?}", Vec::from_iter(all.chain(of_commands)))
+        format!("{:?}", self.programs())
     }
 
-    fn record(&self) {
-        self.is_recording.store(host::record().is_ok(), Relaxed);
-    }
-
-    fn recorded(&self) -> Option<String> {
-        let image = self.is_recording.load(Relaxed).then(host::recorded)?;
-        serde_json::to_string(&image).ok()
-    }
-
-    fn files_if_current(&self, recorded: &str) -> Option<Vec<PathBuf>> {
-        let image: host::Image = serde_json::from_str(recorded).ok()?;
-        let files = image.files().map(|(path, _)| PathBuf::from(path));
-        // The digest of a container's image already identifies its files.
-        let files = files.filter(|path| split_cached_path(path).is_none());
-        is_current(&image).then(|| files.collect())
+    fn views(&self) -> Option<Vec<Box<dyn HostView>>> {
+        if host::Image::replaces_host() {
+            return None;
+        }
+        let mut views = Vec::from_iter(self.programs().iter().filter_map(Program::host_view));
+        views.push(Box::new(Definition::of(&self.file)));
+        Some(views)
     }
 }

@@ -1,7 +1,11 @@
 //! The pack of a system file.
 
 use crate::{
-    error::Error, file::SystemFile, inputs::Inputs, nodes::BinaryNodes, programs::Overrides,
+    error::Error,
+    file::SystemFile,
+    inputs::{Inputs, build},
+    nodes::BinaryNodes,
+    programs::Overrides,
     protocol::GenericTransport,
 };
 use squall_generic::Generic;
@@ -17,6 +21,7 @@ pub struct BinaryPack {
     nodes: Arc<BinaryNodes>,
     /// The reason why the client program cannot run, if it cannot.
     client_problem: Option<String>,
+    file: SystemFile,
 }
 
 impl BinaryPack {
@@ -53,19 +58,21 @@ impl BinaryPack {
         let nodes = Arc::new(nodes);
         let system = System::new(name, &about, nodes.clone(), suite, transport);
         BinaryPack {
-            system: system.with_host_inputs(Inputs::new(file, overrides)),
+            system: system.with_host_inputs(Inputs::new(file.clone(), overrides)),
+            file,
             nodes,
             client_problem,
         }
     }
 
-    /// Checks that the binaries and mounted paths exist, and that this computer can supervise
-    /// programs.
+    /// Checks that the binaries and mounted paths exist, that a test binary which `squall test` has
+    /// built is up to date, and that this computer can supervise programs.
     ///
     /// # Errors
     /// Names the first thing that is missing, and the fix.
     pub fn check_runnable(&self) -> Result<(), Error> {
         self.nodes.check_runnable()?;
+        build::require_current(&self.file).map_err(Error::Missing)?;
         let problem = self.client_problem.clone();
         problem.map_or(Ok(()), |problem| Err(Error::Missing(problem)))
     }

@@ -17,6 +17,7 @@ use recorder::Recorder;
 use replica::Replica;
 use squall_collections::internal::DynSort;
 use std::{
+    cell::Cell,
     ffi::OsString,
     fs::{self, File},
     io::{self, Read},
@@ -52,10 +53,30 @@ pub fn replace(image: Image, root: &Path) -> io::Result<()> {
     result.map_err(|_| io::Error::other("a process can use only one archive's programs"))
 }
 
+impl Image {
+    /// Returns whether an image has [replaced](replace) the host.
+    #[doc(hidden)]
+    pub fn replaces_host() -> bool {
+        REPLICA.get().is_some()
+    }
+}
+
+thread_local! {
+    static IS_RECORDED: Cell<bool> = const { Cell::new(true) };
+}
+
+/// Calls `observe`, whose observations no run needs, without adding them to a recording.
+pub(crate) fn unrecorded<T>(observe: impl FnOnce() -> T) -> T {
+    let before = IS_RECORDED.replace(false);
+    let result = observe();
+    IS_RECORDED.set(before);
+    result
+}
+
 fn active() -> Option<&'static dyn Tree> {
     match REPLICA.get() {
         Some(replica) => Some(replica),
-        None => Some(RECORDER.get()?),
+        None => Some(RECORDER.get().filter(|_| IS_RECORDED.get())?),
     }
 }
 

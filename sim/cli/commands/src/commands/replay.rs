@@ -285,19 +285,22 @@ fn print_report(replay: &Replay<'_>, args: &Args, systems: &Systems) -> Result<E
             let Some(saved) = &mismatch else {
                 // Calls are expected to differ in details, such as addresses, in another environment.
                 let is_unchanged =
-                    replay.build_mismatch.is_none() && replay.environment_mismatch.is_none();
-                if let Some(calls) = calls.filter(|_| is_unchanged) {
+                    || replay.build_mismatch.is_none() && replay.changed_inputs().is_none();
+                if let Some(calls) = calls.filter(|_| is_unchanged()) {
                     eprintln!("warning: the histories are equal, but between {calls}");
                 }
                 return Ok(None);
             };
-            let subject = match replay.environment_mismatch {
-                Some(_) => "this environment",
-                None => "this build",
+            let (subject, inputs) = match replay.changed_inputs() {
+                Some(lines) => (
+                    "this environment",
+                    format!("\n\nThese inputs have changed (saved -> current):{lines}"),
+                ),
+                None => ("this build", String::new()),
             };
             Ok(Some(format!(
                 "DIFFERENT RUN  the run saved in {} had digest {}, but {subject} ran the same plan \
-             differently. The report below describes the new run{}",
+             differently. The report below describes the new run{inputs}{}",
                 args.plan.display(),
                 saved.digest,
                 calls.map_or(String::new(), |calls| format!("\n\nBetween {calls}"))

@@ -4,6 +4,7 @@ use crate::history;
 use serde::{Deserialize, Serialize};
 use signal_hook::low_level::exit;
 use squall_history::Entry;
+use squall_machine::internal::inputs;
 use squall_run::{Branch, BranchEnd, Pack, Run};
 use std::{
     io::{Read, Write},
@@ -24,6 +25,8 @@ pub(super) enum Message {
         overflowed: bool,
         stopped: bool,
         memory: u64,
+        /// The keys of what its programs have observed of the host since the fork.
+        inputs: Vec<String>,
     },
     /// The history changes when it is written and read, so it cannot be sent.
     Unreadable,
@@ -68,6 +71,7 @@ pub(super) fn connect(
 /// Returns the function that sends the finished run to `socket`, and ends the clone.
 pub(super) fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> BranchEnd {
     let guard = ExitOnDrop;
+    inputs::enter_clone();
     let end = move |run: Run, memory: u64| {
         let (_guard, lines) = (guard, history::encode(&run.history));
         let message = match history::decode(&lines, &*pack) {
@@ -79,6 +83,7 @@ pub(super) fn report_end(socket: Arc<UnixStream>, pack: Arc<dyn Pack>) -> Branch
                 overflowed: run.overflowed,
                 stopped: run.stopped,
                 memory,
+                inputs: inputs::take_new(),
             },
             _ => Message::Unreadable,
         };

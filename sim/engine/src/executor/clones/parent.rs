@@ -89,7 +89,9 @@ fn read_run(
                 overflowed,
                 stopped,
                 memory,
+                inputs,
             } => {
+                squall_machine::internal::inputs::extend(inputs);
                 let history = decode(&history)?;
                 return Ok((
                     Run {

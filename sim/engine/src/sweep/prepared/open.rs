@@ -5,8 +5,8 @@ use crate::{
     Error, Systems,
     artifacts::create_report_dir,
     cause::{Ledger, SweepSize},
-    environment,
     executor::{Executor, spawn},
+    inputs,
     sweep::{
         MAX_SEEDS, Selection, SweepError, SweepOptions, SweepOutcome,
         event::OnEvent,
@@ -53,7 +53,7 @@ impl PreparedSweep {
                 .all()
                 .iter()
                 .filter(|it| it.binary_system().is_some());
-            manifest.environment = environment::of_all(packs);
+            manifest.environment = inputs::environment(packs);
         }
         manifest.options = Some(settings.clone());
         Ok(PreparedSweep {
@@ -83,6 +83,7 @@ impl PreparedSweep {
         let log = RecordLog::open(&dir, known.clone(), BTreeMap::new(), on_event)?;
         let executor = Executor::new(systems, settings.jobs(), cancel).contained(settings.limits());
         let mut launcher = Launcher::new(executor, known, &dir);
+        launcher.inputs = Some(log.input_log(&dir));
         let size = SweepSize {
             runs: manifest.seeds.1.saturating_sub(manifest.seeds.0) as usize,
             budget_s: settings.budget_s(),
@@ -141,11 +142,12 @@ impl OpenSweep<'_> {
         }
         manifest.save(&self.dir)?;
         let (systems, on_event) = (self.launcher.executor.systems(), self.launcher.on_event);
+        let error = self.launcher.check_inputs().err();
         drop(self.launcher);
         let execution = Execution {
             log: self.log,
             stop,
-            error: None,
+            error,
         };
         (self.prepared).finish(
             execution,

@@ -5,7 +5,10 @@
 //! outside the simulation creates caches next to it, which must not change later runs.
 
 use crate::{host, linux::objects::Status};
-use std::{ops::Range, path::Path};
+use std::{
+    ops::Range,
+    path::{Path, PathBuf},
+};
 
 const CACHE_DIR: &str = "__pycache__";
 
@@ -30,17 +33,27 @@ pub(super) fn may_have_cache(path: &str) -> bool {
     path.ends_with(".py") && is_installed(path)
 }
 
+/// Returns whether `path` is a cache directory, or is in one.
+pub(super) fn is_cache(path: &str) -> bool {
+    path.split('/').any(|name| name == CACHE_DIR)
+}
+
+/// Returns the module from which the cache file at `path` was compiled.
+pub(super) fn source_of(path: &Path) -> Option<PathBuf> {
+    let dir = path.parent().filter(|dir| dir.ends_with(CACHE_DIR))?;
+    let (module, _) = path.file_name()?.to_str()?.split_once('.')?;
+    Some(dir.with_file_name(format!("{module}.py")))
+}
+
 /// Returns whether `path` is in a cache that is not part of Python or of an installed package.
 pub(super) fn is_hidden(path: &str) -> bool {
-    path.split('/').any(|name| name == CACHE_DIR) && !is_installed(path)
+    is_cache(path) && !is_installed(path)
 }
 
 /// If the host's file `real` is an up-to-date cache file, returns its contents with the time that
 /// programs see for the source.
 pub(super) fn with_fixed_time(real: &Path) -> Option<Vec<u8>> {
-    let dir = real.parent().filter(|dir| dir.ends_with(CACHE_DIR))?;
-    let (module, _) = real.file_name()?.to_str()?.split_once('.')?;
-    let source = host::metadata(&dir.with_file_name(format!("{module}.py"))).ok()?;
+    let source = host::metadata(&source_of(real)?).ok()?;
     let mut bytes = host::read(real).ok()?;
     if bytes.get(SOURCE_TIME)? != (source.modified as u32).to_le_bytes() || bytes[FLAGS] != [0; 4] {
         return None;

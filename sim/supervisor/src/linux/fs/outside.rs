@@ -3,6 +3,8 @@
 //!
 //! Times, owners and inode numbers are replaced, so that two copies of an installation give the same run.
 
+mod inputs;
+
 use super::{
     bytecode, generated,
     host_files::{HostEntry, HostFiles},
@@ -21,10 +23,14 @@ use crate::{
     },
     program::{PROJECT_DIR, PYTHON_HOOK_DIR, Program, Project},
 };
+use inputs::InputLog;
 use nix::errno::Errno;
 use squall_collections::internal::Collect;
 use squall_history::stream;
-use squall_machine::{Process, SimDisk, internal::adopted_id};
+use squall_machine::{
+    Process, SimDisk,
+    internal::{adopted_id, inputs::Aspect},
+};
 use std::{
     cell::RefCell,
     collections::{BTreeMap, BTreeSet},
@@ -75,6 +81,7 @@ pub(crate) struct Outside {
     /// The hashes from which inode numbers follow, by the identity of their files.
     hashes: RefCell<BTreeMap<String, u64>>,
     host_files: HostFiles,
+    inputs: InputLog,
     /// The host's directories of which the program has a writable copy, by their paths in the layout.
     copies: Vec<String>,
     project: Option<Project>,
@@ -89,6 +96,7 @@ impl Outside {
         let project = program.project.iter().map(|_| PROJECT_DIR.to_string());
         Outside {
             generated: generated::files(process, ip, program, mounts.describe()),
+            inputs: InputLog::new(program, &layout),
             layout,
             mounts,
             user: [container.user.id, container.user.group],
@@ -129,13 +137,17 @@ impl Outside {
         self.copies.iter().any(|dir| below(path, dir).is_some())
     }
 
-    /// Adds a path in a copy to those that a saved run compares when it is replayed.
+    /// Logs that the run depends on the metadata of the regular file at `path`. A file that is only
+    /// listed is no input.
     pub(super) fn log_input(&self, path: &str) {
-        if self.is_copied(path)
-            && let Some(process) = Process::running()
-        {
-            process.log_code(path);
+        self.log(Aspect::Entry, path);
+        if self.project.is_some() && below(path, PROJECT_DIR).is_some() {
+            self.log(Aspect::Time, path);
         }
+    }
+
+    fn log(&self, aspect: Aspect, path: &str) {
+        self.inputs.note(&self.layout, aspect, path);
     }
 
     /// Returns the paths that exist whatever the host contains.
@@ -165,7 +177,11 @@ impl Outside {
             return Err(Errno::ENOENT);
         }
         let is_generated = |path: &str| self.generated.contains_key(path);
-        match self.host_files.find(&self.layout, path, &is_generated) {
+        let found = self.host_files.find(&self.layout, path, &is_generated);
+        if !matches!(&found, Ok(HostEntry::Real(_, it)) if it.is_file()) {
+            self.log(Aspect::Entry, path);
+        }
+        match found {
             Ok(HostEntry::Real(real, metadata)) => Ok(Entry::Host(real, metadata)),
             Ok(HostEntry::Link(target)) => Ok(Entry::Link(target)),
             Err(_) if let Some(text) = self.generated.get(path) => Ok(Entry::Generated(text)),
@@ -265,6 +281,7 @@ impl Outside {
         Ok(Object::ReadOnlyFile(match self.find(path)? {
             Entry::Device(device) => return Ok(Object::Device(device)),
             Entry::Host(real, metadata) if metadata.is_file() => {
+                self.log(Aspect::Contents, path);
                 match bytecode::with_fixed_time(&real) {
                     Some(bytes) => ReadOnlyFile::generated(&bytes, status)?,
                     None => ReadOnlyFile {
@@ -288,9 +305,7 @@ impl Outside {
         let mut names: BTreeSet<String> = children.map(String::from).collect_set();
         if let Ok(Entry::Host(real, _)) = self.find(path) {
             names.extend(host::list(&real).map_err(errno_of)?);
-        }
-        if below(path, PROJECT_DIR).is_some() {
-            self.log_input(&format!("{path}/"));
+            self.log(Aspect::Names, path);
         }
         Ok(names.into_iter().collect())
     }

@@ -1,0 +1,217 @@
+//! Compares the inputs of two sets of runs, and describes the differences.
+
+use super::{Environment, Record, UNSETTLED};
+use squall_collections::internal::{Collect, DynSort};
+use squall_history::DependencyKind;
+use squall_machine::internal::inputs::{ABSENT, Aspect};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+};
+
+/// The most differences that are listed.
+const LINES_MAX: usize = 20;
+
+/// The path at which a test sees its project.
+const PROJECT_DIR: &str = "/opt/project";
+
+/// The inputs that a comparison covers.
+#[derive(Clone, Copy)]
+pub(crate) enum Scope {
+    /// Everything that can change a run.
+    Exact,
+    /// Everything that two checkouts of one commit have in common.
+    Checkout,
+    /// Like [`Scope::Checkout`], without the names in the directories of a service. A runtime lists
+    /// those for its own search, so most new names only shift the timing.
+    Notable,
+    /// The contents of files.
+    Contents,
+}
+
+impl Scope {
+    pub(super) fn has(self, key: &str) -> bool {
+        let (aspect, path) = Aspect::of(key);
+        let is_common = !matches!(aspect, Aspect::Time | Aspect::Cache);
+        match self {
+            Scope::Exact => true,
+            Scope::Checkout => is_common,
+            Scope::Notable => {
+                is_common && (aspect != Aspect::Names || path.starts_with(PROJECT_DIR))
+            }
+            Scope::Contents => aspect == Aspect::Contents,
+        }
+    }
+}
+
+/// The inputs that differ. It displays as an indented line for each, preceded by a newline.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Changes {
+    /// The key, the old value and the new value of each entry of the environment.
+    environment: Vec<[String; 3]>,
+    /// The same for the observed inputs.
+    observed: Vec<[String; 3]>,
+    files: BTreeMap<String, String>,
+}
+
+impl Changes {
+    /// Compares the inputs that both records have. Runs do not depend on what they did not observe.
+    pub(crate) fn between(old: &Record, new: &Record, scope: Scope) -> Changes {
+        let mut changes = Changes::default();
+        for (key, before) in old.states.iter().filter(|it| scope.has(it.0)) {
+            let differs = |now: &&String| *now != before || before == UNSETTLED;
+            if let Some(now) = new.states.get(key).filter(differs) {
+                changes.observed.push([key, before, now].map(String::clone));
+                let path = Aspect::of(key).1;
+                let name = new.files.get(path).or(old.files.get(path));
+                changes
+                    .files
+                    .extend(name.map(|it| (path.into(), it.clone())));
+            }
+        }
+        changes.observed.dyn_sort_by_key(|it| Aspect::of(&it[0]).0);
+        changes
+    }
+
+    /// Adds the differences between two environments.
+    pub(crate) fn with_environments(mut self, old: &Environment, new: &Environment) -> Changes {
+        let value = |value: Option<&String>| value.map_or(ABSENT.into(), String::clone);
+        for key in old.keys().chain(new.keys()).collect_set() {
+            let (old, new) = (old.get(key), new.get(key));
+            if old != new {
+                self.environment.push([key.clone(), value(old), value(new)]);
+            }
+        }
+        self
+    }
+
+    /// Removes the differences in the CPU and the kernel, because a sweep may run on several kinds
+    /// of computer.
+    pub(crate) fn of_software(mut self) -> Changes {
+        let is_software = |key: &str| DependencyKind::of_key(key) != DependencyKind::Computer;
+        self.environment.retain(|it| is_software(&it[0]));
+        self
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.environment.is_empty() && self.observed.is_empty()
+    }
+
+    pub(super) fn observed_keys(&self) -> impl Iterator<Item = &String> {
+        self.observed.iter().map(|it| &it[0])
+    }
+
+    /// Returns one line for each entry of the environment, and for each other path.
+    fn lines(&self) -> Vec<String> {
+        let named = self.environment.iter();
+        let mut lines =
+            Vec::from_iter(named.map(|[key, old, new]| format!("{key}: {old} -> {new}")));
+        let mut paths = BTreeSet::new();
+        for [key, old, new] in &self.observed {
+            let (aspect, path) = Aspect::of(key);
+            let file = self.files.get(path).filter(|it| *it != ".");
+            let is_named = |it: &[String; 3]| it[1] == *old && it[2] == *new;
+            if !paths.insert(path) || (file.is_none() && self.environment.iter().any(is_named)) {
+                continue;
+            }
+            let change = match aspect {
+                _ if [old, new].iter().any(|it| *it == UNSETTLED) => {
+                    "changed while in use".to_string()
+                }
+                Aspect::Names if old != ABSENT && new != ABSENT => changed_names(old, new),
+                Aspect::Names if old == ABSENT => "the directory is new".to_string(),
+                Aspect::Names => "the directory is gone".to_string(),
+                Aspect::Time => "its modification time has changed".to_string(),
+                Aspect::Contents | Aspect::Entry | Aspect::Cache | Aspect::Definition => {
+                    format!("{old} -> {new}")
+                }
+            };
+            let path = match aspect {
+                Aspect::Definition => format!("definition {path}"),
+                Aspect::Names => key.clone(),
+                Aspect::Contents | Aspect::Entry | Aspect::Time | Aspect::Cache => path.to_string(),
+            };
+            let file = file.map_or(String::new(), |it| format!("{it}, seen as "));
+            lines.push(format!("{file}{path}: {change}"));
+        }
+        lines
+    }
+}
+
+impl fmt::Display for Changes {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let lines = self.lines();
+        for line in lines.iter().take(LINES_MAX) {
+            write!(f, "\n  {}", line.replace(char::is_control, "\u{fffd}"))?;
+        }
+        match lines.len().saturating_sub(LINES_MAX) {
+            0 => Ok(()),
+            more => write!(f, "\n  and {more} more"),
+        }
+    }
+}
+
+/// Compares two listings of a directory, whose names are separated by slashes.
+fn changed_names(old: &str, new: &str) -> String {
+    let [old, new] = [old, new].map(|names| BTreeSet::from_iter(names.split_terminator('/')));
+    let added = new.difference(&old).map(|name| format!("`{name}` is new"));
+    let removed = old.difference(&new).map(|name| format!("`{name}` is gone"));
+    Vec::from_iter(added.chain(removed)).join(", ")
+}
+
+/// The differences between the programs, the files that they read, the CPU and the kernel of a saved
+/// run and the current ones. It displays as a warning with one line per difference.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct EnvironmentMismatch {
+    /// The environment in which the run was saved.
+    pub saved: BTreeMap<String, String>,
+    /// The current environment.
+    pub current: BTreeMap<String, String>,
+    pub(crate) changes: Changes,
+}
+
+impl EnvironmentMismatch {
+    /// Returns `None` if the environments are equal, and `observed` is empty.
+    pub(crate) fn of(
+        mut saved: Environment,
+        mut current: Environment,
+        observed: Changes,
+    ) -> Option<EnvironmentMismatch> {
+        // Without binaries, the files that they read are beside the point.
+        let observed = Some(observed).filter(|_| !current.is_empty());
+        let changes = observed
+            .unwrap_or_default()
+            .with_environments(&saved, &current);
+        for [key, old, new] in &changes.observed {
+            for (all, state) in [(&mut saved, old), (&mut current, new)] {
+                all.extend((state != ABSENT).then(|| (key.clone(), state.clone())));
+            }
+        }
+        (!changes.is_empty()).then_some(EnvironmentMismatch {
+            saved,
+            current,
+            changes,
+        })
+    }
+}
+
+impl fmt::Display for EnvironmentMismatch {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match (self.saved.is_empty(), self.current.is_empty()) {
+            (_, true) => f.write_str(
+                "this run was saved with unmodified binaries, but none are in use now: pass the \
+                 same --system FILE",
+            ),
+            (true, _) => f.write_str(
+                "this run was saved without unmodified binaries: remove --system to repeat it",
+            ),
+            _ => write!(
+                f,
+                "this run was saved in a different environment, so it may behave differently \
+                 (saved -> current):{}",
+                self.changes
+            ),
+        }
+    }
+}

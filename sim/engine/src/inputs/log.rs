@@ -1,0 +1,124 @@
+//! Stores the inputs of a directory of results, as `inputs.json`.
+//!
+//! An input is stored before the first result that depends on it. Further processes on the same
+//! directory write `inputs-2.json` and so on.
+
+use super::{Changes, Host, Record, Scope, UNSETTLED};
+use crate::{Error, Systems, clock, executor::Executor};
+use serde::{Deserialize, Serialize};
+use squall_collections::internal::DynSort;
+use squall_input::internal::atomic;
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::{Mutex, MutexGuard, PoisonError},
+    time::SystemTime,
+};
+
+const FORMAT: u64 = 1;
+
+#[derive(Serialize, Deserialize)]
+struct Stored {
+    format: u64,
+    #[serde(flatten)]
+    record: Record,
+}
+
+/// The inputs of the runs of one process.
+pub(crate) struct InputLog {
+    path: PathBuf,
+    started: SystemTime,
+    record: Mutex<Record>,
+}
+
+impl InputLog {
+    /// Creates the log of the process with this `number`, counted from 1. It continues `record`.
+    pub(crate) fn new(dir: &Path, number: u32, record: Record) -> InputLog {
+        InputLog {
+            path: dir.join(match number {
+                1 => "inputs.json".to_string(),
+                n => format!("inputs-{n}.json"),
+            }),
+            started: clock::now(),
+            record: Mutex::new(record),
+        }
+    }
+
+    /// Reads the inputs of all processes in `dir`. Those on which they differ count as unsettled.
+    pub(crate) fn read(dir: &Path) -> Result<Record, Error> {
+        let is_log = |path: &PathBuf| {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            name.starts_with("inputs") && name.ends_with(".json") && path.is_file()
+        };
+        let entries = fs::read_dir(dir).map_err(Error::io(dir))?.flatten();
+        let mut paths = Vec::from_iter(entries.map(|it| it.path()).filter(is_log));
+        paths.dyn_sort();
+        let mut all = Record::default();
+        for path in paths {
+            let text = fs::read_to_string(&path).map_err(Error::io(&path))?;
+            let stored: Stored = serde_json::from_str(&text).map_err(|error| {
+                Error::invalid_file(&path, squall_input::escape(&error.to_string()))
+            })?;
+            if stored.format > FORMAT {
+                return Err(Error::NewerFormat { path });
+            }
+            let changes = Changes::between(&all, &stored.record, Scope::Checkout);
+            all.include(&stored.record);
+            unsettle(&mut all, &changes);
+        }
+        Ok(all)
+    }
+
+    /// Stores `record` as the inputs of all results in `dir`.
+    pub(crate) fn write(dir: &Path, record: Record) -> Result<(), Error> {
+        let log = InputLog::new(dir, 1, Record::default());
+        match record.is_empty() && !log.path.exists() {
+            true => Ok(()),
+            false => log.save(&record),
+        }
+    }
+
+    /// Stores the new inputs that the runs of `executor` have observed.
+    pub(crate) fn update(&self, executor: &Executor<'_>) -> Result<(), Error> {
+        let mut record = self.lock();
+        let keys = executor.observed(|key| !record.states.contains_key(key));
+        if keys.is_empty() {
+            return Ok(());
+        }
+        let host = Host::of_all(executor.systems().all());
+        record.include(&host.since(self.started, Scope::Contents).record(&keys));
+        self.save(&record)
+    }
+
+    /// Returns the inputs that have changed while the runs were in progress, and marks them.
+    pub(crate) fn close(&self, systems: &Systems) -> Result<Changes, Error> {
+        let mut record = self.lock();
+        if record.is_empty() {
+            return Ok(Changes::default());
+        }
+        // An edit that was undone has still affected some runs.
+        let host = Host::of_all(systems.all()).since(self.started, Scope::Contents);
+        let changes = host.changes(&record, Scope::Notable);
+        if !changes.is_empty() {
+            unsettle(&mut record, &changes);
+            self.save(&record)?;
+        }
+        Ok(changes)
+    }
+
+    fn save(&self, record: &Record) -> Result<(), Error> {
+        let (format, record) = (FORMAT, record.clone());
+        let json = serde_json::to_string_pretty(&Stored { format, record });
+        let json = json.expect("strings serialize to JSON") + "\n";
+        atomic::write(&self.path, json).map_err(Error::io(&self.path))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Record> {
+        self.record.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn unsettle(record: &mut Record, changes: &Changes) {
+    let keys = changes.observed_keys();
+    (record.states).extend(keys.map(|key| (key.clone(), UNSETTLED.to_string())));
+}
