@@ -44,6 +44,8 @@ mod host_resources;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod image_runs;
 mod import_cycles;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod inputs;
 mod isolation;
 mod known_causes;
 mod known_failures;

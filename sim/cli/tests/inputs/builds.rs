@@ -1,0 +1,160 @@
+//! A test binary that `squall test` has built runs only while its sources are unchanged.
+
+use super::{Edit, Project, edit};
+
+/// Runs a test that fails, and returns the arguments with which other commands find its failure.
+fn fail(project: &Project, test: &str) -> String {
+    let report = project.expect(test, 1, "squall replay ");
+    let (_, rest) = report.split_once("squall replay ").unwrap();
+    rest.lines().next().unwrap().to_string()
+}
+
+/// Requires each edit to make the binary stale, and its reversal to make it current again.
+fn expect_stale_after(project: &Project, failure: &str, edits: &[Edit]) {
+    for edit in edits {
+        project.shell(edit.spoil);
+        for command in ["replay", "verify"] {
+            let all = project.expect(&format!("{command} {failure}"), 2, "is out of date");
+            assert!(all.contains(edit.name), "{all}");
+        }
+        project.shell(edit.repair);
+    }
+    project.shell("echo notes >README.md");
+    project.expect(&format!("replay {failure}"), 1, "INVALID");
+}
+
+/// Fixes the bug in the file `value`, and restores it after a build.
+fn expect_no_verdict_on_old_binary(project: &Project, (test, failure): (&str, &str), value: &str) {
+    let verify = format!("verify {failure} --count 5");
+    project.shell(&format!("sed -i s/1/2/ {value}"));
+    project.expect(&verify, 2, value);
+    project.expect(test, 4, "nothing to explore");
+    let (_, all) = project.run(&verify);
+    assert!(all.contains("0 of 5"), "{all}");
+    project.shell(&format!("sed -i s/2/1/ {value}"));
+    project.expect(&verify, 2, value);
+}
+
+const GO_TEST: &str = r#"package app
+import ("testing"; "example.test/app/inner"; "example.test/outer")
+func TestValue(t *testing.T) { if inner.Value + outer.Zero != 2 { t.Fatal("wrong") } }
+"#;
+
+const GO_MOD: &str = "module example.test/app\ngo 1.19\nrequire example.test/outer v0.0.0\n\
+    replace example.test/outer => ../outer\n";
+
+#[test]
+#[ignore = "needs Go; CI runs it"]
+fn a_go_test_is_stale_after_an_edit_to_anything_that_it_was_built_from() {
+    let embeds = "package inner\nimport \"embed\"\n//go:embed data\nvar Data embed.FS\n";
+    let project = Project::new(&[
+        ("go.mod", GO_MOD),
+        ("app_test.go", GO_TEST),
+        ("inner/value.go", "package inner\nconst Value = 1\n"),
+        ("inner/embeds.go", embeds),
+        ("inner/data/a.txt", "a\n"),
+        ("../outer/go.mod", "module example.test/outer\n"),
+        ("../outer/zero.go", "package outer; const Zero = 0\n"),
+    ]);
+    let test = "test --count 2 --jobs 1 --cause-share 0% -- go test -race=false -vet=off .";
+    let failure = fail(&project, test);
+    let edits = [
+        edit(
+            "app_test.go",
+            "echo >>app_test.go",
+            "sed -i '$d' app_test.go",
+        ),
+        edit("inner/new.go", ": >inner/new.go", "rm inner/new.go"),
+        edit("a.txt", "put inner/data/a.txt b", "put inner/data/a.txt a"),
+        edit("b.txt", ": >inner/data/b.txt", "rm inner/data/b.txt"),
+        edit("go.mod", "echo >>go.mod", "sed -i '$d' go.mod"),
+        edit(
+            "zero.go",
+            "put ../outer/zero.go 'package outer; const Zero = 1'",
+            "put ../outer/zero.go 'package outer; const Zero = 0'",
+        ),
+    ];
+    expect_stale_after(&project, &failure, &edits);
+    expect_no_verdict_on_old_binary(&project, (test, &failure), "inner/value.go");
+
+    // Earlier releases stored no list of sources.
+    project.shell("rm reports/tests/*/squall-build.json");
+    project.expect(&format!("verify {failure}"), 2, "inner/value.go");
+    project.shell("touch reports/tests/*/*.test");
+    project.expect(&format!("replay {failure}"), 0, "VALID");
+}
+
+/// It writes to its package, so a source changes during the first build.
+const BUILD_SCRIPT: &str = r#"fn main() {
+    println!("cargo:rerun-if-changed=schema");
+    std::fs::write("src/generated.rs", "").unwrap();
+}"#;
+
+fn rust_project() -> Project {
+    let package = |name: &str| format!("[package]\nname = '{name}'\nedition = '2021'\n");
+    let top = package("app") + "[dependencies]\ninner = { path = 'inner' }\n[workspace]\n";
+    let test = "#[test] fn value() { assert_eq!(inner::VALUE, 2, include_str!(\"why.txt\")) }\n";
+    Project::new(&[
+        ("Cargo.toml", &top),
+        ("src/lib.rs", test),
+        ("src/why.txt", "a\n"),
+        ("inner/Cargo.toml", &package("inner")),
+        (
+            "inner/src/lib.rs",
+            "mod generated;\npub const VALUE: u8 = 1;\n",
+        ),
+        ("inner/build.rs", BUILD_SCRIPT),
+        ("inner/schema", "a\n"),
+        ("../tools/cargo-nextest", NEXTEST),
+    ])
+}
+
+#[test]
+#[ignore = "builds with Cargo; CI runs it"]
+fn a_cargo_test_is_stale_after_an_edit_to_anything_that_it_was_built_from() {
+    let project = rust_project();
+    let test = "test --count 2 --jobs 1 --cause-share 0% -- cargo test --offline";
+    let failure = fail(&project, test);
+    let edits = [
+        edit("why.txt", "put src/why.txt b", "put src/why.txt a"),
+        edit("schema", "put inner/schema b", "put inner/schema a"),
+        edit("build.rs", ": >build.rs", "rm build.rs"),
+        edit(
+            "inner/Cargo.toml",
+            "echo >>inner/Cargo.toml",
+            "sed -i '$d' inner/Cargo.toml",
+        ),
+    ];
+    expect_stale_after(&project, &failure, &edits);
+    expect_no_verdict_on_old_binary(&project, (test, &failure), "inner/src/lib.rs");
+
+    // Cargo itself would run the old binary.
+    project.shell("touch -d 2001-01-01 inner/src/lib.rs");
+    project.expect(test, 2, "touch inner/src/lib.rs");
+    project.shell("touch inner/src/lib.rs");
+    project.expect(test, 1, "FAIL");
+
+    // The sources are the recorded ones again, but the binary has the fix.
+    project.shell(
+        "unset RUSTFLAGS CARGO_TARGET_DIR; sed -i s/1/2/ inner/src/lib.rs
+         cargo test --offline --tests --no-run; sed -i s/2/1/ inner/src/lib.rs",
+    );
+    project.expect(&format!("verify {failure}"), 2, "target/debug/deps/app-");
+}
+
+/// Stands for `cargo nextest list`.
+const NEXTEST: &str = r#"#!/bin/sh
+binary=$PWD/$(cargo test --offline --lib --no-run 2>&1 | sed -n 's/.*Executable.*(\(.*\))$/\1/p')
+cases='{"value":{"ignored":false,"filter-match":{}}}'
+echo '{"rust-suites":{"app":{"binary-path":"'$binary'","cwd":"'$PWD'","testcases":'$cases'}}}'
+"#;
+
+#[test]
+#[ignore = "builds with Cargo; CI runs it"]
+fn a_nextest_binary_is_stale_after_an_edit() {
+    let project = rust_project();
+    project.shell("chmod +x ../tools/cargo-nextest");
+    let test = "test --count 2 --jobs 1 --cause-share 0% -- cargo nextest run --offline";
+    let failure = fail(&project, test);
+    expect_no_verdict_on_old_binary(&project, (test, &failure), "inner/src/lib.rs");
+}
