@@ -8,12 +8,6 @@ pub use crate::platform::check_platform;
 pub use crate::secrets::Secrets;
 pub use crate::traffic::{Exchange, Reply};
 
-/// Returns whether programs would observe all that `image` records again, apart from the contents of
-/// files.
-pub fn is_current(image: &crate::host::Image) -> bool {
-    image.is_current(crate::layout::is_reports)
-}
-
 /// Makes each of these TCP ports of localhost lead to another host, for `program` and its commands.
 pub fn forward_ports(program: &mut crate::Program, ports: Vec<(u16, std::net::SocketAddr)>) {
     program.forwarded_ports = ports;

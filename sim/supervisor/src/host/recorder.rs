@@ -6,7 +6,6 @@ use super::{
     tree::{Failure, Tree, text_of},
 };
 use std::{
-    collections::BTreeSet,
     fs::{self, File},
     io,
     path::{Path, PathBuf},
@@ -51,31 +50,6 @@ fn observe(path: &str) -> io::Result<Entry> {
         Ok(it) if it.is_symlink() => Ok(Entry::Link(text_of(&fs::read_link(path)?)?.into())),
         Ok(it) => Ok(Entry::Found(it.into())),
         Err(error) => error.raw_os_error().map(Entry::Error).ok_or(error),
-    }
-}
-
-impl Image {
-    /// Returns whether the real host would give the same observations now, apart from those within
-    /// directories that programs cannot see.
-    pub(crate) fn is_current(&self, is_hidden: fn(&Path) -> bool) -> bool {
-        let is_ignored = |path: &Path| path.ancestors().any(is_hidden);
-        let has_entry = |(path, old): (&String, &Entry)| {
-            observe(path).is_ok_and(|new| new == *old) || is_ignored(path.as_ref())
-        };
-        let has_names = |(dir, old): (&String, &Vec<String>)| {
-            names_in(dir.as_ref()).is_ok_and(|new| {
-                let [old, new] = [old, &new].map(BTreeSet::from_iter);
-                let mut changed = old.symmetric_difference(&new);
-                changed.all(|name| is_ignored(&Path::new(dir).join(name)))
-            })
-        };
-        let has_value = |(name, old): (&String, &String)| {
-            std::env::var_os(name).is_some_and(|new| new == **old)
-        };
-        self.entries.iter().all(has_entry)
-            && self.listings.iter().all(has_names)
-            && self.variables.iter().all(has_value)
-            && self.unreadable.keys().all(|path| File::open(path).is_err())
     }
 }
 
