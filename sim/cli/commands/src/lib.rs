@@ -227,7 +227,7 @@ fn dispatch(command: Command, options: &SystemOptions, systems: &Systems) -> Res
         Command::Examples(args) => commands::examples::run(&args, systems),
         Command::Init(args) => commands::init::run(&args),
         Command::Schema(args) => commands::schema::run(&args, systems),
-        Command::List(args) => commands::list::run(&args, systems, &options),
+        Command::List(args) => commands::list::run(&args, systems, options),
         #[cfg(feature = "cluster")]
         Command::Bench(args) => commands::bench::run(&args, systems),
         #[cfg(feature = "binary")]

@@ -38,7 +38,7 @@ pub(crate) fn require_current(file: &SystemFile) -> Result<(), String> {
     let subject = match changed.len() {
         0 => return Ok(()),
         1 => format!("{names} has"),
-        ..=NAMED_MAX => format!("{names} have"),
+        2..=NAMED_MAX => format!("{names} have"),
         all => format!("{names} and {} more have", all - NAMED_MAX),
     };
     Err(format!(
