@@ -101,6 +101,73 @@ checks: { log: { on: all, run: [sh, -c, 'echo order $(cat /shared/log).'] } }"#,
 }
 
 #[test]
+fn a_plan_is_rejected_if_its_nodes_have_other_roles() {
+    const SWAPPED: &str = "n1 was `db` and is now `web`, n3 was `web` and is now `db`";
+    let db = "db: { count: 1, args: [-c, 'test -e ran && exit 3; : > ran; sleep 999'] }";
+    let (web, new) = ("web: { count: 2 }", "new: { count: 1 }");
+    let project = Project::new("");
+    let set_roles = |roles: &[&str]| {
+        let roles = roles.join(", ");
+        let keys = format!("binary: sh\nargs: [-c, sleep 999]\n{PASSES}\nnodes: {{ {roles} }}");
+        project.write("system.yaml", &format!("format: 1\nname: life\n{keys}\n"));
+    };
+    let run = |args: &[&str], code| {
+        let output = squall(
+            project.0.path(),
+            &[args, &["--system=system.yaml"]].concat(),
+        );
+        expect_exit(&output, code) + &text(&output.stderr)
+    };
+    set_roles(&[db, web]);
+    project.run(
+        "faults: [{ at: 2s, kill: { target: n1, restart_after: 1s } }]",
+        &[],
+        INVALID,
+    );
+    let saved = files_below(&project.0.path().join("reports/runs"));
+    let plan = saved.iter().find(|it| it.ends_with("plan.yaml")).unwrap();
+    let (dir, regression) = (plan.parent().unwrap().to_str().unwrap(), "kept.yaml");
+    let section = "regression: { attempts: 2, violation: no-panic/refusal }\n";
+    project.write(regression, &(fs::read_to_string(plan).unwrap() + section));
+
+    for (roles, change) in [
+        (&[web, db][..], SWAPPED),
+        (&[new, db, web], "n1 was `db` and is now `new`"),
+    ] {
+        set_roles(roles);
+        for args in [
+            ["verify", dir],
+            ["replay", dir],
+            ["run", regression],
+            ["sweep", regression],
+        ] {
+            assert_has(&run(&args, MALFORMED), &[change, "restore the order"]);
+        }
+    }
+
+    let (source, key) = (
+        fs::read_to_string(plan).unwrap(),
+        "node_roles: [db, web, web]\n",
+    );
+    assert!(source.contains(key), "{source}");
+    set_roles(&[db, web, new]);
+    project.write("grown.yaml", &source.replace("nodes: 3", "nodes: 4"));
+    run(&["run", "grown.yaml"], INVALID);
+
+    // Older releases list the roles only in the report, in one of two forms.
+    fs::write(plan, source.replace(key, "")).unwrap();
+    for report in [None, Some("roles       n1 db; n2, n3 web\n")] {
+        if let Some(report) = report {
+            fs::write(plan.with_file_name("report.txt"), report).unwrap();
+        }
+        set_roles(&[web, db]);
+        assert_has(&run(&["verify", dir], MALFORMED), &[SWAPPED]);
+        set_roles(&[db, web]);
+        run(&["run", plan.to_str().unwrap()], INVALID);
+    }
+}
+
+#[test]
 fn a_failed_job_or_health_check_is_named() {
     for (role, condition, parts) in [
         (

@@ -2,6 +2,7 @@
 
 mod cache;
 pub mod probes;
+mod reported_roles;
 
 use crate::{Error, Systems, input};
 use squall_collections::internal::DynSort;
@@ -151,7 +152,12 @@ pub fn load_unmeasured(
     bugs: &[String],
     systems: &Systems,
 ) -> Result<LoadedScenario, Error> {
-    let mut loaded = parse_unmeasured(&path.display().to_string(), &input::read(path)?, systems)?;
+    let name = path.display().to_string();
+    let mut loaded = parse_unmeasured(&name, &input::read(path)?, systems)?;
+    // The parser reports the differences.
+    if let Some(source) = reported_roles::with_changed_roles(path, &loaded) {
+        systems.parse(&name, &source)?;
+    }
     bugs.iter().try_for_each(|bug| loaded.enable_bug(bug))?;
     Ok(loaded)
 }

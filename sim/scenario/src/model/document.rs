@@ -15,6 +15,7 @@ use super::{
         Sensitivity, Violation,
     },
     regression::{NeededCall, RegressionSection},
+    roles::RecordedRole,
     scenario::Scenario,
     schedule::ScheduledFault,
     setup::{ChosenParams, SetupTime},
@@ -87,6 +88,8 @@ arguments! {
         system: Option<SystemName>,
         /// the `name` of the system file that the plan was made for
         system_file: PlanOnly<Name>,
+        /// the role of each node, from `n1` on, when the plan was made
+        node_roles: PlanOnly<List<RecordedRole>>,
         /// the one test that the system file's test program runs
         test: PlanOnly<TestName>,
         /// the system's failover time when the plan was made
@@ -415,6 +418,7 @@ impl Scenario {
             setup_seed: PlanOnly(self.setup_seed.map(Number)),
             system: self.names_system.then(|| SystemName(self.system.clone())),
             system_file: PlanOnly(self.system_file.as_ref().map(named)),
+            node_roles: PlanOnly(self.roles_to_record()),
             failover: PlanOnly(self.profile.failover),
             params: ChosenParams(self.params.clone()),
             setup: self.setup_time(),

@@ -263,6 +263,7 @@ fn assemble(d: &mut Decoder, document: Document, tree: &Node) -> Scenario {
         names_system: document.system.is_some(),
         service,
         system_file: recorded_file.or_else(|| binary.map(|binary| binary.name.clone())),
+        recorded_roles: document.node_roles.0.map_or(vec![], |list| list.0),
         params: document.params.completed(&profile),
         sets_up_during_faults: document.setup == SetupTime::DuringFaults,
         profile: Arc::new(profile),

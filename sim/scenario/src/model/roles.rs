@@ -1,4 +1,4 @@
-//! Fits the size of a scenario's cluster to the roles of its system file.
+//! Fits a scenario's cluster to the roles of its system file.
 
 use super::{
     clients::Sticky,
@@ -8,11 +8,52 @@ use super::{
 };
 use crate::{
     BinarySystem, Decoder, NodeRole,
+    language::{Value, as_text},
+    values::List,
     vocabulary::assign_roles,
     yaml::{Diagnostic, Kind, Node},
 };
+use serde_json::json;
 use squall_effect::budget::{Tolerance, Voters};
 use squall_history::NodeId;
+
+/// The role that a node had when a plan was made. The system file may no longer have it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct RecordedRole(String);
+
+impl Value for RecordedRole {
+    as_text!("the name of a role", json!({ "type": "string" }));
+
+    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
+        let text = decoder.text(node, &Self::form())?;
+        Some(RecordedRole(text.to_string()))
+    }
+}
+
+/// Reports the nodes whose role is not the one that the plan records. Its faults would hit other programs.
+///
+/// The nodes are not renumbered, because their numbers also select random streams and addresses.
+fn check_recorded(d: &mut Decoder, scenario: &Scenario, tree: &Node) {
+    let current = scenario.role_of_each_node(scenario.cluster.smallest());
+    let changes = (1..).zip(&scenario.recorded_roles).filter_map(|(id, old)| {
+        let (node, old) = (NodeId(id), &old.0);
+        match current.get(id as usize - 1) {
+            Some(new) if new.0 != *old => {
+                Some(format!("{node} was `{old}` and is now `{}`", new.0))
+            }
+            None if current.is_empty() => Some(format!("{node} was `{old}` and now has no role")),
+            Some(_) | None => None,
+        }
+    });
+    let changes = Vec::from_iter(changes).join(", ");
+    if !changes.is_empty() {
+        let message = format!("the nodes have other roles than when the plan was made: {changes}");
+        let help = "restore the order and the counts of the roles in `nodes`, or of the services in the \
+                    Compose files, and put new ones last. Or update `node_roles` and every node that this plan names";
+        let place = tree.get("node_roles").unwrap_or(tree).place;
+        d.mistakes.push(Diagnostic::new(place, message).help(help));
+    }
+}
 
 /// Returns the scenario's tree with a `cluster.nodes` that fits the roles, or `None` if it has that
 /// key or the default fits.
@@ -38,7 +79,7 @@ pub(super) fn with_default_size(tree: &Node, binary: &BinarySystem) -> Option<No
     (is_mapping(tree) && is_valid).then(|| crate::yaml::merged(tree, &entry("cluster", size)))
 }
 
-/// Reports a cluster size or a `sticky` node that does not fit the roles.
+/// Reports a cluster size, a `sticky` node or a value of `node_roles` that does not fit the roles.
 pub(super) fn check(d: &mut Decoder, scenario: &Scenario, binary: &BinarySystem, tree: &Node) {
     let place = |section: &str, key: &str| {
         tree.get(section)
@@ -46,6 +87,7 @@ pub(super) fn check(d: &mut Decoder, scenario: &Scenario, binary: &BinarySystem,
             .unwrap_or(tree)
             .place
     };
+    check_recorded(d, scenario, tree);
     let mut sizes = scenario.cluster.nodes.0.iter();
     if let Some(size) = sizes.find(|size| !binary.accepts_size(**size)) {
         let (name, needed) = (&binary.name, binary.smallest_size());
@@ -78,6 +120,26 @@ impl Scenario {
         let binary = self.profile.binary.as_ref();
         let roles = binary.map_or(&[][..], |binary| &binary.roles);
         assign_roles(roles, size)
+    }
+
+    fn role_of_each_node(&self, size: u32) -> Vec<RecordedRole> {
+        let roles = self.roles(size).into_iter();
+        roles
+            .flat_map(|(role, nodes)| vec![RecordedRole(role.name.clone()); nodes.len()])
+            .collect()
+    }
+
+    /// Returns the value of `node_roles`, which only the plans of systems with roles have.
+    pub(super) fn roles_to_record(&self) -> Option<List<RecordedRole>> {
+        let roles = match (
+            &self.profile.binary,
+            self.world_seed,
+            &self.cluster.nodes.0[..],
+        ) {
+            (Some(_), Some(_), [size]) => self.role_of_each_node(*size),
+            _ => self.recorded_roles.clone(),
+        };
+        (!roles.is_empty()).then_some(List(roles))
     }
 
     /// Returns the nodes that run a job in a cluster of `size` nodes.
