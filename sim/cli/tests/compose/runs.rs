@@ -18,7 +18,7 @@ services:
     secrets: [file, inline]
     ports: ["8001:80"]
   b: { image: "app:1", entrypoint: server, command: b, ports: ["8002:80"] }
-  idle: { image: "app:1", command: sleep 1000 }
+  idle: { image: "app:1", command: sleep 1000, hostname: "h-${FROM_DOTENV}" }
 secrets:
   file: { file: secret.txt }
   inline: { environment: INLINE }

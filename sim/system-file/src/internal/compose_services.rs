@@ -82,12 +82,18 @@ pub(super) fn load(
             "{FOLLOW_FILES}. Or make the same change here, and write `checksum: \"{current}\"`"
         )));
     }
-    for (_, role) in &mut document.nodes.0 {
-        if let Some(mut service) = role.service.take() {
-            complete(role, &mut service, &project, is_resolved)
-                .map_err(|it| Diagnostic::new(service.place, it))?;
-            role.service = Some(service);
-        }
+    let launches = document
+        .services()
+        .map(|it| Launch::of(&project, &it.name).map_err(|error| Diagnostic::new(it.place, error)))
+        .collect::<Result<Vec<_>, _>>()?;
+    // A secret of one service can be substituted into any key of another.
+    let secrets = Secrets::of_texts(launches.iter().flat_map(|it| &it.secrets));
+    let roles = document.nodes.0.iter_mut();
+    let roles = roles.filter_map(|(_, role)| Some((role.service.take()?, role)));
+    for ((mut service, role), launch) in roles.zip(launches) {
+        complete(role, &mut service, launch, &secrets, &project, is_resolved)
+            .map_err(|it| Diagnostic::new(service.place, it))?;
+        role.service = Some(service);
     }
     Ok(())
 }
@@ -116,11 +122,11 @@ pub(super) fn sources(compose: &ComposeFiles, name: &str, dir: &Path) -> Sources
 fn complete(
     role: &mut Role,
     service: &mut ComposeService,
+    launch: Launch,
+    secrets: &Secrets,
     project: &Project,
     is_resolved: bool,
 ) -> Result<(), String> {
-    let launch = Launch::of(project, &service.name)?;
-    let secrets = Secrets::of_texts(launch.secrets.iter());
     let literal = |text: &String| Template::literal(text).shown_as(&secrets.hide(text));
     if let Some(image) = &mut role.container.image {
         image.0 = project.substitute(&service.name, &image.0)?;
