@@ -310,7 +310,7 @@ fn a_shared_volume_has_the_faults_and_the_locks_of_its_lasting_writer() {
 #[test]
 fn other_nodes_change_a_volume_on_a_disk_and_restart_if_it_loses_an_open_file() {
     let script = "echo booted; mkdir -p /store/d; cd /store/d; echo abc > a; ln -sf a l; mv a b; chmod 640 b; \
-                  truncate -s 2 b; sync b; sleep 3; test -s /store/data && exec 3< /store/data; sleep 999";
+                  truncate -s 2 b; sync b . ..; sleep 3; test -s /store/data && exec 3< /store/data; sleep 999";
     let others =
         format!("backup: {{ count: 1, depends_on: {{ db: started }}, args: [-c, '{script}'] }}");
     let check = "seen: { on: db, run: [sh, -c, 'cd /store/d; echo $(cat b) $(readlink l) $(stat -c %a b) $(ls).'] }";
@@ -321,6 +321,28 @@ fn other_nodes_change_a_volume_on_a_disk_and_restart_if_it_loses_an_open_file() 
         &["ab a 640 b l.", "one of its open files has lost power"],
     );
     assert_eq!(output.matches("booted").count(), 2, "{output}");
+}
+
+#[test]
+fn another_node_does_not_make_the_changes_of_a_home_durable() {
+    let read_only = "job: true, volumes: { /store: { shared: store, read_only: true } },";
+    for (keys, script) in [
+        (
+            "",
+            ": > /store/a; mv /store/a /store/b; rm /store/b; sleep 999",
+        ),
+        ("job: true,", ": > /store/a"),
+        (read_only, "sync /store"),
+    ] {
+        let project = Project::new(&format!(
+            "binary: sh\nvolumes: {{ /store: {{ shared: store }} }}\n\
+             checks: {{ kept: {{ on: db, run: [test, -e, /store/data] }} }}\nnodes:\n  \
+             db: {{ count: 1, args: [-c, 'test -e ran || {{{{ : > ran; sync; sleep 1; : > /store/data; }}}}; sleep 999'] }}\n  \
+             other: {{ count: 1, clients: false, {keys} args: [-c, 'sleep 2; {script}'] }}\nsetup: []"
+        ));
+        let output = project.run(&format!("setup: during-faults\n{LOSE_DB}"), &[], INVALID);
+        assert_has(&output, &["failed a check: kept"]);
+    }
 }
 
 #[test]

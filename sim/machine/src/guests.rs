@@ -32,13 +32,6 @@ impl Process {
         SimDisk::current()
     }
 
-    /// Makes the creations, renames and removals on the disk of `node` durable.
-    #[doc(hidden)]
-    pub fn commit_names_of(&self, node: NodeId) {
-        let host = self.machine().node(node).0;
-        self.machine().lock().1.hosts[host].disk.commit_names();
-    }
-
     /// Completes once this process has been evicted from another node's disk.
     #[doc(hidden)]
     pub async fn evicted(&self) {

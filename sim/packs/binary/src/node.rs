@@ -108,6 +108,8 @@ impl Launcher {
                 .filter(|it| !it.is_own)
                 .filter_map(|it| Some(it.home?.node)),
         );
+        let prepared = shared.iter().filter(|it| it.prepares_home);
+        let prepared_homes = Vec::from_iter(prepared.filter_map(|it| Some(it.home?.node)));
         if shared.iter().any(|it| it.lacks_faults) {
             lifecycle.note_volume_without_faults();
         }
@@ -313,7 +315,7 @@ impl Launcher {
                 && version.health.is_none()
                 && !lifecycle.has_had_faults();
             if (kind.is_job || may_finish) && matches!(exit, Exit::Code(0)) {
-                return complete(&progress, kind, &homes).await;
+                return complete(&progress, kind, &prepared_homes).await;
             }
             let rejects_data = progress.monitor.is_loading_cache.load(Relaxed)
                 || (kind.is_cache && lifecycle.is_disk_damaged());
@@ -403,6 +405,7 @@ fn until_listening(node: &NodeContext, port: u16) -> BoxFuture<'static, ()> {
 }
 
 /// Ends a job. It never runs again, so what it has written to the disks of `homes` must last.
+/// Those nodes must not have started, or this would hide the syncs that they omit.
 async fn complete(progress: &Progress, kind: &NodeKind, homes: &[NodeId]) -> Result<(), String> {
     let process = Process::running().expect("a node runs in a simulated process");
     for home in homes {

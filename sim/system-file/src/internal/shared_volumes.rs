@@ -21,6 +21,8 @@ pub struct SharedMount<'k> {
     pub is_own: bool,
     /// True if the role is a job that never runs at the same time as another user of the volume.
     pub is_alone: bool,
+    /// True if the role is a job that can write, and completes before the home first starts.
+    pub prepares_home: bool,
     /// True if the role keeps running and can write, although its disk faults do not reach the volume.
     pub lacks_faults: bool,
 }
@@ -49,6 +51,7 @@ pub fn shared_mounts<'k>(kinds: &'k [NodeKind], kind: &'k NodeKind) -> Vec<Share
             is_alone: kind.is_job
                 && kind.count == Some(1)
                 && others.all(|it| follows(kinds, it, kind) || follows(kinds, kind, it)),
+            prepares_home: can_write && home.is_some_and(|it| follows(kinds, it.kind, kind)),
             lacks_faults: can_write && !kind.is_job && !is_own,
         }
     };

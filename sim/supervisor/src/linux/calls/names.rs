@@ -12,7 +12,7 @@ use crate::linux::{
     abi::{AtFlags, Dir, Mode, Ptr, Symbolic, Text, pack},
     fs::{EXECUTE, Location, WRITE, parent},
     kernel::{Kernel, Reply, unavailable},
-    objects::{DataFile, Object, Place, Status, errno_of},
+    objects::{DataFile, Directory, Object, Place, Status, errno_of},
 };
 use libc::dirent64;
 use nix::errno::Errno;
@@ -50,10 +50,6 @@ fn entry_changed(k: &mut Kernel, location: &Location, status: Status, event: u32
     let dir = place.status(disk.status(parent(&path))?);
     k.fs.store(dir.modified_at(k.clock.wall()))?;
     disk.set_change_time(place.id(status.inode), WallTime(k.clock.wall() as i64))?;
-    // Another node's directories cannot be synced.
-    if let Place::Remote(node) = place {
-        k.process.commit_names_of(node);
-    }
     report_entry(k, location, status, event);
     Ok(())
 }
@@ -282,6 +278,22 @@ pub(super) fn linkat(
     k.fs.notifier.report(source.id(), libc::IN_ATTRIB, "");
     entry_changed(k, &to, source, libc::IN_CREATE)?;
     Ok(0)
+}
+
+/// Handles `fsync` and `fdatasync`. A directory on another node's disk is open only by its path.
+pub(super) fn fsync(k: &mut Kernel, fd: i32) -> Reply {
+    if !k.call().has_waited
+        && let Object::Directory(Directory::Outside(path, _), _) = &k.usable_file(fd)?.object
+    {
+        let path = path.clone();
+        // A directory that the disk lacks has no changes.
+        if let Ok((place @ Place::Remote(_), inner)) = k.fs.writable(&path)
+            && let Ok(dir) = k.fs.volume(place).open_dir(&inner)
+        {
+            k.call().sync = Some(Box::pin(async move { dir.sync().await }));
+        }
+    }
+    super::files::fsync(k, fd)
 }
 
 pub(super) fn chdir(k: &mut Kernel, path: Text) -> Reply {

@@ -269,7 +269,7 @@ fn classify(call: Sysno) -> Class {
         S::ftruncate => simulated(files::ftruncate),
         S::truncate => simulated(open::truncate),
         S::fallocate => simulated(files::fallocate),
-        S::fsync | S::fdatasync => simulated(files::fsync),
+        S::fsync | S::fdatasync => simulated(names::fsync),
         S::sync => simulated(files::sync),
         S::syncfs => simulated(files::syncfs),
         // These are hints, and guarantee nothing about durability.
