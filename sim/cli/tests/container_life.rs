@@ -308,6 +308,26 @@ fn a_shared_volume_has_the_faults_and_the_locks_of_its_lasting_writer() {
 }
 
 #[test]
+fn a_role_that_may_finish_is_not_the_home_of_its_servers_volume() {
+    let project = Project::new(
+        r#"binary: sh
+volumes: { /store: { shared: store } }
+checks: { kept: { on: db, run: [test, -s, /store/data] } }
+nodes:
+  perms: { count: 1, clients: false, restart: on-failure, args: [-c, 'chmod 777 /store'] }
+  db:
+    count: 1
+    depends_on: { perms: started }
+    args: [-c, 'test -e ran || {{ : > ran; sync; sleep 2; echo a > /store/data; }}; sleep 999']"#,
+    );
+    project.run("faults: [{ at: 3s, kill: { target: db } }]", &[], 0);
+    assert_has(
+        &project.run(LOSE_DB, &[], INVALID),
+        &["failed a check: kept"],
+    );
+}
+
+#[test]
 fn other_nodes_change_a_volume_on_a_disk_and_restart_if_it_loses_an_open_file() {
     let script = "echo booted; mkdir -p /store/d; cd /store/d; echo abc > a; ln -sf a l; mv a b; chmod 640 b; \
                   truncate -s 2 b; sync b . ..; sleep 3; test -s /store/data && exec 3< /store/data; sleep 999";

@@ -310,10 +310,8 @@ impl Launcher {
         };
         if !lifecycle.was_signalled() {
             // After a fault, the program may instead have given up, and would then stay down.
-            let may_finish = kind.restart == Restart::OnFailure
-                && !kind.listens
-                && version.health.is_none()
-                && !lifecycle.has_had_faults();
+            let may_finish =
+                kind.may_finish(version.health.is_some()) && !lifecycle.has_had_faults();
             if (kind.is_job || may_finish) && matches!(exit, Exit::Code(0)) {
                 return complete(&progress, kind, &prepared_homes).await;
             }

@@ -1,6 +1,6 @@
 //! Chooses the node on whose disk each shared volume lies, so that it has that node's faults and locks.
 
-use super::{lifecycle::Condition, nodes::NodeKind};
+use super::{lifecycle::Condition, nodes::NodeKind, sections::Restart};
 use squall_history::NodeId;
 
 /// The node that has a shared volume on its disk.
@@ -25,6 +25,13 @@ pub struct SharedMount<'k> {
     pub prepares_home: bool,
     /// True if the role keeps running and can write, although its disk faults do not reach the volume.
     pub lacks_faults: bool,
+}
+
+impl NodeKind {
+    /// Returns whether the role may be a one-off task, which can exit with 0 although it is no job.
+    pub fn may_finish(&self, has_health_check: bool) -> bool {
+        self.restart == Restart::OnFailure && !self.listens && !has_health_check
+    }
 }
 
 /// Returns the name, the mount point and the write access of each shared volume of `kind`.
@@ -77,6 +84,7 @@ fn follows(kinds: &[NodeKind], later: &NodeKind, earlier: &NodeKind) -> bool {
 
 /// Returns the home of the volume `name`: its only lasting writer, or else the one that looks most like
 /// its server. A backup service often mounts a volume for writing, but waits for the server and has no port.
+/// A task that prepares the volume is awaited too, so the roles that may finish rank last.
 fn home_of<'k>(kinds: &'k [NodeKind], name: &str) -> Option<Home<'k>> {
     let mount_point = |kind: &'k NodeKind| {
         Some(
@@ -86,6 +94,8 @@ fn home_of<'k>(kinds: &'k [NodeKind], name: &str) -> Option<Home<'k>> {
         )
     };
     let writers = || kinds.iter().filter(|it| mount_point(it).is_some());
+    let has_check = |kind: &NodeKind| kind.container.health.iter().any(|it| it.0.is_some());
+    let may_finish = |kind: &NodeKind| kind.may_finish(has_check(kind));
     let rank = |kind: &NodeKind| {
         let awaits = |other: &NodeKind| {
             other
@@ -93,12 +103,12 @@ fn home_of<'k>(kinds: &'k [NodeKind], name: &str) -> Option<Home<'k>> {
                 .iter()
                 .any(|it| kind.role.as_ref() == Some(&it.0))
         };
-        let has_check = kind.container.health.iter().any(|it| it.0.is_some());
         (
+            !may_finish(kind),
             writers().any(awaits),
             kinds.iter().any(awaits),
             kind.listens,
-            has_check,
+            has_check(kind),
         )
     };
     let best = writers().map(rank).max()?;
@@ -109,7 +119,10 @@ fn home_of<'k>(kinds: &'k [NodeKind], name: &str) -> Option<Home<'k>> {
     let needs_empty_disk =
         kind.prepare.is_some() || (kind.container.image.is_none() && !kind.files.is_empty());
     // A cache is emptied, and no job would prepare it again.
-    let prepares = |it: &NodeKind| it.is_job && mounts(it).any(|it| it.0 == name && it.2);
+    let prepares = |it: &NodeKind| {
+        (it.is_job || (may_finish(it) && it.role != kind.role))
+            && mounts(it).any(|it| it.0 == name && it.2)
+    };
     let is_unfit = needs_empty_disk || (kind.is_cache && kinds.iter().any(prepares));
     let earlier = kinds.iter().take_while(|it| it.role != kind.role);
     let node = NodeId(earlier.map(|it| it.count).sum::<Option<u32>>()? + 1);
