@@ -95,9 +95,8 @@ fn need_phrase(need: &str) -> String {
         "clock" => "a clock fault".to_string(),
         "membership" => "a membership change".to_string(),
         "outage" => "a slow or unreachable node".to_string(),
-        "failed-read" => "a failed read of an uncached block".to_string(),
-        "connection-reset" | "disk-error" | "failed-sync" | "failed-write" | "kill"
-        | "power-loss" => format!("a {}", need.replace('-', " ")),
+        "connection-reset" | "disk-error" | "failed-read" | "failed-sync" | "failed-write"
+        | "kill" | "power-loss" => format!("a {}", need.replace('-', " ")),
         kind => format!("a fault of the kind `{kind}`"),
     }
 }
