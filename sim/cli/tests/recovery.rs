@@ -61,16 +61,51 @@ fn one_request_in_ten_must_not_fail_for_good() {
     project(&["tenth"], "n1", &[REGISTER, STATED]).expect(RUN, 1, &parts);
 }
 
-#[test]
-fn a_node_whose_journal_is_aborted_is_restarted() {
+/// Returns a project in which one sync of a directory fails.
+fn failed_sync(keys: &str) -> Project {
     let project = project(&["syncs"], "n1", &[]);
     let fault =
-        "faults: [{ at: 1s, disk: { io-error: { target: n1, once: true, for: 500ms } } }]\n";
-    project.scenario(2, &[fault, REGISTER, STATED, "checkers: [liveness]\n"]);
-    project.expect(RUN, 0, &["node-restarted 1"]);
-    let writable = "nodes: { a: { count: 1, args: [syncs] } }\ndisk: { journaled_names: false }\n";
-    project.write("system.yaml", &format!("{SYSTEM}{writable}"));
-    assert!(!project.expect(RUN, 0, &[]).contains("node-restarted"));
+        "faults: [{ at: 1s, disk: { io-error: { target: n1, once: true, for: 800ms } } }]\n";
+    project.scenario(5, &[fault, REGISTER, STATED, keys]);
+    project
+}
+
+#[test]
+fn a_read_only_node_is_restarted_when_its_fault_ends() {
+    let project = failed_sync(
+        "available: { max_gap: 2s }\nquorum_writes: { within: 1s }\n\
+         checkers: [liveness, available, quorum-writes]\n",
+    );
+    let unchecked = "\nunchecked   recovery from a disk error (";
+    project.expect(RUN, 0, &["node-restarted 1", unchecked]);
+    let keys = "nodes: { a: { count: 1, args: [syncs] } }\n\
+        guarantees: { recovers_from_disk_errors: false }\n";
+    project.write("system.yaml", &format!("{SYSTEM}{keys}"));
+    assert!(!project.expect(RUN, 0, &[]).contains("unchecked"));
+}
+
+#[test]
+fn a_report_shows_an_aborted_journal() {
+    let project = failed_sync("never: [node-restarted]\n");
+    let sweep = "sweep s.yaml --system system.yaml --count 1 --cause-share 0%";
+    for command in [RUN, sweep] {
+        project.expect(command, 1, &["n1 has an aborted journal"]);
+    }
+}
+
+#[test]
+fn a_journal_aborts_only_if_the_system_supports_the_consequences() {
+    let project = failed_sync("");
+    for key in [
+        "disk: { journaled_names: false }",
+        "unsupported_faults: [kill]",
+        "unsupported_faults: [disk-lose-unsynced]",
+    ] {
+        let nodes = "nodes: { a: { count: 1, args: [syncs] } }";
+        project.write("system.yaml", &format!("{SYSTEM}{nodes}\n{key}\n"));
+        let output = project.expect(RUN, 0, &[]);
+        assert!(!output.contains("node-restarted"), "{key}: {output}");
+    }
 }
 
 #[test]

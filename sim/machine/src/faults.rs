@@ -224,8 +224,17 @@ impl Machine {
         hosts[host.0].disk.clear_faults(queue, host.0, now);
     }
 
-    /// Returns whether a disk error has made a host's file system read-only. Its next process finds it
-    /// mounted again.
+    /// Limits what disk errors do to a host's file system. Unless `may_restart` is true, it stays
+    /// writable. Unless `may_lose_changes` is true, its journal never aborts.
+    #[doc(hidden)]
+    pub fn limit_remounts(&self, host: HostId, may_restart: bool, may_lose_changes: bool) {
+        let (_, mut state) = self.lock();
+        let limits = &mut state.hosts[host.0].disk.remount_limits;
+        (limits.may_restart, limits.may_lose_changes) = (may_restart, may_lose_changes);
+    }
+
+    /// Returns whether a disk error has made a host's file system read-only, or a sync in flight is
+    /// about to. Its next process finds it mounted again.
     #[doc(hidden)]
     pub fn is_disk_read_only(&self, host: HostId) -> bool {
         self.lock().1.hosts[host.0].disk.is_read_only()

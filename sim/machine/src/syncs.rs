@@ -12,9 +12,15 @@ impl State {
     /// Completes a sync, and sends the network output that was held back until then.
     pub(crate) fn sync_completed(&mut self, now: SimTime, host: usize, ticket: u64) {
         let disk = &mut self.hosts[host].disk;
+        let had_aborted = disk.has_aborted_journal();
         let (damaged, failed) = (disk.sync_done(ticket), disk.has_failed(ticket));
+        let aborts = disk.has_aborted_journal() && !had_aborted;
         let was_blocking = disk.unblock(ticket);
         self.emit(now, host, DeviceEvent::Synced { ticket, failed });
+        if aborts {
+            let place = "journal-aborted".to_string();
+            self.observe(now, host, Observation::Reached { place });
+        }
         if damaged {
             self.observe(
                 now,

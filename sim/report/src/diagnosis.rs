@@ -122,6 +122,8 @@ impl Sweep {
                 lines.extend(lost.map(|text| CauseLine::new("lost", text)));
             }
         }
+        let abort = violation.and_then(Violation::aborted_journal);
+        lines.extend(abort.map(|text| CauseLine::new("disk", text)));
         let correlation = self.correlation(bug).filter(|_| !bug.is_tested());
         lines.extend(correlation.map(|it| CauseLine::new("note", it.to_string())));
         if let Some(others) = &bug.untested {

@@ -12,6 +12,7 @@ use crate::{
     impact::impacts,
     lost_operations::{LostOperations, NOT_TESTED, action, fate},
     narrative::{LineKind, StoryLine, narrative, seconds},
+    node_log::ABORT_TEXT,
     plain::{flat, one_line},
     stalls::name_functions,
     suspects::{Suspect, involved_nodes, suspects},
@@ -102,6 +103,13 @@ impl Violation {
         };
         (!cause.has_shortest_schedule && !stalls.text.starts_with(&needed.text))
             .then(|| CauseLine::new("unsure", text()))
+    }
+
+    /// Describes the latest aborted journal in the story, which loses data without a planned power loss.
+    pub(crate) fn aborted_journal(&self) -> Option<String> {
+        let line = self.story.iter().rfind(|it| it.text == ABORT_TEXT)?;
+        let at = SimTime(line.at_ns);
+        Some(format!("At {at}, {} {ABORT_TEXT}.", line.actor))
     }
 
     /// Returns the tested cause, or else the faults that precede the violation.
@@ -303,6 +311,7 @@ impl FailureSummary {
                 "Faults before the violation ({NOT_TESTED}):\n{lines}"
             ));
         }
+        sections.extend(main.aborted_journal().map(|text| text + "\n"));
         let lost = self.lost_operations().filter(|it| !it.tested);
         sections.extend(lost.map(LostOperations::to_text));
         (!sections.is_empty()).then(|| sections.join("\n"))

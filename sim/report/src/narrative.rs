@@ -3,7 +3,7 @@
 
 use crate::{
     impact::{Impact, ImpactKind},
-    node_log::{describe, host_of},
+    node_log::{JOURNAL_ABORTED, describe, host_of},
     plain::one_line,
     suspects::Suspect,
     values::response,
@@ -137,6 +137,7 @@ fn node_reason(observation: &Observation, is_involved: bool) -> Option<Reason> {
         O::Group { saw: inner, .. } => node_reason(inner, is_involved),
         O::Refused { .. } | O::Panicked { .. } => Some(Reason::Damage),
         O::State { .. } if is_failure(observation) => Some(Reason::Damage),
+        O::Reached { place } if place == JOURNAL_ABORTED => Some(Reason::Fault),
         // Most lost files are harmless, so only a tested cause adds one.
         O::Lost { .. } => None,
         O::Role {

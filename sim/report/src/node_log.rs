@@ -8,6 +8,13 @@ use squall_history::{
 };
 use squall_wire::TraceEvent;
 
+/// The place that a node reaches when a failed sync aborts the journal of its file system.
+pub(crate) const JOURNAL_ABORTED: &str = "journal-aborted";
+
+/// The description of [`JOURNAL_ABORTED`].
+pub(crate) const ABORT_TEXT: &str =
+    "has an aborted journal: its disk is read-only, and its next start acts as a power loss";
+
 /// Returns a node's log: its observations, the fault effects that hit it and its lines from
 /// `output`, one per line, each with its virtual time.
 pub(crate) fn node_log(history: &[Entry], output: &[TraceEvent], node: NodeId) -> String {
@@ -207,6 +214,7 @@ pub(crate) fn describe(observation: &Observation) -> String {
             Some(index) => format!("uses the membership at index {index}"),
             None => "uses no membership".to_string(),
         },
+        Observation::Reached { place } if place == JOURNAL_ABORTED => ABORT_TEXT.to_string(),
         Observation::Reached { place } => match parse_trigger(observation) {
             Some((fault, call)) => format!("triggers {fault} {call}"),
             None => format!("reaches {place}"),

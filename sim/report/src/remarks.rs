@@ -15,7 +15,7 @@ use std::collections::BTreeMap;
 const DEADLINE_ADVICE: &str = "state `liveness.within` to make that a violation";
 
 /// The events that mark an omitted check, each with that check and the reason.
-const SKIPS: [(&str, &str, &str); 8] = [
+const SKIPS: [(&str, &str, &str); 9] = [
     (
         "faults-not-held",
         "progress between faults",
@@ -25,6 +25,11 @@ const SKIPS: [(&str, &str, &str); 8] = [
         "error-level-skipped",
         "the level of errors",
         "a member was down or damaged",
+    ),
+    (
+        "disk-recovery-untested",
+        "recovery from a disk error",
+        "a read-only file system needed a restart; `disk: { journaled_names: false }` keeps it writable",
     ),
     (
         "loss-skipped-for-members",

@@ -71,6 +71,11 @@ impl Damage {
         }
     }
 
+    /// Returns whether a fault that makes the node's disk return errors is active.
+    pub(crate) fn has_error_fault(&self, node: NodeId) -> bool {
+        self.failing().get(&node).is_some_and(|count| *count > 0)
+    }
+
     /// Records the end of all faults that make disks return errors, and returns every node that has
     /// ever had such a fault.
     pub(crate) fn clear_error_faults(&self) -> Vec<NodeId> {

@@ -13,7 +13,7 @@ use crate::{
     connect::{connector, initial_contacts},
     context::RunContext,
     damage::Damage,
-    disk_error_restarts::try_restart,
+    disk_error_restarts::{limit_remounts, try_restart},
     driver::Driver,
     error_level::test_error_level,
     faults::Faults,
@@ -106,6 +106,7 @@ impl Director {
             let event = squall_judge::NO_WORKLOAD;
             self.context.record(EntryKind::Event { event, node: None });
         }
+        limit_remounts(&self.interpreter);
         let membership = &self.interpreter.membership;
         membership
             .founders()

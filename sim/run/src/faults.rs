@@ -11,6 +11,7 @@ use crate::{
     agenda::{Action, Agenda},
     call_triggers::{CallTriggers, HeldCall},
     command_clients::STOP_FAULTS,
+    disk_error_restarts::restart_read_only_nodes,
     freezer::END_FAULTS,
     grace_periods::GracePeriods,
     interpreter::Interpreter,
@@ -335,6 +336,7 @@ impl<'r> Faults<'r> {
         for (fault, effect) in self.lasting.take() {
             self.interpreter.perform(&fault, effect);
         }
+        restart_read_only_nodes(self.interpreter);
         let (machine, heal) = (&self.interpreter.context.machine, FaultRef::heal());
         for node in self.interpreter.membership.members() {
             // A node that is still shutting down would stay down.
@@ -427,6 +429,9 @@ impl<'r> Faults<'r> {
             if self.interpreter.clients.commands.is_some() {
                 self.lasting.record(fault, &effect, result);
             }
+        }
+        if matches!(effect, Effect::RestoreDisk { .. } | Effect::Disarm { .. }) {
+            restart_read_only_nodes(self.interpreter);
         }
         if let (Some(_), Effect::Boot { node }) = (rolling, effect) {
             self.await_ready(firing, node);

@@ -219,6 +219,7 @@ pub(crate) struct DiskState {
     /// The blocks of files that have been read or written since reads began to fail.
     cached: BTreeSet<(u64, usize)>,
     read_only: Option<read_only::ReadOnly>,
+    pub(crate) remount_limits: read_only::RemountLimits,
     /// True if an allocation has failed since the host's last boot.
     pub(crate) ran_out_of_space: bool,
     /// True if the disk has been replaced with an empty one.
@@ -283,6 +284,7 @@ impl DiskState {
             next_write_error: None,
             cached: BTreeSet::new(),
             read_only: None,
+            remount_limits: read_only::RemountLimits::NONE,
             ran_out_of_space: false,
             wiped: false,
             inodes: BTreeMap::new(),

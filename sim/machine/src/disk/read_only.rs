@@ -15,14 +15,47 @@ pub(super) struct ReadOnly {
     strands_changes: bool,
 }
 
+/// The faults that a system is meant to survive, among those that a remount amounts to.
+#[derive(Clone, Copy)]
+pub(crate) struct RemountLimits {
+    /// If false, the disk never becomes read-only.
+    pub(crate) may_restart: bool,
+    /// If false, the journal never aborts.
+    pub(crate) may_lose_changes: bool,
+}
+
+impl RemountLimits {
+    pub(super) const NONE: RemountLimits = RemountLimits {
+        may_restart: true,
+        may_lose_changes: true,
+    };
+}
+
 impl DiskState {
-    /// Returns whether the disk rejects changes until its host starts another process.
+    /// Returns whether the disk rejects changes until its host starts another process, or will do so
+    /// once the syncs in flight have completed.
     pub(crate) fn is_read_only(&self) -> bool {
-        self.read_only.is_some()
+        let aborts = |ticket: &u64| self.abort_cause(*ticket).is_some();
+        self.read_only.is_some() || self.syncs.keys().any(aborts)
+    }
+
+    fn may_become_read_only(&self) -> bool {
+        self.guarantees.is_ext4() && self.remount_limits.may_restart
+    }
+
+    /// Returns the failure of the pending sync `ticket`, if it aborts the journal.
+    fn abort_cause(&self, ticket: u64) -> Option<&Injected> {
+        let sync = self.syncs.get(&ticket).filter(|it| !it.done)?;
+        let cause = sync.failure.as_ref()?;
+        let may_abort = self.may_become_read_only()
+            && self.remount_limits.may_lose_changes
+            && ticket >= self.first_ticket_of_process;
+        let is_certain = matches!(sync.target, SyncTarget::Dir { .. }) || cause.1 == Errno::Erofs;
+        (may_abort && (is_certain || self.aftermath(ticket).aborts_journal)).then_some(cause)
     }
 
     /// Returns whether the next mount loses the changes that are not durable, like a power loss.
-    pub(super) fn has_aborted_journal(&self) -> bool {
+    pub(crate) fn has_aborted_journal(&self) -> bool {
         self.read_only.as_ref().is_some_and(|it| it.strands_changes)
     }
 
@@ -46,7 +79,7 @@ impl DiskState {
 
     /// Makes the disk read-only if a write has failed with `EROFS`.
     pub(super) fn note_failed_write(&mut self, error: &Injected) {
-        if error.1 == Errno::Erofs && self.guarantees.is_ext4() {
+        if error.1 == Errno::Erofs && self.may_become_read_only() {
             self.read_only.get_or_insert_with(|| ReadOnly {
                 cause: error.clone(),
                 strands_changes: false,
@@ -65,19 +98,11 @@ impl DiskState {
             if !self.blocking.iter().any(|it| it.ticket == ticket) {
                 sync.failure.get_or_insert_with(|| read_only.cause.clone());
             }
-        } else if let Some(failure) = &sync.failure
-            && ticket >= self.first_ticket_of_process
-        {
-            let (cause, is_of_dir) = (
-                failure.clone(),
-                matches!(sync.target, SyncTarget::Dir { .. }),
-            );
-            if is_of_dir || cause.1 == Errno::Erofs || self.aftermath(ticket).aborts_journal {
-                self.read_only = Some(ReadOnly {
-                    cause,
-                    strands_changes: true,
-                });
-            }
+        } else if let Some(cause) = self.abort_cause(ticket).cloned() {
+            self.read_only = Some(ReadOnly {
+                cause,
+                strands_changes: true,
+            });
         }
     }
 }
