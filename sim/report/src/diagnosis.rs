@@ -122,7 +122,7 @@ impl Sweep {
                 lines.extend(lost.map(|text| CauseLine::new("lost", text)));
             }
         }
-        let abort = violation.and_then(Violation::aborted_journal);
+        let abort = violation.and_then(|it| it.aborted_journal.clone());
         lines.extend(abort.map(|text| CauseLine::new("disk", text)));
         let correlation = self.correlation(bug).filter(|_| !bug.is_tested());
         lines.extend(correlation.map(|it| CauseLine::new("note", it.to_string())));

@@ -12,7 +12,7 @@ use crate::{
     impact::impacts,
     lost_operations::{LostOperations, NOT_TESTED, action, fate},
     narrative::{LineKind, StoryLine, narrative, seconds},
-    node_log::ABORT_TEXT,
+    node_log::describe_latest_abort,
     plain::{flat, one_line},
     stalls::name_functions,
     suspects::{Suspect, involved_nodes, suspects},
@@ -65,6 +65,9 @@ pub(crate) struct Violation {
     pub(crate) lost_file_operations: Option<LostOperations>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     tested_cause: Option<TestedCause>,
+    /// A sentence on the latest journal that was aborted before the violation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) aborted_journal: Option<String>,
 }
 
 impl Violation {
@@ -103,13 +106,6 @@ impl Violation {
         };
         (!cause.has_shortest_schedule && !stalls.text.starts_with(&needed.text))
             .then(|| CauseLine::new("unsure", text()))
-    }
-
-    /// Describes the latest aborted journal in the story, which loses data without a planned power loss.
-    pub(crate) fn aborted_journal(&self) -> Option<String> {
-        let line = self.story.iter().rfind(|it| it.text == ABORT_TEXT)?;
-        let at = SimTime(line.at_ns);
-        Some(format!("At {at}, {} {ABORT_TEXT}.", line.actor))
     }
 
     /// Returns the tested cause, or else the faults that precede the violation.
@@ -251,6 +247,7 @@ impl FailureSummary {
                 faults,
                 lost_file_operations: None,
                 tested_cause: None,
+                aborted_journal: describe_latest_abort(history, witness.at),
             });
         }
         let main = fingerprint(&report.verdicts).unwrap_or_default();
@@ -311,7 +308,7 @@ impl FailureSummary {
                 "Faults before the violation ({NOT_TESTED}):\n{lines}"
             ));
         }
-        sections.extend(main.aborted_journal().map(|text| text + "\n"));
+        sections.extend(main.aborted_journal.iter().map(|text| format!("{text}\n")));
         let lost = self.lost_operations().filter(|it| !it.tested);
         sections.extend(lost.map(LostOperations::to_text));
         (!sections.is_empty()).then(|| sections.join("\n"))

@@ -3,7 +3,7 @@
 use crate::plain::{log_line, printable};
 use squall_collections::internal::DynSort;
 use squall_history::{
-    BootData, DiskHealth, Entry, EntryKind, FileLoss, NodeId, Observation, Party, Role,
+    BootData, DiskHealth, Entry, EntryKind, FileLoss, NodeId, Observation, Party, Role, SimTime,
     calls::parse_trigger, internal::Notice,
 };
 use squall_wire::TraceEvent;
@@ -12,8 +12,21 @@ use squall_wire::TraceEvent;
 pub(crate) const JOURNAL_ABORTED: &str = "journal-aborted";
 
 /// The description of [`JOURNAL_ABORTED`].
-pub(crate) const ABORT_TEXT: &str =
+const ABORT_TEXT: &str =
     "has an aborted journal: its disk is read-only, and its next start acts as a power loss";
+
+/// Describes the latest abort of a journal up to the time `end`, if there was one.
+pub(crate) fn describe_latest_abort(history: &[Entry], end: SimTime) -> Option<String> {
+    history.iter().rev().find_map(|entry| match &entry.what {
+        EntryKind::Node {
+            node,
+            saw: Observation::Reached { place },
+        } if place == JOURNAL_ABORTED && entry.t <= end => {
+            Some(format!("At {}, {node} {ABORT_TEXT}.", entry.t))
+        }
+        _ => None,
+    })
+}
 
 /// Returns a node's log: its observations, the fault effects that hit it and its lines from
 /// `output`, one per line, each with its virtual time.
