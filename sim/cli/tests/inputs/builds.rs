@@ -1,6 +1,7 @@
 //! A test binary that `squall test` has built runs only while its sources are unchanged.
 
 use super::{Edit, Project, edit};
+use crate::support::binary;
 
 /// Runs a test that fails, and returns the arguments with which other commands find its failure.
 fn fail(project: &Project, test: &str) -> String {
@@ -140,6 +141,38 @@ fn a_cargo_test_is_stale_after_an_edit_to_anything_that_it_was_built_from() {
          cargo test --offline --tests --no-run; sed -i s/2/1/ inner/src/lib.rs",
     );
     project.expect(&format!("verify {failure}"), 2, "target/debug/deps/app-");
+}
+
+const CARGO_TEST: &str = "test --count 2 --jobs 1 --cause-share 0% -- cargo test --offline";
+
+#[test]
+#[ignore = "builds with Cargo; CI runs it"]
+fn a_binary_that_cargo_built_from_a_reverted_edit_is_rejected() {
+    let project = rust_project();
+    project.expect(CARGO_TEST, 1, "FAIL");
+    project.shell(
+        "unset RUSTFLAGS CARGO_TARGET_DIR; sed -i.bak s/2/1/ src/lib.rs
+         cargo test --offline --tests --no-run; sleep 0.02; mv src/lib.rs.bak src/lib.rs",
+    );
+    project.expect(CARGO_TEST, 2, "touch src/lib.rs");
+    project.shell("touch src/lib.rs");
+    project.expect(CARGO_TEST, 1, "FAIL");
+}
+
+#[test]
+#[ignore = "builds with Cargo; CI runs it"]
+fn the_outputs_of_squall_are_not_sources_of_a_build_script() {
+    let project = rust_project();
+    project.shell(&format!(
+        "unset RUSTFLAGS CARGO_TARGET_DIR; echo 'fn main() {{}}' >build.rs; : >nights.jsonl
+         '{}' {CARGO_TEST} >test.log 2>errors.log || [ $? = 1 ] || {{ cat errors.log; false; }}
+         echo >>nights.jsonl",
+        binary().display()
+    ));
+    let report = std::fs::read_to_string(project.at("test.log")).unwrap();
+    let (_, rest) = report.split_once("squall replay ").unwrap();
+    let replay = format!("replay {}", rest.lines().next().unwrap());
+    project.expect(&replay, 1, "INVALID");
 }
 
 /// Stands for `cargo nextest list`.

@@ -8,6 +8,7 @@ use std::{
     collections::BTreeMap,
     fs::{self, File},
     io,
+    os::unix::fs::MetadataExt,
     path::{Component, Path, PathBuf},
 };
 
@@ -72,6 +73,13 @@ impl BuildInputs {
         }
     }
 
+    /// Returns whether `path` is the file behind this process's standard output or error.
+    pub fn is_own_log(path: &Path) -> bool {
+        let identity = |path: &Path| path.metadata().ok().map(|it| (it.dev(), it.ino()));
+        let streams = ["/proc/self/fd/1", "/proc/self/fd/2"].map(|it| identity(Path::new(it)));
+        identity(path).is_some_and(|it| streams.contains(&Some(it)))
+    }
+
     /// Returns each file that has changed, appeared or disappeared. `dir` must be canonical.
     pub fn changed(&self, dir: &Path) -> Vec<PathBuf> {
         let mut changed = Vec::new();
@@ -80,12 +88,14 @@ impl BuildInputs {
             let new = BuildInputs::state_of(&path);
             match pattern(&path) {
                 _ if new == *old => {}
+                None if BuildInputs::is_own_log(&path) => {}
                 None => changed.push(path),
                 Some((dir, _)) => {
                     let is_in = |names: &str, name: &str| names.split('/').any(|it| it == name);
                     let names = old.split_terminator('/').chain(new.split_terminator('/'));
                     let names = names.filter(|it| is_in(old, it) != is_in(&new, it));
-                    changed.extend(names.map(|name| dir.join(name)));
+                    let paths = names.map(|name| dir.join(name));
+                    changed.extend(paths.filter(|it| !BuildInputs::is_own_log(it)));
                 }
             }
         }

@@ -71,12 +71,19 @@ impl TestFiles {
         };
         let earlier = BuildInputs::read(&base).ok().flatten();
         let (earlier, built) = (earlier.map(|it| it.files), modified(&binary));
+        let (binary_key, binary_state) = match program.sources.is_empty() {
+            true => Default::default(),
+            false => (key_of(&binary)?, BuildInputs::state_of(&binary)),
+        };
+        // The record does not describe another binary, even if the sources are the recorded ones.
+        let is_rebuilt =
+            (earlier.as_ref()).is_some_and(|it| it.get(&binary_key) != Some(&binary_state));
         let mut files = BTreeMap::new();
         for source in &program.sources {
             let (key, state) = (key_of(source)?, BuildInputs::state_of(source));
             let before = earlier.as_ref().and_then(|it| it.get(&key));
             let is_overlooked = program.dated_sources.contains(source)
-                && before.is_some_and(|it| *it != state)
+                && (is_rebuilt || before.is_some_and(|it| *it != state))
                 && (modified(source) <= built && built < changed(source));
             if is_overlooked {
                 let name = squall_report::CommandLine::quote(from_current_dir(source));
@@ -90,7 +97,7 @@ impl TestFiles {
             files.insert(key, state);
         }
         if !files.is_empty() {
-            files.insert(key_of(&binary)?, BuildInputs::state_of(&binary));
+            files.insert(binary_key, binary_state);
         }
         let json = serde_json::to_string_pretty(&BuildInputs::new(files));
         let path = self.dir.join(BuildInputs::FILE);

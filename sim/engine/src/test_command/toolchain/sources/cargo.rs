@@ -4,6 +4,8 @@
 //! the sources of all local crates that were built with its profile.
 
 use super::files_below;
+use crate::known::DEFAULT_HISTORY;
+use squall_run::internal::BuildInputs;
 use std::{
     collections::{BTreeMap, BTreeSet},
     env, fs,
@@ -102,10 +104,10 @@ impl Build {
         for package in packages_of(&all, dir) {
             match package_name(&package).and_then(|it| self.scripts.get(&it)) {
                 None => {}
-                Some(None) => all.extend(files_below(&package).filter(|it| !is_junit(it))),
+                Some(None) => all.extend(files_below(&package).filter(|it| !is_output(it))),
                 Some(Some(paths)) => {
                     for path in paths.iter().map(|it| package.join(it)) {
-                        all.extend(files_below(&path));
+                        all.extend(files_below(&path).filter(|it| *it == path || !is_output(it)));
                         all.extend(path.is_dir().then(|| path.join("*")));
                     }
                 }
@@ -142,7 +144,16 @@ fn package_name(dir: &Path) -> Option<String> {
     Some(value.split(['"', '\'']).nth(1)?.to_string())
 }
 
-/// Returns whether `path` is a report, which `squall test` itself may write after the build.
+/// Returns whether Squall itself may write to `path` after the build.
+fn is_output(path: &Path) -> bool {
+    BuildInputs::is_own_log(path)
+        || path.ends_with(DEFAULT_HISTORY)
+        || path
+            .parent()
+            .is_some_and(|it| it.ends_with("scenarios/regressions"))
+        || is_junit(path)
+}
+
 fn is_junit(path: &Path) -> bool {
     path.extension().is_some_and(|it| it == "xml")
         && fs::read_to_string(path).is_ok_and(|it| it.contains("<testsuites"))
