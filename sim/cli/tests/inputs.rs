@@ -1,6 +1,7 @@
 //! No command uses a result of other inputs than the present ones without reporting that.
 
 mod builds;
+mod listings;
 mod random_edits;
 
 use crate::support::{binary, command, files_below, root, test_image::TestImage, text};
@@ -112,6 +113,13 @@ const fn edit(name: &'static str, spoil: &'static str, repair: &'static str) -> 
     }
 }
 
+impl Edit {
+    /// Returns whether the edit changes only a name that runs list, which gives a warning.
+    fn is_only_listed(&self) -> bool {
+        self.name == LISTED.name
+    }
+}
+
 const MOUNTED: Edit = edit("settings", "put settings evil", "put settings good");
 const ABSENT: Edit = edit("override", ": >override", "rm override");
 const LISTED: Edit = edit("`second`", ": >parts/second", "rm parts/second");
@@ -179,7 +187,8 @@ fn a_sweep_resumes_only_with_the_files_that_its_runs_observed() {
     project.expect("sweep --resume", 0, "PASS");
     for edit in [MOUNTED, ABSENT, LISTED] {
         project.shell(edit.spoil);
-        project.expect("sweep --resume", 2, edit.name);
+        let code = if edit.is_only_listed() { 0 } else { 2 };
+        project.expect("sweep --resume", code, edit.name);
         project.shell(edit.repair);
     }
     project.expect("sweep --resume", 0, "PASS");

@@ -16,10 +16,20 @@ fn spoil(project: &Project, edit: Option<&Edit>) {
     project.shell(edit.map_or(UNREAD, |it| it.spoil));
 }
 
+/// Returns the exit code and the text of a command that combines results, and exits with `verdict`
+/// if it only warns.
+fn outcome(edit: Option<&Edit>, verdict: i32) -> (i32, &'static str) {
+    match edit {
+        None => (0, "PASS"),
+        Some(edit) if edit.is_only_listed() => (verdict, edit.name),
+        Some(edit) => (2, edit.name),
+    }
+}
+
 fn resume(project: &Project, edit: Option<&Edit>) {
     project.expect(SWEEP, 0, "PASS");
     spoil(project, edit);
-    let (code, part) = edit.map_or((0, "PASS"), |it| (2, it.name));
+    let (code, part) = outcome(edit, 0);
     project.expect("sweep --resume", code, part);
 }
 
@@ -28,7 +38,7 @@ fn merge(project: &Project, edit: Option<&Edit>) {
     spoil(project, edit);
     let second = format!("{SWEEP} --shard 2/2 --reports shards/2");
     project.expect(&second, i32::from(edit.is_some()), "");
-    let (code, part) = edit.map_or((0, "PASS"), |it| (2, it.name));
+    let (code, part) = outcome(edit, 1);
     project.expect("merge shards", code, part);
 }
 

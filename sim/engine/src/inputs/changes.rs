@@ -7,6 +7,7 @@ use squall_machine::internal::inputs::{ABSENT, Aspect};
 use std::{
     collections::{BTreeMap, BTreeSet},
     fmt,
+    path::Path,
 };
 
 /// The most differences that are listed.
@@ -14,6 +15,9 @@ const LINES_MAX: usize = 20;
 
 /// The path at which a test sees its project.
 const PROJECT_DIR: &str = "/opt/project";
+
+/// The separator between the states of an input that was only listed, if runs have seen several.
+const VERSIONS: &str = "//";
 
 /// The inputs that a comparison covers.
 #[derive(Clone, Copy)]
@@ -59,7 +63,8 @@ impl Changes {
     pub(crate) fn between(old: &Record, new: &Record, scope: Scope) -> Changes {
         let mut changes = Changes::default();
         for (key, before) in old.states.iter().filter(|it| scope.has(it.0)) {
-            let differs = |now: &&String| *now != before || before == UNSETTLED;
+            let has_versions = has_versions(key, before);
+            let differs = |now: &&String| *now != before || before == UNSETTLED || has_versions;
             if let Some(now) = new.states.get(key).filter(differs) {
                 changes.observed.push([key, before, now].map(String::clone));
                 let path = Aspect::of(key).1;
@@ -93,6 +98,41 @@ impl Changes {
         self
     }
 
+    /// Removes and returns the directories that differ only in names which no run of `records` has
+    /// [used](is_used), and the sizes of such files. Most are logs and reports, so they get a warning instead of an error.
+    pub(crate) fn take_listings(&mut self, records: &[&Record]) -> Changes {
+        let is_only_listed = |[key, old, new]: &[String; 3]| match Aspect::of(key) {
+            _ if [old, new].iter().any(|it| *it == UNSETTLED) => false,
+            (Aspect::Names, dir) if old != ABSENT && new != ABSENT => {
+                let path = |name: &str| format!("{}/{name}", dir.trim_end_matches('/'));
+                (varying_names(old, new).iter()).all(|name| !is_used(&path(name), records))
+            }
+            (Aspect::Entry, path) => {
+                let is_alike = new == ABSENT || file_kind(old) == file_kind(new);
+                is_alike && !is_used(path, records)
+            }
+            _ => false,
+        };
+        let all = std::mem::take(&mut self.observed).into_iter();
+        let (observed, others) = all.partition(is_only_listed);
+        self.observed = others;
+        Changes {
+            environment: Vec::new(),
+            observed,
+            files: self.files.clone(),
+        }
+    }
+
+    /// Stores all versions of these [listings](Changes::take_listings) in `record`, so that later
+    /// commands report them too.
+    pub(crate) fn add_versions_to(&self, record: &mut Record) {
+        for [key, old, new] in &self.observed {
+            record
+                .states
+                .insert(key.clone(), versions(old, new).join(VERSIONS));
+        }
+    }
+
     pub(crate) fn is_empty(&self) -> bool {
         self.environment.is_empty() && self.observed.is_empty()
     }
@@ -121,6 +161,7 @@ impl Changes {
                 Aspect::Names if old != ABSENT && new != ABSENT => changed_names(old, new),
                 Aspect::Names if old == ABSENT => "the directory is new".to_string(),
                 Aspect::Names => "the directory is gone".to_string(),
+                Aspect::Entry if has_versions(key, old) => versions(old, new).join(" -> "),
                 Aspect::Time => "its modification time has changed".to_string(),
                 Aspect::Contents | Aspect::Entry | Aspect::Cache | Aspect::Definition => {
                     format!("{old} -> {new}")
@@ -151,11 +192,64 @@ impl fmt::Display for Changes {
     }
 }
 
-/// Compares two listings of a directory, whose names are separated by slashes.
+/// Returns the permissions in the state of an [`Aspect::Entry`], if that is a regular file.
+fn file_kind(state: &str) -> Option<&str> {
+    let (kind, _size) = state.split_once("file of ")?;
+    Some(kind).filter(|it| !it.starts_with("link"))
+}
+
+fn has_versions(key: &str, state: &str) -> bool {
+    state.contains(VERSIONS) && (Aspect::of(key).0 == Aspect::Names || file_kind(state).is_some())
+}
+
+/// Returns the distinct versions in two states, oldest first.
+fn versions<'a>(old: &'a str, new: &'a str) -> Vec<&'a str> {
+    let mut seen = BTreeSet::new();
+    let all = old.split(VERSIONS).chain(new.split(VERSIONS));
+    all.filter(|it| seen.insert(*it)).collect()
+}
+
+/// Returns whether a run has opened or looked up `path`, or anything below it.
+///
+/// Test runners such as pytest look up each file that they list. In a test's project, a lookup that
+/// found a listed regular file therefore does not count.
+fn is_used(path: &str, records: &[&Record]) -> bool {
+    let listing = Aspect::Names.key(path.rsplit_once('/').map_or("", |it| it.0));
+    records.iter().any(|record| {
+        let is_scanned =
+            Path::new(path).starts_with(PROJECT_DIR) && record.states.contains_key(&listing);
+        record.states.iter().any(|(key, state)| {
+            let (aspect, observed) = Aspect::of(key);
+            let is_part_of_scan = is_scanned
+                && observed == path
+                && (aspect == Aspect::Time
+                    || (aspect == Aspect::Entry && file_kind(state).is_some()));
+            Path::new(observed).starts_with(path) && !is_part_of_scan
+        })
+    })
+}
+
+/// Returns the names in a listing, which has a part for each program that sees another directory.
+fn names_in(listing: &str) -> BTreeSet<&str> {
+    let parts = listing.split(" | ");
+    parts.flat_map(|it| it.split_terminator('/')).collect()
+}
+
+/// Returns the names that are in some versions of two listings, but not in all.
+fn varying_names<'a>(old: &'a str, new: &'a str) -> BTreeSet<&'a str> {
+    let versions = Vec::from_iter(versions(old, new).into_iter().map(names_in));
+    let all = versions.iter().flatten().copied();
+    all.filter(|name| !versions.iter().all(|it| it.contains(name)))
+        .collect()
+}
+
+/// Describes the differences between two listings of a directory.
 fn changed_names(old: &str, new: &str) -> String {
-    let [old, new] = [old, new].map(|names| BTreeSet::from_iter(names.split_terminator('/')));
-    let added = new.difference(&old).map(|name| format!("`{name}` is new"));
-    let removed = old.difference(&new).map(|name| format!("`{name}` is gone"));
+    let latest = names_in(new.rsplit(VERSIONS).next().unwrap_or(new));
+    let (added, removed): (Vec<_>, Vec<_>) =
+        (varying_names(old, new).into_iter()).partition(|it| latest.contains(it));
+    let added = added.iter().map(|name| format!("`{name}` is new"));
+    let removed = removed.iter().map(|name| format!("`{name}` is gone"));
     Vec::from_iter(added.chain(removed)).join(", ")
 }
 

@@ -44,7 +44,8 @@ impl InputLog {
         }
     }
 
-    /// Reads the inputs of all processes in `dir`. Those on which they differ count as unsettled.
+    /// Reads the inputs of all processes in `dir`. Those on which they differ count as unsettled,
+    /// apart from names that were only listed.
     pub(crate) fn read(dir: &Path) -> Result<Record, Error> {
         let is_log = |path: &PathBuf| {
             let name = path.file_name().unwrap_or_default().to_string_lossy();
@@ -62,8 +63,9 @@ impl InputLog {
             if stored.format > FORMAT {
                 return Err(Error::NewerFormat { path });
             }
-            let changes = Changes::between(&all, &stored.record, Scope::Checkout);
+            let mut changes = Changes::between(&all, &stored.record, Scope::Checkout);
             all.include(&stored.record);
+            changes.take_listings(&[&all]).add_versions_to(&mut all);
             unsettle(&mut all, &changes);
         }
         Ok(all)
@@ -91,19 +93,22 @@ impl InputLog {
     }
 
     /// Returns the inputs that have changed while the runs were in progress, and marks them.
-    pub(crate) fn close(&self, systems: &Systems) -> Result<Changes, Error> {
+    /// The second value has the [listings](Changes::take_listings).
+    pub(crate) fn close(&self, systems: &Systems) -> Result<(Changes, Changes), Error> {
         let mut record = self.lock();
         if record.is_empty() {
-            return Ok(Changes::default());
+            return Ok(Default::default());
         }
         // An edit that was undone has still affected some runs.
         let host = Host::of_all(systems.all()).since(self.started, Scope::Contents);
-        let changes = host.changes(&record, Scope::Notable);
-        if !changes.is_empty() {
+        let mut changes = host.changes(&record, Scope::Checkout);
+        let listings = changes.take_listings(&[&*record]);
+        if !changes.is_empty() || !listings.is_empty() {
+            listings.add_versions_to(&mut record);
             unsettle(&mut record, &changes);
             self.save(&record)?;
         }
-        Ok(changes)
+        Ok((changes, listings))
     }
 
     fn save(&self, record: &Record) -> Result<(), Error> {

@@ -6,6 +6,8 @@ use crate::{
     bundle::unzip,
     inputs::{Changes, InputLog, Record, Scope},
     sweep::{
+        SweepEvent,
+        event::OnEvent,
         legacy,
         manifest::{MANIFEST_FILE, Manifest, MergedShard},
         records::record_files,
@@ -77,34 +79,56 @@ pub(super) fn load_all(
                 difference,
             }));
         }
-        require_same_inputs(first, other)?;
+        require_same_inputs(first, other, &records_of(&inputs))?;
     }
     Ok((inputs, extracted))
 }
 
-/// Returns what the runs of all `sweeps` observed of the host. Fails if they disagree on a file.
-pub(super) fn observed_by_all(sweeps: &[InputSweep]) -> Result<Record, Error> {
-    let mut all = Record::default();
+/// Returns what the runs of all `sweeps` observed of the host. Fails if they disagree on a file,
+/// and warns if they disagree on names that they only listed.
+pub(super) fn observed_by_all(
+    sweeps: &[InputSweep],
+    on_event: OnEvent<'_>,
+) -> Result<Record, Error> {
+    let (mut all, records) = (Record::default(), records_of(sweeps));
     for (index, sweep) in sweeps.iter().enumerate() {
-        let unsettled = Changes::between(&sweep.observed, &sweep.observed, Scope::Checkout);
+        let mut unsettled = Changes::between(&sweep.observed, &sweep.observed, Scope::Checkout);
+        unsettled.take_listings(&[&sweep.observed]);
         if !unsettled.is_empty() {
             let reason =
                 format!("this sweep mixes several versions of files. Repeat it:{unsettled}");
             return Err(Error::invalid_file(&sweep.dir, reason));
         }
-        if !Changes::between(&all, &sweep.observed, Scope::Checkout).is_empty() {
+        let mut changes = Changes::between(&all, &sweep.observed, Scope::Checkout);
+        let listings = changes.take_listings(&records);
+        if !changes.is_empty() {
             let mut earlier = sweeps[..index].iter();
-            earlier.try_for_each(|it| require_same_inputs(it, sweep))?;
+            earlier.try_for_each(|it| require_same_inputs(it, sweep, &records))?;
         }
         all.include(&sweep.observed);
+        listings.add_versions_to(&mut all);
+    }
+    let listings = Changes::between(&all, &all, Scope::Checkout);
+    if !listings.is_empty() {
+        on_event(SweepEvent::ListingsChanged(&listings.to_string()));
     }
     Ok(all)
 }
 
-fn require_same_inputs(first: &InputSweep, second: &InputSweep) -> Result<(), Error> {
-    let changes = Changes::between(&first.observed, &second.observed, Scope::Checkout)
+fn records_of(sweeps: &[InputSweep]) -> Vec<&Record> {
+    sweeps.iter().map(|it| &it.observed).collect()
+}
+
+/// Compares two sweeps. A name counts if a run of any of the `records` has used it.
+fn require_same_inputs(
+    first: &InputSweep,
+    second: &InputSweep,
+    records: &[&Record],
+) -> Result<(), Error> {
+    let mut changes = Changes::between(&first.observed, &second.observed, Scope::Checkout)
         .with_environments(&first.manifest.environment, &second.manifest.environment)
         .of_software();
+    changes.take_listings(records);
     match changes.is_empty() || std::ptr::eq(first, second) {
         true => Ok(()),
         false => Err(Error::Merge(MergeError::DifferentEnvironment {

@@ -84,6 +84,10 @@ pub enum SweepEvent<'a> {
     /// versions. The text has a line for each file, preceded by a newline.
     #[doc(hidden)]
     InputsChanged(&'a str),
+    /// Directories that the runs listed differ in names that no run used. The text has a line for
+    /// each directory, preceded by a newline.
+    #[doc(hidden)]
+    ListingsChanged(&'a str),
     /// The sweep has finished executing runs, and will start no more.
     RunsEnded,
     /// Failures are about to be shrunk. The receiver should write its reports for these results

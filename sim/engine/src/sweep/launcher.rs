@@ -214,7 +214,11 @@ impl<'a> Launcher<'a> {
             .inputs
             .as_ref()
             .map(|it| it.close(self.executor.systems()));
-        if let Some(changes) = changes.transpose()?.filter(|it| !it.is_empty()) {
+        let (changes, listings) = changes.transpose()?.unwrap_or_default();
+        if !listings.is_empty() {
+            (self.on_event)(SweepEvent::ListingsChanged(&listings.to_string()));
+        }
+        if !changes.is_empty() {
             (self.on_event)(SweepEvent::InputsChanged(&changes.to_string()));
         }
         Ok(())

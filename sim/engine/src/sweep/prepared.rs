@@ -25,7 +25,7 @@ use crate::{
     clock::unix_ms,
     executor::{Executor, spawn},
     feedback,
-    inputs::{Host, InputLog, Scope},
+    inputs::{Changes, Host, InputLog, Scope},
     known::KnownSources,
     scenario,
 };
@@ -53,6 +53,8 @@ pub struct PreparedSweep {
     is_budget_spent: bool,
     /// The choice of source files, if a new sweep measures lines.
     lines: Option<String>,
+    /// The names that have changed since the earlier runs of a resumed sweep, which only listed them.
+    listings: Changes,
 }
 
 impl PreparedSweep {
@@ -123,11 +125,14 @@ impl PreparedSweep {
             }
         }
         manifest.scenarios = scenarios;
+        let mut listings = Changes::default();
         if let Some(dir) = resumed_dir.clone() {
-            let changes = Host::of_all(systems.all())
-                .changes(&InputLog::read(&dir)?, Scope::Checkout)
+            let observed = InputLog::read(&dir)?;
+            let mut changes = Host::of_all(systems.all())
+                .changes(&observed, Scope::Checkout)
                 .with_environments(&manifest.environment, &environment)
                 .of_software();
+            listings = changes.take_listings(&[&observed]);
             if !changes.is_empty() {
                 let differences = changes.to_string();
                 return Err(SweepError::DifferentEnvironment { dir, differences }.into());
@@ -152,6 +157,7 @@ impl PreparedSweep {
             resumed_dir,
             is_budget_spent,
             lines: None,
+            listings,
         })
     }
 
@@ -246,6 +252,9 @@ impl PreparedSweep {
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
     ) -> Result<SweepOutcome, Error> {
         spawn::require_workers()?;
+        if !self.listings.is_empty() {
+            on_event(SweepEvent::ListingsChanged(&self.listings.to_string()));
+        }
         let known = self.manifest.known_failures.load(vec![])?;
         let dir = match &self.resumed_dir {
             Some(dir) => dir.clone(),

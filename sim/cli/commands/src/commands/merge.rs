@@ -1,6 +1,7 @@
 //! `squall merge`: combines the results of a sweep whose seeds were split among several jobs
 //! (shards).
 
+use super::sweep::warn_about_listings;
 use crate::sweep_report::{Output, warn_damaged_summary};
 use squall_engine::{
     Error, Exit,
@@ -32,10 +33,10 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
         trust_commit: args.trust_commit,
         strict: args.output.strict,
     };
-    let on_event = |event: SweepEvent<'_>| {
-        if let SweepEvent::DamagedSummary { path, reason } = event {
-            warn_damaged_summary(path, &reason);
-        }
+    let on_event = |event: SweepEvent<'_>| match event {
+        SweepEvent::DamagedSummary { path, reason } => warn_damaged_summary(path, &reason),
+        SweepEvent::ListingsChanged(lines) => warn_about_listings(lines),
+        _ => {}
     };
     let sources = args.output.known.sources();
     let merge = || merge_with_known_failures(&args.parts, &options, &sources, &on_event);

@@ -259,6 +259,13 @@ impl<'a> EventPrinter<'a> {
     }
 }
 
+pub(super) fn warn_about_listings(lines: &str) {
+    eprintln!(
+        "warning: directories that the runs listed have changed. No run opened these names, so \
+         the results are kept. If the names matter, start a new sweep:{lines}"
+    );
+}
+
 fn print_finding_cause(record: &squall_report::Record) {
     eprintln!(
         "{} seed {}: failed; testing its cause",
@@ -274,6 +281,7 @@ pub(super) fn print_shrinking(event: SweepEvent<'_>, progress: &Progress) {
             "warning: files changed while the runs were in progress, so the results may describe \
              earlier versions. Repeat the command to test the present ones:{lines}"
         ),
+        SweepEvent::ListingsChanged(lines) => warn_about_listings(lines),
         SweepEvent::Shrinking(dir) => eprintln!("shrinking {}", dir.display()),
         SweepEvent::ShrinkProgress(state) => progress.update(|| state.to_string()),
         SweepEvent::Shrunk(report) => {

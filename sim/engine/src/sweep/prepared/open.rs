@@ -63,6 +63,7 @@ impl PreparedSweep {
             resumed_dir: None,
             is_budget_spent: false,
             lines: None,
+            listings: Default::default(),
         })
     }
 

@@ -32,7 +32,7 @@ use squall_machine::{
     internal::{adopted_id, inputs::Aspect},
 };
 use std::{
-    cell::RefCell,
+    cell::{Cell, RefCell},
     collections::{BTreeMap, BTreeSet},
     ffi::CString,
     net::Ipv4Addr,
@@ -82,6 +82,8 @@ pub(crate) struct Outside {
     hashes: RefCell<BTreeMap<String, u64>>,
     host_files: HostFiles,
     inputs: InputLog,
+    /// True while a path is resolved, as opposed to a directory being listed.
+    is_looking_up: Cell<bool>,
     /// The host's directories of which the program has a writable copy, by their paths in the layout.
     copies: Vec<String>,
     project: Option<Project>,
@@ -97,6 +99,7 @@ impl Outside {
         Outside {
             generated: generated::files(process, ip, program, mounts.describe()),
             inputs: InputLog::new(program, &layout),
+            is_looking_up: Cell::new(false),
             layout,
             mounts,
             user: [container.user.id, container.user.group],
@@ -146,6 +149,15 @@ impl Outside {
         }
     }
 
+    /// Calls `lookup`, and logs the directories and links that it finds. Those that are only listed
+    /// are no inputs.
+    pub(super) fn looking_up<T>(&self, lookup: impl FnOnce() -> T) -> T {
+        let before = self.is_looking_up.replace(true);
+        let result = lookup();
+        self.is_looking_up.set(before);
+        result
+    }
+
     fn log(&self, aspect: Aspect, path: &str) {
         self.inputs.note(&self.layout, aspect, path);
     }
@@ -178,7 +190,8 @@ impl Outside {
         }
         let is_generated = |path: &str| self.generated.contains_key(path);
         let found = self.host_files.find(&self.layout, path, &is_generated);
-        if !matches!(&found, Ok(HostEntry::Real(_, it)) if it.is_file()) {
+        let is_file = matches!(&found, Ok(HostEntry::Real(_, it)) if it.is_file());
+        if found.is_err() || (self.is_looking_up.get() && !is_file) {
             self.log(Aspect::Entry, path);
         }
         match found {

@@ -80,7 +80,7 @@ pub(crate) trait Files {
 
 impl Files for &FileSystem {
     fn step(&mut self, path: &str) -> Result<Step, Errno> {
-        let status = self.visit(path)?;
+        let status = self.outside.looking_up(|| self.visit(path))?;
         let target = (status.kind() == libc::S_IFLNK).then(|| self.link_target(path));
         Ok(target.flatten().map_or(Step::Entry(status), Step::Link))
     }

@@ -234,8 +234,10 @@ fn is_output(path: &Path, depth: usize) -> bool {
     let entries = entries.filter(|it| !it.file_name().as_encoded_bytes().starts_with(b"."));
     let children: Vec<PathBuf> = entries.map(|it| it.path()).collect();
     let is_ours = |it: &PathBuf| REPORT_NAMES.iter().any(|name| it.ends_with(name));
-    match children.iter().all(is_ours) {
-        true => path.join("runs").is_dir() || path.join("score").is_dir(),
-        false => depth > 0 && children.iter().all(|it| is_output(it, depth - 1)),
-    }
+    let has_results = path.join("runs").is_dir() || path.join("score").is_dir();
+    let is_report = |it: &PathBuf| {
+        (has_results && is_ours(it))
+            || ((depth > 0 || it.is_file()) && is_output(it, depth.saturating_sub(1)))
+    };
+    !children.is_empty() && children.iter().all(is_report)
 }
