@@ -67,7 +67,7 @@ class Failures:
 
 def calibration_cost(cache: Path) -> float:
     """Returns the CPU-seconds of the cached probe runs. A file has a checksum, and then an object whose response ends with its cost."""
-    files = cache.glob("squall/probes-1/[!.]*")
+    files = cache.glob("squall/probes-*/[!.]*")
     return sum(float(json.loads(json.loads(path.read_text().partition("\n")[2])["response"])[-1]) for path in files)
 
 
