@@ -563,6 +563,8 @@ const MAY_MATCH_MESSAGES: &[&str] = &[
     "sim/history/src/compat/prose.rs",
     "sim/init/src/existing.rs",
     "sim/supervisor/src/linux/fs/outside/inputs.rs",
+    // This reads the stored state of an input, which is part of a versioned format.
+    "sim/engine/src/inputs/changes.rs",
     // This fills in a placeholder of its own messages, and decides nothing.
     "sim/scenario/src/yaml/decode.rs",
 ];
