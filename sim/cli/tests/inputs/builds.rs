@@ -157,6 +157,14 @@ fn a_binary_that_cargo_built_from_a_reverted_edit_is_rejected() {
     project.expect(CARGO_TEST, 2, "touch src/lib.rs");
     project.shell("touch src/lib.rs");
     project.expect(CARGO_TEST, 1, "FAIL");
+
+    // Here the binary is newer than the reverted edit, and only its library is not.
+    project.shell(
+        "unset RUSTFLAGS CARGO_TARGET_DIR; sed -i.bak s/1/2/ inner/src/lib.rs
+         cargo test --offline --tests --no-run; sleep 0.02; mv inner/src/lib.rs.bak inner/src/lib.rs
+         sleep 0.02; touch src/lib.rs",
+    );
+    project.expect(CARGO_TEST, 2, "touch inner/src/lib.rs");
 }
 
 #[test]

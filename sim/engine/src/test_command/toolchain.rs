@@ -53,6 +53,8 @@ pub(super) struct Program {
     pub(super) sources: BTreeSet<PathBuf>,
     /// Those of the sources whose edits the toolchain notices only by their modification times.
     pub(super) dated_sources: BTreeSet<PathBuf>,
+    /// The times at which the toolchain last built each of the parts that it dates.
+    pub(super) build_times: BTreeSet<std::time::SystemTime>,
     /// This Go test, built with `-race`.
     pub(super) race: Option<Box<Program>>,
     /// The name of each test that has arguments of its own, and those arguments.

@@ -70,7 +70,10 @@ impl TestFiles {
             false => text_of(path),
         };
         let earlier = BuildInputs::read(&base).ok().flatten();
-        let (earlier, built) = (earlier.map(|it| it.files), modified(&binary));
+        let earlier = earlier.map(|it| it.files);
+        let recorded = modified(&base.join(BuildInputs::FILE));
+        let times = program.build_times.iter().copied().map(Some);
+        let times = Vec::from_iter(times.chain([modified(&binary)]));
         let (binary_key, binary_state) = match program.sources.is_empty() {
             true => Default::default(),
             false => (key_of(&binary)?, BuildInputs::state_of(&binary)),
@@ -82,14 +85,17 @@ impl TestFiles {
         for source in &program.sources {
             let (key, state) = (key_of(source)?, BuildInputs::state_of(source));
             let before = earlier.as_ref().and_then(|it| it.get(&key));
+            let is_edited = before.is_some_and(|it| *it != state);
+            // Cargo takes a library that was built in this period for current, however new the binary is.
+            let hidden = modified(source)..changed(source);
             let is_overlooked = program.dated_sources.contains(source)
-                && (is_rebuilt || before.is_some_and(|it| *it != state))
-                && (modified(source) <= built && built < changed(source));
+                && (times.iter().filter(|it| hidden.contains(it)))
+                    .any(|it| is_edited || (is_rebuilt && *it >= recorded));
             if is_overlooked {
                 let name = squall_report::CommandLine::quote(from_current_dir(source));
                 return Err(Error::Usage(format!(
                     "the test binary of `{}` is out of date: {name} has changed, but Cargo did not \
-                     notice, because its modification time is older than the binary. Run `touch \
+                     notice, because its modification time is older than the build. Run `touch \
                      {name}`, and repeat this command",
                     self.name
                 )));

@@ -34,6 +34,7 @@ pub(super) fn with_cargo(mut programs: Vec<Program>) -> Vec<Program> {
             .entry(dir)
             .or_insert_with_key(|it| cargo::Build::read(it));
         program.dated_sources = build.sources(&program.dir);
+        program.build_times.clone_from(&build.times);
         program.sources = cargo::manifests(&program.dated_sources, &program.dir);
         program
             .sources

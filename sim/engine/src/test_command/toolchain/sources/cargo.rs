@@ -10,6 +10,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     env, fs,
     path::{Path, PathBuf},
+    time::SystemTime,
 };
 use walkdir::WalkDir;
 
@@ -41,6 +42,8 @@ pub(super) struct Build {
     files: BTreeSet<PathBuf>,
     /// The paths that the build script of each package depends on. `None` stands for all of its files.
     scripts: BTreeMap<String, Option<BTreeSet<PathBuf>>>,
+    /// The time at which each crate was compiled, and at which each build script ran.
+    pub(super) times: BTreeSet<SystemTime>,
 }
 
 impl Build {
@@ -69,7 +72,11 @@ impl Build {
     }
 
     fn add(&mut self, path: &Path) {
-        let text = || fs::read_to_string(path).unwrap_or_default();
+        let mut text = || {
+            let time = path.metadata().and_then(|it| it.modified());
+            self.times.extend(time);
+            fs::read_to_string(path).unwrap_or_default()
+        };
         if path.extension().is_some_and(|it| it == "d") {
             // Each source has a rule without prerequisites.
             let text = text();
