@@ -127,7 +127,9 @@ impl Case {
             }
         };
         all.extend((0..seeds).map(|seed| plan(&scenario, seed).to_yaml_text()));
-        all
+        // This key only describes the system, and does not affect a run.
+        let lines = all.split_inclusive('\n');
+        lines.filter(|it| !it.starts_with("node_roles:")).collect()
     }
 }
 

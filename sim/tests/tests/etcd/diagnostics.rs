@@ -1259,6 +1259,8 @@ fn role_corpus() -> String {
             "faults: [{ at: 1s, preempt: { target: n1, for: 1s, at: [lock], functions: [a] } }]"
                 .to_string(),
         ),
+        (&fixed, "node_roles: [guard, store, store]".to_string()),
+        (&[], "node_roles: [store]".to_string()),
     ];
     let render = |(roles, extra): (&[squall_scenario::NodeRole], String)| {
         let mut binary = squall_scenario::BinarySystem::new("server", "etcd");
