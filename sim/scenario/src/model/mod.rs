@@ -26,6 +26,7 @@ mod phases;
 mod places;
 mod properties;
 mod read;
+mod recorded_role;
 mod regression;
 mod renamed;
 mod roles;

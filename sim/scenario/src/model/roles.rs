@@ -4,31 +4,17 @@ use super::{
     clients::Sticky,
     cluster::Cluster,
     dependency::{Dependency, RoleName},
+    recorded_role::RecordedRole,
     scenario::Scenario,
 };
 use crate::{
     BinarySystem, Decoder, NodeRole,
-    language::{Value, as_text},
     values::List,
     vocabulary::assign_roles,
     yaml::{Diagnostic, Kind, Node},
 };
-use serde_json::json;
 use squall_effect::budget::{Tolerance, Voters};
 use squall_history::NodeId;
-
-/// The role that a node had when a plan was made. The system file may no longer have it.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) struct RecordedRole(String);
-
-impl Value for RecordedRole {
-    as_text!("the name of a role", json!({ "type": "string" }));
-
-    fn read(decoder: &mut Decoder, node: &Node) -> Option<Self> {
-        let text = decoder.text(node, &Self::form())?;
-        Some(RecordedRole(text.to_string()))
-    }
-}
 
 /// Reports the nodes whose role is not the one that the plan records. Its faults would hit other programs.
 ///

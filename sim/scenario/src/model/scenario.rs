@@ -40,7 +40,7 @@ pub struct Scenario {
     /// The name of the system file that the scenario must run on, if any.
     pub(crate) system_file: Option<String>,
     /// The value of `node_roles` in the file.
-    pub(crate) recorded_roles: Vec<super::roles::RecordedRole>,
+    pub(crate) recorded_roles: Vec<super::recorded_role::RecordedRole>,
     /// The one test that the system file's test program runs.
     pub(crate) test: Option<super::test_name::TestName>,
     /// The system's profile. In a plan, its failover time is the one that the plan records.
