@@ -53,7 +53,7 @@ impl Scope {
 pub(crate) struct Changes {
     /// The key, the old value and the new value of each entry of the environment.
     environment: Vec<[String; 3]>,
-    /// The same for the observed inputs.
+    /// The key, the old value and the new value of each observed input.
     observed: Vec<[String; 3]>,
     files: BTreeMap<String, String>,
 }
@@ -272,7 +272,7 @@ impl EnvironmentMismatch {
         mut current: Environment,
         observed: Changes,
     ) -> Option<EnvironmentMismatch> {
-        // Without binaries, the files that they read are beside the point.
+        // Without binaries, the files that they read are irrelevant.
         let observed = Some(observed).filter(|_| !current.is_empty());
         let changes = observed
             .unwrap_or_default()

@@ -30,7 +30,7 @@ pub(super) struct InputSweep {
     pub(super) dir: PathBuf,
     pub(super) manifest: Manifest,
     pub(super) record_files: Vec<PathBuf>,
-    /// What its runs observed of the host.
+    /// The inputs that its runs observed on the host.
     observed: Record,
     /// The text of the sweep's first record. It breaks ties when the inputs are sorted, so that the
     /// merged result does not depend on the order of the arguments.

@@ -28,7 +28,7 @@ pub struct SharedMount<'k> {
 }
 
 impl NodeKind {
-    /// Returns whether the role may be a one-off task, which can exit with 0 although it is no job.
+    /// Returns whether the role may be a one-off task, which can exit with 0 although it is not a job.
     pub fn may_finish(&self, has_health_check: bool) -> bool {
         self.restart == Restart::OnFailure && !self.listens && !has_health_check
     }

@@ -17,14 +17,14 @@ struct Tail {
     unwritten: (usize, Holes),
 }
 
-/// What failed syncs have left in a file.
+/// The damage that failed syncs have left in a file.
 #[derive(Default)]
 struct Failures {
     layer: Layer,
     stranded: BTreeSet<usize>,
 }
 
-/// What survives of the writes between two truncations.
+/// The surviving part of the writes between two truncations.
 #[derive(Default)]
 struct Survivors {
     /// The length of each changed sector.

@@ -141,7 +141,7 @@ impl Outside {
     }
 
     /// Logs that the run depends on the metadata of the regular file at `path`. A file that is only
-    /// listed is no input.
+    /// listed is not an input.
     pub(super) fn log_input(&self, path: &str) {
         self.log(Aspect::Entry, path);
         if self.project.is_some() && below(path, PROJECT_DIR).is_some() {

@@ -35,7 +35,7 @@ pub(super) fn profile_dir(binary: &Path) -> PathBuf {
     locked.or(binary.parent()).unwrap_or(binary).to_path_buf()
 }
 
-/// What the builds of one profile have read.
+/// The inputs of the builds of one profile.
 #[derive(Default)]
 pub(super) struct Build {
     /// The sources of local crates. A relative path starts at the workspace's root.

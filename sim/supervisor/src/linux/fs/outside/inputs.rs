@@ -208,7 +208,7 @@ fn describe(entry: HostEntry) -> String {
     }
 }
 
-/// Describes only the permissions that programs can tell apart.
+/// Describes only the permissions that programs can distinguish.
 fn describe_file(file: &Path, Metadata { mode, size, .. }: Metadata) -> String {
     let qualities = [
         (mode & 0o077 == 0, "private "),
