@@ -3,6 +3,7 @@
 mod builds;
 mod listings;
 mod random_edits;
+mod secrets;
 
 use crate::support::{binary, command, files_below, root, test_image::TestImage, text};
 use serde_json::{Value, json};
@@ -46,7 +47,13 @@ impl Project {
 
     /// Runs a command line without quotes, and returns its exit code and both of its streams.
     fn run(&self, line: &str) -> (i32, String) {
+        self.run_with(line, &[])
+    }
+
+    /// Like [`Project::run`], with further variables.
+    fn run_with(&self, line: &str, variables: &[(&str, &str)]) -> (i32, String) {
         let mut squall = command(binary());
+        squall.envs(variables.iter().copied());
         squall.arg0("squall").args(line.split(' '));
         let path = std::env::var("PATH").unwrap();
         squall.env("PATH", format!("{}:{path}", self.at("../tools").display()));

@@ -5,13 +5,16 @@
 //! samples, scores and cached probes all store one, and compare it before they use an old result.
 
 mod changes;
+mod keyed_hash;
 mod log;
 
 pub use changes::EnvironmentMismatch;
 pub(crate) use changes::{Changes, Scope};
+pub(crate) use keyed_hash::user_cache;
 pub(crate) use log::InputLog;
 
 use crate::project::from_current_dir;
+use keyed_hash::KeyedHash;
 use serde::{Deserialize, Serialize};
 use squall_machine::internal::inputs::{ABSENT, Aspect, HostView, Observation};
 use squall_run::Pack;
@@ -70,13 +73,18 @@ pub(crate) struct Record {
     /// The user's name for the file at each path, where that differs from the program's.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     files: BTreeMap<String, String>,
+    /// The hash of each input whose state would miss some edits, by its key.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    secrets: BTreeMap<String, KeyedHash>,
 }
 
 impl Record {
     /// Converts `loaded` in the `run.json` of an earlier release.
     pub(crate) fn of_loaded(states: BTreeMap<String, String>) -> Record {
-        let files = BTreeMap::new();
-        Record { states, files }
+        Record {
+            states,
+            ..Record::default()
+        }
     }
 
     /// Returns the value of `loaded` in `run.json`: the hashes and listings that `environment` lacks.
@@ -104,6 +112,13 @@ impl Record {
         ] {
             for (key, value) in more {
                 own.entry(key.clone()).or_insert_with(|| value.clone());
+            }
+        }
+        for (key, hash) in &other.secrets {
+            let own = self.secrets.entry(key.clone()).or_insert(hash.clone());
+            // Neither hash describes all runs, which later comparisons must report.
+            if !own.is_comparable(hash) {
+                *own = KeyedHash::default();
             }
         }
     }
@@ -181,6 +196,11 @@ impl<'a> Host<'a> {
             if !names.is_empty() {
                 record.files.insert(path.to_string(), names.join(" or "));
             }
+            let secret = Vec::from_iter(found.iter().filter_map(|it| it.secret_hash));
+            if !secret.is_empty() {
+                let hash = KeyedHash::of(&key, secret.as_flattened());
+                record.secrets.insert(key.clone(), hash);
+            }
             record.states.insert(key, state);
         }
         record
@@ -202,7 +222,7 @@ impl<'a> Host<'a> {
 
     /// Returns whether the runs of `record` are known to be the same now.
     pub(crate) fn matches(&self, record: &Record) -> bool {
-        self.views.is_some() && self.changes(record, Scope::Exact).is_empty()
+        self.views.is_some() && self.changes(record, Scope::Exact).is_certainly_empty()
     }
 }
 
@@ -232,6 +252,7 @@ impl HostView for FileHashes<'_> {
             state: hashes.join(" "),
             file: None,
             stable_since: None,
+            secret_hash: None,
         })
     }
 }

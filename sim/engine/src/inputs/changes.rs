@@ -56,6 +56,8 @@ pub(crate) struct Changes {
     /// The key, the old value and the new value of each observed input.
     observed: Vec<[String; 3]>,
     files: BTreeMap<String, String>,
+    /// The names of the secrets of which only the checksums could be compared.
+    uncertain: BTreeSet<String>,
 }
 
 impl Changes {
@@ -63,16 +65,26 @@ impl Changes {
     pub(crate) fn between(old: &Record, new: &Record, scope: Scope) -> Changes {
         let mut changes = Changes::default();
         for (key, before) in old.states.iter().filter(|it| scope.has(it.0)) {
-            let has_versions = has_versions(key, before);
-            let differs = |now: &&String| *now != before || before == UNSETTLED || has_versions;
-            if let Some(now) = new.states.get(key).filter(differs) {
-                changes.observed.push([key, before, now].map(String::clone));
-                let path = Aspect::of(key).1;
-                let name = new.files.get(path).or(old.files.get(path));
-                changes
-                    .files
-                    .extend(name.map(|it| (path.into(), it.clone())));
-            }
+            let Some(now) = new.states.get(key) else {
+                continue;
+            };
+            let path = Aspect::of(key).1;
+            let name = new.files.get(path).or(old.files.get(path));
+            let differs = now != before || before == UNSETTLED || has_versions(key, before);
+            let [before, now] = match old.secrets.get(key).zip(new.secrets.get(key)) {
+                _ if differs => [before.clone(), now.clone()],
+                Some((old, new)) if !old.is_comparable(new) => {
+                    let name = name.map_or(path, String::as_str);
+                    changes.uncertain.insert(name.to_string());
+                    continue;
+                }
+                Some((old, new)) if old != new => [old, new].map(|it| format!("hmac:{}", it.hmac)),
+                Some(_) | None => continue,
+            };
+            changes.observed.push([key.clone(), before, now]);
+            changes
+                .files
+                .extend(name.map(|it| (path.into(), it.clone())));
         }
         changes.observed.dyn_sort_by_key(|it| Aspect::of(&it[0]).0);
         changes
@@ -120,6 +132,7 @@ impl Changes {
             environment: Vec::new(),
             observed,
             files: self.files.clone(),
+            uncertain: self.uncertain.clone(),
         }
     }
 
@@ -135,6 +148,23 @@ impl Changes {
 
     pub(crate) fn is_empty(&self) -> bool {
         self.environment.is_empty() && self.observed.is_empty()
+    }
+
+    /// Like [`Changes::is_empty`], but false if an edit of a secret may have been missed.
+    pub(crate) fn is_certainly_empty(&self) -> bool {
+        self.is_empty() && self.uncertain.is_empty()
+    }
+
+    /// Returns a warning if an edit of a secret may have been missed.
+    pub(crate) fn uncertainty(&self) -> Option<String> {
+        let names = Vec::from_iter(self.uncertain.iter().map(String::as_str)).join(", ");
+        (!names.is_empty()).then(|| {
+            format!(
+                "these results come from different computers or caches, so their secrets were \
+                 compared by a checksum that misses 1 edit in 256: {}",
+                squall_input::escape(&names)
+            )
+        })
     }
 
     pub(super) fn observed_keys(&self) -> impl Iterator<Item = &String> {

@@ -109,6 +109,9 @@ pub(super) fn observed_by_all(
         listings.add_versions_to(&mut all);
     }
     let listings = Changes::between(&all, &all, Scope::Checkout);
+    if let Some(warning) = listings.uncertainty() {
+        on_event(SweepEvent::InputUncertain(&warning));
+    }
     if !listings.is_empty() {
         on_event(SweepEvent::ListingsChanged(&listings.to_string()));
     }

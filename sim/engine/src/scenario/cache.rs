@@ -6,7 +6,7 @@
 
 use crate::{
     build_info, clock,
-    inputs::{self, Host, Record, Scope},
+    inputs::{self, Host, Record, Scope, user_cache},
 };
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -45,11 +45,6 @@ pub(super) struct Cache<'p> {
 
 fn hash(text: impl AsRef<[u8]>) -> String {
     hex::encode(Sha256::digest(text))
-}
-
-fn user_cache() -> Option<PathBuf> {
-    let absolute = |name| Some(PathBuf::from(env::var_os(name)?)).filter(|it| it.is_absolute());
-    absolute("XDG_CACHE_HOME").or_else(|| Some(absolute("HOME")?.join(".cache")))
 }
 
 impl<'p> Cache<'p> {

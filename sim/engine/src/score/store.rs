@@ -66,7 +66,7 @@ impl Store {
             .open(&path);
         let mut file = opened.map_err(Error::io(&path))?;
         let mut inputs = InputLog::read(&dir)?;
-        if !(Host::of_all(systems.all()).changes(&inputs, Scope::Checkout)).is_empty() {
+        if !(Host::of_all(systems.all()).changes(&inputs, Scope::Checkout)).is_certainly_empty() {
             file.set_len(0).map_err(Error::io(&path))?;
             inputs = Record::default();
             InputLog::write(&dir, Record::default())?;

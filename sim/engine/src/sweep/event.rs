@@ -88,6 +88,9 @@ pub enum SweepEvent<'a> {
     /// each directory, preceded by a newline.
     #[doc(hidden)]
     ListingsChanged(&'a str),
+    /// An input may have changed in a way that cannot be detected. The text is a whole warning.
+    #[doc(hidden)]
+    InputUncertain(&'a str),
     /// The sweep has finished executing runs, and will start no more.
     RunsEnded,
     /// Failures are about to be shrunk. The receiver should write its reports for these results

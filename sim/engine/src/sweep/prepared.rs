@@ -252,6 +252,9 @@ impl PreparedSweep {
         on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
     ) -> Result<SweepOutcome, Error> {
         spawn::require_workers()?;
+        if let Some(warning) = self.listings.uncertainty() {
+            on_event(SweepEvent::InputUncertain(&warning));
+        }
         if !self.listings.is_empty() {
             on_event(SweepEvent::ListingsChanged(&self.listings.to_string()));
         }

@@ -69,6 +69,9 @@ pub struct Observation {
     pub file: Option<PathBuf>,
     /// A time since which the state has not changed, if one is known.
     pub stable_since: Option<SystemTime>,
+    /// The hash of a secret, whose `state` is only a checksum. It could confirm a guess, so it must
+    /// not be stored.
+    pub secret_hash: Option<[u8; 32]>,
 }
 
 /// The host's files, as one program sees them.

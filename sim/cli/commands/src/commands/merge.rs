@@ -36,6 +36,7 @@ pub(crate) fn run(args: &Args) -> Result<Exit, Error> {
     let on_event = |event: SweepEvent<'_>| match event {
         SweepEvent::DamagedSummary { path, reason } => warn_damaged_summary(path, &reason),
         SweepEvent::ListingsChanged(lines) => warn_about_listings(lines),
+        SweepEvent::InputUncertain(warning) => eprintln!("warning: {warning}"),
         _ => {}
     };
     let sources = args.output.known.sources();

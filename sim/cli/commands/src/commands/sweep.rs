@@ -282,6 +282,7 @@ pub(super) fn print_shrinking(event: SweepEvent<'_>, progress: &Progress) {
              earlier versions. Repeat the command to test the present ones:{lines}"
         ),
         SweepEvent::ListingsChanged(lines) => warn_about_listings(lines),
+        SweepEvent::InputUncertain(warning) => eprintln!("warning: {warning}"),
         SweepEvent::Shrinking(dir) => eprintln!("shrinking {}", dir.display()),
         SweepEvent::ShrinkProgress(state) => progress.update(|| state.to_string()),
         SweepEvent::Shrunk(report) => {

@@ -130,8 +130,10 @@ impl HostView for View {
         // Whether a directory exists does not change with the names in it.
         let has_time = aspect == Aspect::Names || !file.is_dir();
         let stable_since = file.ancestors().find_map(changed_at).filter(|_| has_time);
+        let secret = || (aspect == Aspect::Contents).then(|| secret_hash(&file))?;
         Some(Observation {
             state,
+            secret_hash: host::unrecorded(secret),
             stable_since,
             file: Some(file),
         })
@@ -183,6 +185,10 @@ fn is_withheld(file: &Path) -> bool {
     !all.is_empty() && host::canonicalize(file).is_ok_and(|it| all.contains(&it))
 }
 
+fn secret_hash(file: &Path) -> Option<[u8; 32]> {
+    is_withheld(file).then(|| Sha256::digest(host::read(file).unwrap_or_default()).into())
+}
+
 /// Returns the hash of a file. Of one with secrets, it returns only a byte, which reveals most
 /// changes but not the value.
 fn contents(file: &Path) -> String {
@@ -190,8 +196,8 @@ fn contents(file: &Path) -> String {
     if host::metadata(file).is_ok_and(|it| it.size == 0) {
         return format!("sha256:{}", hex::encode(Sha256::digest([])));
     }
-    match is_withheld(file).then(|| host::read(file).unwrap_or_default()) {
-        Some(bytes) => format!("checksum {:02x}", Sha256::digest(bytes)[0]),
+    match secret_hash(file) {
+        Some(hash) => format!("checksum {:02x}", hash[0]),
         None => hash(file),
     }
 }
