@@ -154,6 +154,21 @@ fn a_plan_is_rejected_if_its_nodes_have_other_roles() {
     project.write("grown.yaml", &source.replace("nodes: 3", "nodes: 4"));
     run(&["run", "grown.yaml"], INVALID);
 
+    // A regression of an older release has no record of the roles.
+    set_roles(&[db, web]);
+    project.write("old.yaml", &(source.replace(key, "") + section));
+    let advice = r#"add `node_roles: ["db", "web", "web"]`"#;
+    for command in [
+        &["run"][..],
+        &["sweep", "--cause-share=0%"],
+        &["verify", "--count=1"],
+    ] {
+        for (file, is_warned) in [("old.yaml", true), (regression, false)] {
+            let output = run(&[command, &[file]].concat(), INVALID);
+            assert_eq!(output.contains(advice), is_warned, "{output}");
+        }
+    }
+
     // Older releases list the roles only in the report, in one of two forms.
     fs::write(plan, source.replace(key, "")).unwrap();
     for report in [None, Some("roles       n1 db; n2, n3 web\n")] {

@@ -116,11 +116,18 @@ pub struct Verification {
     pub(crate) variations: u64,
     /// A description of the variation that has the bug.
     nearby: Option<String>,
+    warning: Option<String>,
     /// One result that stands for all timings, and passes only if the bug is fixed.
     pub(crate) result: RunResult,
 }
 
 impl Verification {
+    /// Returns a reason why the plan may no longer test its bug.
+    #[doc(hidden)]
+    pub fn warning(&self) -> Option<&str> {
+        self.warning.as_deref()
+    }
+
     /// Returns the exit code for this result.
     pub fn exit(&self) -> Exit {
         match self.conclusion {
@@ -361,6 +368,7 @@ pub fn verify(
         survived: near.survived,
         variations: near.variations,
         nearby,
+        warning: plan.unrecorded_roles_warning(),
         result,
     })
 }

@@ -79,10 +79,13 @@ impl Runner<'_> {
     /// Executes the runs that `log` has no record of.
     pub(super) fn execute(&self, log: RecordLog) -> Execution {
         for run in self.runs {
-            let stored = self
-                .regression(run)
-                .and_then(|(plan, _)| plan.regression.clone());
-            if stored.is_some_and(|settings| regression::is_weak(&settings)) {
+            let Some((plan, _)) = self.regression(run) else {
+                continue;
+            };
+            if let Some(warning) = plan.unrecorded_roles_warning() {
+                (self.on_event)(SweepEvent::InputUncertain(&warning));
+            }
+            if plan.regression.as_ref().is_some_and(regression::is_weak) {
                 (self.on_event)(SweepEvent::WeakRegression(&run.entry.path));
             }
         }

@@ -128,6 +128,21 @@ impl Scenario {
         (!roles.is_empty()).then_some(List(roles))
     }
 
+    /// Returns a warning if this plan lacks `node_roles`, although its system has several roles.
+    #[doc(hidden)]
+    pub fn unrecorded_roles_warning(&self) -> Option<String> {
+        let roles = self.roles_to_record()?.0;
+        let roles = Vec::from_iter(roles.iter().map(|it| &it.0));
+        (self.recorded_roles.is_empty() && roles.iter().any(|it| *it != roles[0])).then(|| {
+            format!(
+                "the plan `{}` does not record the roles of its nodes. If their order has changed, \
+                 its faults hit other programs, and a pass proves nothing. If it has not, add \
+                 `node_roles: {roles:?}`",
+                self.name
+            )
+        })
+    }
+
     /// Returns the nodes that run a job in a cluster of `size` nodes.
     #[doc(hidden)]
     pub fn jobs(&self, size: u32) -> Vec<NodeId> {

@@ -257,6 +257,9 @@ fn run_regression(
             "a known failure could hide a regression's bug: use `verify` with --known-failures";
         return Err(Error::Usage(message.to_string()));
     }
+    if let Some(warning) = plan.unrecorded_roles_warning() {
+        eprintln!("warning: {warning}");
+    }
     let (output, mode) = (&args.output, Mode::Run { loaded });
     // There is nothing to save, so a signal keeps its default action.
     let (progress, cancel) = (Progress::new(), AtomicBool::new(false));

@@ -55,6 +55,9 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             progress.update(|| event.to_string())
         })?;
         drop(progress);
+        if let Some(warning) = verification.warning() {
+            eprintln!("warning: {warning}");
+        }
         match args.json {
             true => println!("{}", verify_json(&verification)),
             false => println!("{verification}"),
