@@ -38,6 +38,15 @@ pub fn is_null(node: &crate::yaml::Node) -> bool {
     node.is_null()
 }
 
+/// Gives the workloads of `kind` in scenarios other defaults, as a YAML mapping. Plans are unaffected.
+pub fn set_workload_defaults(
+    system: &mut crate::BinarySystem,
+    kind: &'static str,
+    options: &'static str,
+) {
+    system.workload_defaults.push((kind, options));
+}
+
 /// Decodes one part of a file.
 ///
 /// # Errors

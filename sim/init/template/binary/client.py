@@ -27,6 +27,16 @@ def write(connection: HTTPConnection, key: str, value: str) -> None:
     check(*request(connection, "PUT", f"/kv/{key}", value))
 
 
+def transaction(connection: HTTPConnection, steps: list[dict[str, str]]) -> Any:
+    """Performs all steps atomically. Returns the list for each `read`, and None for each `append`.
+
+    This is called only if system.yaml lists `list-append: [txn]`.
+    """
+    status, body = request(connection, "POST", "/txn", {"steps": steps})
+    check(status, body)
+    return json.loads(body)
+
+
 class Failed(Exception):
     """The operation had no effect, and never will."""
 
@@ -56,7 +66,7 @@ def check(status: int, body: str) -> None:
         raise Unknown(f"status {status}: {body}")
 
 
-def perform(op: dict[str, Any]) -> str | None:
+def perform(op: dict[str, Any]) -> Any:
     """Performs one operation on the node that Squall suggests, and returns its result."""
     node = op["node"]
     connection = HTTPConnection(node["host"], node["port"], timeout=op["timeout_ms"] / 1000)
@@ -70,6 +80,8 @@ def perform(op: dict[str, Any]) -> str | None:
         if op["op"] == "write":
             write(connection, op["key"], op["value"])
             return None
+        if op["op"] == "txn":
+            return transaction(connection, op["steps"])
         raise NotImplementedError(f"client.py does not implement `{op['op']}`")
     except (OSError, HTTPException) as error:
         raise Unknown(str(error)) from error

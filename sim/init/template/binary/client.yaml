@@ -3,7 +3,7 @@ protocol: json-lines
 client:
   binary: ./client.py
   workloads: [register]
-  # For a database, implement `txn`, so that the search sends transactions of several steps:
+  # For a database, adapt `transaction` in client.py. `list-append` then sends several steps at once:
   # workloads: [list-append: [txn]]
 
 # For a plain HTTP service, request templates are faster and need no Python. To use them,

@@ -5,7 +5,7 @@ use crate::{
     Decoder, Service, Vocabulary,
     language::{Value, as_written, read_all, schema, single_entry},
     workloads::{COMMANDS, Workload, WorkloadKind},
-    yaml::{Diagnostic, Node, is_same_word, parse_tree},
+    yaml::{Diagnostic, Node, is_same_word, merged, parse_tree},
 };
 use serde_json::{Map, Value as Json, json};
 use serde_yaml::Value as Yaml;
@@ -46,7 +46,8 @@ impl Value for Box<dyn Workload> {
             .into_iter()
             .find(|kind| kind.name == name)
             .expect("`one_of` must return a known workload kind");
-        let workload = (kind.read)(decoder, node);
+        let completed = with_defaults(decoder, name, node);
+        let workload = (kind.read)(decoder, completed.as_ref().unwrap_or(node));
         fields.finish(decoder);
         workload
     }
@@ -79,6 +80,15 @@ impl Value for Box<dyn Workload> {
         workload["allOf"] = json!([schema::one_of(names.iter().map(String::as_str))]);
         workload
     }
+}
+
+/// Returns the options in `node` with the system's defaults for `kind`, if it has any.
+fn with_defaults(decoder: &Decoder, kind: &str, node: &Node) -> Option<Node> {
+    let binary = (decoder.scope.profile.binary.as_ref()).filter(|_| !decoder.is_plan())?;
+    let (_, options) = binary.workload_defaults.iter().find(|it| it.0 == kind)?;
+    let mut defaults = parse_tree(options).expect("defaults are valid YAML");
+    defaults.place = node.place;
+    Some(merged(&defaults, node))
 }
 
 /// A list of workloads. Only a system file without `protocol` allows an empty one.

@@ -26,6 +26,8 @@ pub struct BinarySystem {
     pub unsupported_workloads: Vec<(&'static str, &'static str)>,
     /// The workloads that `workloads: all` selects, each in YAML, such as `set: { keys: 1 }`.
     pub all_workloads: Vec<String>,
+    /// The options, in YAML, that a scenario's workloads of a kind have unless they state others.
+    pub(crate) workload_defaults: Vec<(&'static str, &'static str)>,
     /// Maps an operation to the only kind of workload that sends it, if there is one. A script
     /// with such an operation is rejected if that workload is unsupported.
     pub workload_of: fn(&Op) -> Option<&'static str>,
@@ -82,6 +84,7 @@ impl BinarySystem {
             opt_in_faults: Vec::new(),
             unsupported_workloads: Vec::new(),
             all_workloads: Vec::new(),
+            workload_defaults: Vec::new(),
             workload_of: |_| None,
             is_match: |pattern, text| Ok(text.contains(pattern)),
             reported_events: Vec::new(),

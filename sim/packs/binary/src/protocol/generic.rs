@@ -22,7 +22,9 @@ use squall_run::{
     BoxFuture, Client, ClientContext, RealContext, SimEnv, Transport,
     router::{Router, RouterConfig},
 };
-use squall_scenario::{BinarySystem, Params, language::single_entry, yaml::flow};
+use squall_scenario::{
+    BinarySystem, Params, internal::set_workload_defaults, language::single_entry, yaml::flow,
+};
 use std::{net::SocketAddr, sync::Arc};
 
 const NO_PROTOCOL: &str = "the system file has no `protocol`";
@@ -54,6 +56,12 @@ impl GenericTransport {
         limits.workload_of = feature;
         let all = WorkloadSpec::all().filter_map(|it| self.full_workload(it));
         limits.all_workloads.splice(..0, all);
+        for workload in WorkloadSpec::all() {
+            let operations = self.file.document.operations(workload);
+            if operations.is_some_and(|it| it.contains(&"txn")) {
+                set_workload_defaults(limits, workload.name, "{ max_steps: 4 }");
+            }
+        }
     }
 
     /// Returns `workload` in YAML, with every operation that the client implements and that its
@@ -71,9 +79,6 @@ impl GenericTransport {
         let mut options = Mapping::new();
         if self.unsupported.iter().any(|it| it.0 == workload.objects) {
             options.insert("keys".into(), 1.into());
-        }
-        if operations.contains(&"txn") {
-            options.insert("max_steps".into(), 4.into());
         }
         let optional = [("cas", 4), ("delete", 1)]
             .into_iter()

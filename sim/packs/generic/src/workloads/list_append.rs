@@ -76,7 +76,8 @@ arguments! {
         @flat pace: Pacing,
         /// relative weight of each kind of step
         mix: Mix<Ops> = Mix::of(&[1, 1]),
-        /// the most steps in one transaction. With 1, the service needs no transactions
+        /// the most steps in one transaction. With 1, the service needs no transactions. A client
+        /// program that lists `txn` raises the default to 4
         max_steps: MaxSteps = MaxSteps(Number(1)),
         /// the isolation level to check
         isolation: Isolation = Isolation::default(),

@@ -207,6 +207,31 @@ fn all_selects_what_the_client_implements() {
 }
 
 #[test]
+fn a_client_with_transactions_gets_several_steps_unless_the_scenario_limits_them() {
+    for (client, options, has_steps) in [
+        ("list-append: [txn]", "{}", true),
+        ("list-append: [txn]", "{ keys: 2 }", true),
+        ("list-append: [txn]", "{ max_steps: 1 }", false),
+        ("list-append", "{}", false),
+    ] {
+        let system =
+            format!("protocol: json-lines\nclient: {{ binary: c, workloads: [{client}] }}");
+        let file = system_file("".as_ref(), &system).unwrap();
+        let pack = BinaryPack::new(file, &Overrides::default());
+        let keys = format!("duration: 5s\nworkloads: [list-append: {options}]");
+        let steps = |keys: &str| {
+            let plan = squall_scenario::plan(&scenario(&pack, keys).unwrap(), 0);
+            plan.to_yaml_text().contains("max_steps: 4")
+        };
+        assert_eq!(steps(&keys), has_steps, "{client}, {options}");
+        assert!(
+            !steps(&format!("{keys}\nworld_seed: 1")),
+            "a plan must keep its meaning"
+        );
+    }
+}
+
+#[test]
 fn plans_keep_their_cpus_and_share_a_setup_only_with_the_same() {
     let file = system_file("".as_ref(), &(http(REGISTER) + "setup: []")).unwrap();
     let pack = BinaryPack::new(file, &Overrides::default());
