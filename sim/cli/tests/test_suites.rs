@@ -155,6 +155,22 @@ fn each_rust_test_has_its_own_result() {
         "{found:?}"
     );
 
+    // A test without a result has no record, but a merge must still report it.
+    for (tests, code) in [("ok_t", 0), ("ok_t needs_file", 4)] {
+        let reports = tempdir().unwrap();
+        let shards = reports.path().to_str().unwrap();
+        for n in [1, 2] {
+            let line =
+                format!("--count 24 --shard {n}/2 --reports {shards}/{n} -- ./suite {tests}");
+            _ = fs::remove_file(dir.path().join("junit.xml"));
+            rows(&dir, &line, code);
+        }
+        let merged = squall(dir.path(), &["merge", shards]);
+        assert_eq!(merged.status.success(), code == 0, "{merged:?}");
+        let report = String::from_utf8_lossy(&merged.stdout);
+        assert_eq!(report.contains("Fix what its row"), code != 0, "{merged:?}");
+    }
+
     let line = "-- ./suite endless racy";
     let found = rows(&dir, line, 1);
     assert_eq!(results(&found), "a_endless=unfinished racy=fail");

@@ -107,6 +107,7 @@ pub fn merge_with_known_failures(
     for input in &inputs {
         manifest.retain_common_environment(&input.manifest.environment);
     }
+    manifest.untested = inputs.iter().find_map(|it| it.manifest.untested.clone());
     manifest.save(&dir)?;
     InputLog::write(&dir, observed)?;
 

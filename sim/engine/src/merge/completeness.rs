@@ -15,9 +15,15 @@ struct MissingRuns {
     listed_seeds: Vec<String>,
 }
 
+/// Describes what keeps a sweep from passing even without a failure, if anything does.
+pub(crate) fn describe_missing(manifest: &Manifest, sweep: &Sweep) -> Option<String> {
+    let untested = || Some(squall_input::escape(manifest.untested.as_ref()?).to_string());
+    describe_missing_runs(manifest, sweep).or_else(untested)
+}
+
 /// Describes the missing runs and shards, if there are any. Runs that a shard skipped because it
 /// reached a limit, such as its time budget, do not count as missing.
-pub(crate) fn describe_missing(manifest: &Manifest, sweep: &Sweep) -> Option<String> {
+fn describe_missing_runs(manifest: &Manifest, sweep: &Sweep) -> Option<String> {
     let has_all_records = manifest.ended_after.is_none_or(|runs| sweep.runs() >= runs);
     if manifest.ended.is_some() && has_all_records {
         return None;

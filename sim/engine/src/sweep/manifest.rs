@@ -66,6 +66,9 @@ pub(crate) struct Manifest {
     /// knows that records were lost.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) ended_after: Option<usize>,
+    /// The reason why `squall test` cannot pass, even if all recorded runs do.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) untested: Option<String>,
     /// The sweep's settings, or `None` if the manifest was written by release 6ceb66f or earlier.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) options: Option<Settings>,
@@ -119,6 +122,7 @@ impl Manifest {
             ended: None,
             budget_spent: false,
             ended_after: None,
+            untested: None,
             options: None,
             reports: ReportOptions::default(),
             merged: vec![],
@@ -138,6 +142,13 @@ impl Manifest {
             return Err(Error::NewerFormat { path });
         }
         serde_json::from_value(value).map_err(invalid)
+    }
+
+    /// Stores the reason why the finished sweep in `dir` cannot pass, for merges and nightly runs.
+    pub(crate) fn mark_untested(dir: &Path, reason: &str) -> Result<(), Error> {
+        let mut manifest = Manifest::read(dir)?;
+        manifest.untested = Some(reason.to_string());
+        manifest.save(dir)
     }
 
     /// Reads the manifest of the sweep in `dir`. Fails if the build or a scenario file has changed

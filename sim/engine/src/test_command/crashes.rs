@@ -9,7 +9,10 @@ use super::{
 use crate::{
     Error, Exit, Systems,
     plural::plural,
-    sweep::{PreparedSweep, Selection, Shard, SweepOptions, SweepOutcome, runner::StopReason},
+    sweep::{
+        PreparedSweep, Selection, Shard, SweepOptions, SweepOutcome, manifest::Manifest,
+        runner::StopReason,
+    },
 };
 use squall_judge::TEST_EMPTY;
 use squall_report::{RunStatus, Sweep, escape_line};
@@ -104,6 +107,9 @@ fn run_program(
     }
     if second.sweep.failures().is_empty() && second.sweep.context.incomplete.is_none() {
         second.sweep.context.incomplete = files.gap(&second.sweep, run.shard);
+        if let Some(gap) = &second.sweep.context.incomplete {
+            Manifest::mark_untested(&second.dir, gap)?;
+        }
     }
     let mut summary = files.describe_search(&second.sweep);
     summary.extend(

@@ -7,12 +7,18 @@ use super::{
     terms::Terms,
     unit::{Scope, Stage, Unit},
 };
-use crate::{Error, Exit, artifacts::link_latest, plural::plural, sweep::runner::StopReason};
+use crate::{
+    Error, Exit,
+    artifacts::link_latest,
+    plural::plural,
+    sweep::{manifest::Manifest, runner::StopReason},
+};
 use squall_collections::internal::DynSort;
 use squall_report::{
     Record, RunStatus, Sweep, escape_line,
     internal::{TestRow, TestVerdict},
 };
+use std::path::PathBuf;
 
 /// A suite passes only if it has this many explored tests for each one without a result.
 const EXPLORED_PER_UNKNOWN: usize = 3;
@@ -112,6 +118,8 @@ struct Build<'a> {
     /// A row for each unit, and then one for each regression.
     rows: Vec<TestRow>,
     sweep: Sweep,
+    /// The directory of the sweep.
+    dir: PathBuf,
     /// The exit code that failed runs call for, if there are any.
     exit: Option<Exit>,
     /// The description of each bug.
@@ -207,11 +215,13 @@ impl<'a> Build<'a> {
         if let Some(name) = outcome.dir.file_name().filter(|_| is_latest) {
             link_latest(&terms.options.reports, &name.to_string_lossy());
         }
+        let dir = outcome.dir.clone();
         let exit = sweep.worst().map(|_| outcome.into_result()).transpose()?;
         Ok(Build {
             tests,
             rows,
             sweep,
+            dir,
             exit,
             failures,
         })
@@ -260,6 +270,9 @@ impl<'a> Build<'a> {
         let (files, mut totals) = (self.tests.program.files, Totals::default());
         totals.add(&self);
         let gap = totals.gap(stop).filter(|_| !files.has_only_regressions);
+        if let Some(gap) = gap.filter(|_| terms.has_one_program || !totals.is_idle()) {
+            Manifest::mark_untested(&self.dir, gap)?;
+        }
         let (exit, gap) = decide(self.exit, gap, stop);
         let is_idle = exit == Exit::Inconclusive && self.exit.is_none() && totals.is_idle();
         let word = match is_idle && !terms.has_one_program {
