@@ -21,7 +21,7 @@ pub use error::{MergeError, ShardDifference};
 use crate::{
     Error,
     artifacts::create_report_dir,
-    inputs::InputLog,
+    inputs::{Changes, InputLog, Scope},
     known::KnownSources,
     sweep::{
         SweepEvent, SweepOutcome,
@@ -88,8 +88,10 @@ pub fn merge_with_known_failures(
     let mut records = BufWriter::new(File::create_new(&path).map_err(Error::io(&path))?);
     let (mut sweep, mut shards) = (Sweep::with_known_failures(known), BTreeSet::new());
     let any_sharded = inputs.iter().any(|input| input.manifest.shard.is_some());
+    let listings_differ = !Changes::between(&observed, &observed, Scope::Checkout).is_empty();
     for input in &inputs {
-        let record_count = copy::copy_sweep(input, &dir, &mut sweep, &mut records)?;
+        let record_count =
+            copy::copy_sweep(input, listings_differ, &dir, &mut sweep, &mut records)?;
         shards.extend(input.shards(record_count, any_sharded));
     }
     records.flush().map_err(Error::io(&path))?;

@@ -67,3 +67,20 @@ fn pytest_shards_merge_unless_they_collected_different_tests() {
     project.run(&shard(2));
     project.expect(merge, 2, "conftest.py");
 }
+
+#[test]
+#[ignore = "makes two sweeps; CI runs it"]
+fn a_failure_of_all_shards_is_not_nondeterministic_because_of_a_listed_name() {
+    let project = Project::new(&[("test.sh", "echo *; echo failed; exit 1\n")]);
+    for n in [1, 2] {
+        project.shell(&format!(": >shard{n}.log"));
+        let line = format!("test --count 2 --shard {n}/2 --reports ../shards/{n} -- sh test.sh");
+        project.expect(&line, 1, "FAIL");
+    }
+    let all = project.expect(
+        "merge ../shards --reports ../merged",
+        1,
+        "`shard2.log` is new",
+    );
+    assert!(!all.contains("non-deterministic"), "{all}");
+}

@@ -25,8 +25,11 @@ const BATCH_SIZE: usize = 256;
 
 /// Adds the records of the sweep `input` to the totals in `sweep`, writes them to `out`, and copies
 /// the saved runs into `dir`. Returns the number of records in `input`.
+///
+/// If the shards' `listings_differ`, a failure that several of them recorded may have different digests.
 pub(super) fn copy_sweep(
     input: &InputSweep,
+    listings_differ: bool,
     dir: &Path,
     sweep: &mut Sweep,
     out: &mut impl Write,
@@ -39,6 +42,10 @@ pub(super) fn copy_sweep(
         for (mut line, mut record) in batches.iter().flatten() {
             count += 1;
             let is_upgraded = legacy::upgrade(&mut record, &line, &input.manifest.scenarios);
+            let earlier = || sweep.failure(&record.scenario, &record.seed);
+            if listings_differ && earlier().is_some_and(|it| it.fingerprint == record.fingerprint) {
+                continue;
+            }
             let new_dir = copy_saved_run(&record, input, dir)?;
             if is_upgraded || new_dir.is_some() {
                 record.kept = new_dir.or(record.kept);
