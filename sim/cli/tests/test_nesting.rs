@@ -36,6 +36,14 @@ fn a_script_cannot_hide_a_failure_behind_later_results() {
         check("sh inner; sh outer; echo done", failure, PYTEST_PASS, 4);
     }
     check("sh inner; sh outer; true", FAILURES[0], "ok 1\\n1..1", 4);
+    let relay = r#"echo "$(sh inner)"; echo "$(sh outer)""#;
+    check(relay, FAILURES[1], PYTEST_PASS, 4);
+    for death in [
+        "=== RUN A\\n--- PASS: A (0s)\\n=== RUN B\\npanic: test timed out",
+        "running 2 tests\\ntest a ... ok",
+    ] {
+        check("sh inner | cat", death, "", 4);
+    }
     check("sh inner; exec sh outer", FAILURES[1], PYTEST_PASS, 4);
     check("(sh inner; sh outer) | cat", FAILURES[1], PYTEST_PASS, 4);
 }

@@ -218,6 +218,7 @@ impl Launcher {
                 kind,
                 monitor: &progress.monitor,
                 timeout: test.timeout,
+                is_runner: test.runner.is_some(),
                 has_checks,
             };
             progress.set_ready();

@@ -170,6 +170,8 @@ pub(crate) struct TestRun<'n> {
     pub(crate) monitor: &'n Arc<Monitor>,
     pub(crate) timeout: Duration,
     pub(crate) has_checks: bool,
+    /// True if the system file names the framework that the program is.
+    pub(crate) is_runner: bool,
 }
 
 impl TestRun<'_> {
@@ -300,7 +302,7 @@ impl TestRun<'_> {
                 let has_runner = transcript.report.ran_some_test();
                 let death = transcript.threads.take_failure(has_runner);
                 let failure = death.filter(|_| !self.was_disturbed());
-                let doubt = || transcript.nesting.doubt(&transcript.report);
+                let doubt = || transcript.nesting.doubt(&transcript.report, self.is_runner);
                 if let Some(incident) = failure.or_else(doubt).or_else(|| transcript.hidden_skips())
                 {
                     self.monitor.record(incident);

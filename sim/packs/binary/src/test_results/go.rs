@@ -13,6 +13,8 @@ pub(super) struct Reader {
     /// True if each test announces its start.
     is_verbose: bool,
     has_panicked: bool,
+    /// True after a panic or a fatal error, which may be that of a child process.
+    pub(super) has_crashed: bool,
     /// The indentation of the last test if it ran. It does not count if subtests follow.
     counted: Option<usize>,
 }
@@ -49,6 +51,7 @@ impl Reader {
 
     /// Derives the totals, which Go does not print.
     pub(super) fn count(&mut self, line: &str, tally: &mut Tally) {
+        self.has_crashed |= line.starts_with("panic: ") || line.starts_with("fatal error: ");
         let (indent, text) = indentation(line);
         if let Some((status, _)) = result(text) {
             let parents = usize::from(self.counted.take().is_some_and(|it| it < indent));

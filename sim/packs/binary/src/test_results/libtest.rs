@@ -22,7 +22,9 @@ pub(super) struct Reader {
 
 impl Reader {
     pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
+        results.unfinished_runs += usize::from(starts_run(line));
         if let Some(totals) = line.strip_prefix("test result: ") {
+            results.unfinished_runs = results.unfinished_runs.saturating_sub(1);
             let [passed, failed] = ["passed", "failed"].map(|it| total(totals, &[it]));
             if totals.starts_with("FAILED") {
                 tally.count(1);
@@ -39,10 +41,7 @@ impl Reader {
                 *self = Reader::default();
             }
         } else if self.section == Section::Outside {
-            let count = line
-                .strip_prefix("running ")
-                .and_then(|it| it.split_once(" test"));
-            if count.is_some_and(|it| it.0.parse::<usize>().is_ok()) {
+            if starts_run(line) {
                 self.section = Section::List;
             }
         } else if ["failures:", "successes:"].contains(&line) {
@@ -76,4 +75,9 @@ impl Reader {
             None => results.is_inconsistent = true,
         }
     }
+}
+
+fn starts_run(line: &str) -> bool {
+    let count = (line.strip_prefix("running ")).and_then(|it| it.split_once(" test"));
+    count.is_some_and(|it| it.0.parse::<usize>().is_ok())
 }

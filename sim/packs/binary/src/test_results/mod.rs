@@ -50,6 +50,8 @@ struct Results {
     index: BTreeMap<String, usize>,
     /// The tests that have started, and have no result yet.
     running: BTreeSet<String>,
+    /// The number of runs that have announced their start, but printed no totals.
+    unfinished_runs: usize,
     /// The time of the current line.
     now: Option<SimTime>,
     /// True once a report has shown a failure. Any later line may be part of a message.
@@ -187,7 +189,7 @@ impl Report {
         // totals are comments in its own TAP.
         if tally.ran > ran && !line.starts_with('#') {
             self.tap.stream = tap::Stream::default();
-            self.summaries.ends_with_failure = false;
+            tally.has_failed |= std::mem::take(&mut self.summaries.ends_with_failure);
             self.has_superseded_failure |= had_tap_failed;
             tally.passes += 1;
         } else if !had_tap_passed && self.tap.stream.has_passed() {
@@ -197,7 +199,8 @@ impl Report {
         self.has_superseded_failure |= had_totals_failed && !self.ends_with_failed_totals();
     }
 
-    fn ends_with_failed_totals(&self) -> bool {
+    /// Returns whether no passing result has followed the last totals with a failure.
+    pub(crate) fn ends_with_failed_totals(&self) -> bool {
         self.tally.ends_with_failure || self.summaries.ends_with_failure
     }
 
@@ -205,6 +208,15 @@ impl Report {
     /// started that runner, or a script has dropped its exit code.
     pub(crate) fn has_superseded_failure(&self) -> bool {
         self.has_superseded_failure
+    }
+
+    /// Returns whether a Go or Rust test binary has died in the middle of its tests. This holds only
+    /// once the output is complete.
+    pub(crate) fn has_unfinished_runner(&self) -> bool {
+        let [go, go_json, rust] =
+            [Format::Go, Format::GoJson, Format::Libtest].map(|it| &self.results[it as usize]);
+        (self.go.has_crashed && go.running.len() + go_json.running.len() > 0)
+            || (rust.unfinished_runs > 0 && rust.all.len() + rust.running.len() > 0)
     }
 
     /// Returns a number that grows with each line that can supersede a failure.
@@ -217,6 +229,7 @@ impl Report {
         self.tally.has_failed
             || self.tally.has_open_failure
             || self.ends_with_failure()
+            || self.has_unfinished_runner()
             || (self.results.iter()).any(|it| it.has_failed && it.has_failed_totals)
     }
 
@@ -227,7 +240,8 @@ impl Report {
 
     /// Describes a failure that the exit code does not show.
     pub(crate) fn describe_failure(&self) -> &'static str {
-        match self.tap.stream.is_cut_short() && !self.results.iter().any(|it| it.has_failed) {
+        let is_cut_short = self.tap.stream.is_cut_short() || self.has_unfinished_runner();
+        match is_cut_short && !self.results.iter().any(|it| it.has_failed) {
             true => "did not finish its tests",
             false => "reported a failed test",
         }

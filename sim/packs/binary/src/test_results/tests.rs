@@ -266,6 +266,29 @@ fn notices_the_total_of_a_failed_run() {
         ("FAILED (errors=1)", true),
         ("--- FAIL: A|1 passed in 0.1s", false),
         ("--- FAIL: A|FAIL|1 passed in 0.1s", true),
+        (
+            "[  FAILED  ] 1 test, listed below:|[  PASSED  ] 2 tests.",
+            true,
+        ),
+        ("Tests run: 2,  Failures: 1|1 passed in 0.1s", true),
+        (
+            "=== RUN A|--- PASS: A (0s)|=== RUN B|panic: timed out",
+            true,
+        ),
+        (
+            "=== RUN A|fatal error: of a child|--- PASS: A (0s)|PASS",
+            false,
+        ),
+        ("running 2 tests|test a ... ok", true),
+        (
+            "running 1 test|test a ... |running 0 tests|test result: ok. 0 passed",
+            true,
+        ),
+        (
+            "running 1 test|test a ... ok|test result: ok. 1 passed",
+            false,
+        ),
+        ("running 2 tests|all is well", false),
         ("# fail 2", true),
         ("# fail 0", false),
     ] {
