@@ -323,6 +323,29 @@ fn a_shared_volume_has_the_faults_and_the_locks_of_its_lasting_writer() {
 }
 
 #[test]
+fn a_server_that_restarts_on_failure_is_the_home_of_its_backups_volume() {
+    let project = Project::new(
+        r#"binary: sh
+args: [-c, sleep 999]
+checks: { kept: { on: db, run: [test, -s, /store/data] } }
+nodes:
+  app: { count: 1, depends_on: { db: started } }
+  backup: { count: 1, clients: false, depends_on: { db: started }, volumes: { /store: { shared: store } } }
+  db:
+    count: 1
+    clients: false
+    restart: on-failure
+    volumes: { /store: { shared: store } }
+    args: [-c, 'test -e ran || {{ : > ran; sync; sleep 2; echo a > /store/data; }}; sleep 999']"#,
+    );
+    project.run("faults: [{ at: 3s, kill: { target: db } }]", &[], 0);
+    assert_has(
+        &project.run(LOSE_DB, &[], INVALID),
+        &["failed a check: kept"],
+    );
+}
+
+#[test]
 fn a_role_that_may_finish_is_not_the_home_of_its_servers_volume() {
     let project = Project::new(
         r#"binary: sh

@@ -103,8 +103,11 @@ fn home_of<'k>(kinds: &'k [NodeKind], name: &str) -> Option<Home<'k>> {
                 .iter()
                 .any(|it| kind.role.as_ref() == Some(&it.0))
         };
+        // A role that is awaited for something other than its volumes is a server.
+        let shares = |other: &NodeKind| mounts(other).any(|a| mounts(kind).any(|b| a.0 == b.0));
+        let serves = kinds.iter().any(|it| awaits(it) && !shares(it));
         (
-            !may_finish(kind),
+            serves || !may_finish(kind),
             writers().any(awaits),
             kinds.iter().any(awaits),
             kind.listens,
