@@ -612,3 +612,24 @@ fn contradictory_keys_are_rejected() {
         );
     }
 }
+
+#[test]
+fn an_aborted_journal_restarts_the_home_by_its_policy_and_evicts_its_guests() {
+    let project = Project::new(
+        r#"binary: sh
+volumes: { /store: { shared: store } }
+checks: { early: { on: db, run: [sh, -c, 'test -e /store/lasted'] } }
+nodes:
+  db:
+    count: 1
+    restart: always
+    args: [-c, 'n=0; while sync /store; do sleep 0.3; n=$((n + 1)); test $n = 7 && : > /store/lasted; done; exit 1']
+  backup:
+    count: 1
+    depends_on: { db: started }
+    args: [-c, 'echo booted; exec 3> /store/log; echo a >&3; sleep 999']"#,
+    );
+    let fault = "faults: [{ at: 1s, disk: { io-error: { target: db, on: [sync], for: 500ms } } }]";
+    let output = project.run(fault, &[], 0);
+    assert_eq!(output.matches("booted").count(), 2, "{output}");
+}

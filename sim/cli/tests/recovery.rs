@@ -247,3 +247,16 @@ fn the_retries_of_a_command_do_not_hide_lasting_errors() {
         project.expect(RUN, code, &[part]);
     }
 }
+
+#[test]
+fn a_single_disk_error_does_not_use_up_the_allowed_gap() {
+    let project = project(&["always-syncs"], "n1", &[]);
+    for (once, code) in [(true, 0), (false, 1)] {
+        let fault = format!(
+            "faults: [{{ at: 1s, disk: {{ io-error: {{ target: n1, once: {once}, for: 3500ms }} }} }}]\n"
+        );
+        let checks = "available: { max_gap: 2s }\ncheckers: [liveness, available]\n";
+        project.scenario(6, &[&fault, REGISTER, STATED, checks]);
+        project.expect(RUN, code, &[]);
+    }
+}

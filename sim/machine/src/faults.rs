@@ -240,6 +240,12 @@ impl Machine {
         self.lock().1.hosts[host.0].disk.is_read_only()
     }
 
+    /// Returns whether a host's file system is read-only, although its device works again.
+    #[doc(hidden)]
+    pub fn awaits_remount(&self, host: HostId) -> bool {
+        self.lock().1.hosts[host.0].disk.awaits_remount()
+    }
+
     /// Returns the host's files that a power loss could change, each with its number of unsynced
     /// bytes.
     pub fn unsynced_files(&self, host: HostId) -> BTreeMap<String, usize> {

@@ -354,7 +354,10 @@ impl Machine {
             );
             entry.incarnations += 1;
             entry.saw_injected_error = false;
-            entry.disk.note_boot();
+            if entry.disk.has_aborted_journal() {
+                entry.evict_guests();
+            }
+            entry.disk.note_boot(now);
             let data = if entry.disk.is_empty() {
                 BootData::Empty
             } else {

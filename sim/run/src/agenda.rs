@@ -16,6 +16,8 @@ pub(crate) enum Action {
     FollowUp(Firing, FaultRef, Effect),
     /// Delays the remaining effects of a rolling restart while the node is starting.
     AwaitReady(Firing, NodeId),
+    /// Restarts a node that a single error has left read-only. `was_due` is the last poll's result.
+    AwaitRemount { node: NodeId, was_due: bool },
     /// Records the end of a `preempt` fault.
     EndPreemption(Arc<PreemptedNode>),
     /// Ends the fault on messages that has this number.
@@ -109,6 +111,7 @@ impl Agenda {
             !matches!(
                 action,
                 Action::Fire(..)
+                    | Action::AwaitRemount { .. }
                     | Action::FollowUp(_, _, Effect::Load { .. } | Effect::RestoreLoad { .. })
             )
         })

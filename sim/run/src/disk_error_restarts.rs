@@ -39,17 +39,19 @@ pub(crate) fn limit_remounts(interpreter: &Interpreter) {
 
 /// Restarts the nodes whose file system is still read-only although their disk works again.
 pub(crate) fn restart_read_only_nodes(interpreter: &Interpreter) {
-    let (machine, membership) = (&interpreter.context.machine, &interpreter.membership);
-    let mut nodes = membership.started();
-    nodes.retain(|id| {
-        let host = machine.node(*id);
-        machine.is_disk_read_only(host)
-            && !interpreter.damage.has_error_fault(*id)
-            && machine.is_running(host)
-            && !machine.was_signalled(host)
-            && membership.may_boot(*id)
-    });
+    let mut nodes = interpreter.membership.started();
+    nodes.retain(|id| awaits_remount(interpreter, *id) && !interpreter.damage.has_error_fault(*id));
     restart(interpreter, &nodes);
+}
+
+/// Returns whether a restart of `node` is possible, and would make its file system work again.
+pub(crate) fn awaits_remount(interpreter: &Interpreter, node: NodeId) -> bool {
+    let machine = &interpreter.context.machine;
+    let host = machine.node(node);
+    machine.awaits_remount(host)
+        && machine.is_running(host)
+        && !machine.was_signalled(host)
+        && interpreter.membership.may_boot(node)
 }
 
 /// Returns the nodes whose running process has had disk errors.

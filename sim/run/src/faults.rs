@@ -11,7 +11,7 @@ use crate::{
     agenda::{Action, Agenda},
     call_triggers::{CallTriggers, HeldCall},
     command_clients::STOP_FAULTS,
-    disk_error_restarts::restart_read_only_nodes,
+    disk_error_restarts::{awaits_remount, restart, restart_read_only_nodes},
     freezer::END_FAULTS,
     grace_periods::GracePeriods,
     interpreter::Interpreter,
@@ -24,7 +24,7 @@ use crate::{
     test_program::TEST_ENDED,
     unseen::{RESPONSES_ARRIVED, UnseenRestart, UnseenRestarts},
 };
-use squall_effect::{Effect, Exemption, FailpointAction, Party, Preemption};
+use squall_effect::{DiskChange, Effect, Exemption, FailpointAction, Party, Preemption};
 use squall_history::{
     ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
 };
@@ -190,6 +190,7 @@ impl<'r> Faults<'r> {
                     self.perform(firing, &fault, effect)
                 }
                 Some(Action::AwaitReady(firing, node)) => self.await_ready(firing, node),
+                Some(Action::AwaitRemount { node, was_due }) => self.await_remount(node, was_due),
                 Some(Action::EndPreemption(preempted)) => preempted.finish(context),
                 Some(Action::EndMessageFault(number)) => {
                     self.end_message_faults(|it, _| it == number)
@@ -430,11 +431,37 @@ impl<'r> Faults<'r> {
                 self.lasting.record(fault, &effect, result);
             }
         }
+        // A late remount would count against the service's availability.
+        if let Effect::DegradeDisk {
+            node,
+            change: DiskChange::SingleError { .. },
+        } = effect
+            && self.interpreter.context.plan.available.is_some()
+        {
+            self.await_remount(node, false);
+        }
         if matches!(effect, Effect::RestoreDisk { .. } | Effect::Disarm { .. }) {
             restart_read_only_nodes(self.interpreter);
         }
         if let (Some(_), Effect::Boot { node }) = (rolling, effect) {
             self.await_ready(firing, node);
+        }
+    }
+
+    /// Restarts `node` at the second poll that finds it read-only, so that it has time to handle the error.
+    fn await_remount(&mut self, node: NodeId, was_due: bool) {
+        let is_due = awaits_remount(self.interpreter, node);
+        if was_due && is_due {
+            restart(self.interpreter, &[node]);
+        } else if self.interpreter.damage.has_error_fault(node) {
+            let next = self.interpreter.context.now() + WORK_POLL;
+            self.agenda.schedule(
+                next,
+                Action::AwaitRemount {
+                    node,
+                    was_due: is_due,
+                },
+            );
         }
     }
 

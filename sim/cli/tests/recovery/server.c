@@ -59,6 +59,7 @@ int main(int argc, char **argv) {
         else if (IS("promoted") && !restarted && is_write) status = 503;
         else if (AGAIN("warms-up") && age < 40 && requests % 3 == 0) status = 503;
         else if ((AGAIN("old-read-only") || IS("always-read-only")) && is_old && is_write) status = 500;
+        else if (IS("always-syncs") && fsync(directory)) status = 500;
         else if (IS("syncs") && is_write && fsync(directory)) status = 500;
         else if (!strcmp(key, "push")) sprintf(key, "m%d", count("tail", 0)), store(key, value), count("tail", 1);
         else if (!strcmp(key, "pop") && AGAIN("redelivers") && age < 90) status = 404;

@@ -316,9 +316,9 @@ impl DiskState {
     }
 
     /// Prepares the disk for a new process. A fault that has ended must not make that process fail.
-    pub(crate) fn note_boot(&mut self) {
+    pub(crate) fn note_boot(&mut self, now: SimTime) {
         self.ran_out_of_space = false;
-        self.remount();
+        self.remount(now);
         self.inodes.values_mut().for_each(Inode::forget_read_errors);
         if !self.fails_syncs() {
             self.inodes

@@ -4,7 +4,8 @@
 //! returns `EROFS` for one call and accepts the next.
 
 use super::{DiskState, SyncTarget, injected_errors::Injected};
-use squall_effect::{Errno, PowerLoss};
+use squall_effect::{DiskChange, Errno, PowerLoss};
+use squall_history::SimTime;
 use std::io;
 
 /// The reason why a disk is read-only.
@@ -39,6 +40,17 @@ impl DiskState {
         self.read_only.is_some() || self.syncs.keys().any(aborts)
     }
 
+    /// Returns whether the disk is read-only, although its device works again.
+    pub(crate) fn awaits_remount(&self) -> bool {
+        let fails = |it| {
+            matches!(
+                it,
+                &DiskChange::Errors { .. } | &DiskChange::SingleError { .. }
+            )
+        };
+        self.is_read_only() && !self.faults.iter().any(fails)
+    }
+
     fn may_become_read_only(&self) -> bool {
         self.guarantees.is_ext4() && self.remount_limits.may_restart
     }
@@ -60,9 +72,9 @@ impl DiskState {
     }
 
     /// Makes the disk writable for a new process.
-    pub(super) fn remount(&mut self) {
+    pub(super) fn remount(&mut self, now: SimTime) {
         if self.has_aborted_journal() {
-            self.power_loss(self.now, PowerLoss::Chance);
+            self.power_loss(now, PowerLoss::Chance);
         }
         self.read_only = None;
         self.first_ticket_of_process = self.next_ticket;

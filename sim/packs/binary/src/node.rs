@@ -303,7 +303,7 @@ impl Launcher {
         let exit = tokio::select! {
             biased;
             () = process.evicted(), if !homes.is_empty() => {
-                process.log("squall", "restarts, because the disk of one of its open files has lost power");
+                process.log("squall", "restarts, because the disk of one of its open files has lost power or its journal");
                 lifecycle.restart_soon();
                 return Ok(());
             }
@@ -574,7 +574,10 @@ async fn finish(
         kind.restart == Restart::Always || (kind.restart == Restart::OnFailure && !is_success);
     if is_restarted
         && !circumstances.was_asked_to_stop
-        && matches!(conclusion, Conclusion::Fatal | Conclusion::Panic)
+        && matches!(
+            conclusion,
+            Conclusion::Fatal | Conclusion::Panic | Conclusion::DiskFailure { restart: true }
+        )
     {
         lifecycle.restart_soon();
     }
