@@ -118,7 +118,7 @@ impl Sweep {
             if let Some(violation) = violation {
                 lines.push(violation.fault_line(origin == Origin::Shrunk));
                 let lost = violation.lost_file_operations.as_ref();
-                let lost = lost.map(|it| format!("undone by a power loss: {}", it.names()));
+                let lost = lost.map(|it| format!("undone by {}: {}", it.origin(), it.names()));
                 lines.extend(lost.map(|text| CauseLine::new("lost", text)));
             }
         }

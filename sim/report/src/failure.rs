@@ -143,8 +143,13 @@ impl Violation {
         }
         let may_need_a_loss = cause.extent != Extent::Complete || cause.disk_model.is_some();
         let untested = self.lost_file_operations.take().filter(|_| may_need_a_loss);
-        self.lost_file_operations = LostOperations::select(&cause.lost, true).or(untested);
+        self.set_lost(LostOperations::select(&cause.lost, true).or(untested));
         self.tested_cause = Some(TestedCause(cause.clone()));
+    }
+
+    fn set_lost(&mut self, lost: Option<LostOperations>) {
+        let after_abort = self.aborted_journal.is_some();
+        self.lost_file_operations = lost.map(|it| LostOperations { after_abort, ..it });
     }
 
     /// Returns whether `fingerprint` starts with this violation's checker and kind.
@@ -274,7 +279,7 @@ impl FailureSummary {
     ) {
         for (checker, witness) in sorted_violations(report) {
             if let Some(violation) = self.violations.iter_mut().find(|it| it.checker == checker) {
-                violation.lost_file_operations = LostOperations::before(lost, history, witness);
+                violation.set_lost(LostOperations::before(lost, history, witness));
             }
         }
     }
@@ -653,6 +658,11 @@ mod tests {
         summary.set_cause("log", &cause);
         let shown = summary.story() + &summary.lost_operations().unwrap().to_text();
         assert_eq!(shown.matches("create table").count(), 2, "{shown}");
+        assert!(shown.contains("undone by a power loss"), "{shown}");
+        summary.violations[0].aborted_journal = Some("n1 has an aborted journal".into());
+        summary.set_cause("log", &cause);
+        let text = summary.lost_operations().unwrap().to_text();
+        assert!(text.contains("undone by the aborted journal"), "{text}");
         assert!(
             !shown.contains("pause") && !shown.contains("LOG"),
             "{shown}"

@@ -28,6 +28,9 @@ pub(crate) struct LostOperations {
     /// True if experiments have shown that the violation needs the loss of these operations.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) tested: bool,
+    /// True if a journal was aborted before the violation. That loses operations without a power loss.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) after_abort: bool,
 }
 
 impl LostOperations {
@@ -72,7 +75,16 @@ impl LostOperations {
             listed,
             omitted: all.iter().skip(LISTED_MAX).map(|it| it.1.count).sum(),
             tested,
+            after_abort: false,
         })
+    }
+
+    /// Returns the words that follow "undone by".
+    pub(crate) fn origin(&self) -> &'static str {
+        match self.after_abort {
+            true => "the aborted journal or a power loss",
+            false => "a power loss",
+        }
     }
 
     /// Returns the words that follow the heading, which say whether the operations matter.
@@ -97,8 +109,8 @@ impl LostOperations {
 
     /// Returns the section of a text report.
     pub(crate) fn to_text(&self) -> String {
-        let standing = self.standing();
-        let mut text = format!("File operations undone by a power loss ({standing}):\n");
+        let (origin, standing) = (self.origin(), self.standing());
+        let mut text = format!("File operations undone by {origin} ({standing}):\n");
         for lost in &self.listed {
             text += &format!("  {}\n", describe(lost));
         }

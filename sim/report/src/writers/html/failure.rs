@@ -58,7 +58,7 @@ pub(super) fn story(lines: &[StoryLine]) -> Markup {
 pub(super) fn lost_operations(lost: &LostOperations) -> Markup {
     html! {
         section {
-            h2 { "File operations undone by a power loss " small { (lost.standing()) } }
+            h2 { "File operations undone by " (lost.origin()) " " small { (lost.standing()) } }
             table { tbody { @for operation in &lost.listed {
                 tr {
                     td class="when" { (operation.at) }
