@@ -61,3 +61,11 @@ mv /tmp/made ."#,
         "once",
     );
 }
+
+#[test]
+fn saved_runs_are_hidden_beside_other_files_in_reports() {
+    expect_success(
+        r#"test -e reports/notes; test -z "$(find . -name plan.yaml)""#,
+        "mkdir reports; : >reports/notes; once; once",
+    );
+}

@@ -239,6 +239,19 @@ pub(crate) fn is_reports(dir: &Path) -> bool {
     let is_ours = |name: &String| {
         ["runs", "latest", "tests"].contains(&name.as_str()) || name.starts_with('.')
     };
+    // `reports` stays visible if it also has other files, such as JUnit XML.
+    if ["reports/runs", "reports/latest"]
+        .iter()
+        .any(|it| dir.ends_with(it))
+    {
+        let names = dir
+            .parent()
+            .and_then(|it| host::list(it).ok())
+            .unwrap_or_default();
+        return ["runs", "latest"]
+            .iter()
+            .all(|own| names.iter().any(|it| it == own));
+    }
     dir.ends_with("reports")
         && host::metadata(&dir.join("runs")).is_ok_and(|it| it.is_dir())
         && host::list(dir).is_ok_and(|names| names.iter().all(is_ours))
