@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use {
     squall_binary::{
         BinaryPack, HostNeeds, Overrides, SystemFile,
-        internal::{image_problems, stale_copy_warning},
+        internal::{image_problems, stale_copy_warning, stale_program_warning},
     },
     squall_engine::scenario,
     squall_run::Pack,
@@ -254,14 +254,18 @@ impl SystemOptions {
         }))
     }
 
-    /// Warns if the system file is stale, or tests a project that contains neither the file nor the
-    /// current directory. That happens in a copy of a project whose system file has not moved with it.
+    /// Warns if the system file or a program is stale, or if the tested project contains neither the
+    /// file nor the current directory. That happens in a copy of a project
+    /// whose system file has not moved with it.
     pub(crate) fn warn_about_project(&self) {
         let file = self
             .system
             .as_ref()
             .and_then(|it| SystemFile::load(it).ok());
         warn_once(file.as_ref().and_then(stale_copy_warning));
+        if let (Some(file), Ok(overrides)) = (&file, self.overrides()) {
+            warn_once(stale_program_warning(file, &overrides));
+        }
         let other_project = || {
             let path = self.system.as_ref()?;
             let project = file.as_ref()?.test_project()?;

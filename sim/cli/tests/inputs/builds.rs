@@ -199,3 +199,18 @@ fn a_nextest_binary_is_stale_after_an_edit() {
     let failure = fail(&project, test);
     expect_no_verdict_on_old_binary(&project, (test, &failure), "inner/src/lib.rs");
 }
+
+#[test]
+fn a_program_that_the_user_builds_gets_a_warning_until_it_is_rebuilt() {
+    const WARNING: &str = "warning: check.c is newer than check,";
+    let project = Project::new(&[("check.c", "int main(void) { return 1; }")]);
+    project.shell("cc -o check check.c");
+    let test = "test --count 1 --cause-share 0% -- ./check";
+    let verify = format!("verify {} --count 1", fail(&project, test));
+    assert!(!project.expect(&verify, 1, "NOT FIXED").contains(WARNING));
+    project.shell("sed -i s/1/0/ check.c");
+    project.expect(&verify, 1, WARNING);
+    project.expect(test, 1, WARNING);
+    project.shell("cc -o check check.c");
+    assert!(!project.run(test).1.contains(WARNING));
+}

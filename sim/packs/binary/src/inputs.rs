@@ -2,6 +2,7 @@
 
 pub(crate) mod build;
 mod definition;
+pub(crate) mod user_builds;
 
 use crate::{
     command_host::CommandPrograms,

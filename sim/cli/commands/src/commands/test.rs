@@ -202,6 +202,7 @@ fn search(args: &Args, builtin: &Systems) -> Result<SuiteOutcome, Error> {
         let options = SystemOptions::of_file(files.system_file());
         let mut systems = options.apply(builtin, true)?;
         options.warn_about_host();
+        options.warn_about_project();
         on_probe_note(&mut systems, |note| eprintln!("{note}"));
         Ok(systems)
     };

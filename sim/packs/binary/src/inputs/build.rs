@@ -1,14 +1,11 @@
 //! Rejects a test binary that `squall test` has built from other sources than the present ones.
 
+use super::user_builds::{extension, files_below, modified};
 use crate::file::SystemFile;
 use squall_collections::internal::DynSort;
 use squall_run::internal::BuildInputs;
 use squall_supervisor::host;
-use std::{
-    fs,
-    path::{Path, PathBuf},
-    time::SystemTime,
-};
+use std::path::{Path, PathBuf};
 
 /// The most files that an error names.
 const NAMED_MAX: usize = 5;
@@ -52,31 +49,16 @@ pub(crate) fn require_current(file: &SystemFile) -> Result<(), String> {
 fn newer_sources(file: &SystemFile, dir: &Path) -> Option<Vec<PathBuf>> {
     dir.parent().filter(|it| it.ends_with("tests"))?;
     let binary = dir.join(&file.document.kinds().first()?.binary.as_ref()?.0);
-    let extension = match binary.extension() {
+    let language = match binary.extension() {
         Some(it) if it == "test" => "go",
         _ => binary.parent()?.ends_with("deps").then_some("rs")?,
     };
-    let (mut found, project) = (Vec::new(), file.test_project()?.canonicalize().ok()?);
-    add_newer(&project, extension, modified(&binary)?, &mut found);
+    let (built, project) = (
+        modified(&binary)?,
+        file.test_project()?.canonicalize().ok()?,
+    );
+    let is_newer = |it: &PathBuf| extension(it) == language && modified(it) > Some(built);
+    let mut found = Vec::from_iter(files_below(&project).filter(is_newer));
     found.dyn_sort();
     Some(found)
-}
-
-fn modified(path: &Path) -> Option<SystemTime> {
-    path.metadata().ok()?.modified().ok()
-}
-
-fn add_newer(dir: &Path, extension: &str, built: SystemTime, found: &mut Vec<PathBuf>) {
-    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
-        let (path, name) = (entry.path(), entry.file_name());
-        if name.as_encoded_bytes().starts_with(b".") || path.join("CACHEDIR.TAG").exists() {
-            continue;
-        } else if entry.file_type().is_ok_and(|it| it.is_dir()) {
-            add_newer(&path, extension, built, found);
-        } else if path.extension().is_some_and(|it| it == extension)
-            && modified(&path) > Some(built)
-        {
-            found.push(path);
-        }
-    }
 }
