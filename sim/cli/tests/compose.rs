@@ -3,9 +3,9 @@
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod runs;
 
-use crate::support::{expect_exit, files_below, squall, text};
+use crate::support::{binary, command, expect_exit, files_below, root, text};
 use serde_yaml::Value as Yaml;
-use std::{fs, path::Path, process::Output};
+use std::{fs, os::unix::process::CommandExt, path::Path, process::Output};
 use tempfile::TempDir;
 
 fn project(files: &[(&str, &str)]) -> TempDir {
@@ -14,6 +14,15 @@ fn project(files: &[(&str, &str)]) -> TempDir {
         fs::write(dir.path().join(name), contents).unwrap();
     }
     dir
+}
+
+/// Runs Squall with container engines that have no images.
+fn squall(dir: &Path, args: &[&str]) -> Output {
+    let tools = root().join("sim/cli/tests/compose/tools");
+    let path = format!("{}:{}", tools.display(), std::env::var("PATH").unwrap());
+    let mut squall = command(binary());
+    squall.arg0("squall").args(args).env("PATH", path);
+    squall.current_dir(dir).output().unwrap()
 }
 
 fn init(dir: &TempDir, options: &[&str]) -> Output {
