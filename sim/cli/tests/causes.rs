@@ -138,3 +138,16 @@ fn a_kill_between_two_renames_names_both() {
         assert!(output.contains(part), "{output}");
     }
 }
+
+#[test]
+#[ignore = "tests a cause on the built-in cluster; CI runs it"]
+fn a_fault_that_waits_for_a_removed_one_does_not_end_the_experiments() {
+    let dir = tempfile::tempdir().unwrap();
+    let scenario = "format: 1\nname: s\nbugs: [forget-vote]\ncluster: { nodes: 3 }\nduration: 5s\n\
+        workloads: [register: { clients: 2, keys: 1, think: 100ms }]\n\
+        faults: [{ at: 1s, restart: { target: all } }, { at: 4s, grow: { nodes: 1 } }, \
+        { when: { event: member-added }, pause: { target: n1, for: 50ms } }]\n";
+    fs::write(dir.path().join("s.yaml"), scenario).unwrap();
+    let report = expect_exit(&squall(dir.path(), &["sweep", "s.yaml", "--count=1"]), 1);
+    assert!(report.contains("cause:  needs a kill"), "{report}");
+}

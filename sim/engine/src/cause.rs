@@ -62,7 +62,7 @@ pub(crate) fn investigate_and_save(
     if let (Some(found), Some(dir)) = (&mut found, dir) {
         bench.save(found, dir);
     }
-    bench.into_error().map_or(Ok(found), Err)
+    bench.finish().map(|()| found)
 }
 
 /// Finds the signature, and then, if `is_new` accepts it, the details.

@@ -242,10 +242,14 @@ pub fn verify(
     let finds_later = !known.is_empty() || target.iter().any(Target::is_narrow);
     let (executor, mut results) = (Executor::new(systems, options.jobs, cancel), Vec::new());
     let (mut lab, mut survived) = (Lab::new(&executor, on_progress), 0);
+    let mut recognized = Ok(());
     lab.results(experiments, finds_later, budget, |mut result| {
         if !has_bug(&result) {
             let attempt = attempt_plan(&plan, results.len() as u64);
-            Ledger::recognize((&executor, &known), &attempt, &mut result);
+            recognized = Ledger::recognize((&executor, &known), &attempt, &mut result);
+            if recognized.is_err() {
+                return true;
+            }
         }
         survived += u64::from(has_survived(&result));
         results.push(result);
@@ -254,6 +258,7 @@ pub fn verify(
             && ((results.len() >= TIMINGS_IF_FAILING && is_clear())
                 || (survived >= enough && budget.share(TIMINGS_SHARE).is_spent()))
     })?;
+    recognized?;
 
     let (excused, failed): (Vec<_>, Vec<_>) = (0..)
         .zip(&results)

@@ -180,7 +180,7 @@ impl<'a> Bench<'a> {
     }
 
     /// Returns the error that stopped the experiments, if it was not a limit.
-    pub(super) fn into_error(self) -> Option<Error> {
-        self.error
+    pub(super) fn finish(self) -> Result<(), Error> {
+        self.error.map_or(Ok(()), Err)
     }
 }

@@ -6,7 +6,7 @@ use super::{
     inquire, is_enabled,
     repeat::{has_signature, order, restricted},
 };
-use crate::{clock::unix_ms, executor::Executor, violation::Target};
+use crate::{Error, clock::unix_ms, executor::Executor, violation::Target};
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::{Collect, DynSort};
 use squall_history::SimTime;
@@ -200,7 +200,7 @@ impl Ledger {
         (executor, known): (&Executor<'_>, &KnownFailures),
         plan: &Plan,
         result: &mut RunResult,
-    ) -> bool {
+    ) -> Result<bool, Error> {
         while let Some(index) = open_finding(result, known) {
             let finding = &result.findings[index];
             let listed = signatures(&known.bugs(), finding);
@@ -208,7 +208,7 @@ impl Ledger {
             found.retain(|it| !listed.contains(it) && restricted(plan, it).is_some());
             // A known failure decides the verdict, so its test does not depend on the budget.
             if listed.is_empty() && !found.is_empty() && !self.has_budget_for_repeats() {
-                return false;
+                return Ok(false);
             }
             let manifestation = finding.manifestation().to_string();
             let may_run = |own_s| {
@@ -230,24 +230,25 @@ impl Ledger {
                 self.state().repeats_s += bench.cpu_s;
             }
             let Some(signature) = matched else {
-                return self.may_test(result, known);
+                return bench.finish().map(|()| self.may_test(result, known));
             };
             let mut cause = Cause::new(signature.clone(), Extent::Repeat);
             bench.charge(&mut cause);
             result.findings[index].cause = Some(cause.into());
         }
-        false
+        Ok(false)
     }
 
-    /// Finds the cause of the first violation of a run that is not known.
+    /// Finds the cause of the first violation of a run that is not known. After an error, `result` has
+    /// what the earlier experiments have shown.
     pub(crate) fn investigate(
         &self,
         (executor, known): (&Executor<'_>, &KnownFailures),
         plan: &Plan,
         result: &mut RunResult,
-    ) {
+    ) -> Result<(), Error> {
         let Some(index) = open_finding(result, known) else {
-            return;
+            return Ok(());
         };
         let may_be_known = !signatures(&known.bugs(), &result.findings[index]).is_empty();
         let manifestation = result.findings[index].manifestation().to_string();
@@ -268,6 +269,7 @@ impl Ledger {
             result.findings[index].cause = Some(found.cause.into());
         }
         self.charge(&manifestation, bench.cpu_s);
+        bench.finish()
     }
 
     /// Does all that a sweep would do to find out whether the failures of a run are known.
@@ -275,11 +277,12 @@ impl Ledger {
         context: (&Executor<'_>, &KnownFailures),
         plan: &Plan,
         result: &mut RunResult,
-    ) {
+    ) -> Result<(), Error> {
         let ledger = Ledger::default();
-        if ledger.may_test(result, context.1) && ledger.match_repeats(context, plan, result) {
-            ledger.investigate(context, plan, result);
+        if ledger.may_test(result, context.1) && ledger.match_repeats(context, plan, result)? {
+            ledger.investigate(context, plan, result)?;
         }
+        Ok(())
     }
 }
 

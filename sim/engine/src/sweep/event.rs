@@ -55,6 +55,9 @@ pub enum SweepEvent<'a> {
     },
     /// Experiments are about to look for the cause of this failure.
     FindingCause(&'a Record),
+    /// An experiment on this failure has ended with an error. The failure itself still counts.
+    #[doc(hidden)]
+    CauseFailed(&'a Record, &'a Error),
     /// A run has failed, and not only in known ways.
     RunFailed(&'a Record),
     /// A run has been recorded.

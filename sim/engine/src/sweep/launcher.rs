@@ -250,8 +250,13 @@ impl<'a> Launcher<'a> {
         let may_test = self.causes.may_test(&first.record, &self.known);
         let plan = may_test.then(|| request.task.load(self.executor.systems()).ok());
         let plan = plan.flatten().map(|(_, plan)| plan);
-        let unexplained =
-            plan.filter(|it| self.causes.match_repeats(context, it, &mut first.record));
+        let warn = |result: &RunResult, error: Error| {
+            (self.on_event)(SweepEvent::CauseFailed(&result.to_record(), &error));
+        };
+        let unexplained = plan.filter(|it| {
+            let is_new = self.causes.match_repeats(context, it, &mut first.record);
+            is_new.map_err(|error| warn(&first.record, error)) != Ok(false)
+        });
         let (is_unsaved, tested) = (
             first_try.task.is_probable_repeat(&first.record),
             first.record.clone(),
@@ -272,7 +277,9 @@ impl<'a> Launcher<'a> {
         }
         if let Some(plan) = unexplained {
             (self.on_event)(SweepEvent::FindingCause(&run.record.to_record()));
-            self.causes.investigate(context, &plan, &mut run.record);
+            if let Err(error) = self.causes.investigate(context, &plan, &mut run.record) {
+                warn(&run.record, error);
+            }
         }
         self.causes.note(&run.record);
         Ok(run)

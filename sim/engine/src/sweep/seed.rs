@@ -267,7 +267,7 @@ pub fn sweep_of_run(
     let mut result = result_of_run(scenario, plan, checked, has_known);
     let cancel = AtomicBool::new(false);
     let executor = Executor::new(systems, 1, &cancel);
-    Ledger::recognize((&executor, sweep.known_failures()), plan, &mut result);
+    Ledger::recognize((&executor, sweep.known_failures()), plan, &mut result)?;
     sweep.add_result(result);
     Ok(sweep)
 }

@@ -10,6 +10,7 @@ use crate::{
         Sticky, prune_zones,
     },
     plan::Plan,
+    reachability::faults_are_reachable,
     target::{PlannedTarget, Target},
     workloads::{Script, ScriptOp, Workload},
 };
@@ -60,13 +61,14 @@ pub(super) fn with_script(plan: &Scenario, clients: u32, ops: Vec<ScriptOp>) -> 
 }
 
 /// Removes nodes that no longer exist from an edited plan's network zones. Returns the resulting
-/// plan, or `None` if it is invalid.
+/// plan, or `None` if the parser would reject it, since it could then be neither saved nor sent to a worker.
 pub(super) fn validated(mut candidate: Scenario) -> Option<Scenario> {
     prune_zones(&mut candidate);
     let last_ops = candidate.workloads.iter().filter_map(|w| w.last_at());
     let fits = last_ops.max().is_none_or(|at| at < candidate.duration)
         && (candidate.warm_up.is_none() || !candidate.workloads.is_empty())
-        && valid_faults(&candidate).iter().all(|is_valid| *is_valid);
+        && valid_faults(&candidate).iter().all(|is_valid| *is_valid)
+        && faults_are_reachable(&candidate);
     let is_supported = match &candidate.profile.binary {
         Some(binary) => {
             binary.supports(&candidate.cluster) && candidate.unreachable_sticky_node().is_none()

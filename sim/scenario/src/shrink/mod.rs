@@ -37,7 +37,6 @@ pub use crate::compat::shrink::*;
 use crate::{
     model::{Scenario, When, after_warm_up},
     plan::Plan,
-    reachability::faults_are_reachable,
     workloads::ScriptOp,
 };
 #[doc(hidden)]
@@ -168,12 +167,8 @@ pub fn variations(plan: &Plan) -> Vec<Plan> {
     all.filter_map(to_candidate).collect()
 }
 
-/// Converts an edited scenario to a plan. Returns `None` if the parser would reject it, for example
-/// because a fault can no longer fire, since such a plan could not be saved and loaded again.
+/// Converts an edited scenario to a plan, if it is [valid](validated).
 fn to_candidate(edited: Scenario) -> Option<Plan> {
-    if !faults_are_reachable(&edited) {
-        return None;
-    }
     Plan::try_from(validated(edited)?).ok()
 }
 

@@ -277,6 +277,10 @@ fn print_finding_cause(record: &squall_report::Record) {
 pub(super) fn print_shrinking(event: SweepEvent<'_>, progress: &Progress) {
     match event {
         SweepEvent::FindingCause(record) => print_finding_cause(record),
+        SweepEvent::CauseFailed(record, error) => eprintln!(
+            "warning: {} seed {}: an experiment on its cause failed: {error}",
+            record.scenario, record.seed
+        ),
         SweepEvent::InputsChanged(lines) => eprintln!(
             "warning: files changed while the runs were in progress, so the results may describe \
              earlier versions. Repeat the command to test the present ones:{lines}"
