@@ -2,6 +2,7 @@
 //! failure rate with the one that was measured before. Only the runs in which the bug's situation
 //! arose count, and a search near the plan must find nothing.
 
+mod evidence;
 mod search;
 
 use crate::{
@@ -22,6 +23,7 @@ use crate::{
     scenario::load_plan,
     violation::{Target, has_bug, single_line},
 };
+use evidence::{Evidence, TIMINGS_IF_FAILING};
 use search::{Outcome, Search};
 use squall_report::{RunStatus, internal::RunResult};
 use squall_scenario::{Plan, Regression};
@@ -36,11 +38,8 @@ use std::{
 /// The default number of timings, unless the bug is so rare that it needs more.
 const DEFAULT_TIMINGS: u64 = 60;
 
-/// The number of timings after which the default is cut short if the bug has appeared.
-const TIMINGS_IF_FAILING: usize = 20;
-
-/// The share of the budget after which the timings leave the rest to the search, if they suffice.
-const TIMINGS_SHARE: f64 = 0.4;
+/// The multiple of a flexible budget that the runs which the conclusion needs may take.
+const OVERRUN_MAX: f64 = 10.0;
 
 /// Options for [`verify`].
 #[derive(Clone, Debug)]
@@ -57,6 +56,15 @@ pub struct VerifyOptions {
     pub reports: PathBuf,
     /// The lists of failures that may remain. They never cover the plan's own violation.
     pub known: KnownSources,
+    is_budget_flexible: bool,
+}
+
+impl VerifyOptions {
+    /// Lets the runs without which there would be no conclusion exceed `budget`.
+    #[doc(hidden)]
+    pub fn make_budget_flexible(&mut self) {
+        self.is_budget_flexible = true;
+    }
 }
 
 impl Default for VerifyOptions {
@@ -67,6 +75,7 @@ impl Default for VerifyOptions {
             jobs: 2,
             reports: PathBuf::from("reports"),
             known: KnownSources::default(),
+            is_budget_flexible: false,
         }
     }
 }
@@ -217,6 +226,10 @@ pub fn verify(
     on_progress: &(dyn Fn(AttemptProgress) + Sync),
 ) -> Result<Verification, Error> {
     let budget = Budget::start(options.budget, cancel);
+    let limit = match options.is_budget_flexible {
+        true => budget.share(OVERRUN_MAX),
+        false => budget,
+    };
     let opened = RunInput::open(path)?;
     let file = match SavedRun::new(&opened.path).regression_path() {
         kept if kept.is_file() => kept,
@@ -243,7 +256,7 @@ pub fn verify(
     let (executor, mut results) = (Executor::new(systems, options.jobs, cancel), Vec::new());
     let (mut lab, mut survived) = (Lab::new(&executor, on_progress), 0);
     let mut recognized = Ok(());
-    lab.results(experiments, finds_later, budget, |mut result| {
+    lab.results(experiments, finds_later, limit, |mut result| {
         if !has_bug(&result) {
             let attempt = attempt_plan(&plan, results.len() as u64);
             recognized = Ledger::recognize((&executor, &known), &attempt, &mut result);
@@ -253,10 +266,15 @@ pub fn verify(
         }
         survived += u64::from(has_survived(&result));
         results.push(result);
-        let is_clear = || survived == 0 || results.iter().any(has_bug);
-        options.timings.is_none()
-            && ((results.len() >= TIMINGS_IF_FAILING && is_clear())
-                || (survived >= enough && budget.share(TIMINGS_SHARE).is_spent()))
+        let is_new = |it: &RunResult| it.verdict == RunStatus::Invalid && !it.is_known(&known);
+        let evidence = Evidence {
+            runs: results.len(),
+            survived,
+            needed: enough,
+            has_bug: results.iter().any(has_bug),
+            has_violation: results.iter().any(is_new),
+        };
+        evidence.suffices(options, budget.used_s() / budget.limit_s)
     })?;
     recognized?;
 
@@ -287,7 +305,8 @@ pub fn verify(
     let mut search = Search {
         lab: &mut lab,
         plan: &plan,
-        budget,
+        budget: limit,
+        optional: budget,
         finds_later,
         has_bug: &has_bug,
         has_survived: &has_survived,

@@ -24,6 +24,8 @@ pub(super) struct Search<'a, 'l> {
     pub(super) lab: &'a mut Lab<'l>,
     pub(super) plan: &'a Plan,
     pub(super) budget: Budget<'a>,
+    /// The part of `budget` after which only the variations that the conclusion needs are run.
+    pub(super) optional: Budget<'a>,
     pub(super) finds_later: bool,
     pub(super) has_bug: &'a dyn Fn(&RunResult) -> bool,
     /// Returns true if the bug's situation arose in a run, and the service survived it.
@@ -90,9 +92,10 @@ impl Search<'_, '_> {
                     varied
                 }
             });
+            let optional = self.optional;
             outcome.found = self.find(plans, 1.0, |_| {
                 outcome.variations += 1;
-                false
+                outcome.variations >= nearby::ROUND && optional.is_spent()
             })?;
         }
         Ok(outcome)

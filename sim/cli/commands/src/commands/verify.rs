@@ -23,10 +23,11 @@ pub(crate) struct Args {
     #[arg(long, alias = "timings", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u64).range(1..=ATTEMPTS_MAX))]
     count: Option<u64>,
-    /// The CPU time after which no more runs are started; a bare number is seconds
-    #[arg(long, value_name = "TIME", default_value = "120s")]
+    /// The CPU time after which no more runs are started; a bare number is seconds [default: 120s,
+    /// and up to 20m for the runs that the conclusion needs]
+    #[arg(long, value_name = "TIME")]
     #[arg(value_parser = squall_input::units::budget)]
-    budget: Duration,
+    budget: Option<Duration>,
     /// Number of parallel runs
     #[arg(long, default_value_t = 2, value_parser = clap::value_parser!(u64).range(1..=64))]
     jobs: u64,
@@ -45,7 +46,10 @@ pub(crate) struct Args {
 pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
     let mut options = VerifyOptions::default();
     options.timings = args.count;
-    options.budget = args.budget;
+    match args.budget {
+        Some(budget) => options.budget = budget,
+        None => options.make_budget_flexible(),
+    }
     options.jobs = args.jobs as usize;
     options.reports.clone_from(&args.reports);
     options.known = args.known.sources();
