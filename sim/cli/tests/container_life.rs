@@ -349,11 +349,12 @@ nodes:
 fn a_role_that_may_finish_is_not_the_home_of_its_servers_volume() {
     let project = Project::new(
         r#"binary: sh
-volumes: { /store: { shared: store } }
 checks: { kept: { on: db, run: [test, -s, /store/data] } }
 nodes:
-  perms: { count: 1, clients: false, restart: on-failure, args: [-c, 'chmod 777 /store'] }
+  app: { count: 1, depends_on: { perms: started, db: started }, args: [-c, sleep 999] }
+  perms: { count: 1, clients: false, restart: on-failure, args: [-c, 'chmod 777 /store'], volumes: { /store: { shared: store } } }
   db:
+    volumes: { /store: { shared: store } }
     count: 1
     depends_on: { perms: started }
     args: [-c, 'test -e ran || {{ : > ran; sync; sleep 2; echo a > /store/data; }}; sleep 999']"#,

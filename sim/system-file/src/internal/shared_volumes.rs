@@ -105,7 +105,18 @@ fn home_of<'k>(kinds: &'k [NodeKind], name: &str) -> Option<Home<'k>> {
         };
         // A role that is awaited for something other than its volumes is a server.
         let shares = |other: &NodeKind| mounts(other).any(|a| mounts(kind).any(|b| a.0 == b.0));
-        let serves = kinds.iter().any(|it| awaits(it) && !shares(it));
+        let is_writer = |role: &String| writers().any(|it| it.role.as_ref() == Some(role));
+        let awaits_one = |other: &NodeKind| {
+            other
+                .depends_on
+                .iter()
+                .filter(|it| is_writer(&it.0))
+                .count()
+                == 1
+        };
+        let serves = kinds
+            .iter()
+            .any(|it| awaits(it) && awaits_one(it) && !shares(it));
         (
             serves || !may_finish(kind),
             writers().any(awaits),
