@@ -270,9 +270,6 @@ impl<'a> Build<'a> {
         let (files, mut totals) = (self.tests.program.files, Totals::default());
         totals.add(&self);
         let gap = totals.gap(stop).filter(|_| !files.has_only_regressions);
-        if let Some(gap) = gap.filter(|_| terms.has_one_program || !totals.is_idle()) {
-            Manifest::mark_untested(&self.dir, gap)?;
-        }
         let (exit, gap) = decide(self.exit, gap, stop);
         let is_idle = exit == Exit::Inconclusive && self.exit.is_none() && totals.is_idle();
         let word = match is_idle && !terms.has_one_program {
@@ -372,6 +369,11 @@ pub(super) fn conclude(
     builds.dyn_sort_by_key(|it| it.exit.is_some());
     let mut totals = Totals::default();
     builds.iter().for_each(|it| totals.add(it));
+    if let Some(gap) = totals.gap(stop) {
+        builds
+            .iter()
+            .try_for_each(|it| Manifest::mark_untested(&it.dir, gap))?;
+    }
     let failed = combined_exit(builds.iter().filter_map(|it| it.exit));
     let (exit, gap) = decide(failed, totals.gap(stop), stop);
     let word = word(exit, builds.iter().any(Build::has_failed));
