@@ -2,6 +2,8 @@
 
 use super::{Results, Tally, TestStatus, total};
 
+const OUTCOMES: [&str; 4] = ["passed", "failed", "ignored", "measured"];
+
 /// The part of the output that is being printed.
 #[derive(Default, PartialEq)]
 enum Section {
@@ -22,9 +24,12 @@ pub(super) struct Reader {
 
 impl Reader {
     pub(super) fn push(&mut self, line: &str, results: &mut Results, tally: &mut Tally) {
-        results.unfinished_runs += usize::from(starts_run(line));
+        results.unfinished_runs.extend(announced_tests(line));
         if let Some(totals) = line.strip_prefix("test result: ") {
-            results.unfinished_runs = results.unfinished_runs.saturating_sub(1);
+            // A test may start a runner that dies on purpose. The totals of its own cover that one.
+            let (open, count) = (&mut results.unfinished_runs, total(totals, &OUTCOMES));
+            let own = open.iter().rposition(|it| *it == count);
+            open.truncate(own.unwrap_or(open.len().saturating_sub(1)));
             let [passed, failed] = ["passed", "failed"].map(|it| total(totals, &[it]));
             if totals.starts_with("FAILED") {
                 tally.count(1);
@@ -41,7 +46,7 @@ impl Reader {
                 *self = Reader::default();
             }
         } else if self.section == Section::Outside {
-            if starts_run(line) {
+            if announced_tests(line).is_some() {
                 self.section = Section::List;
             }
         } else if ["failures:", "successes:"].contains(&line) {
@@ -77,7 +82,7 @@ impl Reader {
     }
 }
 
-fn starts_run(line: &str) -> bool {
-    let count = (line.strip_prefix("running ")).and_then(|it| it.split_once(" test"));
-    count.is_some_and(|it| it.0.parse::<usize>().is_ok())
+fn announced_tests(line: &str) -> Option<usize> {
+    let (count, _) = line.strip_prefix("running ")?.split_once(" test")?;
+    count.parse().ok()
 }

@@ -50,8 +50,8 @@ struct Results {
     index: BTreeMap<String, usize>,
     /// The tests that have started, and have no result yet.
     running: BTreeSet<String>,
-    /// The number of runs that have announced their start, but printed no totals.
-    unfinished_runs: usize,
+    /// The number of tests of each run that has announced its start, but printed no totals.
+    unfinished_runs: Vec<usize>,
     /// The time of the current line.
     now: Option<SimTime>,
     /// True once a report has shown a failure. Any later line may be part of a message.
@@ -216,7 +216,7 @@ impl Report {
         let [go, go_json, rust] =
             [Format::Go, Format::GoJson, Format::Libtest].map(|it| &self.results[it as usize]);
         (self.go.has_crashed && go.running.len() + go_json.running.len() > 0)
-            || (rust.unfinished_runs > 0 && rust.all.len() + rust.running.len() > 0)
+            || (!rust.unfinished_runs.is_empty() && rust.all.len() + rust.running.len() > 0)
     }
 
     /// Returns a number that grows with each line that can supersede a failure.

@@ -288,6 +288,10 @@ fn notices_the_total_of_a_failed_run() {
             "running 1 test|test a ... ok|test result: ok. 1 passed",
             false,
         ),
+        (
+            "running 2 tests|running 1 test|test a ... ok|test result: ok. 2 passed",
+            false,
+        ),
         ("running 2 tests|all is well", false),
         ("# fail 2", true),
         ("# fail 0", false),
