@@ -69,7 +69,14 @@ fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 
     built.extend(programs.iter().flat_map(|it| named_in(it, &libraries)));
     built.extend(having(&JAVA_OUTPUTS).into_iter().filter(|_| runs_java));
     let sources = Vec::from_iter(having(&SOURCES).into_iter().map(|it| (it, modified(it))));
-    built.into_iter().find_map(|output| {
+    // Java projects keep the archives of their earlier versions.
+    let is_replaced = |output: &Path, source: &Path| {
+        let mut archives = built.iter().filter(|it| extension(it) == "jar");
+        extension(output) == "jar"
+            && archives
+                .any(|it| modified(it) >= modified(source) && !named_in(it, &[source]).is_empty())
+    };
+    built.iter().find_map(|&output| {
         let time = Some(modified(output)?);
         let newer = Vec::from_iter(sources.iter().filter(|it| it.1 > time).map(|it| it.0));
         // Cargo lists the sources of a program beside it.
@@ -77,7 +84,9 @@ fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 
         let source = match list.filter(|it| it.contains(&*root.to_string_lossy())) {
             Some(list) => (newer.into_iter())
                 .find(|it| list.contains(&it.to_string_lossy().replace(' ', "\\ "))),
-            None => named_in(output, &newer).pop(),
+            None => (named_in(output, &newer).into_iter())
+                .max_by_key(|it| modified(it))
+                .filter(|it| !is_replaced(output, it)),
         };
         Some([output, source?].map(PathBuf::from))
     })
@@ -96,6 +105,11 @@ fn named_in<'f>(output: &Path, files: &[&'f Path]) -> Vec<&'f Path> {
     let mut names = BTreeSet::new();
     for kind in files.iter().map(|it| kind(it)).collect_set() {
         for end in memmem::find_iter(&bytes, &format!(".{kind}")) {
+            // Rust's strings and the names in an archive have no terminator.
+            let next = bytes.get(end + 1 + kind.len());
+            if !is_archive && kind != "rs" && next.is_some_and(u8::is_ascii_alphanumeric) {
+                continue;
+            }
             let stem = bytes[..end].rsplit(|it| !is_in_name(it)).next();
             names.insert((stem, kind));
         }
@@ -153,7 +167,7 @@ mod tests {
             let at = |name: &str| dir.path().join(name);
             let list = format!("crate: {}", at("wal.rs").display());
             for (name, text) in [
-                ("server", "\0src/store.c\0liblog.so.1\0"),
+                ("server", "\0src/store.c\0client.conf\0liblog.so.1\0"),
                 ("client", "\0client.c\0"),
                 ("liblog.so", "\0log.cc\0"),
                 ("App.class", "\x08App.java"),
