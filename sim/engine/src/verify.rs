@@ -28,7 +28,7 @@ use search::{Outcome, Search};
 use squall_report::{RunStatus, internal::RunResult};
 use squall_scenario::{Plan, Regression};
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fmt,
     path::{Path, PathBuf},
     sync::atomic::AtomicBool,
@@ -125,16 +125,16 @@ pub struct Verification {
     pub(crate) variations: u64,
     /// A description of the variation that has the bug.
     nearby: Option<String>,
-    warning: Option<String>,
+    warnings: BTreeSet<String>,
     /// One result that stands for all timings, and passes only if the bug is fixed.
     pub(crate) result: RunResult,
 }
 
 impl Verification {
-    /// Returns a reason why the plan may no longer test its bug.
+    /// Returns the reasons to doubt the conclusion.
     #[doc(hidden)]
-    pub fn warning(&self) -> Option<&str> {
-        self.warning.as_deref()
+    pub fn warnings(&self) -> &BTreeSet<String> {
+        &self.warnings
     }
 
     /// Returns the exit code for this result.
@@ -255,28 +255,28 @@ pub fn verify(
     let finds_later = !known.is_empty() || target.iter().any(Target::is_narrow);
     let (executor, mut results) = (Executor::new(systems, options.jobs, cancel), Vec::new());
     let (mut lab, mut survived) = (Lab::new(&executor, on_progress), 0);
-    let mut recognized = Ok(());
+    let mut warnings = BTreeSet::from_iter(plan.unrecorded_roles_warning());
     lab.results(experiments, finds_later, limit, |mut result| {
         if !has_bug(&result) {
             let attempt = attempt_plan(&plan, results.len() as u64);
-            recognized = Ledger::recognize((&executor, &known), &attempt, &mut result);
-            if recognized.is_err() {
-                return true;
+            if let Err(error) = Ledger::recognize((&executor, &known), &attempt, &mut result) {
+                warnings.insert(format!("cannot test whether a failure is known: {error}"));
             }
         }
         survived += u64::from(has_survived(&result));
         results.push(result);
-        let is_new = |it: &RunResult| it.verdict == RunStatus::Invalid && !it.is_known(&known);
+        let is_new = |it: &RunResult| {
+            it.verdict != RunStatus::Valid && !it.is_empty_run() && !it.is_known(&known)
+        };
         let evidence = Evidence {
             runs: results.len(),
             survived,
             needed: enough,
             has_bug: results.iter().any(has_bug),
-            has_violation: results.iter().any(is_new),
+            has_failure: results.iter().any(is_new),
         };
         evidence.suffices(options, budget.used_s() / budget.limit_s)
     })?;
-    recognized?;
 
     let (excused, failed): (Vec<_>, Vec<_>) = (0..)
         .zip(&results)
@@ -305,7 +305,7 @@ pub fn verify(
     let mut search = Search {
         lab: &mut lab,
         plan: &plan,
-        budget: limit,
+        budget: if example.is_some() { budget } else { limit },
         optional: budget,
         finds_later,
         has_bug: &has_bug,
@@ -354,7 +354,7 @@ pub fn verify(
         let (experiment, mut tally) = (Experiment::from(variation.plan.clone()), Tally::default());
         let others = 1..=count.min(TIMINGS_IF_FAILING as u64);
         let others = others.map(|number| experiment.under(Timings::Whole, number));
-        lab.results(others, finds_later, budget, |result| {
+        lab.results(others, finds_later, limit, |result| {
             tally.add(has_bug(&result));
             false
         })?;
@@ -392,7 +392,7 @@ pub fn verify(
         survived: near.survived,
         variations: near.variations,
         nearby,
-        warning: plan.unrecorded_roles_warning(),
+        warnings,
         result,
     })
 }

@@ -16,15 +16,15 @@ pub(super) struct Evidence {
     /// The number of such runs that FIXED needs.
     pub(super) needed: u64,
     pub(super) has_bug: bool,
-    /// True after any violation that is not a known failure.
-    pub(super) has_violation: bool,
+    /// True after any run that rules out FIXED.
+    pub(super) has_failure: bool,
 }
 
 impl Evidence {
     /// Returns whether the remaining timings are left out, now that this share of the budget is `spent`.
     pub(super) fn suffices(&self, options: &VerifyOptions, spent: f64) -> bool {
         let has_survived = self.survived >= self.needed;
-        let is_decided = has_survived || self.has_bug || self.has_violation;
+        let is_decided = has_survived || self.has_bug || self.has_failure;
         let is_clear = self.runs >= TIMINGS_IF_FAILING && (self.survived == 0 || self.has_bug);
         (options.is_budget_flexible && spent >= 1.0 && is_decided)
             || (options.timings.is_none() && (is_clear || (has_survived && spent >= TIMINGS_SHARE)))
@@ -58,7 +58,7 @@ mod tests {
                 survived,
                 needed: 10,
                 has_bug,
-                has_violation: has_bug,
+                has_failure: has_bug,
             };
             assert_eq!(evidence.suffices(&options, spent), suffices, "{row:?}");
         }

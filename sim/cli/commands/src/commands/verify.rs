@@ -59,7 +59,7 @@ pub(crate) fn run(args: &Args, systems: &Systems) -> Result<Exit, Error> {
             progress.update(|| event.to_string())
         })?;
         drop(progress);
-        if let Some(warning) = verification.warning() {
+        for warning in verification.warnings() {
             eprintln!("warning: {warning}");
         }
         match args.json {
