@@ -160,7 +160,7 @@ impl Changes {
         let names = Vec::from_iter(self.uncertain.iter().map(String::as_str)).join(", ");
         (!names.is_empty()).then(|| {
             format!(
-                "these results come from different computers or caches, so their secrets were \
+                "these results have no common key in Squall's cache, so their secrets were \
                  compared by a checksum that misses 1 edit in 256: {}",
                 squall_input::escape(&names)
             )
