@@ -40,7 +40,7 @@ bugs:
     report: https://github.com/etcd-io/etcd/issues/15220
     version: 3.4.23
     fixed: 3.5.16
-    proof: ../../../docs/findings/etcd-watch-bugs/progress.yaml
+    proof: proofs/progress.yaml
     signature: { fingerprint: ^watch/event-after-progress, not_text: *rejected }
   - name: compaction-drops-delete
     class: other
