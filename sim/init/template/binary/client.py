@@ -30,6 +30,7 @@ def write(connection: HTTPConnection, key: str, value: str) -> None:
 def transaction(connection: HTTPConnection, steps: list[dict[str, str]]) -> Any:
     """Performs all steps atomically. Returns the list for each `read`, and None for each `append`.
 
+    A step has an `op`, a `key` and, for `append`, a `value`.
     This is called only if system.yaml lists `list-append: [txn]`.
     """
     status, body = request(connection, "POST", "/txn", {"steps": steps})

@@ -11,14 +11,17 @@ use squall_run::internal::BuildInputs;
 use std::{
     collections::BTreeSet,
     fs,
+    os::unix::fs::{FileExt, MetadataExt},
     path::{Path, PathBuf},
     time::SystemTime,
 };
 use walkdir::{DirEntry, WalkDir};
 
-const SOURCES: [&str; 13] = [
-    "c", "cc", "cpp", "cxx", "go", "h", "hh", "hpp", "java", "kt", "rs", "scala", "zig",
+const SOURCES: [&str; 10] = [
+    "c", "cc", "cpp", "cxx", "go", "java", "kt", "rs", "scala", "zig",
 ];
+
+const HEADERS: [&str; 3] = ["h", "hh", "hpp"];
 
 const JAVA_OUTPUTS: [&str; 2] = ["class", "jar"];
 
@@ -37,6 +40,8 @@ pub fn stale_program_warning(file: &SystemFile, overrides: &Overrides) -> Option
     }
     let base = file.test_project().unwrap_or(dir).canonicalize().ok()?;
     let root = base.ancestors().find(|it| it.join(".git").exists());
+    let is_cmake_project = |dir: &&Path| dir.join("CMakeLists.txt").exists();
+    let root = root.or(base.parent().filter(is_cmake_project));
     let inputs = Inputs::new(file.clone(), overrides);
     let programs = inputs.programs().iter().map(|it| &it.executable);
     let programs = programs.flat_map(|it| it.canonicalize()).collect_set();
@@ -53,11 +58,12 @@ pub fn stale_program_warning(file: &SystemFile, overrides: &Overrides) -> Option
 /// Returns a built file below `root` that `programs` may run, and a newer source of it.
 fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 2]> {
     let runs_java = programs.iter().any(|it| it.ends_with("java"));
-    programs.retain(|it| it.starts_with(root));
-    if programs.is_empty() && !runs_java {
-        return None;
-    }
     let files = Vec::from_iter(files_below(root).take(FILES_MAX));
+    programs.retain(|it| it.starts_with(root) && is_executable_binary(it));
+    if programs.is_empty() {
+        // A script or a runner may start any program of the project.
+        programs.extend(files.iter().filter(|it| is_executable_binary(it)).cloned());
+    }
     let having = |extensions: &[&str]| {
         let all = files
             .iter()
@@ -76,7 +82,14 @@ fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 
             && archives
                 .any(|it| modified(it) >= modified(source) && !named_in(it, &[source]).is_empty())
     };
-    built.iter().find_map(|&output| {
+    // Only debug information names headers, so any that is newer than the last build counts.
+    let stale_by_header = || {
+        let header = having(&HEADERS).into_iter().max_by_key(|it| modified(it))?;
+        let output = *built.iter().max_by_key(|it| modified(it))?;
+        (modified(header) > modified(output) && !named_in(output, &having(&SOURCES)).is_empty())
+            .then(|| [output, header].map(PathBuf::from))
+    };
+    let stale = built.iter().find_map(|&output| {
         let time = Some(modified(output)?);
         let newer = Vec::from_iter(sources.iter().filter(|it| it.1 > time).map(|it| it.0));
         // Cargo lists the sources of a program beside it.
@@ -89,7 +102,16 @@ fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 
                 .filter(|it| !is_replaced(output, it)),
         };
         Some([output, source?].map(PathBuf::from))
-    })
+    });
+    stale.or_else(stale_by_header)
+}
+
+fn is_executable_binary(path: &Path) -> bool {
+    let mut magic = [0; 4];
+    path.metadata()
+        .is_ok_and(|it| it.is_file() && it.mode() & 0o100 != 0)
+        && fs::File::open(path).is_ok_and(|it| it.read_exact_at(&mut magic, 0).is_ok())
+        && magic == *b"\x7fELF"
 }
 
 /// Returns those `files` whose names occur in `output`.
@@ -148,6 +170,7 @@ pub(super) fn modified(path: &Path) -> Option<SystemTime> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::os::unix::fs::PermissionsExt;
 
     #[test]
     fn only_an_edit_of_a_programs_own_source_makes_it_stale() {
@@ -159,7 +182,9 @@ mod tests {
             ("server", "App.java", None),
             ("/usr/bin/java", "App.java", Some("App.class")),
             ("/usr/bin/java", "Lib.java", Some("lib.jar")),
-            ("/usr/bin/sh", "store.c", None),
+            ("/usr/bin/sh", "store.c", Some("server")),
+            ("client", "any.h", Some("client")),
+            ("crate", "any.h", None),
             ("crate", "wal.rs", Some("crate")),
             ("crate", "main.rs", None),
         ] {
@@ -174,9 +199,12 @@ mod tests {
                 ("lib.jar", "\0org/Lib.classPK"),
                 ("crate", "other/main.rs"),
                 ("crate.d", &list),
+                ("client.c", ""),
                 (edited, ""),
             ] {
-                fs::write(at(name), text).unwrap();
+                fs::write(at(name), format!("\x7fELF {text}")).unwrap();
+                let mode = if name.contains('.') { 0o644 } else { 0o755 };
+                fs::set_permissions(at(name), fs::Permissions::from_mode(mode)).unwrap();
                 let file = fs::File::open(at(name)).unwrap();
                 file.set_modified(SystemTime::UNIX_EPOCH).unwrap();
             }
