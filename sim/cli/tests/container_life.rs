@@ -619,18 +619,27 @@ fn an_aborted_journal_restarts_the_home_by_its_policy_and_evicts_its_guests() {
     let project = Project::new(
         r#"binary: sh
 volumes: { /store: { shared: store } }
-checks: { early: { on: db, run: [sh, -c, 'test -e /store/lasted'] } }
+checks: { writable: { on: db, run: [touch, /store/new] } }
 nodes:
   db:
     count: 1
     restart: always
-    args: [-c, 'n=0; while sync /store; do sleep 0.3; n=$((n + 1)); test $n = 7 && : > /store/lasted; done; exit 1']
+    args: [-c, 'while sync /store; do sleep 0.3; done; exit 1']
   backup:
     count: 1
     depends_on: { db: started }
     args: [-c, 'echo booted; exec 3> /store/log; echo a >&3; sleep 999']"#,
     );
-    let fault = "faults: [{ at: 1s, disk: { io-error: { target: db, on: [sync], for: 500ms } } }]";
+    let fault =
+        "faults: [{ at: 1s, disk: { io-error: { target: db, operations: [sync], for: 500ms } } }]";
     let output = project.run(fault, &[], 0);
-    assert_eq!(output.matches("booted").count(), 2, "{output}");
+    let time = |line: &str| {
+        line.split_once("s  restarts (boot 2)")?
+            .0
+            .trim()
+            .parse()
+            .ok()
+    };
+    let before_heal = output.lines().filter_map(time).filter(|it: &f64| *it < 6.0);
+    assert_eq!(before_heal.count(), 2, "{output}");
 }

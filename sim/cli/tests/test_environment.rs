@@ -68,8 +68,13 @@ fn files_keep_the_order_of_their_times_and_precede_new_ones() {
 #[test]
 fn the_exit_code_decides_and_the_runner_supplies_the_title() {
     let project = Project::new(":");
+    // A runner may print the failure of a nested one, but a script may be relaying it.
+    let nested = "echo '--- FAIL: A (0s)\nFAIL\n--- PASS: A (0s)\nPASS'";
+    for (keys, code) in [("test: { runner: go }", 0), ("test: {}", 4)] {
+        project.describe(&["sh", "-c", nested], keys);
+        project.expect("once", code, "");
+    }
     for (output, exit, code, text) in [
-        ("--- FAIL: A (0s)|FAIL|--- PASS: A (0s)|PASS", 0, 0, ""),
         ("--- FAIL: A (0s)|FAIL", 0, 1, "but reported a failed test"),
         (
             "--- FAIL: A (0s)|    a.go:1: wrong|    a.go:2: stopped|FAIL",

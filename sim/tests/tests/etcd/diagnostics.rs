@@ -1484,6 +1484,8 @@ fn corpus_covers_every_diagnostic_message() {
     missing.retain(|m| !m.starts_with("crash_points.rs") && !m.starts_with("crash_states.rs"));
     // These need a system whose methods are known. sim/cli/tests/message_faults.rs tests them.
     missing.retain(|m| !m.contains("has no method") && !m.contains("methods are case-sensitive"));
+    // This is a warning of commands. sim/cli/tests/container_life.rs tests it.
+    missing.retain(|m| !m.contains("does not record the roles"));
     // The YAML parser reports an incomplete document before the tree can.
     missing.retain(|m| !m.contains("a value is missing here"));
     assert!(
