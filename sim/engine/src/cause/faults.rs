@@ -273,11 +273,30 @@ impl Inquiry {
         Ok(())
     }
 
-    /// Returns the plan without the selected faults, and without those that had no effect.
+    /// Returns the plan without the selected faults, those that had no effect, and those whose
+    /// triggers can no longer fire.
     fn without(&self, is_removed: impl Fn(&ScheduledFault) -> bool) -> Option<Plan> {
         let is_idle =
             |it: &ScheduledFault| it.bind.is_none() && self.run.fault(id_of(it)).is_none();
-        without(&self.plan, |it| is_removed(it) || is_idle(it))
+        let is_removed = |it: &ScheduledFault| is_removed(it) || is_idle(it);
+        without(&self.plan, is_removed).or_else(|| {
+            let lacking =
+                |ids: &[&str]| without(&self.plan, |it| is_removed(it) || ids.contains(&id_of(it)));
+            let waiting = self
+                .plan
+                .faults
+                .iter()
+                .filter(|it| matches!(it.when, When::On(_)));
+            let mut orphans = Vec::from_iter(waiting.map(id_of));
+            // One that is restored may cause the event of another.
+            while let Some(fewer) = (0..orphans.len())
+                .map(|index| [&orphans[..index], &orphans[index + 1..]].concat())
+                .find(|it| lacking(it).is_some())
+            {
+                orphans = fewer;
+            }
+            lacking(&orphans)
+        })
     }
 
     /// Returns `candidate` with fixed times for the faults that wait for a recovery. Returns `None` if
