@@ -109,7 +109,7 @@ fn find_stale(root: &Path, mut programs: BTreeSet<PathBuf>) -> Option<[PathBuf; 
 fn is_executable_binary(path: &Path) -> bool {
     let mut magic = [0; 4];
     path.metadata()
-        .is_ok_and(|it| it.is_file() && it.mode() & 0o100 != 0)
+        .is_ok_and(|it| it.is_file() && it.len() > 0 && it.mode() & 0o100 != 0)
         && fs::File::open(path).is_ok_and(|it| it.read_exact_at(&mut magic, 0).is_ok())
         && magic == *b"\x7fELF"
 }
