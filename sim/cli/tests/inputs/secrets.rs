@@ -9,6 +9,9 @@ use std::fs;
 const OLD: &str = "password-000000";
 const NEW: &str = "password-000011";
 
+/// Another such pair, for the file.
+const IN_FILE: [&str; 2] = ["in-a-file-000", "in-a-file-112"];
+
 const UNCERTAIN: &str = "misses 1 edit in 256";
 
 const COMPOSE: &str = "services:
@@ -21,7 +24,7 @@ secrets: { pass: { file: pass.txt } }
 fn results_with_other_secrets_are_not_combined_silently() {
     let project = Project::new(&[
         ("compose.yaml", COMPOSE),
-        ("pass.txt", OLD),
+        ("pass.txt", IN_FILE[0]),
         (
             "test.sh",
             &format!("#!/bin/bash\n{}", REQUEST.replace("n1", "app")),
@@ -52,7 +55,7 @@ fn results_with_other_secrets_are_not_combined_silently() {
         all.contains("$APP_TOKEN") && !all.contains("checksum"),
         "{all}"
     );
-    fs::write(project.at("pass.txt"), NEW).unwrap();
+    fs::write(project.at("pass.txt"), IN_FILE[1]).unwrap();
     let all = run("sweep --resume", OLD, "a", 2);
     assert!(
         all.contains("pass.txt") && !all.contains("checksum"),
@@ -73,6 +76,10 @@ fn results_with_other_secrets_are_not_combined_silently() {
     }
     for path in files_below(&project.at("first")) {
         let stored = String::from_utf8_lossy(&fs::read(&path).unwrap()).into_owned();
-        assert!(!stored.contains("password-"), "{}", path.display());
+        assert!(
+            !stored.contains(OLD) && !stored.contains(IN_FILE[1]),
+            "{}",
+            path.display()
+        );
     }
 }
