@@ -47,7 +47,7 @@ impl Project {
         ] {
             fs::write(project.at(name), contents).unwrap();
         }
-        let source = root().join("sim/packs/binary/src/protocol/tests/server.c");
+        let source = root().join("sim/packs/binary/src/clients/protocol/tests/server.c");
         for args in [
             ["-pthread", "-o", "server", source.to_str().unwrap()],
             ["-shared", "-oextra.so", "-xc", "/dev/null"],

@@ -17,7 +17,7 @@ struct Store(TempDir);
 impl Store {
     fn new() -> Store {
         let dir = tempfile::tempdir().unwrap();
-        let source = root().join("sim/packs/binary/src/protocol/tests/server.c");
+        let source = root().join("sim/packs/binary/src/clients/protocol/tests/server.c");
         let mut cc = Command::new("cc");
         cc.args(["-pthread", "-o", "server"]).arg(source);
         assert!(cc.current_dir(&dir).status().unwrap().success());

@@ -22,7 +22,9 @@ impl Project {
         let project = Project(tempfile::tempdir().unwrap());
         fs::create_dir_all(project.at("shared")).unwrap();
         for name in ["server", "client"] {
-            let source = root().join(format!("sim/packs/binary/src/protocol/tests/{name}.c"));
+            let source = root().join(format!(
+                "sim/packs/binary/src/clients/protocol/tests/{name}.c"
+            ));
             let mut cc = Command::new("cc");
             cc.arg("-pthread").arg(source).arg("-o");
             assert!(cc.arg(project.at(name)).status().unwrap().success());

@@ -1,6 +1,10 @@
 //! The engine's error type.
 
-use crate::{Exit, merge::MergeError, night::NightError, score::ScoreError, sweep::SweepError};
+use crate::{
+    Exit,
+    search::{merge::MergeError, sweep::SweepError},
+    tools::{night::NightError, score::ScoreError},
+};
 use serde::{Deserialize, Serialize};
 use squall_history::ReadError;
 use squall_history::stacks::StackDump;
@@ -113,19 +117,19 @@ pub enum Error {
     },
     /// A range of commits cannot be bisected.
     #[error(transparent)]
-    Bisect(#[from] crate::bisect::BisectError),
+    Bisect(#[from] crate::tools::bisect::BisectError),
     /// A recorded history cannot be checked.
     #[error(transparent)]
     Check(#[from] crate::check::CheckError),
     /// Recording a history from a real cluster failed.
     #[error(transparent)]
-    Record(#[from] crate::record::RecordError),
+    Record(#[from] crate::tools::record::RecordError),
     /// A replayed run does not contain the requested time, event or message.
     #[error(transparent)]
     Replay(#[from] crate::replay::ReplayError),
     /// The program could not be rebuilt with profile-guided optimization.
     #[error(transparent)]
-    Tune(#[from] crate::tune::TuneError),
+    Tune(#[from] crate::tools::tune::TuneError),
     /// An external program, such as git, failed.
     #[error("{command}: {stderr}")]
     Tool {

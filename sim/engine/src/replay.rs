@@ -14,10 +14,10 @@ use crate::{
     EnvironmentMismatch, Error, Systems,
     artifacts::{BuildMismatch, SavedDigest, SavedRun, environment_mismatch, plan_path},
     bundle::RunInput,
-    executor::Job,
+    guard::regression::{self, header},
     history,
     inputs::Scope,
-    regression::{self, header},
+    lab::executor::Job,
     run::{
         CheckedRun, Recording, isolated_history,
         recording::{compare_calls, open_calls},

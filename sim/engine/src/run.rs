@@ -21,9 +21,7 @@
 //! ```
 
 mod detect;
-pub(crate) mod follow_up;
 mod monitor;
-mod pairs;
 pub(crate) mod recording;
 mod rerun;
 mod rules;
@@ -31,9 +29,9 @@ pub(crate) mod seeds;
 mod single;
 mod stacks;
 
+pub(crate) use crate::decide::pairs::TrialJob;
 pub(crate) use detect::first_violation;
 pub use monitor::StopAt;
-pub(crate) use pairs::TrialJob;
 pub use recording::Recording;
 pub(crate) use rerun::RerunJob;
 pub use rerun::{isolated_history, recheck};

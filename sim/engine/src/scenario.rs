@@ -1,28 +1,21 @@
 //! Finds and loads scenario files, and turns scenarios into plans.
 
-mod cache;
-pub mod probes;
+mod loaded;
 mod reported_roles;
+
+pub use crate::search::probes;
+pub use loaded::LoadedScenario;
 
 use crate::{Error, Systems, input};
 use squall_collections::internal::DynSort;
 use squall_report::SelectedScenario;
 use squall_run::RunError;
-use squall_scenario::{Plan, Scenario, probe::Measurements};
+use squall_scenario::{Plan, Scenario};
 use std::{
     collections::BTreeSet,
     fs, io,
     path::{Path, PathBuf},
 };
-
-/// A parsed scenario or plan, with its source text.
-#[derive(Clone)]
-pub struct LoadedScenario {
-    /// The parsed scenario.
-    pub scenario: Scenario,
-    /// The YAML text, which is saved with a failing run.
-    pub source: String,
-}
 
 impl LoadedScenario {
     /// Returns the plan for `seed`: the scenario with all of its random choices resolved.
@@ -42,29 +35,6 @@ impl LoadedScenario {
         let all = measurements.failed_probes();
         all.map(|it| parse_unmeasured(&it.seed, &it.plan, systems))
             .collect()
-    }
-
-    /// Adopts the measurements that another process took of the same scenario.
-    pub(crate) fn adopt(&mut self, measurements: Option<&Measurements>) -> Result<(), Error> {
-        let was_stated = self.scenario.calibration().is_some();
-        measurements.map_or(Ok(()), |it| self.scenario.set_measurements(it))?;
-        if !was_stated {
-            self.note_calibration();
-        }
-        Ok(())
-    }
-
-    /// Appends the calibration to the source as a comment, so that it is saved with a failing run.
-    fn note_calibration(&mut self) {
-        if let Some(values) = self.scenario.calibration() {
-            self.source.push_str("\n# Measured for this run:\n");
-            self.source.extend(
-                values
-                    .to_yaml_text()
-                    .lines()
-                    .map(|line| format!("# {line}\n")),
-            );
-        }
     }
 
     fn measured(mut self, systems: &Systems) -> Result<LoadedScenario, Error> {

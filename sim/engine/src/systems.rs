@@ -1,9 +1,8 @@
 //! The registry of systems under test.
 
 use crate::{
-    Error,
-    executor::{clones::Clones, limits::Limits},
-    history,
+    Error, history,
+    lab::executor::{clones::Clones, limits::Limits},
 };
 use squall_history::{History, ReadError};
 use squall_run::{Pack, service};

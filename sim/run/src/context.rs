@@ -1,10 +1,8 @@
 //! The context that all parts of a run share.
 
 use crate::{
-    history_sink::HistorySink,
-    recorder::Recorder,
-    standby::Standby,
-    time_limits::is_quick_error,
+    clients::standby::Standby,
+    record::{history_sink::HistorySink, recorder::Recorder, time_limits::is_quick_error},
     trial::{CLOCK_RESTORED, NO_TRIAL, Trial},
 };
 use squall_effect::{Exemption, Party};

@@ -1,20 +1,24 @@
 //! The functions that run a plan, with different ways to observe or stop it.
 
 use crate::{
-    binary_recorder::{BinaryRecorder, BinaryTap},
-    call_survey::CallSurvey,
-    capture::Capture,
-    disk_survey::DiskSurvey,
     finished::Run,
-    link_survey::LinkTap,
     membership::node_hosts,
     overrides::Overrides,
     pack::Pack,
-    pauses::{PauseFn, PauseSchedule},
-    recorder::ContinueFn,
-    simulation::{Branch, ForkFn, Observer, RunError, simulate},
-    tee::tee,
-    trace::Trace,
+    phases::{
+        pauses::{PauseFn, PauseSchedule},
+        simulation::{Branch, ForkFn, Observer, RunError, simulate},
+    },
+    record::{
+        binary_recorder::{BinaryRecorder, BinaryTap},
+        call_survey::CallSurvey,
+        capture::Capture,
+        disk_survey::DiskSurvey,
+        link_survey::LinkTap,
+        recorder::ContinueFn,
+        tee::tee,
+        trace::Trace,
+    },
     trial::Trial,
 };
 use squall_history::{ProbedState, SimTime};

@@ -1,6 +1,8 @@
 //! The state that a run tracks for each node across its boots: readiness, upgrades and disk faults.
 
-use crate::{command_failure::CommandFailure, context::RunContext, restarts::RestartQueue};
+use crate::{
+    clients::command_failure::CommandFailure, context::RunContext, restarts::RestartQueue,
+};
 use squall_history::{
     DiskHealth, EntryKind, IncidentKind, NodeId, Op, SimTime,
     internal::{Identity, error_incident},

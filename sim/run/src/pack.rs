@@ -2,13 +2,15 @@
 //! uses.
 
 use crate::{
-    client_program::ClientProgram,
-    command_failure::CommandFailure,
-    command_host::{CommandHost, CommandHostContext},
+    clients::{
+        client_program::ClientProgram,
+        command_failure::CommandFailure,
+        command_host::{CommandHost, CommandHostContext},
+    },
     context::RunContext,
-    history_sink::HistorySink,
     host_inputs::HostInputs,
     lifecycle::Lifecycle,
+    record::history_sink::HistorySink,
     service_events::{FinalReads, NoOp, ServiceEvents},
 };
 use squall_effect::Signal;

@@ -5,10 +5,9 @@ use super::{
     saved_run::{FORMAT, SavedRun},
 };
 use crate::{
-    Error, build_info,
-    executor::has_time_for_rerun,
-    history,
+    Error, build_info, history,
     inputs::Host,
+    lab::executor::has_time_for_rerun,
     process::hostname,
     project::from_current_dir,
     run::{CheckedRun, Recording},

@@ -4,7 +4,7 @@
 
 use crate::{
     Error,
-    executor::spawn::{WORKER_FLAG, require_workers},
+    lab::executor::spawn::{WORKER_FLAG, require_workers},
     process::this_program,
 };
 use std::{

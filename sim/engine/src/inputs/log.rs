@@ -4,7 +4,7 @@
 //! directory write `inputs-2.json` and so on.
 
 use super::{Changes, Host, Record, Scope, UNSETTLED};
-use crate::{Error, Systems, clock, executor::Executor};
+use crate::{Error, Systems, clock, lab::executor::Executor};
 use serde::{Deserialize, Serialize};
 use squall_collections::internal::DynSort;
 use squall_input::internal::atomic;

@@ -1,20 +1,22 @@
 //! The limits of runs, and what the command line needs of runs beyond the public API.
 
 pub use crate::{
-    executor::limits::{Limits, Watchdog},
+    lab::executor::limits::{Limits, Watchdog},
     run::seeds::SeedSearch,
-    sweep::{
-        lines::LCOV_FILE,
-        report_options::ReportOptions,
-        seed::{result_of_run, sweep_of_run},
-    },
-    test_command::{
-        options::TestRun,
-        outcome::{ProgramOutcome, SuiteOutcome},
+    search::{
+        sweep::{
+            lines::LCOV_FILE,
+            report_options::ReportOptions,
+            seed::{result_of_run, sweep_of_run},
+        },
+        test_command::{
+            options::TestRun,
+            outcome::{ProgramOutcome, SuiteOutcome},
+        },
     },
 };
 
-pub use crate::test_command::options::set_crash_states;
+pub use crate::search::test_command::options::set_crash_states;
 
 use crate::Systems;
 

@@ -2,11 +2,15 @@
 
 use crate::{
     Error,
-    experiment::{SystemName, Tally},
-    explain::{Explanation, FaultRole, Finding, PlanOrigin, Search, Threshold},
-    keep::{KeepReport, KeptPlan},
-    shrink::ShrinkReport,
-    verify::{Conclusion, Verification},
+    diagnose::{
+        explain::{Explanation, FaultRole, Finding, PlanOrigin, Search, Threshold},
+        shrink::ShrinkReport,
+    },
+    guard::{
+        keep::{KeepReport, KeptPlan},
+        verify::{Conclusion, Verification},
+    },
+    lab::experiment::{SystemName, Tally},
 };
 use serde_json::{Value, json};
 use squall_history::SimTime;
@@ -27,7 +31,7 @@ fn object(
     fields["command"] = command.into();
     fields["system"] = system.as_str().into();
     fields["runs"] = runs.into();
-    fields["cpu_s"] = crate::budget::round_cpu_s(cpu_s).into();
+    fields["cpu_s"] = crate::lab::budget::round_cpu_s(cpu_s).into();
     fields["interrupted"] = interrupted.into();
     fields.to_string()
 }
@@ -194,7 +198,7 @@ pub fn keep_json(report: &KeepReport) -> String {
         "given_rate": rate(Tally::of_rate(Some(report.given_rate))),
         "other_failures": report.other_failures,
         "attempts": report.regression.attempts,
-        "attempt_cpu_s": crate::budget::round_cpu_s(report.attempt_cpu_s),
+        "attempt_cpu_s": crate::lab::budget::round_cpu_s(report.attempt_cpu_s),
         "detection": report.detection(),
         "warning": report.warning(),
         "reused": report.reused,

@@ -1,10 +1,5 @@
 //! The user's project, and the commands that take their defaults from it.
 
-pub use crate::bisect::{
-    service::Service as BisectService,
-    subject::{BisectSubject, bisect_subject},
-};
-pub use crate::night::marking::{MarkRequest, mark_failure};
 pub use crate::project::{
     enter_root,
     latest_failure::latest_failure,
@@ -13,4 +8,9 @@ pub use crate::project::{
     set_root,
     subject::Subject,
 };
-pub use crate::record::failures::{first_error, is_known, known_failures};
+pub use crate::tools::bisect::{
+    service::Service as BisectService,
+    subject::{BisectSubject, bisect_subject},
+};
+pub use crate::tools::night::marking::{MarkRequest, mark_failure};
+pub use crate::tools::record::failures::{first_error, is_known, known_failures};

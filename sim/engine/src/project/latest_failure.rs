@@ -1,7 +1,7 @@
 //! Finds the failure that commands use if they are given no run.
 
 use super::subject::Subject;
-use crate::{Error, artifacts::SavedRun, known::KnownSources};
+use crate::{Error, artifacts::SavedRun, guard::known::KnownSources};
 use squall_collections::internal::DynSort;
 use squall_report::{KnownFailures, RunStatus, TestResult, internal::RunResult};
 use std::{

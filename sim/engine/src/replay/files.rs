@@ -4,7 +4,7 @@ use super::{
     error::ReplayError,
     file_tree::{WrittenTree, write_tree},
 };
-use crate::{Error, Systems, executor::Job};
+use crate::{Error, Systems, lab::executor::Job};
 use serde::{Deserialize, Serialize};
 use squall_history::{NodeId, SimTime};
 use squall_machine::{FileContents, FileView};

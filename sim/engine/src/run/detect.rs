@@ -1,10 +1,7 @@
 //! Runs a plan for the verdict of one checker, at the least cost.
 
-use super::{
-    follow_up::follow_up,
-    monitor::{Monitor, StopAt},
-};
-use crate::{Error, Systems};
+use super::monitor::{Monitor, StopAt};
+use crate::{Error, Systems, decide::follow_up::follow_up};
 use squall_history::{Entry, EntryKind, History, View};
 use squall_judge::{
     Verdict, check_all,

@@ -6,7 +6,7 @@ use super::{
     recording::{Recording, compare_calls, describe_divergence, open_calls},
     single::CheckedRun,
 };
-use crate::{Error, Systems, executor::Job, history};
+use crate::{Error, Systems, history, lab::executor::Job};
 use serde::{Deserialize, Serialize};
 use squall_history::History;
 use squall_scenario::Plan;

@@ -4,11 +4,13 @@
 use crate::{
     Error, Exit, Systems,
     artifacts::link_latest,
-    budget::{Budget, round_cpu_s},
-    executor::Executor,
-    known::KnownSources,
+    guard::known::KnownSources,
+    lab::{
+        budget::{Budget, round_cpu_s},
+        executor::Executor,
+    },
     scenario::{LoadedScenario, expectations},
-    sweep::{
+    search::sweep::{
         launcher::{Launcher, Request},
         outcome::load_summaries,
         records::add_new_result,

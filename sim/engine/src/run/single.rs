@@ -1,12 +1,11 @@
 //! Runs and checks one plan in the calling process.
 
 use super::{
-    follow_up::follow_up,
     monitor::{Monitor, StopAt},
     recording::Recording,
     rules::rule,
 };
-use crate::{Error, Exit, Systems, process::peak_rss_mb};
+use crate::{Error, Exit, Systems, decide::follow_up::follow_up, process::peak_rss_mb};
 use squall_history::{
     Entry, EntryKind, Event, SimTime,
     assertions::{ASSERTION_EVALUATED, Facts},

@@ -5,9 +5,9 @@ mod definition;
 pub(crate) mod user_builds;
 
 use crate::{
-    command_host::CommandPrograms,
+    clients::command_host::CommandPrograms,
     file::SystemFile,
-    programs::{Overrides, client_program, node_programs},
+    nodes::programs::{Overrides, client_program, node_programs},
 };
 use definition::Definition;
 use squall_machine::internal::inputs::HostView;

@@ -3,5 +3,5 @@
 pub use crate::file::{
     default_port_warning, resolved_roles, stale_copy_warning, test_files, volume_notes,
 };
-pub use crate::images::{image_problems, is_path as is_image_path, load as load_image};
 pub use crate::inputs::user_builds::stale_program_warning;
+pub use crate::nodes::images::{image_problems, is_path as is_image_path, load as load_image};

@@ -13,53 +13,20 @@
 //! # Ok::<(), squall_binary::Error>(())
 //! ```
 
-mod accounts;
-mod command;
-mod command_host;
+mod clients;
 mod compat;
-mod container;
-mod crash;
-mod dead_thread;
-mod disruption;
 mod error;
-mod exception;
-mod executable;
-mod exit;
 mod file;
-mod health;
-mod images;
-mod incidents;
 mod inputs;
 #[doc(hidden)]
 pub mod internal;
-mod interpreter;
-mod launch;
 mod needs;
-mod node;
 mod nodes;
-mod outage;
 mod output;
 mod pack;
-mod programs;
-mod progress;
-mod protocol;
-mod python_installation;
-mod root_cause;
-mod sanitizer;
-mod sdk;
-mod start_order;
-mod startup;
-mod stuck;
-mod test_environment;
-mod test_nesting;
-mod test_output;
-mod test_program;
-mod test_results;
-mod test_selection;
-mod test_threads;
+mod suite;
 #[cfg(test)]
 mod tests;
-mod transcript;
 
 use squall_system_file::internal::{events, template};
 
@@ -67,5 +34,5 @@ pub use error::Error;
 pub use file::SystemFile;
 pub use needs::HostNeeds;
 pub use nodes::BinaryNodes;
+pub use nodes::programs::Overrides;
 pub use pack::BinaryPack;
-pub use programs::Overrides;

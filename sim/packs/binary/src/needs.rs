@@ -2,8 +2,7 @@
 
 use crate::{
     file::{HostPath, NodeKind, SystemFile},
-    images,
-    programs::Overrides,
+    nodes::{images, programs::Overrides},
     template::Template,
 };
 use std::{

@@ -1,14 +1,36 @@
 //! The nodes of a system file, apart from their clients.
 
+pub(crate) mod accounts;
+pub(crate) mod command;
+pub(crate) mod container;
+pub(crate) mod crash;
+pub(crate) mod disruption;
+pub(crate) mod executable;
+pub(crate) mod exit;
+pub(crate) mod health;
+pub(crate) mod images;
+pub(crate) mod incidents;
+pub(crate) mod interpreter;
+pub(crate) mod launch;
+pub(crate) mod node;
+pub(crate) mod programs;
+pub(crate) mod progress;
+pub(crate) mod python_installation;
+pub(crate) mod sdk;
+pub(crate) mod start_order;
+pub(crate) mod startup;
+pub(crate) mod stuck;
+
 use crate::{
-    command_host::{self, CommandPrograms},
+    clients::command_host::{self, CommandPrograms},
     error::Error,
     events,
     file::{Document, NodeKind, Restart, SystemFile, Topology, insert_waits},
-    node::Launcher,
-    programs::{Overrides, RolePrograms, node_programs},
-    start_order,
-    test_selection::starts_early,
+    nodes::{
+        node::Launcher,
+        programs::{Overrides, RolePrograms, node_programs},
+    },
+    suite::test_selection::starts_early,
 };
 use squall_history::{Dependency, DependencyKind, Event, NodeId};
 use squall_run::{

@@ -1,10 +1,16 @@
 //! Interprets a node's output: its role, its events, and the reason for its exit.
 
+pub(crate) mod dead_thread;
+pub(crate) mod exception;
+pub(crate) mod root_cause;
+pub(crate) mod sanitizer;
+pub(crate) mod test_output;
+pub(crate) mod test_results;
+
 use crate::{
     events,
-    exception::Exceptions,
     file::{NodeKind, Pattern},
-    root_cause::Tail,
+    output::{exception::Exceptions, root_cause::Tail},
 };
 use regex_lite::Regex;
 use squall_history::{Observation, Role};

@@ -1,12 +1,11 @@
 //! The pack of a system file.
 
 use crate::{
+    clients::protocol::GenericTransport,
     error::Error,
     file::SystemFile,
     inputs::{Inputs, build},
-    nodes::BinaryNodes,
-    programs::Overrides,
-    protocol::GenericTransport,
+    nodes::{BinaryNodes, programs::Overrides},
 };
 use squall_generic::Generic;
 use squall_run::{AsSystem, Pack, System};

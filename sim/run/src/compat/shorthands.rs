@@ -5,8 +5,8 @@ use crate::{
     finished::Run,
     overrides::Overrides,
     pack::Pack,
-    recorder::ContinueFn,
-    simulation::RunError,
+    phases::simulation::RunError,
+    record::recorder::ContinueFn,
 };
 use squall_history::SimTime;
 use squall_scenario::Plan;

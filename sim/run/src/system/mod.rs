@@ -5,7 +5,7 @@ mod parts;
 pub use parts::{Nodes, Suite, Transport};
 
 use crate::{
-    command_host::{CommandHost, CommandHostContext},
+    clients::command_host::{CommandHost, CommandHostContext},
     host_inputs::HostInputs,
     pack::{BoxFuture, Client, ClientContext, CloneFn, NodeContext, Pack, PackModel, RealContext},
     service_events::{FinalReads, ServiceEvents, with_reported_events},

@@ -2,7 +2,7 @@
 //! [`Pack`](crate::Pack) method also have its contract.
 
 use crate::{
-    command_host::{CommandHost, CommandHostContext},
+    clients::command_host::{CommandHost, CommandHostContext},
     pack::{BoxFuture, Client, ClientContext, CloneFn, NodeContext, PackModel, RealContext},
     service_events::{FinalReads, NoOp, ServiceEvents},
 };

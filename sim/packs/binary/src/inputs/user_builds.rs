@@ -4,7 +4,7 @@
 //! That is a guess, which must not stop a command.
 
 use super::Inputs;
-use crate::{file::SystemFile, programs::Overrides};
+use crate::{file::SystemFile, nodes::programs::Overrides};
 use memchr::memmem;
 use squall_collections::internal::Collect;
 use squall_run::internal::BuildInputs;

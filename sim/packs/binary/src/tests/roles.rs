@@ -3,9 +3,8 @@
 use super::{MINIMAL, pack, parse, scenario};
 use crate::{
     BinaryPack, Overrides, SystemFile,
-    executable::tests::tree,
     file::{Boot, Topology},
-    programs::node_programs,
+    nodes::{executable::tests::tree, programs::node_programs},
 };
 use squall_history::{NodeId, SimTime};
 use squall_run::Pack;

@@ -1,0 +1,59 @@
+//! Measures the level of errors without faults, for a run whose errors outlasted its recovery.
+
+use crate::{
+    Error, Systems,
+    lab::{executor::Job, further_runs},
+};
+use serde::{Deserialize, Serialize};
+use squall_history::{
+    Entry,
+    internal::{ErrorLevel, Notice},
+};
+use squall_run::{Overrides, Run, internal::Trial};
+use squall_scenario::Plan;
+use std::time::Duration;
+
+/// A rerun without faults that repeats the requests of this level. It returns its own level, unless
+/// it did not get that far, and its CPU time.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ErrorControlJob(ErrorLevel);
+
+impl Job for ErrorControlJob {
+    const NAME: &'static str = "error-control";
+    type Output = (Option<ErrorLevel>, Duration);
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
+        let control = plan.clone().into_scenario().into_control(self.0);
+        let plan = Plan::try_from(control).expect("a plan without its faults is a plan");
+        let run = further_runs::simulate(&plan, Overrides::default(), Trial::default(), systems)?;
+        Ok((level_of(&run.history).map(|(_, level)| level), run.cpu))
+    }
+}
+
+/// Returns the level that a run has recorded, and the index of its entry.
+fn level_of(history: &[Entry]) -> Option<(usize, ErrorLevel)> {
+    let mut entries = history.iter().enumerate();
+    entries.find_map(|(index, entry)| match Notice::of(&entry.what)? {
+        Notice::Errors(level) => Some((index, level)),
+        _ => None,
+    })
+}
+
+/// Adds the level without faults to the history of `run`, if it needs one. If the rerun cannot finish,
+/// the checker has only the start of `run` to compare with.
+pub(crate) fn decide(plan: &Plan, run: &mut Run, systems: &Systems) -> Result<(), Error> {
+    let Some((index, level)) = level_of(&run.history) else {
+        return Ok(());
+    };
+    let result = further_runs::launch(ErrorControlJob(level), plan, systems);
+    if let Err(Error::Interrupted) = result {
+        return Err(Error::Interrupted);
+    }
+    let (control, cpu) = result.unwrap_or_default();
+    run.cpu += cpu;
+    if let Some(control) = control {
+        let (t, what) = (run.history[index].t, Notice::Errors(control).into_entry());
+        run.history.insert(index + 1, Entry { t, what });
+    }
+    Ok(())
+}

@@ -1,0 +1,185 @@
+//! Concludes the trials in which no write succeeded after the loss of some nodes.
+//!
+//! A short control run without faults shows whether the cluster ever survives that loss. Only if it
+//! does, the plan runs again with a long wait after the loss, and then with one before it. Those
+//! distinguish a slow node from a stuck one.
+
+use crate::{
+    Error, Systems,
+    lab::{executor::Job, further_runs, overrides_def::OverridesDef},
+};
+use serde::{Deserialize, Serialize};
+use squall_history::{
+    Entry, EntryKind,
+    internal::{Loss, LossRun, LossStep, Notice},
+};
+use squall_run::{Overrides, Run, internal::Trial};
+use squall_scenario::Plan;
+use std::time::Duration;
+
+/// The duration of the load in a control run. It is the plan's own if that proves too short.
+const CONTROL_LOAD: Duration = Duration::from_secs(1);
+
+/// A further run. It returns the last step of its trial, if that began, and its CPU time.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct LossJob {
+    run: LossRun,
+    duration: Duration,
+    #[serde(with = "OverridesDef")]
+    overrides: Overrides,
+}
+
+impl Job for LossJob {
+    const NAME: &'static str = "loss";
+    type Output = (Option<LossStep>, Duration);
+
+    fn execute(self, plan: &Plan, systems: &Systems) -> Result<Self::Output, Error> {
+        let plan = plan.for_loss_run(self.run.clone(), self.duration);
+        let run = further_runs::simulate(&plan, self.overrides, Trial::default(), systems)?;
+        let last = steps(&run.history)
+            .last()
+            .filter(|(loss, _)| match &self.run {
+                LossRun::Control(_) => true,
+                LossRun::Extended(stalled) | LossRun::Postponed(stalled) => loss == stalled,
+            });
+        Ok((last.map(|(_, step)| step), run.cpu))
+    }
+}
+
+fn steps(history: &[Entry]) -> impl Iterator<Item = (Loss, LossStep)> {
+    history
+        .iter()
+        .filter_map(|entry| match Notice::of(&entry.what)? {
+            Notice::Loss { loss, step } => Some((loss, step)),
+            _ => None,
+        })
+}
+
+/// Adds to `run` the conclusions of its stalled trials, and the CPU time that they took. A trial is
+/// undecided if one of its further runs cannot finish.
+pub(crate) fn decide(
+    plan: &Plan,
+    overrides: Overrides,
+    run: &mut Run,
+    systems: &Systems,
+) -> Result<(), Error> {
+    if run
+        .history
+        .last()
+        .is_none_or(|it| it.what != EntryKind::End)
+    {
+        return Ok(());
+    }
+    let (mut notices, mut cpu) = (Vec::new(), Duration::ZERO);
+    for (loss, step) in steps(&run.history) {
+        if !matches!(step, LossStep::Stalled(_)) {
+            continue;
+        }
+        let further = |run, duration| -> Result<Option<LossStep>, Error> {
+            let overrides = match run {
+                LossRun::Control(_) => Overrides::default(),
+                LossRun::Extended(_) | LossRun::Postponed(_) => overrides,
+            };
+            let job = LossJob {
+                run,
+                duration,
+                overrides,
+            };
+            let (step, time) = further_runs::launch(job, plan, systems)?;
+            cpu += time;
+            Ok(step)
+        };
+        match conclude(&loss, plan.duration, further) {
+            Ok(step) => {
+                notices.push(Notice::Loss { loss, step });
+                if let LossStep::Stuck(_) = step {
+                    break;
+                }
+            }
+            Err(Error::Interrupted) => return Err(Error::Interrupted),
+            Err(_) => {
+                let step = LossStep::Undecided;
+                notices.push(Notice::Loss { loss, step });
+            }
+        }
+    }
+    further_runs::append(run, notices);
+    run.cpu += cpu;
+    Ok(())
+}
+
+/// Returns the losses that a cluster must survive without faults if `loss` is to count.
+///
+/// The loss of half of the nodes or more counts only if it does not matter which they are. Otherwise
+/// one of them is special, and the faults may have given its part to another.
+fn controls(loss: &Loss) -> Vec<Loss> {
+    let mut all = [&loss.lost[..], &loss.needed[..]].concat();
+    if loss.leader.is_some() || loss.lost.len() < loss.needed.len() {
+        return vec![loss.clone()];
+    }
+    let rotated = |_| {
+        let (lost, needed) = all.split_at(loss.lost.len());
+        let control = Loss {
+            lost: lost.to_vec(),
+            needed: needed.to_vec(),
+            leader: None,
+        };
+        all.rotate_left(1);
+        control
+    };
+    Vec::from_iter((0..loss.lost.len() + loss.needed.len()).map(rotated))
+}
+
+fn conclude(
+    loss: &Loss,
+    duration: Duration,
+    mut further: impl FnMut(LossRun, Duration) -> Result<Option<LossStep>, Error>,
+) -> Result<LossStep, Error> {
+    for loss in controls(loss) {
+        let mut control = further(LossRun::Control(loss.clone()), duration.min(CONTROL_LOAD))?;
+        if control.is_none() && duration > CONTROL_LOAD {
+            control = further(LossRun::Control(loss), duration)?;
+        }
+        if !matches!(control, Some(LossStep::Survived(_))) {
+            return Ok(LossStep::NotTolerated);
+        }
+    }
+    Ok(match further(LossRun::Extended(loss.clone()), duration)? {
+        Some(LossStep::Survived(after)) => LossStep::Late(after),
+        Some(LossStep::Stalled(wait)) => match further(LossRun::Postponed(loss.clone()), duration)?
+        {
+            Some(LossStep::Survived(after)) => LossStep::Late(after),
+            _ => LossStep::Stuck(wait),
+        },
+        _ => LossStep::NotCaused,
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use squall_history::NodeId;
+
+    #[test]
+    fn the_loss_of_most_nodes_counts_only_if_none_is_special() {
+        let loss = Loss {
+            lost: vec![NodeId(2), NodeId(3)],
+            needed: vec![NodeId(1)],
+            leader: None,
+        };
+        for (primary, expected) in [
+            (None, LossStep::Stuck(1)),
+            (Some(NodeId(1)), LossStep::NotTolerated),
+        ] {
+            let further = |run: LossRun, _: Duration| {
+                Ok(Some(match run {
+                    LossRun::Control(it) if primary.is_none_or(|id| it.needed.contains(&id)) => {
+                        LossStep::Survived(1)
+                    }
+                    _ => LossStep::Stalled(1),
+                }))
+            };
+            assert_eq!(conclude(&loss, CONTROL_LOAD, further).ok(), Some(expected));
+        }
+    }
+}

@@ -1,0 +1,129 @@
+//! Decides by experiments whether the failed executions of commands are violations.
+//!
+//! An excuse needs a demonstration, and nothing that a test prints is one. Each experiment reruns the
+//! plan, which stays identical up to a chosen moment, and looks at which tests fail:
+//!
+//! ```text
+//! the run        responses │ outage │ responses     the test fails
+//! hidden fault   responses │ frozen ...... │ ...    with the fault, until the service has recovered
+//! freeze alone   responses │ frozen ...... │ ...    without the fault
+//! no fault       responses │ ...
+//! lost request   responses │ cut off │ ...          without the fault, and likewise a lost reply
+//! ```
+//!
+//! The conclusions are added to the history, so that the checkers need nothing else.
+
+mod account;
+mod case;
+mod checkpoints;
+mod facts;
+mod inquiry;
+mod lab;
+mod moments;
+
+pub(crate) use lab::TrialJob;
+
+use crate::{Error, Systems, lab::further_runs};
+use checkpoints::{Checkpoints, pause_period};
+use facts::Facts;
+use inquiry::{Finding, Inquiry};
+use lab::Lab;
+use squall_history::{
+    Party,
+    internal::{ExecutionRecord, ExecutionStatus, Notice, Ruling},
+};
+use squall_run::{Overrides, Run};
+use squall_scenario::Plan;
+use std::{collections::BTreeMap, time::Duration};
+
+/// The number of one command's explained failures that keep their output.
+const OUTPUTS_MAX: u32 = 16;
+
+/// The number of one command's unclear failures after which its others are not examined.
+const UNCLEAR_MAX: u32 = 3;
+
+#[derive(Default)]
+struct Tally {
+    explained: u32,
+    unclear: u32,
+    /// True if further conclusions could not change the verdict on the command.
+    is_closed: bool,
+}
+
+/// Adds a conclusion about each undecided execution to the history of `run`, up to the first violation
+/// of each command. A run that was stopped early already has a violation, and gets none.
+pub(crate) fn decide(
+    plan: &Plan,
+    overrides: Overrides,
+    run: &mut Run,
+    systems: &Systems,
+) -> Result<(), Error> {
+    if plan.command_host().is_none() || run.stopped || run.overflowed {
+        return Ok(());
+    }
+    let facts = Facts::of(plan, &run.history);
+    let mut lab = Lab::new(plan, overrides, systems);
+    let (mut tallies, mut notices) = (BTreeMap::<&str, Tally>::new(), Vec::new());
+    let is_undecided = |it: &&ExecutionRecord| it.status == ExecutionStatus::Undecided;
+    let undecided = || facts.executions.iter().filter(is_undecided);
+    let pack = systems.get(&plan.system)?;
+    if pack.may_share_process() && systems.clones().is_enabled() {
+        let periods = undecided().map(|it| pause_period(it, &facts.frozen));
+        let reruns = systems.clones().last_boot().div_duration_f64(run.cpu) as u32;
+        lab.checkpoints = Some(Checkpoints::new(
+            plan,
+            overrides,
+            pack,
+            periods.collect(),
+            reruns,
+        ));
+    }
+    for execution in undecided() {
+        let tally = tallies.entry(&execution.command.name).or_default();
+        let finding = (!tally.is_closed).then(|| examine(&mut lab, &facts, execution));
+        lab.checkpoints
+            .iter_mut()
+            .for_each(Checkpoints::next_execution);
+        let Some(finding) = finding.transpose()? else {
+            continue;
+        };
+        let mut incident = account::incident(execution, &finding, &facts);
+        tally.explained += u32::from(finding.ruling.is_explained());
+        tally.unclear += u32::from(finding.ruling == Ruling::Unclear);
+        tally.is_closed = finding.ruling.is_violation()
+            || finding.ruling == Ruling::CannotRepeat
+            || tally.unclear >= UNCLEAR_MAX;
+        if incident.is_expected && tally.explained > OUTPUTS_MAX {
+            incident.output.clear();
+        }
+        let host = Party::Client(execution.client);
+        notices.push(Notice::Incident { host, incident });
+    }
+    run.cpu += lab.cpu
+        + lab
+            .checkpoints
+            .as_mut()
+            .map_or(Duration::ZERO, Checkpoints::stop);
+    further_runs::append(run, notices);
+    Ok(())
+}
+
+/// Returns the worst finding about the failed tests of an execution.
+fn examine(
+    lab: &mut Lab<'_>,
+    facts: &Facts,
+    execution: &ExecutionRecord,
+) -> Result<Finding, Error> {
+    let mut worst: Option<Finding> = None;
+    for test in &execution.failed {
+        let finding = Inquiry::new(lab, facts, execution, test).conclude()?;
+        if finding.ruling.is_violation() {
+            return Ok(finding);
+        }
+        let is_worse = |it: &Finding| it.ruling.is_explained() && !finding.ruling.is_explained();
+        if worst.as_ref().is_none_or(is_worse) {
+            worst = Some(finding);
+        }
+    }
+    Ok(worst.expect("a failed execution has a failed test"))
+}

@@ -1,0 +1,261 @@
+//! Builds and runs the trials of an inquiry, and reads the test's result from each.
+
+use super::Inquiry;
+use crate::decide::pairs::{
+    lab::{Halt, Outcome},
+    moments::{LEAD, Moment, Next, cuts, is_one_reset},
+};
+use squall_history::{
+    SimTime,
+    internal::{ExecutionRecord, Period, Reply, Variation},
+};
+use squall_run::internal::{Cut, CutKind, Freeze, Stop, Trial};
+use std::{ops::Range, rc::Rc, time::Duration};
+
+/// The extra time of a cut when it is repeated under another timing.
+pub(super) const LONGER_CUT: Duration = Duration::from_millis(3);
+
+/// The most attempts to find a cut that hits a request, but not its retry.
+const BISECTIONS_MAX: u32 = 12;
+
+/// The number of new executions that get the chance to meet an error in place of the failed one.
+const SUCCESSORS: u32 = 2;
+
+/// The result of the test in a trial.
+pub(super) struct Observed {
+    /// `None` if the execution did not end, or if it is not known whether the test ran.
+    pub(super) has_failed: Option<bool>,
+    pub(super) record: Option<ExecutionRecord>,
+    pub(super) outcome: Rc<Outcome>,
+}
+
+impl Observed {
+    pub(super) fn passes(&self) -> bool {
+        self.has_failed == Some(false)
+    }
+
+    pub(super) fn outages(&self) -> impl Iterator<Item = &Period> {
+        let periods = self.record.iter().flat_map(|it| &it.periods);
+        periods.filter(|it| it.is_outage())
+    }
+
+    /// Returns whether the test did more from `time` on than find that a connection was lost.
+    pub(super) fn has_request_since(&self, time: SimTime) -> bool {
+        let is_only_lost = |it: &Period| {
+            it.is_outage()
+                && (it.signs.iter()).all(|it| it.reply == Reply::Lost && it.from == it.until)
+        };
+        let mut periods = self.record.iter().flat_map(|it| &it.periods);
+        periods.any(|it| it.last >= time && !is_only_lost(it))
+    }
+
+    pub(super) fn has_outage_after_thaw(&self) -> bool {
+        (self.outcome.thawed).is_some_and(|thawed| self.outages().any(|it| it.until >= thawed))
+    }
+}
+
+impl Inquiry<'_, '_> {
+    pub(super) fn observe(
+        &mut self,
+        variation: Variation,
+        moment: &Moment<'_>,
+        mut trial: Trial,
+    ) -> Result<Observed, Halt> {
+        (trial.stop).get_or_insert(Stop::After(self.case.execution.op));
+        let outcome = self.case.lab.run(&trial)?;
+        let observed = self.read(outcome);
+        self.case
+            .note(variation, Some(moment.at), !observed.passes());
+        Ok(observed)
+    }
+
+    pub(super) fn read(&self, outcome: Rc<Outcome>) -> Observed {
+        let mut all = outcome.executions.iter();
+        let record = all.find(|it| it.op == self.case.execution.op).cloned();
+        Observed {
+            has_failed: record.as_ref().and_then(|it| self.case.has_failed(it)),
+            record,
+            outcome,
+        }
+    }
+
+    /// Lets the faults of the stretch happen while the test is frozen.
+    pub(super) fn hide(&mut self, moment: &Moment<'_>) -> Result<Observed, Halt> {
+        let trial = hiding(moment);
+        let is_alike = |it: &Trial| {
+            it.freeze == trial.freeze
+                && trial.freeze.is_some()
+                && it.cuts.is_empty()
+                && it.faults_end > Some(moment.spared)
+        };
+        let shared = (self.case.lab.known())
+            .filter(|(other, _)| is_alike(other))
+            .map(|(_, outcome)| self.read(outcome.clone()))
+            .find(Observed::passes);
+        match shared {
+            Some(observed) => {
+                (self.case).note(Variation::HiddenFault, Some(moment.at), false);
+                Ok(observed)
+            }
+            None => self.observe(Variation::HiddenFault, moment, trial),
+        }
+    }
+
+    /// Cuts off the request that got an error after the freeze at `moment`. Returns whether a new
+    /// execution then gets an error, and whether the same one does.
+    pub(super) fn lose_request(
+        &mut self,
+        moment: &Moment<'_>,
+        sent: SimTime,
+        until: SimTime,
+    ) -> Result<(bool, bool), Halt> {
+        let cut = Cut {
+            node: None,
+            from: sent - LEAD,
+            until,
+            kind: CutKind::Refuse,
+            loses_reply: false,
+            port: None,
+        };
+        let stop = Stop::AfterExecutions {
+            from: until,
+            count: SUCCESSORS,
+        };
+        let outcome = self.case.lab.run(&Trial {
+            cuts: vec![cut],
+            stop: Some(stop),
+            ..hiding(moment)
+        })?;
+        let meets_error = |it: &ExecutionRecord| {
+            (it.periods.iter()).any(|it| it.until > until && is_failed_request(it))
+        };
+        // The next execution can start during the cut, as soon as this one has failed.
+        let is_passed_on =
+            (outcome.executions.iter()).any(|it| it.start >= sent && meets_error(it));
+        Ok((
+            is_passed_on,
+            self.read(outcome).record.as_ref().is_some_and(meets_error),
+        ))
+    }
+
+    /// Freezes the test until `thaw` and closes its connections, with or without the faults.
+    pub(super) fn freeze(
+        &mut self,
+        moment: &Moment<'_>,
+        thaw: SimTime,
+        has_fault: bool,
+    ) -> Result<Observed, Halt> {
+        let (variation, faults_end) = match has_fault {
+            true => (Variation::HiddenFault, moment.until),
+            false => (Variation::FreezeAlone, moment.spared),
+        };
+        // An unseen restart begins its own freeze, which this one only extends.
+        let at = match has_fault && moment.next == Next::UnseenRestart {
+            true => moment.at + Duration::from_millis(1),
+            false => moment.at,
+        };
+        let trial = Trial {
+            faults_end: Some(faults_end),
+            freeze: Some(Freeze {
+                at,
+                until: Some(thaw),
+                resets: true,
+            }),
+            ..Trial::default()
+        };
+        self.observe(variation, moment, trial)
+    }
+
+    pub(super) fn without_fault(&mut self, moment: &Moment<'_>) -> Result<Observed, Halt> {
+        self.without_fault_but(Variation::NoFault, moment, Vec::new())
+    }
+
+    pub(super) fn without_fault_but(
+        &mut self,
+        variation: Variation,
+        moment: &Moment<'_>,
+        cuts: Vec<Cut>,
+    ) -> Result<Observed, Halt> {
+        let trial = Trial {
+            faults_end: Some(moment.spared),
+            cuts,
+            ..Trial::default()
+        };
+        self.observe(variation, moment, trial)
+    }
+
+    /// Gives the test the outage that follows `moment`, without its fault.
+    pub(super) fn cut_off(
+        &mut self,
+        moment: &Moment<'_>,
+        loses_reply: bool,
+        extra: Duration,
+    ) -> Result<Observed, Halt> {
+        let variation = match loses_reply {
+            true => Variation::LostReply,
+            false => Variation::LostRequest,
+        };
+        let trial = |extra| Trial {
+            faults_end: Some(moment.spared),
+            cuts: cuts(moment, loses_reply, extra),
+            stop: Some(Stop::After(self.case.execution.op)),
+            ..Trial::default()
+        };
+        // A brief reset misses a request whose connection is not open yet.
+        let length = moment.period.until.since(moment.period.from);
+        let outcome = self.case.lab.run(&trial(extra))?;
+        if self.read(outcome).outages().next().is_some() {
+            return self.observe(variation, moment, trial(extra));
+        }
+        let mut long = extra + length + LONGER_CUT;
+        if is_one_reset(moment.period) && !loses_reply {
+            long = self.spare_retries(extra..long, trial)?;
+        }
+        self.observe(variation, moment, trial(long))
+    }
+
+    /// Returns the length of a cut that hits one request, if the longest one fails the test by also
+    /// refusing its retries. The shortest one hits none.
+    fn spare_retries(
+        &mut self,
+        lengths: Range<Duration>,
+        trial: impl Fn(Duration) -> Trial,
+    ) -> Result<Duration, Halt> {
+        let (mut short, mut long, mut length) = (lengths.start, lengths.end, lengths.end);
+        for _ in 0..BISECTIONS_MAX {
+            let outcome = self.case.lab.run(&trial(length))?;
+            let observed = self.read(outcome);
+            match observed.outages().next() {
+                None => short = length,
+                Some(it) if it.from < it.last && !observed.passes() => long = length,
+                Some(_) => return Ok(length),
+            }
+            length = (short + long) / 2;
+        }
+        Ok(long)
+    }
+}
+
+/// Returns the trial in which the faults of a stretch happen while the test is frozen.
+pub(super) fn hiding(moment: &Moment<'_>) -> Trial {
+    let freeze = Freeze {
+        at: moment.at,
+        until: None,
+        resets: false,
+    };
+    Trial {
+        faults_end: Some(moment.until),
+        freeze: Some(freeze).filter(|_| moment.next != Next::UnseenRestart),
+        // The other executions that the same faults hit can share this trial.
+        stop: Some(Stop::AfterExecutions {
+            from: moment.at + Duration::from_nanos(1),
+            count: 0,
+        }),
+        ..Trial::default()
+    }
+}
+
+/// Returns whether the service took a request, and then reported an error or never responded.
+pub(super) fn is_failed_request(period: &Period) -> bool {
+    period.has(Reply::Error) || period.has(Reply::Unanswered)
+}

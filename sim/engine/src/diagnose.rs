@@ -1,0 +1,5 @@
+//! The reruns that explain a failure. They never change a verdict.
+
+pub(crate) mod cause;
+pub mod explain;
+pub mod shrink;

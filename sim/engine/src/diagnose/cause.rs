@@ -1,0 +1,114 @@
+//! Finds the cause of a violation by experiment.
+//!
+//! [`investigate`] removes and weakens faults until each one that remains is needed (`faults`), lets
+//! lost file operations survive until one cures the failure, and repeats the loss on the ext4 model
+//! (`files`). A sweep first tests whether a failure merely repeats a bug that it has (`repeat`), and
+//! limits the cost of all this (`ledger`).
+
+mod bench;
+mod faults;
+mod files;
+mod jobs;
+mod ledger;
+mod repeat;
+mod signature;
+mod window;
+
+pub(crate) use jobs::{ObserveJob, OutputJob, SaveCauseJob};
+pub(crate) use ledger::{CauseOptions, Ledger, SweepSize};
+
+use crate::{
+    Error,
+    lab::{budget::Budget, executor::Executor},
+    violation::Target,
+};
+use bench::Bench;
+use faults::Inquiry;
+use squall_report::internal::{Cause, Extent, Signature};
+use squall_scenario::{Plan, internal::need::POWER_LOSS};
+use std::path::Path;
+
+/// The result of the experiments on one violation.
+pub(crate) struct Investigation {
+    pub(crate) cause: Cause,
+    /// The plan with only the needed faults. It fails under its own timing.
+    pub(crate) plan: Plan,
+}
+
+/// Returns false if the user has turned the experiments off for all commands.
+pub(crate) fn is_enabled() -> bool {
+    std::env::var_os("SQUALL_CAUSES").is_none_or(|it| it != "0")
+}
+
+/// Finds the cause of the violation `target` in `plan`, as far as `budget` allows. Returns `None` if
+/// the plan does not have the violation, or if the budget allows no run.
+pub(crate) fn investigate(
+    executor: &Executor<'_>,
+    plan: &Plan,
+    target: &Target,
+    budget: Budget<'_>,
+) -> Result<Option<Investigation>, Error> {
+    investigate_and_save(executor, plan, target, budget, None)
+}
+
+/// Like [`investigate`]. If the failed run is saved in `dir`, the run with only the needed faults is
+/// saved below it.
+pub(crate) fn investigate_and_save(
+    executor: &Executor<'_>,
+    plan: &Plan,
+    target: &Target,
+    budget: Budget<'_>,
+    dir: Option<&Path>,
+) -> Result<Option<Investigation>, Error> {
+    let may_run = |_| !budget.is_spent();
+    let mut bench = Bench::new(executor, target, &may_run);
+    let mut found = inquire(&mut bench, plan, |_| true);
+    if let (Some(found), Some(dir)) = (&mut found, dir) {
+        bench.save(found, dir);
+    }
+    bench.finish().map(|()| found)
+}
+
+/// Finds the signature, and then, if `is_new` accepts it, the details.
+fn inquire(
+    bench: &mut Bench<'_>,
+    plan: &Plan,
+    is_new: impl Fn(&Signature) -> bool,
+) -> Option<Investigation> {
+    let mut inquiry = Inquiry::start(bench, plan).ok()??;
+    let mut cause = Cause::new(Signature::default(), Extent::Complete);
+    let found = inquiry.find_classes(bench);
+    if found
+        .and_then(|()| files::find_cure(bench, &inquiry, &mut cause))
+        .is_err()
+    {
+        cause.extent = Extent::Partial;
+    }
+    if cause.extent == Extent::Complete {
+        _ = files::resolve_doubts(bench, &mut inquiry, &mut cause);
+    }
+    cause.signature.needs = signature::classes(inquiry.classes());
+    if cause.extent == Extent::Complete && is_new(&cause.signature) {
+        cause.disk_model = files::test_ext4(bench, &inquiry.plan, &cause.lost)
+            .ok()
+            .flatten();
+        let mut refined = inquiry.clone();
+        // What was shown before the budget ran out still holds.
+        _ = refined.refine(bench);
+        if signature::classes(refined.classes()) == cause.signature.needs
+            && let Ok(Some(lost)) = files::guilty_in(bench, &refined.plan, &cause.signature.files)
+        {
+            (inquiry, cause.lost) = (refined, lost);
+        }
+        cause.earlier_kill = window::latest_harmless(bench, &inquiry).ok().flatten();
+    }
+    inquiry.describe_in(&mut cause);
+    // The run passes if only the data survives, whatever the other timings do.
+    let mut losses = cause.faults.iter_mut().filter(|it| it.need == POWER_LOSS);
+    if let (Some(loss), None) = (losses.next(), losses.next()) {
+        loss.is_certain |= !cause.signature.files.is_empty();
+    }
+    bench.charge(&mut cause);
+    let plan = inquiry.plan;
+    Some(Investigation { cause, plan })
+}

@@ -1,0 +1,483 @@
+//! Finds the faults that a failure needs.
+//!
+//! One failing run proves that a fault is harmless. A passing run proves little, because any change
+//! also shifts the timing of all that follows. A fault therefore counts as needed only after it has
+//! been left out under as many timings as the plan's failure rate calls for.
+
+use super::{
+    bench::{Bench, Stopped, under},
+    jobs::Observed,
+    signature::{class_of, is_on_ladder, rank, replaced, weakened, without},
+};
+use crate::lab::experiment::{Experiment, Tally, Timings};
+use squall_collections::internal::Collect;
+use squall_history::{SimTime, calls::Period};
+use squall_report::internal::{Cause, NeededFault, Trials};
+use squall_scenario::{
+    Plan, ScheduledFault, When,
+    internal::need::{KILL, LOAD, POWER_LOSS},
+    shrink::cut_off,
+};
+use std::{collections::BTreeMap, rc::Rc, time::Duration};
+
+/// The time for which a shortened plan runs after its violation.
+const MARGIN: Duration = Duration::from_millis(50);
+
+/// The failure rate is measured until this many other timings have failed, or have been tried.
+const CONTROL_FAILURES: usize = 3;
+const CONTROL_TIMINGS: u64 = 8;
+
+/// The probability with which the timings should expose a fault that is not needed.
+const CONFIDENCE: f64 = 0.9;
+
+/// The most other timings for one change, and for the removal of all remaining classes at once.
+const TIMINGS_MAX: u64 = 6;
+const JOINT_TIMINGS_MAX: u64 = 20;
+
+/// The most other timings under which a kill is tried in place of a disk error.
+const SUBSTITUTE_TIMINGS: u64 = 2;
+
+/// The most parts into which the faults are split, to remove each part with one run.
+const CHUNKS_MAX: usize = 10;
+
+/// The number of timings under which stalls at fewer places are tried.
+const FUNCTION_TIMINGS: u64 = 4;
+
+/// The runs that passed after a change.
+#[derive(Clone, Copy)]
+struct Evidence {
+    runs: u32,
+    is_certain: bool,
+}
+
+/// The smallest failing plan so far, and what is known about its faults.
+#[derive(Clone)]
+pub(super) struct Inquiry {
+    pub(super) plan: Plan,
+    /// The plan's run under its own timing.
+    pub(super) run: Rc<Observed>,
+    /// The ids of the faults that took effect in the original run.
+    original: Vec<String>,
+    had_power_loss: bool,
+    /// The need of each fault in the original plan, by its id.
+    planned: BTreeMap<String, &'static str>,
+    by_class: BTreeMap<&'static str, Evidence>,
+    by_id: BTreeMap<String, Evidence>,
+    /// The function whose stalls are enough.
+    function: Option<String>,
+    has_shortest_schedule: bool,
+}
+
+fn id_of(fault: &ScheduledFault) -> &str {
+    fault.id.as_deref().unwrap_or_default()
+}
+
+/// Returns the failure rate of `plan` under other timings, and the numbers of those that fail.
+pub(super) fn control(bench: &mut Bench<'_>, plan: &Plan) -> Result<(Tally, Vec<u64>), Stopped> {
+    let (mut tally, mut failing) = (Tally::default(), Vec::new());
+    for number in 1..=CONTROL_TIMINGS {
+        let fails = bench.fails(under(plan, number))?;
+        tally.add(fails);
+        failing.extend(fails.then_some(number));
+        if tally.failed == CONTROL_FAILURES {
+            break;
+        }
+    }
+    Ok((tally, failing))
+}
+
+/// Returns the number of timings, up to `limit`, that would show a failure with this rate.
+fn enough_timings(rate: Tally, limit: u64) -> Option<u64> {
+    (1..=limit).find(|count| rate.detection(*count) >= CONFIDENCE)
+}
+
+/// Returns `plan`, ended just after a violation at the time `at`, if that is shorter.
+pub(super) fn ending_after(plan: &Plan, at: SimTime) -> Option<Plan> {
+    let end = Duration::from_millis((at + MARGIN).since(SimTime(0)).as_millis() as u64);
+    cut_off(plan, end).filter(|_| end < plan.duration)
+}
+
+impl Inquiry {
+    /// Returns `None` if `plan` does not fail.
+    pub(super) fn start(bench: &mut Bench<'_>, plan: &Plan) -> Result<Option<Inquiry>, Stopped> {
+        let plan = crate::scenario::without_regression(plan.clone());
+        bench.skip_overtime(&plan, true);
+        if !bench.fails(plan.clone())? {
+            bench.skip_overtime(&plan, false);
+        }
+        let run = bench.observe(plan.clone())?;
+        let has_fired = |it: &&ScheduledFault| run.fault(id_of(it)).is_some();
+        let mut fired = plan.faults.iter().filter(has_fired);
+        let original = fired.clone().map(|it| id_of(it).to_string()).collect();
+        let had_power_loss = fired.any(|it| class_of(it) == POWER_LOSS);
+        Ok(run.fails().then(|| Inquiry {
+            plan: plan.clone(),
+            run: run.clone(),
+            original,
+            had_power_loss,
+            planned: (plan
+                .faults
+                .iter()
+                .map(|it| (id_of(it).to_string(), it.fault.need())))
+            .collect(),
+            by_class: BTreeMap::new(),
+            by_id: BTreeMap::new(),
+            function: None,
+            has_shortest_schedule: false,
+        }))
+    }
+
+    /// Finds the classes of faults that are needed, and removes the faults that one run shows to be
+    /// harmless.
+    pub(super) fn find_classes(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+        let shorter = self
+            .run
+            .violated_at
+            .and_then(|at| ending_after(&self.plan, at));
+        self.offer(bench, shorter)?;
+        self.offer(bench, self.without(|_| true))?;
+        // The strongest class goes first, so that a bug is filed under the weakest that exposes it.
+        let mut has_tried_rest = false;
+        while let Some(class) = self.untested_class() {
+            // Most failures need one class, and a rare one takes many timings to show that.
+            if !self.by_class.is_empty() && !std::mem::replace(&mut has_tried_rest, true) {
+                let is_rest = |it: &str| it != LOAD && !self.by_class.contains_key(it);
+                let rest = self
+                    .fired()
+                    .map(class_of)
+                    .filter(|it| is_rest(it))
+                    .collect_set();
+                if !rest.is_empty() {
+                    let smaller = self.without(|it| rest.contains(class_of(it)));
+                    self.search(bench, smaller, JOINT_TIMINGS_MAX)?;
+                    continue;
+                }
+            }
+            let evidence = match weakened(&self.plan, class) {
+                // Such a kill is a new fault, so it is tried only if the class is needed at all.
+                weaker if !is_on_ladder(class) => {
+                    let evidence = self.insist(bench, self.without(|it| class_of(it) == class))?;
+                    match evidence {
+                        Some(_) if weaker.is_some() => self
+                            .search(bench, weaker, SUBSTITUTE_TIMINGS)?
+                            .and(evidence),
+                        _ => evidence,
+                    }
+                }
+                Some(weaker) => match self.insist(bench, Some(weaker))? {
+                    Some(_) if self.offer(bench, self.without(|it| class_of(it) == class))? => None,
+                    evidence => evidence,
+                },
+                None => self.insist(bench, self.without(|it| class_of(it) == class))?,
+            };
+            self.by_class.extend(evidence.map(|it| (class, it)));
+        }
+        self.offer(bench, self.without(|it| class_of(it) == LOAD))?;
+        self.remove_in_chunks(bench)?;
+        self.offer(bench, self.without(|_| false)).map(drop)
+    }
+
+    /// Tests each remaining fault, and looks for the function in which a stall matters.
+    pub(super) fn refine(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+        self.shorten_schedules(bench)?;
+        self.find_function(bench)?;
+        if self.fired().any(|it| class_of(it) == LOAD) {
+            let evidence = self.insist(bench, self.without(|it| class_of(it) == LOAD))?;
+            self.by_class.extend(evidence.map(|it| (LOAD, it)));
+        }
+        while let Some(id) = (self.redundant().into_iter()).find(|id| !self.by_id.contains_key(id))
+        {
+            let evidence = self.insist(bench, self.without(|it| id_of(it) == id))?;
+            self.by_id.extend(evidence.map(|it| (id, it)));
+        }
+        Ok(())
+    }
+
+    /// Returns the classes of the faults that remain.
+    pub(super) fn classes(&self) -> impl Iterator<Item = &'static str> {
+        self.fired().map(class_of)
+    }
+
+    /// Returns the faults that took effect, in the order in which they did.
+    fn fired(&self) -> impl DoubleEndedIterator<Item = &ScheduledFault> {
+        let planned = |id: &str| self.plan.faults.iter().find(|it| id_of(it) == id);
+        self.run.fired.iter().filter_map(move |it| planned(&it.id))
+    }
+
+    fn untested_class(&self) -> Option<&'static str> {
+        let all = self.fired().map(class_of).collect_set().into_iter();
+        all.filter(|class| *class != LOAD && !self.by_class.contains_key(class))
+            .max_by_key(|class| rank(class))
+    }
+
+    /// Returns the ids of the faults that share their class with another, the latest first.
+    fn redundant(&self) -> Vec<String> {
+        let peers = |fault| {
+            self.fired()
+                .filter(move |it| class_of(it) == class_of(fault))
+        };
+        let all = self.fired().rev().filter(|it| peers(it).count() > 1);
+        all.map(|it| id_of(it).to_string()).collect()
+    }
+
+    fn remove_in_chunks(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+        let mut size = self.redundant().len() / 2;
+        // Single faults of a long list are left to `refine`, because the signature does not need them.
+        while size > self.redundant().len() / CHUNKS_MAX {
+            for chunk in self.redundant().chunks(size) {
+                let smaller = self.without(|it| chunk.iter().any(|id| id == id_of(it)));
+                let has_class = |plan: &Plan, fault| {
+                    (plan.faults.iter()).any(|it| class_of(it) == class_of(fault))
+                };
+                let smaller = smaller.filter(|plan| self.fired().all(|it| has_class(plan, it)));
+                self.offer(bench, smaller)?;
+            }
+            size /= 2;
+        }
+        Ok(())
+    }
+
+    /// Removes and simplifies the holds that faults list, for as long as the failure remains.
+    fn shorten_schedules(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+        let holds = |it: &ScheduledFault| it.fault.planned()?.preemption()?.holds().map(<[_]>::len);
+        let simpler = |it: &ScheduledFault, index: usize| {
+            holds(it).and_then(|_| it.fault.leaner().into_iter().nth(index))
+        };
+        let mut index = 0;
+        while let Some(candidate) = replaced(&self.plan, |it| simpler(it, index)) {
+            index += 1;
+            for number in 0..FUNCTION_TIMINGS {
+                if self.offer(bench, Some(under(&candidate, number)))? {
+                    index = 0;
+                    break;
+                }
+            }
+        }
+        self.has_shortest_schedule = self.plan.faults.iter().any(|it| holds(it).is_some());
+        Ok(())
+    }
+
+    /// Looks for one function whose stalls are enough.
+    fn find_function(&mut self, bench: &mut Bench<'_>) -> Result<(), Stopped> {
+        for name in self.run.stalled.clone() {
+            let Some(limited) = replaced(&self.plan, |it| it.fault.in_function(&name)) else {
+                break;
+            };
+            for number in 0..FUNCTION_TIMINGS {
+                if self.offer(bench, Some(under(&limited, number)))? {
+                    self.function = Some(name);
+                    return Ok(());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the plan without the selected faults, those that had no effect, and those whose
+    /// triggers can no longer fire.
+    fn without(&self, is_removed: impl Fn(&ScheduledFault) -> bool) -> Option<Plan> {
+        let is_idle =
+            |it: &ScheduledFault| it.bind.is_none() && self.run.fault(id_of(it)).is_none();
+        let is_removed = |it: &ScheduledFault| is_removed(it) || is_idle(it);
+        without(&self.plan, is_removed).or_else(|| {
+            let lacking =
+                |ids: &[&str]| without(&self.plan, |it| is_removed(it) || ids.contains(&id_of(it)));
+            let waiting = self
+                .plan
+                .faults
+                .iter()
+                .filter(|it| matches!(it.when, When::On(_)));
+            let mut orphans = Vec::from_iter(waiting.map(id_of));
+            // One that is restored may cause the event of another.
+            while let Some(fewer) = (0..orphans.len())
+                .map(|index| [&orphans[..index], &orphans[index + 1..]].concat())
+                .find(|it| lacking(it).is_some())
+            {
+                orphans = fewer;
+            }
+            lacking(&orphans)
+        })
+    }
+
+    /// Returns `candidate` with fixed times for the faults that wait for a recovery. Returns `None` if
+    /// it has none.
+    fn without_waiting(&self, candidate: &Plan) -> Option<Plan> {
+        let (mut scenario, mut is_changed) = (candidate.clone().into_scenario(), false);
+        for fault in &mut scenario.faults {
+            let waits = fault
+                .when
+                .call_filter()
+                .is_some_and(|it| it.during == Some(Period::Recovery));
+            if let Some(fired) = self.run.fault(id_of(fault)).filter(|_| waits) {
+                (fault.when, is_changed) =
+                    (When::At(Duration::from_micros(fired.at_ns / 1_000)), true);
+            }
+        }
+        without(
+            &Plan::try_from(scenario).ok().filter(|_| is_changed)?,
+            |_| false,
+        )
+    }
+
+    /// Adopts `candidate` if it fails, and returns whether it did.
+    fn offer(&mut self, bench: &mut Bench<'_>, candidate: Option<Plan>) -> Result<bool, Stopped> {
+        let Some(plan) = candidate else {
+            return Ok(false);
+        };
+        let run = bench.observe(plan.clone())?;
+        let fails = run.fails();
+        if fails {
+            (self.plan, self.run) = (plan, run);
+        }
+        Ok(fails)
+    }
+
+    /// Offers `candidate` under up to `limit` other timings. Returns the evidence against it if none
+    /// fails.
+    fn search(
+        &mut self,
+        bench: &mut Bench<'_>,
+        candidate: Option<Plan>,
+        limit: u64,
+    ) -> Result<Option<Evidence>, Stopped> {
+        // Another fault refers to one that was removed.
+        let Some(candidate) = candidate else {
+            let (runs, is_certain) = (0, false);
+            return Ok(Some(Evidence { runs, is_certain }));
+        };
+        // A fault may serve only to set off the trigger of another.
+        for variant in [Some(candidate.clone()), self.without_waiting(&candidate)] {
+            if self.offer(bench, variant)? {
+                return Ok(None);
+            }
+        }
+        let (rate, failing) = control(bench, &self.plan)?;
+        let enough = enough_timings(rate, limit);
+        let count = enough.unwrap_or(if rate.failed == 0 { limit / 2 } else { limit });
+        // The timings that fail with the fault are the likeliest to fail without it.
+        let numbers = failing.into_iter().chain(CONTROL_TIMINGS + 1..);
+        for number in numbers.take(count as usize) {
+            if self.offer(bench, Some(under(&candidate, number)))? {
+                return Ok(None);
+            }
+        }
+        Ok(Some(Evidence {
+            runs: 1 + count as u32,
+            is_certain: enough.is_some(),
+        }))
+    }
+
+    /// Like [`Inquiry::search`]. If the failure is rare, this also keeps the run as it is until the
+    /// first changed fault, and varies only the timing of the rest, in which it may be frequent.
+    fn insist(
+        &mut self,
+        bench: &mut Bench<'_>,
+        candidate: Option<Plan>,
+    ) -> Result<Option<Evidence>, Stopped> {
+        let evidence = self.search(bench, candidate.clone(), TIMINGS_MAX)?;
+        let (
+            Some(Evidence {
+                runs,
+                is_certain: false,
+            }),
+            Some(candidate),
+        ) = (evidence, candidate)
+        else {
+            return Ok(evidence);
+        };
+        let changed = self.fired().find(|it| !candidate.faults.contains(it));
+        let Some(changed) = changed.and_then(|it| self.run.fault(id_of(it))) else {
+            return Ok(evidence);
+        };
+        let timings = Timings::After(SimTime(changed.at_ns.saturating_sub(1)));
+        let mut tally = |plan: &Plan, count: u64, stop_at: bool| {
+            let (experiment, mut tally) = (Experiment::from(plan.clone()), Tally::default());
+            for number in 1..=count {
+                let fails = bench.fails(experiment.under(timings, number))?;
+                tally.add(fails);
+                if fails == stop_at {
+                    break;
+                }
+            }
+            Ok(tally)
+        };
+        let rate = tally(&self.plan, CONTROL_FAILURES as u64, false)?;
+        let Some(count) = enough_timings(rate, TIMINGS_MAX) else {
+            return Ok(evidence);
+        };
+        Ok(match tally(&candidate, count, true)?.none_failed() {
+            true => Some(Evidence {
+                runs: runs + count as u32,
+                is_certain: true,
+            }),
+            false => evidence,
+        })
+    }
+
+    /// Returns whether a fault besides a power loss may be harmless, for all the timings have shown.
+    pub(super) fn has_doubts(&self) -> bool {
+        let is_doubtful = |class| self.by_class.get(class).is_some_and(|it| !it.is_certain);
+        self.classes()
+            .any(|class| class != POWER_LOSS && is_doubtful(class))
+    }
+
+    /// Adopts `candidate` if it fails, and then tests the doubtful classes again.
+    pub(super) fn restart_from(
+        &mut self,
+        bench: &mut Bench<'_>,
+        candidate: Option<Plan>,
+    ) -> Result<bool, Stopped> {
+        if !self.offer(bench, candidate)? {
+            return Ok(false);
+        }
+        self.by_class
+            .retain(|class, it| it.is_certain || *class == POWER_LOSS);
+        self.find_classes(bench).map(|()| true)
+    }
+
+    pub(super) fn has_power_loss(&self) -> bool {
+        self.fired().any(|it| class_of(it) == POWER_LOSS)
+    }
+
+    /// Lists the needed, harmless and untested faults in `cause`.
+    pub(super) fn describe_in(&self, cause: &mut Cause) {
+        let redundant = self.redundant();
+        for (fault, fired) in self
+            .fired()
+            .filter_map(|it| Some((it, self.run.fault(id_of(it))?)))
+        {
+            let evidence = match redundant.contains(&fired.id) {
+                true => self.by_id.get(&fired.id),
+                false => self.by_class.get(class_of(fault)),
+            };
+            let Some(&Evidence { runs, is_certain }) = evidence else {
+                cause.untested.push(fired.id.clone());
+                continue;
+            };
+            let function =
+                (self.function.as_ref()).filter(|it| fault.fault.in_function(it).is_some());
+            let mut text =
+                function.map_or(fired.text.clone(), |it| format!("stall threads in {it}"));
+            if let Some(need) = self
+                .planned
+                .get(&fired.id)
+                .filter(|it| **it != fault.fault.need())
+            {
+                text += &format!(", in place of the planned {}", need.replace('-', " "));
+            }
+            cause.faults.push(NeededFault {
+                id: fired.id.clone(),
+                need: fault.fault.need().to_string(),
+                text,
+                at_ns: fired.at_ns,
+                without: Trials { failed: 0, runs },
+                is_certain,
+            });
+        }
+        let is_gone = |id: &&String| self.run.fault(id).is_none();
+        cause.harmless = self.original.iter().filter(is_gone).cloned().collect();
+        cause.has_shortest_schedule = self.has_shortest_schedule;
+        let has_kill = cause.faults.iter().any(|it| it.need == KILL);
+        cause.kill_is_enough = self.had_power_loss && has_kill && !self.has_power_loss();
+    }
+}

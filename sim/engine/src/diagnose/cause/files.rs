@@ -1,0 +1,248 @@
+//! Finds the lost file operations that cure a failure by surviving, and the disk model that it needs.
+
+use super::{
+    bench::{Bench, Stopped, under},
+    faults::{Inquiry, control},
+    signature::without,
+};
+use crate::lab::experiment::{Experiment, Timings};
+use squall_collections::internal::{Collect, DynSort};
+use squall_history::{
+    LostOperation, SimTime,
+    calls::{CallFilter, CallPoint, Callers, Side, site_pattern},
+};
+use squall_report::internal::{Cause, Ext4Test, FileSite};
+use squall_scenario::{
+    Plan, Span, Trigger, When,
+    internal::{WhatIf, with_what_if},
+};
+use std::{
+    cmp::Reverse,
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// The most lost operations that a cause lists for one site.
+const LISTED_MAX: usize = 4;
+
+/// The number of failing runs that the ext4 model must pass, and the most draws to find them.
+const EXT4_FAILURES: u32 = 6;
+const EXT4_DRAWS: u64 = 12;
+
+/// Returns `plan`, in which the changes at `sites` survive every power loss.
+pub(super) fn surviving<'s>(plan: &Plan, sites: impl IntoIterator<Item = &'s FileSite>) -> Plan {
+    let mut what_if = WhatIf::default();
+    for site in sites {
+        match site {
+            FileSite::Contents(pattern) => what_if.contents.push(pattern.clone()),
+            FileSite::Name(pattern) => what_if.names.push(pattern.clone()),
+        }
+    }
+    what_if.contents.dyn_sort();
+    what_if.names.dyn_sort();
+    with_what_if(plan, what_if)
+}
+
+/// Retests the faults that a rare failure left in doubt, with a power loss that follows the guilty
+/// operation. The cause is unchanged unless that succeeds.
+pub(super) fn resolve_doubts(
+    bench: &mut Bench<'_>,
+    inquiry: &mut Inquiry,
+    cause: &mut Cause,
+) -> Result<(), Stopped> {
+    let Some(lost) = cause.lost.first().filter(|_| inquiry.has_doubts()) else {
+        return Ok(());
+    };
+    let mut fired = inquiry.run.fired.iter();
+    let aimed = fired.rfind(|it| it.at_ns <= lost.power_loss.0);
+    let mut retested = inquiry.clone();
+    if retested.restart_from(
+        bench,
+        aimed.and_then(|it| following(&inquiry.plan, &it.id, lost)),
+    )? && retested.has_power_loss()
+        && let Some(lost) = guilty_in(bench, &retested.plan, &cause.signature.files)?
+    {
+        (*inquiry, cause.lost) = (retested, lost);
+    }
+    Ok(())
+}
+
+/// Adds the guilty files and their lost operations to `cause`, if data must be lost.
+pub(super) fn find_cure(
+    bench: &mut Bench<'_>,
+    inquiry: &Inquiry,
+    cause: &mut Cause,
+) -> Result<(), Stopped> {
+    if !inquiry.has_power_loss() {
+        return Ok(());
+    }
+    let (plan, run) = (&inquiry.plan, bench.observe_losses(&inquiry.plan)?);
+    let sites = Vec::from_iter(run.lost.iter().map(|it| it.0.clone()).collect_set());
+    if sites.is_empty() {
+        return Ok(());
+    }
+    let mut plans = vec![plan.clone()];
+    if sites.len() > 1 {
+        // A harmless file can prevent one failure by shifting its timing, but hardly several.
+        let others = control(bench, plan)?.1.into_iter().take(2);
+        plans.extend(others.map(|number| under(plan, number)));
+    }
+    // A survivor that only turns zeros into an empty file has cured nothing. Another symptom may
+    // remain only if it does so whatever survives.
+    for is_broad in [true, false] {
+        bench.is_broad = is_broad;
+        let cure = smallest_cure(bench, &plans, &sites);
+        bench.is_broad = false;
+        cause.signature.files = BTreeSet::from_iter(cure?);
+        if !cause.signature.files.is_empty() {
+            break;
+        }
+    }
+    cause.lost = guilty_in(bench, plan, &cause.signature.files)?.unwrap_or_default();
+    Ok(())
+}
+
+/// Returns the fewest `sites` that cure the first of `plans`, and each other one that all of them cure.
+fn smallest_cure(
+    bench: &mut Bench<'_>,
+    plans: &[Plan],
+    sites: &[FileSite],
+) -> Result<Vec<FileSite>, Stopped> {
+    let mut curable = Vec::new();
+    for plan in plans {
+        match bench.fails(surviving(plan, sites))? {
+            true if curable.is_empty() => return Ok(vec![]),
+            true => {}
+            false => curable.push(plan),
+        }
+    }
+    smallest(&[], sites, &mut |sites| {
+        for plan in &curable {
+            if bench.fails(surviving(plan, sites))? {
+                return Ok(false);
+            }
+        }
+        Ok(true)
+    })
+}
+
+/// Returns the operations that `plan` loses at `sites`, or `None` if it fails even with them.
+pub(super) fn guilty_in(
+    bench: &mut Bench<'_>,
+    plan: &Plan,
+    sites: &BTreeSet<FileSite>,
+) -> Result<Option<Vec<LostOperation>>, Stopped> {
+    if sites.is_empty() {
+        return Ok(Some(vec![]));
+    }
+    if bench.fails(surviving(plan, sites))? {
+        return Ok(None);
+    }
+    let run = bench.observe_losses(plan)?;
+    let guilty = run.lost.iter().filter(|(site, _)| sites.contains(site));
+    let mut lost = Vec::from_iter(guilty);
+    lost.dyn_sort_by_key(|(_, it)| (Reverse(it.power_loss), it.at));
+    // Each site must be listed, however many operations the others have.
+    let mut counts = BTreeMap::new();
+    lost.retain(|(site, _)| {
+        *counts.entry(site).and_modify(|it| *it += 1).or_insert(1) <= LISTED_MAX
+    });
+    Ok(Some(lost.into_iter().map(|it| it.1.clone()).collect()))
+}
+
+/// Returns a minimal part of `candidates` that `cures` together with `given`, preferring early
+/// ones. All of them must cure, and `given` alone must not. This is Junker's QuickXplain.
+fn smallest<T: Clone>(
+    given: &[T],
+    candidates: &[T],
+    cures: &mut impl FnMut(&[T]) -> Result<bool, Stopped>,
+) -> Result<Vec<T>, Stopped> {
+    if candidates.len() <= 1 {
+        return Ok(candidates.to_vec());
+    }
+    let (first, second) = candidates.split_at(candidates.len() / 2);
+    let with_first = [given, first].concat();
+    if cures(&with_first)? {
+        return smallest(given, first, cures);
+    }
+    let late = smallest(&with_first, second, cures)?;
+    let with_late = [given, &late].concat();
+    if cures(&with_late)? {
+        return Ok(late);
+    }
+    Ok([smallest(&with_late, first, cures)?, late].concat())
+}
+
+/// Returns `plan`, in which the power loss `id` follows the operation that it must lose, instead of
+/// having a fixed time. It then fails under far more timings.
+fn following(plan: &Plan, id: &str, lost: &LostOperation) -> Option<Plan> {
+    let mut filter = CallFilter::new(CallPoint::Change(Side::After));
+    filter.path = Some(site_pattern(lost.path.trim_end_matches('/')));
+    filter.on = (plan.nodes() > 1).then_some(Callers::Node(lost.node));
+    let micros = |time: Duration| Duration::from_micros(time.as_micros() as u64);
+    let mut scenario = plan.clone().into_scenario();
+    // Another timing may reach the operation later.
+    scenario.duration = micros(plan.duration * 3 / 2);
+    let within = Span {
+        min: micros(lost.at.since(SimTime(0))),
+        max: scenario.duration,
+    };
+    let fault = scenario
+        .faults
+        .iter_mut()
+        .find(|it| it.id.as_deref() == Some(id));
+    fault.filter(|it| matches!(it.when, When::At(_)))?.when = When::On(Trigger {
+        event: filter.into_event(),
+        count: 1,
+        after: Span::fixed(micros(lost.power_loss.since(lost.at))),
+        repeat: 1,
+        within: Some(within),
+    });
+    without(&Plan::try_from(scenario).ok()?, |_| false)
+}
+
+/// Repeats the power losses that undid `lost`, with other random choices, on both models.
+pub(super) fn test_ext4(
+    bench: &mut Bench<'_>,
+    plan: &Plan,
+    lost: &[LostOperation],
+) -> Result<Option<Ext4Test>, Stopped> {
+    let Some(from) = lost.iter().map(|it| it.power_loss).min() else {
+        return Ok(None);
+    };
+    let ext4 = WhatIf {
+        ext4: true,
+        ..WhatIf::default()
+    };
+    let [own, ext4] = [plan.clone(), with_what_if(plan, ext4)].map(Experiment::from);
+    let timings = Timings::After(SimTime(from.0.saturating_sub(1)));
+    let mut test = Ext4Test {
+        ext4: Default::default(),
+        own: Default::default(),
+    };
+    for number in 0..EXT4_DRAWS {
+        for (trials, experiment) in [(&mut test.own, &own), (&mut test.ext4, &ext4)] {
+            trials.failed += u32::from(bench.fails(experiment.under(timings, number))?);
+            trials.runs += 1;
+        }
+        if test.ext4.failed > 0 || test.own.failed == EXT4_FAILURES {
+            break;
+        }
+    }
+    Ok(Some(test))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn finds_exactly_the_needed_elements_of_every_subset() {
+        let all = Vec::from_iter(0..7);
+        for mask in 1..1u32 << all.len() {
+            let needed = Vec::from_iter(all.iter().copied().filter(|it| mask >> it & 1 == 1));
+            let mut cures = |set: &[u32]| Ok(needed.iter().all(|it| set.contains(it)));
+            assert_eq!(smallest(&[], &all, &mut cures).ok(), Some(needed.clone()));
+        }
+    }
+}

@@ -1,0 +1,273 @@
+//! The experiments that `explain` runs to find the cause of a failure. Each experiment reruns the
+//! failing plan with one kind of change.
+
+use super::{
+    faults::{FaultResult, rank},
+    finding::{Finding, RERANDOMIZED_RUNS, Search, Threshold},
+    runner::{OWN_TIMING, Runner},
+};
+use crate::{
+    Error,
+    artifacts::SavedRun,
+    diagnose::cause,
+    lab::experiment::{Experiment, Sample, Store, Tally, Timings},
+    violation::Target,
+};
+use squall_history::{EffectChange, EffectResult, Entry, EntryKind, SimTime};
+use squall_judge::all_checkers;
+use squall_report::{CommandLine, RunStatus, internal::Cause};
+use squall_run::{Exemption, Overrides};
+use squall_scenario::{
+    Plan, PlannedStart, format_duration,
+    shrink::{cut_off, with_faults},
+};
+use std::{collections::BTreeSet, time::Duration};
+
+/// The maximum number of timing seeds with which each fault is tested.
+const FAILING_SEEDS_MAX: usize = 8;
+
+/// The maximum number of other timing seeds that are tried to find more failing runs of the plan.
+const TRIED_SEEDS_MAX: u64 = 24;
+
+/// The time for which a shortened plan keeps running after the violation, so that the violation is
+/// still observed.
+const OBSERVATION_MARGIN: Duration = Duration::from_millis(50);
+
+/// The minimum duration of a shortened plan.
+const MIN_DURATION: Duration = Duration::from_millis(1);
+
+/// The share of the budget for faults that finding the cause may use.
+const CAUSE_SHARE: f64 = 0.7;
+
+/// Finds and reports the cause, as a sweep does. The run with only the needed faults is saved below
+/// `saved`.
+pub(super) fn find_cause(
+    runner: &mut Runner<'_>,
+    plan: &Plan,
+    target: &Target,
+    saved: Option<SavedRun>,
+) -> Result<Option<Cause>, Error> {
+    if !cause::is_enabled() || runner.is_stopped() {
+        return Ok(None);
+    }
+    let (executor, budget) = (runner.lab.executor, runner.budget.share(CAUSE_SHARE));
+    let dir = saved.as_ref().map(SavedRun::dir);
+    let Some(found) = cause::investigate_and_save(executor, plan, target, budget, dir)? else {
+        return Ok(None);
+    };
+    runner.lab.runs += found.cause.runs as usize;
+    let mut lines = Vec::from_iter(found.cause.lines().iter().map(ToString::to_string));
+    let run = dir
+        .filter(|_| found.cause.is_saved)
+        .map(|dir| dir.join(Cause::DIR));
+    lines.extend(run.map(|dir| {
+        format!(
+            "To replay it with only these faults: {}",
+            CommandLine::replay(&dir)
+        )
+    }));
+    runner.report(Finding::Cause(lines.join("\n")));
+    Ok(Some(found.cause))
+}
+
+/// Returns the numbers of timings under which the unchanged plan fails, starting with its own, and
+/// the number of results that came from `store`.
+pub(super) fn find_failing_timings(
+    runner: &mut Runner<'_>,
+    plan: &Plan,
+    store: Store,
+) -> Result<(Vec<u64>, usize), Error> {
+    let (target, mut reused) = (runner.target, 0);
+    let mut sample = Sample::new(plan, Timings::AfterSetup, !target.is_plain());
+    if !runner.is_stopped() {
+        // Without this run, the stored results are merely not reused.
+        let own = runner.lab.run_own(plan, false).ok();
+        let systems = runner.lab.executor.systems();
+        reused = own
+            .as_ref()
+            .map_or(0, |own| store.resume(plan, own, &mut sample, systems));
+        let is_enough = |tally: Tally| tally.failed >= FAILING_SEEDS_MAX;
+        let measured = (plan, &mut sample);
+        runner
+            .lab
+            .measure(target, measured, TRIED_SEEDS_MAX, runner.budget, is_enough)?;
+        store.save(plan, own.as_ref(), &sample, systems);
+    }
+    let (finished, unfinished): (Vec<_>, Vec<_>) = (1..)
+        .zip(&sample.results)
+        .partition(|(_, run)| run.verdict <= RunStatus::Invalid);
+    runner.lab.uncounted += unfinished.len();
+    let tally = Tally::of(finished.iter().map(|(_, run)| target.is_in(run)));
+    runner.report(Finding::Reproducibility(tally));
+    let failing = finished.iter().filter(|(_, run)| target.is_in(run));
+    let numbers = [0].into_iter().chain(failing.map(|(number, _)| *number));
+    Ok((numbers.take(FAILING_SEEDS_MAX).collect(), reused))
+}
+
+/// Runs the plan without each fault, and with each fault alone, under the timings `failing`.
+pub(super) fn test_faults(runner: &mut Runner<'_>, plan: &Plan, failing: &[u64]) {
+    let faults = plan.planned_faults();
+    let mut results = Vec::new();
+    for (index, fault) in faults.iter().enumerate() {
+        // A fault that other faults refer to cannot be removed on its own.
+        let mut tally_with = |keep: &dyn Fn(usize) -> bool| {
+            let changed = with_faults(plan, keep).map(Experiment::from);
+            runner.tally(changed, (Timings::AfterSetup, failing), |_| false)
+        };
+        let without = tally_with(&|other| other != index);
+        let alone = if faults.len() == 1 {
+            Tally::of(failing.iter().map(|_| true))
+        } else {
+            tally_with(&|other| other == index)
+        };
+        let name = match &fault.start {
+            PlannedStart::At(at) => format!("{}, at {}", fault.id, format_duration(*at)),
+            PlannedStart::On(wait) => format!("{}, on {}", fault.id, wait.event.name()),
+        };
+        results.push(FaultResult {
+            name,
+            without,
+            alone,
+        });
+    }
+    rank(&mut results);
+    runner.report(Finding::Faults(results));
+}
+
+/// Runs the plan once for each host and link that a fault affected, with that host or link exempt
+/// from all faults.
+///
+/// Only the plan's own timing seed is used, because a role such as `leader` may resolve to a
+/// different host with a different seed.
+pub(super) fn test_targets(runner: &mut Runner<'_>, plan: &Plan, history: &[Entry]) {
+    let affected = affected_targets(history);
+    if affected.is_empty() {
+        return;
+    }
+    let (mut needed, mut is_complete) = (affected.clone(), true);
+    needed.retain(|target| {
+        let mut experiment = Experiment::from(plan.clone());
+        experiment.overrides.spared = Some(*target);
+        let tally = runner.tally(Some(experiment), (Timings::Whole, OWN_TIMING), |_| false);
+        is_complete &= tally.total > 0;
+        tally.none_failed()
+    });
+    let needed = is_complete.then_some(needed);
+    runner.report(Finding::Targets { affected, needed });
+}
+
+/// Returns the hosts and links to which an effect was applied, sorted and without duplicates.
+fn affected_targets(history: &[Entry]) -> Vec<Exemption> {
+    use EffectResult::{NoTarget, Refused, Stopped};
+    let mut targets = BTreeSet::new();
+    for entry in history {
+        let EntryKind::Effect(effect) = &entry.what else {
+            continue;
+        };
+        if let Stopped | NoTarget | Refused | EffectResult::Spared = effect.result {
+            continue;
+        }
+        if let EffectChange::Cut { links }
+        | EffectChange::Shape { links, .. }
+        | EffectChange::ResetConnections { links, .. } = &effect.change
+        {
+            let links = links.iter();
+            targets.extend(links.map(|(a, b)| Exemption::Link(*a.min(b), *a.max(b))));
+        }
+        targets.extend(effect.on.iter().map(|host| Exemption::Party(*host)));
+    }
+    targets.into_iter().collect()
+}
+
+/// Searches for the time at which the failure becomes unavoidable, and for the time after which the
+/// failure no longer depends on timing. Returns the interval in which the failure becomes
+/// unavoidable, if it was found.
+///
+/// Only the plan's own timing seed is used, because other seeds fail at other times.
+pub(super) fn test_timing(
+    runner: &mut Runner<'_>,
+    plan: &Plan,
+    violated_at: SimTime,
+) -> Option<(SimTime, SimTime)> {
+    let end = (violated_at + OBSERVATION_MARGIN).min(SimTime(0) + plan.duration);
+    runner.report(Finding::Search(Search::EndEarly));
+    let ending_early = |at| ending_at(plan, at, Overrides::default());
+    let inevitable = match runner.verify_and_search((SimTime(0), end), (&ending_early, OWN_TIMING))
+    {
+        // A threshold this close to 0 cannot be distinguished from the start of the run.
+        Threshold::Between(SimTime(0), _) => Threshold::Always,
+        other => other,
+    };
+    runner.report(Finding::Inevitable(inevitable));
+    let damage = match inevitable {
+        Threshold::Always => find_damage(runner, plan, (SimTime(0), SimTime(0)), violated_at),
+        Threshold::Between(from, to) => find_damage(runner, plan, (from, to), violated_at),
+        Threshold::Never | Threshold::Unfinished(..) => None,
+    };
+
+    // Later faults could cause a second violation of the same kind, so they are removed if the
+    // failure is visible without them.
+    let shortened = cut_off(plan, end.since(SimTime(0))).filter(|_| inevitable != Threshold::Never);
+    let plan = shortened.as_ref().unwrap_or(plan);
+    let unchanged = |_| Some(Experiment::from(plan.clone()));
+    let numbers = Vec::from_iter(1..=RERANDOMIZED_RUNS);
+    if !runner.is_stopped() {
+        runner.report(Finding::Search(Search::Rerandomize));
+        let threshold = runner.search((SimTime(0), violated_at), (&unchanged, &numbers));
+        runner.report(Finding::TimingMatters(threshold));
+    }
+    damage
+}
+
+/// Returns `plan`, shortened to end at `at`, with `overrides`. Returns `None` if the shortened plan
+/// is not valid.
+fn ending_at(plan: &Plan, at: SimTime, overrides: Overrides) -> Option<Experiment> {
+    let duration = at.since(SimTime(0)).min(plan.duration).max(MIN_DURATION);
+    cut_off(plan, duration).map(|plan| Experiment { plan, overrides })
+}
+
+/// Returns the interval in which the system does the damage that causes the violation.
+///
+/// After the interval `inevitable`, ending the plan early no longer prevents the failure. The
+/// reason may merely be that a client is already waiting for a response, and the damage occurs
+/// later, when that response is produced. This function detects that case by also stopping the
+/// clients.
+fn find_damage(
+    runner: &mut Runner<'_>,
+    plan: &Plan,
+    inevitable: (SimTime, SimTime),
+    violated_at: SimTime,
+) -> Option<(SimTime, SimTime)> {
+    let without_clients = |at: SimTime| {
+        let overrides = Overrides {
+            clients_leave: Some(at),
+            ..Default::default()
+        };
+        ending_at(plan, at, overrides)
+    };
+    // A checker that also observes nodes could mistake stopped clients for unserved ones.
+    let pack = runner.lab.executor.systems().get(&plan.system).ok()?;
+    let mut checkers = all_checkers(pack.checkers());
+    let threshold = if checkers.any(|c| c.name == runner.target.violation.checker && c.client_side)
+    {
+        runner.report(Finding::Search(Search::StopClients));
+        let range = (inevitable.1, violated_at + OBSERVATION_MARGIN);
+        runner.verify_and_search(range, (&without_clients, OWN_TIMING))
+    } else {
+        Threshold::Always
+    };
+    let ((from, to), is_narrow) = match threshold {
+        Threshold::Never => return None,
+        // The run fails from its start, so there is no interval to show.
+        Threshold::Always if inevitable.1 == SimTime(0) => return None,
+        Threshold::Always => (inevitable, true),
+        Threshold::Between(from, to) => ((from, to), true),
+        Threshold::Unfinished(from, to) => ((from, to), false),
+    };
+    runner.report(Finding::Damage {
+        from,
+        to,
+        is_narrow,
+    });
+    is_narrow.then_some((from, to))
+}

@@ -1,0 +1,373 @@
+//! Saves a failing plan as a regression test. Every sweep runs these tests first.
+
+mod anchors;
+mod measure;
+mod report;
+
+pub use measure::KeptPlan;
+pub use report::KeepReport;
+
+use crate::{
+    Error, Systems,
+    artifacts::{SavedRun, plan_path, smallest_plan_path},
+    build_info,
+    bundle::RunInput,
+    diagnose::cause,
+    guard::regression::{self, header, nearby, survey::Survey},
+    input,
+    lab::{
+        budget::Budget,
+        executor::Executor,
+        experiment::{AttemptProgress, Experiment, Lab, Sample, Store, SystemName, Timings},
+    },
+    scaffold::is_valid_name,
+    scenario::{load_plan, without_regression},
+    violation::{Target, saved_target, single_line},
+};
+use measure::{Candidate, Measurement};
+use squall_input::internal::atomic;
+use squall_judge::EARLY_FAULTS;
+use squall_report::internal::{Cause, RunResult};
+use squall_scenario::{
+    ATTEMPTS_MAX, Expect, Plan, Regression, Scenario,
+    shrink::{variations, with_faults},
+};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    sync::atomic::AtomicBool,
+    time::Duration,
+};
+
+/// The share of the budget for the plans with fixed times, if triggers may replace those.
+const FIXED_TIMES_SHARE: f64 = 0.5;
+
+/// The share of the budget after which the experiments on the cause end.
+const CAUSE_SHARE: f64 = 0.65;
+
+/// Options for [`keep`].
+#[derive(Clone, Debug)]
+pub struct KeepOptions {
+    /// The regression's name. By default it is the scenario's name and the seed.
+    pub name: Option<String>,
+    /// The directory in which the regression is saved.
+    pub dir: PathBuf,
+}
+
+impl Default for KeepOptions {
+    fn default() -> KeepOptions {
+        KeepOptions {
+            name: None,
+            dir: PathBuf::from(regression::DIR),
+        }
+    }
+}
+
+/// Options for the measurement in [`keep_measured`].
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct MeasureOptions {
+    /// The CPU time after which no more runs are started.
+    pub budget: Duration,
+    /// The CPU time that the regression's attempts may take in each sweep.
+    pub max_cost: Duration,
+    /// The number of parallel runs.
+    pub jobs: usize,
+    /// If true, the given plan is kept with its fixed times, even if a similar one fails under
+    /// more timings.
+    pub exact: bool,
+}
+
+impl Default for MeasureOptions {
+    fn default() -> MeasureOptions {
+        MeasureOptions {
+            budget: Duration::from_secs(120),
+            max_cost: Duration::from_secs(60),
+            jobs: 2,
+            exact: false,
+        }
+    }
+}
+
+/// Saves the plan at `path` as a regression test, and returns the new file's path.
+///
+/// `path` is a plan file, a saved run or an exported archive. The shrunk plan is used if there is
+/// one. If the plan enables a planted bug, the test expects that failure. Otherwise the test expects
+/// valid runs, and so fails until the real bug is fixed. This is [`keep_measured`] with the default
+/// [`MeasureOptions`].
+///
+/// ```no_run
+/// use squall_engine::{Error, Systems, keep::{KeepOptions, keep}};
+/// use std::path::{Path, PathBuf};
+///
+/// fn add_regression(saved_run: &Path, systems: &Systems) -> Result<PathBuf, Error> {
+///     let name = Some("stale-read".to_string());
+///     keep(saved_run, &KeepOptions { name, ..Default::default() }, systems)
+/// }
+/// ```
+pub fn keep(path: &Path, options: &KeepOptions, systems: &Systems) -> Result<PathBuf, Error> {
+    let (limits, cancel) = (MeasureOptions::default(), AtomicBool::new(false));
+    Ok(keep_measured(path, options, &limits, systems, &cancel, &|_| {})?.path)
+}
+
+/// Like [`keep`], and returns the measurement of how often the plan fails under other timings.
+///
+/// The regression gets enough attempts to detect its bug with 99% probability, if `limits` allow.
+/// If `cancel` is set, it is saved with the measurement so far. Fails with [`Error::DoesNotFail`]
+/// if none of the plan's first timings has a violation.
+pub fn keep_measured(
+    path: &Path,
+    options: &KeepOptions,
+    limits: &MeasureOptions,
+    systems: &Systems,
+    cancel: &AtomicBool,
+    on_progress: &(dyn Fn(AttemptProgress) + Sync),
+) -> Result<KeepReport, Error> {
+    let budget = Budget::start(limits.budget, cancel);
+    let opened = RunInput::open(path)?;
+    let file = smallest_plan_path(&opened.path)?;
+    let (plan, source) = (load_plan(&file, systems)?, input::read(&file)?);
+    let (name, out) = destination(&plan, options)?;
+
+    let store = Store::open(&file, &source)?;
+    let recorded = regression::recorded(&plan, (&file, &source), &store)?;
+    let saved = saved_target(&file)?
+        .or_else(|| Target::of_regression(&recorded).filter(|_| !recorded.except.is_empty()));
+    let finds_later = saved.iter().any(|target| !target.is_plain());
+
+    let (executor, stored) = (
+        Executor::new(systems, limits.jobs, cancel),
+        without_regression(plan),
+    );
+    let mut lab = Lab::new(&executor, on_progress);
+    let own = lab.run_own(&stored, finds_later)?;
+    let choose = |number: u64, result: &RunResult| {
+        let target = saved
+            .clone()
+            .or_else(|| main_target(&stored, &recorded, result));
+        Some((
+            number,
+            target.filter(|it| it.is_in(result))?,
+            result.clone(),
+        ))
+    };
+    // The plan's own timing fails, unless the code has changed since the plan was saved.
+    let (mut found, mut number) = (choose(0, &own.result), 0);
+    let experiment = Experiment::from(stored.clone());
+    if found.is_none() {
+        let others = (1..recorded.attempts).map(|it| experiment.under(Timings::Whole, it));
+        lab.results(others, finds_later, budget, |result| {
+            number += 1;
+            found = choose(number, &result);
+            found.is_some()
+        })?;
+    }
+    // If no timing has the recorded violation any more, the plan's own is kept.
+    let any = Regression::new(1);
+    let own_target = main_target(&stored, &any, &own.result).filter(|_| saved.is_none());
+    let found = found.or_else(|| Some((0, own_target?, own.result.clone())));
+    let Some((number, target, first)) = found else {
+        let (name, operation) = (opened.display_name(&file), "keep");
+        return Err(match lab.missing_file {
+            _ if budget.is_cancelled() => Error::Interrupted,
+            Some(aborted) => Error::Aborted(aborted),
+            None => Error::DoesNotFail { name, operation },
+        });
+    };
+
+    let candidate = |plan: Plan, origin| Candidate {
+        sample: Sample::new(&plan, Timings::Whole, finds_later),
+        plan,
+        origin,
+    };
+    let mut given = candidate(
+        experiment.under(Timings::Whole, number).plan,
+        KeptPlan::Given,
+    );
+    let reused = store.resume(&stored, &own, &mut given.sample, systems);
+    let mut alternatives = Vec::new();
+    if !limits.exact {
+        let original = plan_path(&opened.path);
+        if original != file && original.exists() {
+            alternatives.push(candidate(
+                load_plan(&original, systems)?,
+                KeptPlan::Original,
+            ));
+        }
+        let changed = variations(&given.plan).into_iter();
+        alternatives.extend(changed.map(|plan| candidate(plan, KeptPlan::Variation)));
+    }
+    let may_vary = regression::may_vary(&stored, Some(&target));
+    let has_fixed_times = !anchors::groups(&stored).is_empty();
+    // The periods of `never` would not move with the faults.
+    let may_anchor = !limits.exact && has_fixed_times && may_vary && stored.never.is_empty();
+    let mut measurement = Measurement {
+        lab: &mut lab,
+        target: &target,
+        budget: budget.share(if may_anchor { FIXED_TIMES_SHARE } else { 1.0 }),
+    };
+    let mut better = measurement.find_better(&mut given, alternatives)?;
+    let (timed, mut triggers) = (better.as_ref().unwrap_or(&given).plan.clone(), Vec::new());
+    if may_anchor {
+        measurement.budget = budget;
+        let cause = find_cause(measurement.lab, &timed, &target, budget.share(CAUSE_SHARE))?;
+        let kept = better.as_mut().unwrap_or(&mut given);
+        if let Some(anchored) = measurement.find_triggers(kept, cause.as_ref())? {
+            let faults = anchors::groups(&timed).concat().into_iter();
+            let ids = faults.map(|(index, _)| &timed.planned_faults()[index].id);
+            triggers.extend(ids.filter_map(|id| regression::describe_trigger(&anchored.plan, id)));
+            better = Some(anchored);
+        }
+    }
+    store.save(&stored, Some(&own), &given.sample, systems);
+
+    let (kept, own_run) = (
+        better.as_ref().unwrap_or(&given),
+        better.is_none().then_some(&first),
+    );
+    let runs: Vec<&RunResult> = kept.sample.results.iter().chain(own_run).collect();
+    let attempt_cpu_s = runs.iter().map(|run| run.cpu_s).sum::<f64>() / runs.len() as f64;
+    let (failing, others): (Vec<_>, Vec<_>) = runs.into_iter().partition(|run| target.is_in(run));
+    let affordable = (limits.max_cost.as_secs_f64() / attempt_cpu_s) as u64;
+    let mut regression = settings(kept, &target, &failing, affordable);
+    if may_vary && timed.profile().binary.is_some() && !timed.runs_test() && !budget.is_cancelled()
+    {
+        // Without faults, the calls depend only on the amount of work.
+        let survey = with_faults(&timed, |_| false).and_then(|calm| Survey::of(&calm, &mut lab));
+        regression.calls = survey.map_or(vec![], |it| it.rare_calls());
+    }
+
+    let mut scenario = kept.plan.clone().into_scenario();
+    scenario.expect = expectation(&scenario, &target);
+    (scenario.name, scenario.regression) = (name, Some(regression.clone()));
+    let text = comments(&source, kept) + &scenario.to_yaml_text();
+    fs::create_dir_all(&options.dir).map_err(Error::io(&options.dir))?;
+    atomic::create(&out, &text).map_err(Error::io(&out))?;
+    if let Some(saved) = SavedRun::of_plan(&file) {
+        // Without this copy, `verify` tests the run's own plan.
+        _ = atomic::write(&saved.regression_path(), text);
+    }
+    let fingerprints = others.iter().filter_map(|run| run.fingerprint.as_deref());
+    let variations = regression::variations(&kept.plan, &regression).map_or(0, |it| it.1);
+    Ok(KeepReport {
+        path: out,
+        regression,
+        origin: kept.origin,
+        given_rate: given.sample.tally(&target).rate().unwrap_or_default(),
+        other_failures: fingerprints.map(single_line).collect(),
+        attempt_cpu_s,
+        runs: lab.runs,
+        cpu_s: budget.used_s(),
+        cancelled: budget.is_cancelled(),
+        system: SystemName::of(&stored, systems)?,
+        reused,
+        triggers,
+        variations,
+    })
+}
+
+/// Returns the cause of the plan's failure, as far as experiments within `budget` can show it.
+fn find_cause(
+    lab: &mut Lab<'_>,
+    plan: &Plan,
+    target: &Target,
+    budget: Budget<'_>,
+) -> Result<Option<Cause>, Error> {
+    if budget.is_spent() || !cause::is_enabled() {
+        return Ok(None);
+    }
+    let cause = match cause::investigate(lab.executor, plan, target, budget) {
+        Err(Error::Interrupted) => None,
+        found => found?.map(|it| it.cause),
+    };
+    Ok(cause.inspect(|it| lab.runs += it.runs as usize))
+}
+
+/// Returns the regression's name and path. Fails if the name is invalid or taken.
+fn destination(plan: &Plan, options: &KeepOptions) -> Result<(String, PathBuf), Error> {
+    let default_name = || format!("{}-{}", plan.name, plan.seed.as_deref().unwrap_or("plan"));
+    let name = options.name.clone().unwrap_or_else(default_name);
+    if !is_valid_name(&name) {
+        return Err(Error::InvalidName { name });
+    }
+    let path = options.dir.join(format!("{name}.yaml"));
+    if path.exists() {
+        return Err(Error::RegressionExists { path });
+    }
+    Ok((name, path))
+}
+
+/// Returns the violation to keep, given the result of an attempt.
+fn main_target(plan: &Plan, recorded: &Regression, result: &RunResult) -> Option<Target> {
+    let is_recorded = |violation: String| recorded.violation == Some(violation);
+    // The first finding is the run's main one.
+    let main = result.violations().min_by_key(|it| {
+        (
+            !is_recorded(it.violation()),
+            plan.expect.checker() != Some(&it.checker),
+        )
+    })?;
+    // Another timing may expose an unrelated bug.
+    let is_wanted = recorded.violation.is_none() || is_recorded(main.violation());
+    is_wanted.then(|| Target::of_finding(main))
+}
+
+/// Returns the `regression` section of `kept`, given its `failing` runs and the number of attempts
+/// that a sweep can afford.
+fn settings(
+    kept: &Candidate,
+    target: &Target,
+    failing: &[&RunResult],
+    affordable: u64,
+) -> Regression {
+    let tally = kept.sample.tally(target);
+    // A failure that is too rare to measure gets all the attempts that are affordable.
+    let needed = match tally.total {
+        0 => header::DEFAULT_ATTEMPTS,
+        _ => tally.attempts_needed().unwrap_or(ATTEMPTS_MAX),
+    };
+    let mut regression = Regression::new(needed.max(header::ATTEMPTS_MIN).min(affordable.max(1)));
+    target.describe_in(&mut regression);
+    regression.rate = tally.rate();
+    let variations = affordable.saturating_sub(regression.attempts) / nearby::COST;
+    regression.variations = Some(variations).filter(|it| *it < regression::VARIATIONS);
+    if !kept.plan.faults.is_empty() {
+        let ids = kept
+            .plan
+            .planned_faults()
+            .iter()
+            .map(|it| it.id.to_string());
+        let common = ids.filter(|id| failing.iter().all(|run| run.named.contains_key(id)));
+        regression.faults = Some(common.collect());
+        regression.after_startup = failing
+            .iter()
+            .all(|run| !run.events.contains_key(EARLY_FAULTS));
+    }
+    regression
+}
+
+/// Returns what the regression expects: a planted bug must be found, and a real one must be gone.
+fn expectation(plan: &Scenario, target: &Target) -> Expect {
+    match plan.bugs.is_empty() {
+        true => Expect::Valid,
+        false => Expect::Violation {
+            checker: target.violation.checker.clone(),
+            within_seeds: 1,
+        },
+    }
+}
+
+/// Returns the comments of `source` that still apply to the kept plan, and one about its origin.
+fn comments(source: &str, kept: &Candidate) -> String {
+    let applies =
+        |line: &&str| kept.origin != KeptPlan::Original && !line.starts_with(header::RATE);
+    let earlier = header::comments(source).filter(applies);
+    format!(
+        "{}{}{}`, seed {}, found at commit {}.\n",
+        earlier.map(|line| format!("{line}\n")).collect::<String>(),
+        header::KEPT,
+        kept.plan.name,
+        kept.plan.seed.as_deref().unwrap_or_default(),
+        build_info::current().commit
+    )
+}

@@ -1,0 +1,165 @@
+//! Looks for a bug near its plan, once the plan's own timings have passed.
+
+use crate::{
+    Error,
+    guard::regression::{
+        nearby::{self, Variation},
+        survey::Survey,
+    },
+    lab::{
+        budget::Budget,
+        experiment::{Experiment, Lab},
+    },
+};
+use squall_report::internal::RunResult;
+use squall_scenario::{Plan, Regression, shrink::with_faults};
+use std::{cell::RefCell, collections::VecDeque};
+
+/// The multiples of a plan's work in which its situation may arise.
+const FACTORS: [u64; 5] = [1, 2, 4, 8, 16];
+
+/// The number of runs in a row without the situation after which more work is tried.
+const MISSES_MAX: u64 = 4;
+
+/// The search for one bug, and its results so far.
+pub(super) struct Search<'a, 'l> {
+    pub(super) lab: &'a mut Lab<'l>,
+    pub(super) plan: &'a Plan,
+    pub(super) budget: Budget<'a>,
+    /// The part of `budget` after which only the variations that the conclusion needs are run.
+    pub(super) optional: Budget<'a>,
+    pub(super) finds_later: bool,
+    pub(super) has_bug: &'a dyn Fn(&RunResult) -> bool,
+    /// Returns true if the bug's situation arose in a run, and the service survived it.
+    pub(super) has_survived: &'a dyn Fn(&RunResult) -> bool,
+}
+
+/// The result of a [`Search`].
+#[derive(Default)]
+pub(super) struct Outcome {
+    /// The number of runs that count as evidence of a fix.
+    pub(super) survived: u64,
+    /// The runs with more work, which replace those in which the situation did not arise.
+    pub(super) longer: Vec<RunResult>,
+    /// The reason why the situation did not arise, if the service no longer makes a call.
+    pub(super) missing_call: Option<String>,
+    /// The number of variations that ran.
+    pub(super) variations: u64,
+    /// The run that has the bug.
+    pub(super) found: Option<(Variation, RunResult)>,
+}
+
+impl Search<'_, '_> {
+    /// Adds runs with more work to the `survived` ones until there are `needed`, and then runs
+    /// `count` variations. Ends at the first run that has the bug.
+    pub(super) fn run(
+        &mut self,
+        regression: &Regression,
+        (survived, needed): (u64, u64),
+        count: u64,
+    ) -> Result<Outcome, Error> {
+        let (mut outcome, plan) = (Outcome::default(), self.plan);
+        let least = self.least_work(regression).unwrap_or_else(|reason| {
+            outcome.missing_call = Some(reason);
+            1
+        });
+        outcome.survived = if least == 1 { survived } else { 0 };
+        let (mut work, has_survived) = (least, self.has_survived);
+        for factor in FACTORS.into_iter().filter(|it| *it >= least.max(2)) {
+            if outcome.survived >= needed || outcome.found.is_some() {
+                break;
+            }
+            let (first, mut misses) = (outcome.longer.len() as u64, 0);
+            let plans = (first..).map(|index| nearby::longer(plan, factor, index));
+            let limit = (MISSES_MAX * needed) as usize;
+            outcome.found = self.find(plans.take(limit), 0.6, |result| {
+                let counts = has_survived(&result);
+                outcome.survived += u64::from(counts);
+                misses = if counts { 0 } else { misses + 1 };
+                // Variations need this much work too.
+                if counts && survived == 0 {
+                    work = factor;
+                }
+                outcome.longer.push(result);
+                outcome.survived >= needed || misses == MISSES_MAX
+            })?;
+        }
+        if outcome.found.is_none() {
+            let plans = (0..count).map(|index| match work {
+                1 => nearby::variation(plan, index),
+                _ => {
+                    let base = nearby::longer(plan, work, index / nearby::ROUND);
+                    let mut varied = nearby::variation(&base.plan, index);
+                    varied.about = format!("{}, and then {}", base.about, varied.about);
+                    varied
+                }
+            });
+            let optional = self.optional;
+            outcome.found = self.find(plans, 1.0, |_| {
+                outcome.variations += 1;
+                outcome.variations >= nearby::ROUND && optional.is_spent()
+            })?;
+        }
+        Ok(outcome)
+    }
+
+    /// Returns the multiple of the plan's work with which the service makes the regression's calls,
+    /// or else the reason why there is none.
+    fn least_work(&mut self, regression: &Regression) -> Result<u64, String> {
+        let calm = with_faults(self.plan, |_| false).filter(|_| !regression.calls.is_empty());
+        let Some(calm) = calm else {
+            return Ok(1);
+        };
+        let mut reason = "the run that counts the service's calls did not finish".to_string();
+        for factor in FACTORS {
+            let plan = nearby::longer(&calm, factor, 0).plan;
+            let survey = (!self.budget.is_spent()).then(|| Survey::of(&plan, self.lab));
+            let Some(survey) = survey.flatten() else {
+                break;
+            };
+            let mut calls = regression.calls.iter();
+            let Some((call, path, count)) = calls.find(|it| survey.count(it.0, &it.1) < it.2)
+            else {
+                return Ok(factor);
+            };
+            reason = format!(
+                "the service no longer gets as far as `{}` number {count} of `{}`, even with \
+                 {factor} times the work. If the fix removed that call, remove it from \
+                 `regression.calls`",
+                call.name(),
+                path.escape_debug()
+            );
+        }
+        Err(reason)
+    }
+
+    /// Runs `plans` until one has the bug, `share` of the budget is spent, or `is_done` returns true
+    /// for a result.
+    fn find(
+        &mut self,
+        plans: impl Iterator<Item = Variation>,
+        share: f64,
+        mut is_done: impl FnMut(RunResult) -> bool,
+    ) -> Result<Option<(Variation, RunResult)>, Error> {
+        let (started, mut found) = (RefCell::new(VecDeque::new()), None);
+        let (systems, has_bug, plan) = (self.lab.executor.systems(), self.has_bug, self.plan);
+        let experiments = plans.map(|mut it| {
+            // Only the parser knows all that a system supports.
+            if systems.parse_plan(&it.plan.to_yaml_text()).is_err() {
+                it = nearby::longer(plan, 1, it.plan.world_seed() % nearby::FIRST);
+            }
+            started.borrow_mut().push_back(it.clone());
+            Experiment::from(it.plan)
+        });
+        let budget = self.budget.share(share);
+        self.lab
+            .results(experiments, self.finds_later, budget, |result| {
+                let variation = started.borrow_mut().pop_front();
+                found = variation
+                    .filter(|_| has_bug(&result))
+                    .map(|it| (it, result.clone()));
+                is_done(result) || found.is_some()
+            })?;
+        Ok(found)
+    }
+}

@@ -1,0 +1,234 @@
+//! Runs the probes of `calibration: auto` and `crash_points`.
+//!
+//! Loading a scenario does this by itself. The public functions here are for a caller
+//! that starts its own worker processes, as a test binary must.
+
+use super::probe_cache::Cache;
+use crate::{
+    Error, Systems,
+    lab::{
+        budget::process_cpu_s,
+        executor::{Executor, Isolation, Limits, Task, spawn::require_workers},
+    },
+    scenario::LoadedScenario,
+};
+use serde::{Deserialize, Serialize};
+use squall_history::{Entry, SimTime};
+use squall_judge::{Verdict, check_all, violations_so_far, without_minimization};
+use squall_run::{CallSurvey, RunOptions};
+use squall_scenario::probe::{Observed, Stop};
+use std::{
+    sync::{Arc, atomic::AtomicBool},
+    time::Duration,
+};
+
+/// The cost of the probes above which each one reports its end.
+const QUIET_CPU_S: f64 = 8.0;
+
+/// The limits on a probe whose simulation hangs. No option changes them, so that no option changes
+/// a plan.
+const LIMITS: Limits = Limits {
+    wall_time: Some(Duration::from_secs(300)),
+    memory: Some(16 << 30),
+};
+
+/// The output of [`serve_probe`], or the reason why its process gave none.
+pub type Response = Result<String, String>;
+
+/// Takes the measurements that the scenario lacks, and passes their description to the function
+/// registered with [`Systems::on_measured`]. Returns their cost in CPU-seconds.
+///
+/// `run` must pass its argument to [`serve_probe`] in a fresh process.
+pub fn measure_with(
+    loaded: &mut LoadedScenario,
+    systems: &Systems,
+    run: &mut dyn FnMut(&str) -> Result<Response, Error>,
+) -> Result<f64, Error> {
+    measure_from(loaded, systems, &mut |request| Ok((run(request)?, false)))
+}
+
+/// A function that runs a probe, and also returns whether the response is from the cache.
+type CachedRunner<'r> = dyn FnMut(&str) -> Result<(Response, bool), Error> + 'r;
+
+/// Like [`measure_with`]. The cost includes the original cost of the cached responses.
+fn measure_from(
+    loaded: &mut LoadedScenario,
+    systems: &Systems,
+    run: &mut CachedRunner<'_>,
+) -> Result<f64, Error> {
+    let (mut error, mut probes, mut cached, mut cpu_s) = (None, 0, 0, 0.0);
+    let was_stated = loaded.scenario.calibration().is_some();
+    let name = loaded.scenario.name.clone();
+    let (mut lines, notes) =
+        squall_scenario::internal::measure_with_notes(&mut loaded.scenario, &mut |plan, stop| {
+            if error.is_some() {
+                return Err(String::new());
+            }
+            probes += 1;
+            let request = serde_json::json!([plan.to_yaml_text(), stop]).to_string();
+            let (response, is_cached) = run(&request).map_err(|it| error.insert(it).to_string())?;
+            cached += u32::from(is_cached);
+            let (result, cost): (Result<Observed, String>, f64) =
+                serde_json::from_str(&response?).map_err(|error| error.to_string())?;
+            cpu_s += cost;
+            if cpu_s > QUIET_CPU_S && !is_cached {
+                systems.report_measured(&format!(
+                    "{name}: probe run {probes} is done ({cpu_s:.0} CPU-s so far)"
+                ));
+            }
+            result
+        });
+    error.map_or(Ok(()), Err)?;
+    if !was_stated {
+        loaded.note_calibration();
+    }
+    let notes = notes
+        .iter()
+        .map(|note| format!("note: {}", note.replace(char::is_control, " ")));
+    if let Some(report) = systems.on_probe_note {
+        notes.clone().for_each(|note| report(&note));
+    }
+    lines.extend(notes);
+    if !lines.is_empty() {
+        let mut text = format!("{name}:");
+        text.extend(
+            (probes > 0).then(|| format!(" measured in {probes} probe runs ({cpu_s:.1} CPU-s)")),
+        );
+        text.extend(
+            (cached > 0)
+                .then(|| format!(", {cached} of them cached (SQUALL_CACHE=0 repeats them)")),
+        );
+        text.extend(
+            lines
+                .iter()
+                .map(|line| format!("\n  {}", line.replace(char::is_control, " "))),
+        );
+        systems.report_measured(&text);
+    }
+    Ok(cpu_s)
+}
+
+/// Like [`measure_with`], with the engine's own workers and the cache.
+pub(crate) fn measure(
+    loaded: &mut LoadedScenario,
+    systems: &Systems,
+    cancel: &AtomicBool,
+) -> Result<f64, Error> {
+    let pack = systems.get(&loaded.scenario.system)?;
+    let (may_share, mut cache) = (pack.may_share_process(), None);
+    measure_from(loaded, systems, &mut |request| {
+        if may_share && require_workers().is_err() {
+            return Ok((Ok(respond(request, process_cpu_s(), systems).0), false));
+        }
+        // Opening the cache hashes the programs, and most scenarios have no probes.
+        let cache = cache.get_or_insert_with(|| Cache::open(&pack));
+        if let Some(response) = cache.as_ref().and_then(|it| it.get(request)) {
+            return Ok((Ok(response), true));
+        }
+        let executor = Executor::new(systems, 1, cancel).contained(LIMITS);
+        let task = ProbeTask(request.into());
+        let response = match executor.call(task, Isolation::Fresh { may_share }) {
+            Ok((response, is_complete)) => {
+                if let Some(cache) = cache.as_ref().filter(|_| is_complete) {
+                    cache.put(request, &response, &executor.observed(|_| true));
+                }
+                Ok(response)
+            }
+            Err(Error::Unfinished { reason, .. }) => {
+                Err(reason.lines().next().unwrap_or_default().into())
+            }
+            Err(error) => return Err(error),
+        };
+        Ok((response, false))
+    })
+}
+
+/// A request of [`measure_with`]. It needs a process of its own.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct ProbeTask(String);
+
+impl Task for ProbeTask {
+    const NAME: &'static str = "probe";
+    /// The response, and whether it may be cached.
+    type Output = (String, bool);
+
+    fn execute(self, systems: &Systems) -> Result<Self::Output, Error> {
+        Ok(respond(&self.0, 0.0, systems))
+    }
+}
+
+/// Runs a probe that [`measure_with`] requested in this process, and returns the response.
+pub fn serve_probe(request: &str, systems: &Systems) -> String {
+    respond(request, 0.0, systems).0
+}
+
+/// Also returns false if the run was aborted, which may depend on the state of this computer.
+fn respond(request: &str, start_s: f64, systems: &Systems) -> (String, bool) {
+    let first_line = |error: Error| {
+        error
+            .to_string()
+            .lines()
+            .next()
+            .unwrap_or_default()
+            .to_string()
+    };
+    let result = run_probe(request, systems);
+    let is_complete = result.is_ok();
+    let result = match result {
+        Err(Error::Aborted(aborted)) if aborted.is_stuck => Ok(Observed::spinning()),
+        result => result.map_err(first_line),
+    };
+    let response = serde_json::to_string(&(result, process_cpu_s() - start_s));
+    (response.expect("a probe serializes to JSON"), is_complete)
+}
+
+fn run_probe(request: &str, systems: &Systems) -> Result<Observed, Error> {
+    let (text, stop): (String, Stop) =
+        serde_json::from_str(request).map_err(|error| Error::harness(error.to_string()))?;
+    let plan = systems.parse_plan(&text)?;
+    let (pack, is_checked) = (systems.get(&plan.system)?, stop.is_checked());
+    let survey = Arc::new(CallSurvey::default());
+    let (mut so_far, calls) = (Observed::default(), survey.clone());
+    let mut options = RunOptions::default();
+    options.calls = Some(survey.clone());
+    options.until = (!is_checked).then(|| SimTime(0) + plan.duration);
+    options.should_continue = Some(Box::new(move |entries: &[Entry]| {
+        so_far.add(entries, &calls.system_calls());
+        !stop.is_reached(&so_far)
+    }));
+    let (run, _) = squall_run::run_with(&plan, pack.clone(), options)?;
+    let mut observed = Observed::default();
+    observed.add(&run.history, &survey.system_calls());
+    observed.add_calls(&survey.records());
+    let links = survey.links();
+    observed.add_links(&links.topology, &links.series);
+    observed.prints = survey.prints();
+    observed.add_reached(&run.history, survey.reached());
+    let view = squall_history::View::new(&run.history);
+    if is_checked {
+        let verdicts = without_minimization(|| check_all(&view, &plan.checkers, pack.checkers()));
+        let mut safety = verdicts
+            .iter()
+            .filter(|(checker, _)| *checker != "liveness");
+        observed.is_unsafe = safety.any(|(_, it)| matches!(it, Verdict::Invalid(_)));
+        let failed = verdicts.iter().filter(|(_, it)| *it != Verdict::Valid);
+        let failed = failed.min_by_key(|(checker, _)| *checker != "no-panic");
+        observed.failed_checker = failed.map(|(checker, _)| checker.to_string());
+        // A lack of service comes last, since any other violation may explain it.
+        for is_liveness in [false, true] {
+            for (checker, verdict) in &verdicts {
+                if let Verdict::Invalid(witness) = verdict
+                    && is_liveness == (*checker == "liveness")
+                {
+                    observed.add_violation(checker, witness.kind, witness.at);
+                }
+            }
+        }
+    } else if !plan.runs_test() {
+        let find = || violations_so_far(&view, &plan.checkers, pack.checkers());
+        for (checker, witness) in without_minimization(find) {
+            observed.add_violation(checker, witness.kind, witness.at);
+        }
+    }
+    Ok(observed)
+}

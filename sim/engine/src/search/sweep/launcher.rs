@@ -1,0 +1,470 @@
+//! Executes one run of a sweep, and repeats it to confirm a clone's failure or to check determinism.
+
+use super::{
+    event::{OnEvent, SweepEvent},
+    schedule::ScenarioEntry,
+    seed::{ParamChoice, Save, SeedRun, SeedTask, Source, calls_path, set_system},
+    selection::seed_from_text,
+};
+use crate::{
+    Error,
+    artifacts::save_plan,
+    build_info,
+    clock::unix_ms,
+    diagnose::cause::Ledger,
+    history::first_difference,
+    inputs::InputLog,
+    lab::{
+        budget::round_cpu_s,
+        executor::{Executor, Isolation},
+    },
+    process::hostname,
+    run::{
+        differs_from_clone,
+        recording::{compare_calls, describe_divergence, open_calls},
+    },
+    scenario::LoadedScenario,
+};
+use squall_history::{Codec, read_jsonl};
+use squall_machine::internal::platform::process_exists;
+use squall_report::{
+    CanaryResult, KnownFailures, Provenance, RunStatus, TestResult, internal::RunResult,
+};
+use squall_run::CallDifference;
+use squall_scenario::{
+    Plan,
+    probe::{FailedProbe, Measurements},
+};
+use std::{
+    collections::BTreeSet,
+    fs::{self, File},
+    io::BufReader,
+    path::{Path, PathBuf},
+    sync::{
+        Mutex, PoisonError,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+/// A task, and the names that its record needs even if the task gives no result.
+#[derive(Clone)]
+pub(crate) struct Request {
+    pub(crate) task: SeedTask,
+    scenario: String,
+    seed: String,
+    /// The checker that the scenario expects to fail, if any.
+    canary: Option<String>,
+    /// The name of the scenario's system.
+    system: String,
+    /// The wall-clock time after which the first execution is abandoned.
+    pub(crate) cutoff: Option<Duration>,
+}
+
+impl Request {
+    /// Returns the request for a seed of `entry`. A plan ignores the seed.
+    pub(crate) fn of(
+        entry: &ScenarioEntry,
+        seed: u64,
+        bugs: &[String],
+        param: Option<ParamChoice>,
+    ) -> Request {
+        let (path, bugs) = (entry.path.clone(), bugs.to_vec());
+        let measurements = entry.measurements.as_ref().map(|all| all.for_seed(seed));
+        Request {
+            task: SeedTask::new(
+                Source::File {
+                    path,
+                    seed,
+                    bugs,
+                    param,
+                },
+                measurements,
+            ),
+            scenario: entry.expected.scenario.clone(),
+            seed: entry.plan.clone().unwrap_or_else(|| seed.to_string()),
+            canary: entry.expected.canary.clone(),
+            cutoff: None,
+            system: entry.system.clone(),
+        }
+    }
+
+    /// Returns the request that repeats a probe of `entry`.
+    pub(crate) fn of_probe(entry: &ScenarioEntry, probe: &FailedProbe) -> Request {
+        let source = Source::Planned {
+            plan: probe.plan.clone(),
+            scenario: probe.plan.clone(),
+        };
+        Request {
+            task: SeedTask::new(source, None),
+            scenario: entry.expected.scenario.clone(),
+            seed: probe.seed.clone(),
+            canary: None,
+            cutoff: None,
+            system: entry.system.clone(),
+        }
+    }
+
+    /// Returns the request for a seed of a scenario that need not have a file.
+    pub(crate) fn of_loaded(
+        loaded: &LoadedScenario,
+        measurements: Option<&Measurements>,
+        seed: u64,
+    ) -> Request {
+        let measurements = measurements.map(|all| all.for_seed(seed));
+        Request::of_plan(&loaded.plan(seed), loaded.source.clone(), measurements)
+    }
+
+    /// Returns the request for a plan that was made from the YAML in `scenario`.
+    pub(crate) fn of_plan(
+        plan: &Plan,
+        scenario: String,
+        measurements: Option<Measurements>,
+    ) -> Request {
+        let source = Source::Planned {
+            plan: plan.to_yaml_text(),
+            scenario,
+        };
+        Request {
+            task: SeedTask::new(source, measurements),
+            scenario: plan.name.clone(),
+            seed: plan.seed.clone().unwrap_or_default(),
+            canary: plan.expect.checker().map(String::from),
+            system: plan.system.clone(),
+            cutoff: None,
+        }
+    }
+
+    /// Returns whether this run is among the `percent` that run twice. Choosing by a hash covers all
+    /// scenarios evenly. The first run of a sweep is always among them.
+    pub(crate) fn is_rechecked(&self, is_first: bool, percent: u64) -> bool {
+        let hash = seed_from_text(&format!("recheck {} {}", self.scenario, self.seed));
+        percent > 0 && (is_first || hash % 100 < percent)
+    }
+}
+
+/// Turns requests into records whose failures have been confirmed.
+pub(crate) struct Launcher<'a> {
+    pub(crate) executor: Executor<'a>,
+    pub(crate) known: KnownFailures,
+    pub(crate) causes: Ledger,
+    pub(crate) on_event: OnEvent<'a>,
+    /// The log for what the runs observe of the host, if their records are stored.
+    pub(crate) inputs: Option<InputLog>,
+    /// The directory for the histories that are compared.
+    /// The part of a request's cutoff that is meant for the start of a worker and its template.
+    pub(crate) startup: Duration,
+    dir: PathBuf,
+    /// The fingerprints of the failures that have been confirmed from scratch.
+    confirmed: Mutex<BTreeSet<Option<String>>>,
+    launched: AtomicU64,
+}
+
+impl<'a> Launcher<'a> {
+    pub(crate) fn new(executor: Executor<'a>, known: KnownFailures, dir: &Path) -> Launcher<'a> {
+        Launcher {
+            executor,
+            known,
+            causes: Ledger::default(),
+            on_event: &|_| {},
+            inputs: None,
+            startup: Duration::ZERO,
+            dir: dir.to_path_buf(),
+            confirmed: Mutex::default(),
+            launched: AtomicU64::new(0),
+        }
+    }
+
+    /// Executes a run. It is repeated from scratch if `recheck` is set, or if it has a new failure in
+    /// a clone. Fails with [`Error::Interrupted`] if it is cancelled.
+    pub(crate) fn run(&self, request: &Request, recheck: bool) -> Result<SeedRun, Error> {
+        // The names include the process id, because another process may run the same seed.
+        let (pid, index) = (
+            std::process::id(),
+            self.launched.fetch_add(1, Ordering::Relaxed),
+        );
+        let files = ['a', 'b'].map(|c| self.dir.join(format!(".{c}-{pid}-{index}.jsonl")));
+        let started = unix_ms();
+        let result = self.settle(request, recheck, &files);
+        for file in &files {
+            _ = fs::remove_file(file);
+            _ = fs::remove_file(calls_path(file));
+        }
+        let mut run = result?;
+        set_system(
+            &mut run.record,
+            &*self.executor.systems().get(&request.system)?,
+        );
+        let uncaught = |checker| CanaryResult {
+            checker,
+            caught: false,
+        };
+        run.record.canary = run.record.canary.or(request.canary.clone().map(uncaught));
+        run.record.made = Some(Provenance {
+            at: started,
+            took_s: unix_ms().saturating_sub(started) as f64 / 1e3,
+            commit: build_info::current().commit.clone(),
+            machine: hostname().to_string(),
+            twice: recheck,
+        });
+        Ok(run)
+    }
+
+    /// Reports the inputs that have changed since the first run.
+    pub(super) fn check_inputs(&self) -> Result<(), Error> {
+        let changes = self
+            .inputs
+            .as_ref()
+            .map(|it| it.close(self.executor.systems()));
+        let (changes, listings) = changes.transpose()?.unwrap_or_default();
+        if !listings.is_empty() {
+            (self.on_event)(SweepEvent::ListingsChanged(&listings.to_string()));
+        }
+        if !changes.is_empty() {
+            (self.on_event)(SweepEvent::InputsChanged(&changes.to_string()));
+        }
+        Ok(())
+    }
+
+    /// Executes a run, and neither confirms nor investigates its failure.
+    pub(crate) fn run_once(&self, request: &Request) -> Result<SeedRun, Error> {
+        self.execute(request, None, false)
+    }
+
+    /// Executes a run, and all further runs that its record needs.
+    fn settle(
+        &self,
+        request: &Request,
+        recheck: bool,
+        files: &[PathBuf; 2],
+    ) -> Result<SeedRun, Error> {
+        let mut first_try = request.clone();
+        // A known failure may hide a new one, under which the run must then be saved.
+        if !recheck && self.known.is_empty() {
+            first_try.task.saved_enough = self.causes.saved_enough();
+        }
+        let mut first = self.execute(&first_try, recheck.then_some(&files[0]), false)?;
+        self.causes.count_run(&first.record);
+        if first.is_cut_off {
+            return Ok(first);
+        }
+        let context = (&self.executor, &self.known);
+        let may_test = self.causes.may_test(&first.record, &self.known);
+        let plan = may_test.then(|| request.task.load(self.executor.systems()).ok());
+        let plan = plan.flatten().map(|(_, plan)| plan);
+        let warn = |result: &RunResult, error: Error| {
+            (self.on_event)(SweepEvent::CauseFailed(&result.to_record(), &error));
+        };
+        let unexplained = plan.filter(|it| {
+            let is_new = self.causes.match_repeats(context, it, &mut first.record);
+            is_new.map_err(|error| warn(&first.record, error)) != Ok(false)
+        });
+        let (is_unsaved, tested) = (
+            first_try.task.is_probable_repeat(&first.record),
+            first.record.clone(),
+        );
+        let mut run = match (is_unsaved, first.is_cloned) {
+            (true, _) if unexplained.is_none() => first,
+            (true, _) => self.confirm(request, &tested, files)?,
+            (_, true) if recheck || self.is_new_failure(&tested) => {
+                self.confirm(request, &tested, files)?
+            }
+            (_, false) if recheck => self.repeat(request, first, files)?,
+            _ => first,
+        };
+        if run.record.digest == tested.digest {
+            for (finding, earlier) in run.record.findings.iter_mut().zip(tested.findings) {
+                finding.cause = earlier.cause.filter(|_| earlier.label == finding.label);
+            }
+        }
+        if let Some(plan) = unexplained {
+            (self.on_event)(SweepEvent::FindingCause(&run.record.to_record()));
+            if let Err(error) = self.causes.investigate(context, &plan, &mut run.record) {
+                warn(&run.record, error);
+            }
+        }
+        self.causes.note(&run.record);
+        Ok(run)
+    }
+
+    /// Executes a run once. A repetition starts from scratch, and not in a forked process, so that it
+    /// does not inherit the first run's hash keys or heap.
+    fn execute(
+        &self,
+        request: &Request,
+        history: Option<&Path>,
+        is_repeated: bool,
+    ) -> Result<SeedRun, Error> {
+        let may_share = self
+            .executor
+            .systems()
+            .get(&request.system)?
+            .may_share_process();
+        let mut task = request.task.clone();
+        (task.history, task.may_clone) = (history.map(Into::into), !is_repeated);
+        task.has_known_failures = !self.known.is_empty();
+        let isolation = match is_repeated {
+            true => Isolation::Fresh { may_share },
+            false => Isolation::Pooled { may_share },
+        };
+        let cutoff = request.cutoff.filter(|_| !is_repeated);
+        task.clone_limit = cutoff.and_then(|it| it.checked_sub(self.startup));
+        let result = self.executor.call_within(task, isolation, cutoff);
+        self.inputs
+            .iter()
+            .try_for_each(|it| it.update(&self.executor))?;
+        result.or_else(|error| {
+            let record = error.to_result(&request.scenario, &request.seed);
+            let is_cut_off = cutoff.is_some()
+                && matches!(
+                    error,
+                    Error::Unfinished {
+                        status: RunStatus::TimedOut,
+                        ..
+                    }
+                );
+            record
+                .map(|it| SeedRun {
+                    is_cut_off,
+                    ..it.into()
+                })
+                .ok_or(error)
+        })
+    }
+
+    /// Returns true for a failure that is not known, and for the first instance of a known one.
+    fn is_new_failure(&self, record: &RunResult) -> bool {
+        let mut confirmed = self
+            .confirmed
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        record.test_result() != TestResult::Met
+            && (confirmed.insert(record.fingerprint.clone()) || !record.is_known(&self.known))
+    }
+
+    /// Repeats the run of a clone from scratch, which also saves a failure. If the two differ, a
+    /// third run shows whether the system is deterministic at all.
+    fn confirm(
+        &self,
+        request: &Request,
+        cloned: &RunResult,
+        histories: &[PathBuf; 2],
+    ) -> Result<SeedRun, Error> {
+        let mut run = self.execute(request, Some(&histories[0]), true)?;
+        run.record.cpu_s = round_cpu_s(run.record.cpu_s + cloned.cpu_s);
+        if run.record.digest == cloned.digest || run.record.digest.is_empty() {
+            return Ok(run);
+        }
+        let clones = self.executor.systems().clones();
+        clones.disable(&differs_from_clone(&request.seed));
+        self.repeat(request, run, histories)
+    }
+
+    /// Executes a run again and compares the digests and, for binaries, the system calls. The two
+    /// executions write their histories to the two files in `histories`.
+    fn repeat(
+        &self,
+        request: &Request,
+        first: SeedRun,
+        histories: &[PathBuf; 2],
+    ) -> Result<SeedRun, Error> {
+        if first.record.digest.is_empty() {
+            return Ok(first);
+        }
+        let has_passed = first.record.verdict == RunStatus::Valid || first.record.is_empty_run();
+        let mut again = request.clone();
+        if first.record.kept.is_some() {
+            again.task.save = Save::Nowhere;
+        }
+        let second = self.execute(&again, Some(&histories[1]), true)?;
+        let comparison = cpu_time::ThreadTime::now();
+        let [a, b] = histories.each_ref().map(|history| calls_path(history));
+        let calls = match second.record.digest.as_str() {
+            "" => None,
+            _ => compare_calls(open_calls(&a)?, open_calls(&b)?, false).map_err(Error::io(&b))?,
+        };
+        let cpu_s = first.record.cpu_s + second.record.cpu_s + comparison.elapsed().as_secs_f64();
+        let mut run = match second.record.digest.as_str() {
+            digest if digest == first.record.digest && calls.is_none() => first,
+            // The second run did not finish. That is reported unless the first run also failed.
+            "" if has_passed => second,
+            "" => first,
+            other => (self.nondeterministic(request, first.record, other, histories, calls)).into(),
+        };
+        run.record.cpu_s = round_cpu_s(cpu_s);
+        Ok(run)
+    }
+
+    /// Saves the two differing histories of a nondeterministic plan, and returns a record of the
+    /// failure that also includes the first run's violations.
+    fn nondeterministic(
+        &self,
+        request: &Request,
+        first: RunResult,
+        second_digest: &str,
+        histories: &[PathBuf; 2],
+        calls: Option<CallDifference>,
+    ) -> RunResult {
+        let Request { scenario, seed, .. } = request;
+        let dir = self.dir.join(scenario).join(format!("{seed}-twice"));
+        let saved = [dir.join("a.jsonl"), dir.join("b.jsonl")];
+        let save = || {
+            fs::create_dir_all(&dir)
+                .and_then(|()| fs::rename(&histories[0], &saved[0]))
+                .and_then(|()| fs::rename(&histories[1], &saved[1]))
+                .map_err(Error::io(&dir))?;
+            for (from, to) in histories.iter().zip(&saved).filter(|_| calls.is_some()) {
+                fs::rename(calls_path(from), calls_path(to)).map_err(Error::io(&dir))?;
+            }
+            save_plan(&request.task.load(self.executor.systems())?.1, &dir)
+        };
+        let difference = match save() {
+            Ok(_) => compare_files(&saved).unwrap_or_else(|error| error.to_string()),
+            Err(error) => format!("the histories could not be saved: {error}"),
+        };
+        let reason =
+            describe_divergence([&first.digest, second_digest], calls.as_ref(), &difference);
+        let mut record =
+            RunResult::without_verdict(scenario, seed, RunStatus::NonDeterministic, reason);
+        record.findings.extend(first.findings);
+        record.canary = first.canary;
+        record.kept = Some(dir.display().to_string());
+        record
+    }
+}
+
+/// Removes the temporary histories in `dir` that a killed process left behind.
+pub(super) fn remove_orphaned_histories(dir: &Path) {
+    let is_orphaned = |name: &str| {
+        let rest = name.strip_prefix(".a-").or(name.strip_prefix(".b-"));
+        let pid = rest.and_then(|rest| rest.split('-').next());
+        pid.is_some_and(|pid| !pid.parse().is_ok_and(process_exists))
+    };
+    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+        if entry.file_name().to_str().is_some_and(is_orphaned) {
+            _ = fs::remove_file(entry.path());
+        }
+    }
+}
+
+/// Adds the prefix `./` to a path that starts with `-`, so that it is not parsed as a command-line
+/// option.
+pub(crate) fn without_leading_dash(path: &Path) -> PathBuf {
+    if path.as_os_str().as_encoded_bytes().starts_with(b"-") {
+        Path::new(".").join(path)
+    } else {
+        path.to_path_buf()
+    }
+}
+
+/// Describes the first difference between two history files.
+fn compare_files([a, b]: &[PathBuf; 2]) -> Result<String, Error> {
+    let read = |path: &PathBuf| {
+        let file = File::open(path).map_err(Error::io(path))?;
+        read_jsonl(BufReader::new(file), Codec::UNTYPED).map_err(|error| Error::History {
+            path: path.clone(),
+            error,
+        })
+    };
+    Ok(first_difference(&read(a)?, &read(b)?).unwrap_or_default())
+}

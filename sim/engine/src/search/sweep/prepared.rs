@@ -1,0 +1,440 @@
+//! Starts, resumes and finishes a sweep.
+
+pub(crate) mod open;
+
+use super::{
+    error::SweepError,
+    event::{OnEvent, SweepEvent},
+    launcher::{Launcher, remove_orphaned_histories},
+    lines,
+    manifest::Manifest,
+    outcome::{SweepOutcome, load_shrunk_plans, load_summaries, write_html},
+    records::RecordLog,
+    report_options::ReportOptions,
+    runner::{Execution, Runner, StopReason},
+    schedule::{ScheduledRun, expectations},
+    selection::{MAX_SEEDS, Selection, load_entries},
+    settings::{Settings, SweepOptions},
+    shrinking::shrink_examples,
+};
+use crate::{
+    Error, Systems,
+    artifacts::create_report_dir,
+    clock::unix_ms,
+    diagnose::cause::{CauseOptions, Ledger, SweepSize},
+    guard::known::KnownSources,
+    inputs::{Changes, Host, InputLog, Scope},
+    lab::{
+        budget::process_cpu_s,
+        executor::{Executor, spawn},
+    },
+    scenario,
+    search::feedback,
+};
+use squall_report::{
+    SelectedScenario, Sweep,
+    internal::{Lines, SweepResults},
+};
+use std::{
+    fs::{self, File, TryLockError},
+    path::{Path, PathBuf},
+    sync::atomic::AtomicBool,
+};
+
+/// The share of a sweep's budget for finding the causes of its failures.
+const DEFAULT_CAUSE_PERCENT: u64 = 25;
+
+/// A sweep whose scenarios have been loaded and validated.
+pub struct PreparedSweep {
+    manifest: Manifest,
+    settings: Settings,
+    reports: PathBuf,
+    /// The existing directory of a resumed sweep.
+    resumed_dir: Option<PathBuf>,
+    /// True if the sweep had used up its time budget, and was resumed without a new budget.
+    is_budget_spent: bool,
+    /// The choice of source files, if a new sweep measures lines.
+    lines: Option<String>,
+    /// The names that have changed since the earlier runs of a resumed sweep, which only listed them.
+    listings: Changes,
+}
+
+impl PreparedSweep {
+    /// Prepares a new sweep. Its report directory is created by [`PreparedSweep::run`].
+    pub fn new(
+        selection: &Selection,
+        options: &SweepOptions,
+        systems: &Systems,
+        on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
+    ) -> Result<PreparedSweep, Error> {
+        let files = selection.files(&options.reports, systems, on_event)?;
+        PreparedSweep::prepare(Manifest::new(&files, selection)?, None, options, systems)
+    }
+
+    /// Prepares to continue the sweep in `dir`, such as `reports/latest`.
+    ///
+    /// Fails if the build, a scenario file, a binary or a file that a run read has changed since the
+    /// sweep was started.
+    pub fn resume(
+        dir: &Path,
+        options: &SweepOptions,
+        systems: &Systems,
+    ) -> Result<PreparedSweep, Error> {
+        // Another command may repoint `latest` while this sweep runs.
+        let dir = match fs::read_link(dir) {
+            Ok(target) => dir.parent().unwrap_or(Path::new(".")).join(target),
+            Err(_) => dir.to_path_buf(),
+        };
+        let manifest = Manifest::read_for_resume(&dir)?;
+        PreparedSweep::prepare(manifest, Some(dir), options, systems)
+    }
+
+    fn prepare(
+        mut manifest: Manifest,
+        resumed_dir: Option<PathBuf>,
+        options: &SweepOptions,
+        systems: &Systems,
+    ) -> Result<PreparedSweep, Error> {
+        if let Some(dir) = &resumed_dir
+            && !manifest.system_options.is_empty()
+            && systems.binary_system().is_none()
+        {
+            return Err(Error::WrongSystemFile {
+                name: dir.display().to_string(),
+                reason: "is a sweep of binaries: resume it with the same `--system FILE`"
+                    .to_string(),
+            });
+        }
+        let has_new_budget = options.time_budget.is_some();
+        let is_budget_spent = std::mem::take(&mut manifest.budget_spent) && !has_new_budget;
+        let mut settings = manifest.options.take().unwrap_or_default().with(options);
+        if has_new_budget && resumed_dir.is_some() {
+            settings.budget_since = unix_ms();
+        }
+        manifest.options = Some(settings.clone());
+        (manifest.ended, manifest.ended_after, manifest.merged) = (None, None, vec![]);
+        let files = manifest.files.iter().map(|(path, _)| path.as_path());
+        let (mut scenarios, environment) = load_entries(files, &manifest.bugs, systems)?;
+        for (index, entry) in scenarios.iter_mut().enumerate() {
+            if let Some(stored) = manifest.scenarios.get_mut(index) {
+                (entry.measurements, entry.seed_count) =
+                    (stored.measurements.take(), stored.seed_count);
+                entry.feedback = stored.feedback;
+            } else if entry.plan.is_none() {
+                entry.measurements = scenario::load(&entry.path, &[], systems)?
+                    .scenario
+                    .measurements();
+            }
+        }
+        manifest.scenarios = scenarios;
+        let mut listings = Changes::default();
+        if let Some(dir) = resumed_dir.clone() {
+            let observed = InputLog::read(&dir)?;
+            let mut changes = Host::of_all(systems.all())
+                .changes(&observed, Scope::Checkout)
+                .with_environments(&manifest.environment, &environment)
+                .of_software();
+            listings = changes.take_listings(&[&observed]);
+            if !changes.is_empty() {
+                let differences = changes.to_string();
+                return Err(SweepError::DifferentEnvironment { dir, differences }.into());
+            }
+            manifest.retain_common_environment(&environment);
+        } else {
+            manifest.environment = environment;
+        }
+        let seed_count = manifest.seeds.1.saturating_sub(manifest.seeds.0);
+        if seed_count > MAX_SEEDS {
+            return Err(SweepError::TooManySeeds { max: MAX_SEEDS }.into());
+        }
+        if manifest.scenarios.is_empty()
+            || (seed_count == 0 && manifest.runs(manifest.shard).next().is_none())
+        {
+            return Err(SweepError::NothingSelected.into());
+        }
+        Ok(PreparedSweep {
+            manifest,
+            settings,
+            reports: options.reports.clone(),
+            resumed_dir,
+            is_budget_spent,
+            lines: None,
+            listings,
+        })
+    }
+
+    /// Gives each scenario with `crash_points` as many seeds as it needs to cover them.
+    pub fn with_all_crash_points(mut self) -> PreparedSweep {
+        for entry in &mut self.manifest.scenarios {
+            entry.seed_count = entry.measurements.as_ref().and_then(|it| it.seeds_needed());
+        }
+        self
+    }
+
+    /// Lets the scenarios that have `swarm.feedback` choose their seeds. The selection's range then
+    /// numbers their runs. A resumed sweep keeps its way of choosing.
+    #[doc(hidden)]
+    pub fn with_feedback(mut self) -> PreparedSweep {
+        if self.resumed_dir.is_none() && feedback::has_candidates(self.manifest.seeds.1) {
+            let all = self.manifest.scenarios.iter_mut();
+            all.flat_map(|it| &mut it.feedback)
+                .for_each(|it| *it = true);
+        }
+        self
+    }
+
+    /// Selects the lists of known failures. With the default `sources`, a resumed sweep keeps those
+    /// that it was started with. Fails if a list cannot be read.
+    pub fn with_known_failures(mut self, sources: &KnownSources) -> Result<PreparedSweep, Error> {
+        if let Some(path) = sources.files.iter().find(|path| path.to_str().is_none()) {
+            return Err(Error::invalid_file(
+                path,
+                "this path must be UTF-8; rename the file",
+            ));
+        }
+        self.manifest.known_failures = sources.or_recorded(&self.manifest.known_failures);
+        self.manifest.known_failures.load(vec![])?;
+        Ok(self)
+    }
+
+    /// Returns the reports to write when the sweep in `dir` is resumed with the options `given`.
+    #[doc(hidden)]
+    pub fn resumed_reports(dir: &Path, given: ReportOptions) -> Result<ReportOptions, Error> {
+        // `resume` reports a manifest that cannot be read.
+        given.or(Manifest::read(dir).map(|it| it.reports).unwrap_or_default())
+    }
+
+    /// Stores the choice of reports for [`PreparedSweep::resumed_reports`].
+    #[doc(hidden)]
+    pub fn with_reports(mut self, reports: &ReportOptions) -> PreparedSweep {
+        self.manifest.reports = reports.stored();
+        self
+    }
+
+    /// Makes a new sweep of binaries record the lines that its runs reach, in the files whose path
+    /// contains a part of the comma-separated `selection`. If that is empty, it measures the programs'
+    /// own files. A resumed sweep keeps its choice.
+    #[doc(hidden)]
+    pub fn with_lines(mut self, selection: Option<&str>) -> PreparedSweep {
+        self.lines = selection.map(String::from);
+        self
+    }
+
+    /// Lets experiments use `percent` of the budget to find the causes of failures. With `None`, a
+    /// resumed sweep keeps its share, and a new one gets a quarter. With `cheap_repeats`, only the first
+    /// runs of a bug are saved, and the limit on failures counts bugs.
+    #[doc(hidden)]
+    pub fn with_causes(mut self, percent: Option<u64>, cheap_repeats: bool) -> PreparedSweep {
+        let mut causes = CauseOptions {
+            percent: DEFAULT_CAUSE_PERCENT,
+            cheap_repeats,
+        };
+        if self.resumed_dir.is_some() {
+            causes = self.settings.causes;
+        }
+        causes.percent = percent.unwrap_or(causes.percent);
+        self.settings.causes = causes;
+        self.manifest.options = Some(self.settings.clone());
+        self
+    }
+
+    /// Returns the scenarios that have runs in this sweep or shard, with their numbers of runs.
+    pub fn scenarios(&self) -> Vec<SelectedScenario> {
+        expectations(self.manifest.runs(self.manifest.shard))
+    }
+
+    /// Runs the sweep until it is complete, reaches a limit, or `cancel` is set.
+    ///
+    /// An error after the first run has started does not discard the results. It is returned by
+    /// [`SweepOutcome::into_result`].
+    pub fn run(
+        self,
+        systems: &Systems,
+        cancel: &AtomicBool,
+        on_event: &(dyn Fn(SweepEvent<'_>) + Sync),
+    ) -> Result<SweepOutcome, Error> {
+        spawn::require_workers()?;
+        if let Some(warning) = self.listings.uncertainty() {
+            on_event(SweepEvent::InputUncertain(&warning));
+        }
+        if !self.listings.is_empty() {
+            on_event(SweepEvent::ListingsChanged(&self.listings.to_string()));
+        }
+        let known = self.manifest.known_failures.load(vec![])?;
+        let dir = match &self.resumed_dir {
+            Some(dir) => dir.clone(),
+            None => create_report_dir(&self.reports)?,
+        };
+        self.manifest.save(&dir)?;
+        if let (Some(selection), None) = (&self.lines, &self.resumed_dir) {
+            lines::start(&dir, selection)?;
+        }
+        let feedback = feedback::of_all(&self.manifest.scenarios, systems)?;
+        let mut log = RecordLog::open(&dir, known, feedback, on_event)?;
+        let selected = self.scenarios();
+        if selected.is_empty() && self.manifest.shard.is_some() {
+            let mut outcome = SweepOutcome::new(Sweep::default(), dir);
+            outcome.empty_shard = self.manifest.shard;
+            return Ok(outcome);
+        }
+
+        let deadline = self.deadline(&mut log, on_event);
+        let on_run_event = |event: SweepEvent<'_>| {
+            // A long sweep should not take until its end to report a build without line tables.
+            let mut found = Lines::default();
+            if matches!(
+                event,
+                SweepEvent::Progress {
+                    done: 1,
+                    total: 2..,
+                    ..
+                }
+            ) && self.lines.is_some()
+                && lines::read_into(&mut found, &dir).is_ok()
+            {
+                for warning in found.warnings() {
+                    on_event(SweepEvent::LinesMissing(&warning));
+                }
+            }
+            on_event(event);
+        };
+        let mut execution = self.execute(log, &dir, deadline, systems, cancel, &on_run_event);
+        let sweep = &mut execution.log.sweep;
+        for entry in &self.manifest.scenarios {
+            let name = &entry.expected.scenario;
+            if sweep.runs() == 0 && selected.iter().any(|it| it.scenario == *name) {
+                let pack = systems.get(&entry.system)?;
+                let file = pack.binary_system();
+                sweep.set_system(name, pack.name(), file.as_ref().map(|it| &*it.name));
+            }
+        }
+        sweep.selected = selected;
+        self.finish(execution, dir, deadline, systems, cancel, on_event)
+    }
+
+    /// Records why the runs have ended, and shrinks the failures if that was requested.
+    fn finish(
+        mut self,
+        Execution { log, stop, error }: Execution,
+        dir: PathBuf,
+        deadline: Option<u64>,
+        systems: &Systems,
+        cancel: &AtomicBool,
+        on_event: OnEvent<'_>,
+    ) -> Result<SweepOutcome, Error> {
+        let mut sweep = log.sweep;
+        let error = error.or(lines::report(&mut sweep, &dir).err());
+        sweep.cut_short = stop.map(|reason| reason.describe(&log.usage));
+        sweep.context = self.manifest.context();
+        sweep.context.strict = self.settings.strict;
+        match stop {
+            Some(StopReason::MaxFailures | StopReason::TimeBudget | StopReason::Quiet) => {
+                self.manifest.ended.clone_from(&sweep.cut_short);
+                self.manifest.budget_spent = stop == Some(StopReason::TimeBudget);
+                self.manifest.ended_after = Some(sweep.runs());
+                self.manifest.save(&dir)?;
+            }
+            Some(StopReason::Cancelled | StopReason::Error) => {
+                sweep.context.incomplete.clone_from(&sweep.cut_short)
+            }
+            None => remove_orphaned_histories(&dir),
+        }
+        let is_complete = sweep.context.incomplete.is_none();
+        if self.settings.shrink && is_complete && !sweep.failures().is_empty() {
+            write_interim_reports(&sweep, &dir, on_event);
+            let start_s = process_cpu_s();
+            // Limits need worker processes, which the defaults would not be worth.
+            let (mut limited, limits) = (systems.clone(), self.settings.limits());
+            if limits != Settings::default().limits() {
+                limited.limits = limits;
+            }
+            shrink_examples(&sweep, deadline, &limited, cancel, on_event);
+            sweep.add_shrinking_cost(process_cpu_s() - start_s);
+            load_shrunk_plans(&mut sweep);
+        }
+        load_summaries(&mut sweep, on_event);
+        Ok(SweepOutcome {
+            is_cancelled: stop == Some(StopReason::Cancelled),
+            error,
+            ..SweepOutcome::new(sweep, dir)
+        })
+    }
+
+    /// Returns the end of the time budget, in milliseconds since the Unix epoch.
+    fn deadline(&self, log: &mut RecordLog, on_event: OnEvent<'_>) -> Option<u64> {
+        let budget_ms = self.settings.time_budget_ms?;
+        let remaining_ms = if self.is_budget_spent {
+            0
+        } else {
+            budget_ms.saturating_sub(log.usage.busy_ms(self.settings.budget_since))
+        };
+        if remaining_ms == 0 && self.resumed_dir.is_some() {
+            on_event(SweepEvent::BudgetAlreadySpent);
+        }
+        Some(unix_ms().saturating_add(remaining_ms))
+    }
+
+    /// Executes the runs that are not yet in `log`.
+    fn execute(
+        &self,
+        log: RecordLog,
+        dir: &Path,
+        deadline: Option<u64>,
+        systems: &Systems,
+        cancel: &AtomicBool,
+        on_event: OnEvent<'_>,
+    ) -> Execution {
+        let mut runs: Vec<ScheduledRun<'_>> = self.manifest.runs(self.manifest.shard).collect();
+        // Another process may still be running this sweep, so successive processes start at
+        // opposite ends of the ordinary runs. Feedback depends on the order, so it keeps that if a
+        // lock on the directory shows that this process is alone.
+        let lock = File::open(dir).ok().filter(|_| !log.feedback.is_empty());
+        let starts_at_end = match lock.as_ref().map(File::try_lock) {
+            Some(Ok(())) => false,
+            Some(Err(TryLockError::WouldBlock)) => true,
+            Some(Err(TryLockError::Error(_))) | None => log.file_number.is_multiple_of(2),
+        };
+        if starts_at_end {
+            let first_ordinary = runs.iter().take_while(|run| !run.is_ordinary()).count();
+            runs[first_ordinary..].reverse();
+        }
+        let jobs = self.settings.jobs();
+        let executor = Executor::new(systems, jobs, cancel).contained(self.settings.limits());
+        let lines_dir = lines::lines_dir(dir);
+        let executor = executor.measuring_lines(lines_dir.as_deref());
+        let mut launcher = Launcher::new(executor, log.sweep.known_failures().clone(), dir);
+        let size = SweepSize {
+            runs: runs.len(),
+            budget_s: self.settings.budget_s(),
+            deadline,
+        };
+        launcher.causes = Ledger::new(self.settings.causes, size);
+        (launcher.on_event, launcher.inputs) = (on_event, Some(log.input_log(dir)));
+        for failure in log.sweep.failures() {
+            let result = log.sweep.failed_result(&failure.scenario, &failure.seed);
+            result.inspect(|it| launcher.causes.note(it));
+        }
+        let runner = Runner {
+            runs: &runs,
+            launcher: &launcher,
+            settings: &self.settings,
+            bugs: &self.manifest.bugs,
+            dir,
+            deadline,
+            on_event,
+        };
+        let mut execution = runner.execute(log);
+        execution.error = execution.error.or(launcher.check_inputs().err());
+        execution
+    }
+}
+
+/// Writes the reports before shrinking starts, so that they exist even if the process is killed
+/// during shrinking.
+fn write_interim_reports(sweep: &Sweep, dir: &Path, on_event: OnEvent<'_>) {
+    let mut interim = sweep.clone();
+    // Warnings and errors recur when the final reports are written.
+    load_summaries(&mut interim, &|_| {});
+    _ = write_html(&interim, dir);
+    on_event(SweepEvent::BeforeShrinking(&interim));
+}

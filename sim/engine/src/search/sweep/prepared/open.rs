@@ -1,0 +1,162 @@
+//! A sweep whose caller chooses the runs while it is in progress.
+
+use super::PreparedSweep;
+use crate::{
+    Error, Systems,
+    artifacts::create_report_dir,
+    diagnose::cause::{Ledger, SweepSize},
+    inputs,
+    lab::executor::{Executor, spawn},
+    search::sweep::{
+        MAX_SEEDS, Selection, SweepError, SweepOptions, SweepOutcome,
+        event::OnEvent,
+        launcher::{Launcher, without_leading_dash},
+        manifest::{Manifest, hash_file},
+        records::RecordLog,
+        runner::{Execution, Runner, StopReason},
+        schedule::ScenarioEntry,
+        seed::Save,
+        selection::{load_entries, regression_files},
+        settings::Settings,
+    },
+};
+use std::{collections::BTreeMap, path::PathBuf, sync::atomic::AtomicBool};
+
+/// A report directory with its records, and the workers that add to them.
+pub(crate) struct OpenSweep<'a> {
+    prepared: PreparedSweep,
+    dir: PathBuf,
+    deadline: Option<u64>,
+    pub(crate) launcher: Launcher<'a>,
+    pub(crate) log: RecordLog,
+}
+
+impl PreparedSweep {
+    /// Prepares a sweep of the system file's regressions, even if there are none. `selection` has no paths.
+    pub(crate) fn of_regressions(
+        selection: &Selection,
+        options: &SweepOptions,
+        systems: &Systems,
+    ) -> Result<PreparedSweep, Error> {
+        if selection.seeds.end.saturating_sub(selection.seeds.start) > MAX_SEEDS {
+            return Err(SweepError::TooManySeeds { max: MAX_SEEDS }.into());
+        }
+        let (files, settings) = (
+            regression_files(systems)?,
+            Settings::default().with(options),
+        );
+        let mut manifest = Manifest::new(&files, selection)?;
+        (manifest.scenarios, manifest.environment) =
+            load_entries(files.iter().map(PathBuf::as_path), &[], systems)?;
+        if files.is_empty() {
+            let packs = systems
+                .all()
+                .iter()
+                .filter(|it| it.binary_system().is_some());
+            manifest.environment = inputs::environment(packs);
+        }
+        manifest.options = Some(settings.clone());
+        Ok(PreparedSweep {
+            manifest,
+            settings,
+            reports: options.reports.clone(),
+            resumed_dir: None,
+            is_budget_spent: false,
+            lines: None,
+            listings: Default::default(),
+        })
+    }
+
+    /// Creates the report directory, and runs what has been selected. `deadline` replaces
+    /// the end of the time budget.
+    pub(crate) fn open<'a>(
+        self,
+        deadline: Option<u64>,
+        systems: &'a Systems,
+        cancel: &'a AtomicBool,
+        on_event: OnEvent<'a>,
+    ) -> Result<OpenSweep<'a>, Error> {
+        spawn::require_workers()?;
+        let (manifest, settings) = (&self.manifest, &self.settings);
+        let known = manifest.known_failures.load(vec![])?;
+        let dir = create_report_dir(&self.reports)?;
+        manifest.save(&dir)?;
+        let log = RecordLog::open(&dir, known.clone(), BTreeMap::new(), on_event)?;
+        let executor = Executor::new(systems, settings.jobs(), cancel).contained(settings.limits());
+        let mut launcher = Launcher::new(executor, known, &dir);
+        launcher.inputs = Some(log.input_log(&dir));
+        let size = SweepSize {
+            runs: manifest.seeds.1.saturating_sub(manifest.seeds.0) as usize,
+            budget_s: settings.budget_s(),
+            deadline,
+        };
+        (launcher.causes, launcher.on_event) = (Ledger::new(settings.causes, size), on_event);
+        let runner = Runner {
+            runs: &Vec::from_iter(manifest.runs(manifest.shard)),
+            launcher: &launcher,
+            settings,
+            bugs: &[],
+            dir: &dir,
+            // A regression that did not run would look like one that passed.
+            deadline: None,
+            on_event,
+        };
+        let Execution { mut log, error, .. } = runner.execute(log);
+        error.map_or(Ok(()), Err)?;
+        log.sweep.selected = self.scenarios();
+        Ok(OpenSweep {
+            prepared: self,
+            dir,
+            deadline,
+            launcher,
+            log,
+        })
+    }
+}
+
+impl OpenSweep<'_> {
+    /// Returns the place for failed runs.
+    pub(crate) fn save(&self) -> Save {
+        Save::In(without_leading_dash(&self.dir).into())
+    }
+
+    pub(crate) fn recheck_percent(&self) -> u64 {
+        self.prepared.settings.recheck_percent
+    }
+
+    /// Adds the scenarios whose seeds the caller has chosen from, and ends the sweep.
+    pub(crate) fn close(
+        mut self,
+        scenarios: Vec<ScenarioEntry>,
+        stop: Option<StopReason>,
+        cancel: &AtomicBool,
+    ) -> Result<SweepOutcome, Error> {
+        let (manifest, sweep) = (&mut self.prepared.manifest, &mut self.log.sweep);
+        for entry in scenarios {
+            let mut selected = entry.expected.clone();
+            selected.seeds = sweep.runs_of(&selected.scenario) as u64;
+            sweep.selected.push(selected);
+            manifest
+                .files
+                .push((entry.path.clone(), hash_file(&entry.path)?));
+            manifest.scenarios.push(entry);
+        }
+        manifest.save(&self.dir)?;
+        let (systems, on_event) = (self.launcher.executor.systems(), self.launcher.on_event);
+        let error = self.launcher.check_inputs().err();
+        drop(self.launcher);
+        let execution = Execution {
+            log: self.log,
+            stop,
+            error,
+        };
+        (self.prepared).finish(
+            execution,
+            self.dir,
+            self.deadline,
+            systems,
+            cancel,
+            on_event,
+        )
+    }
+}

@@ -1,0 +1,373 @@
+//! Runs one seed, makes its record, and saves the run if it fails.
+
+use super::{goals::note_coverage, test_facts::TestFacts};
+use crate::{
+    Aborted, Error, Exit, Systems,
+    artifacts::{create_report_dir, replay_hint, run_dir, save_aborted, save_recorded_to},
+    diagnose::cause::Ledger,
+    guard::{known::KnownSources, regression::attempt_plan},
+    history,
+    lab::{
+        budget::round_cpu_s,
+        executor::{Executor, Task, job_cpu_s},
+        experiment::attempt_result,
+    },
+    later::{BRIEF, THOROUGH, add_later_violations},
+    run::{CheckedRun, Recording, StopAt, run_in_clone},
+    scenario::{self, LoadedScenario},
+};
+use serde::{Deserialize, Serialize};
+use squall_report::{
+    RunStatus, Sweep, TestResult,
+    internal::{RunFinding, RunResult, SweepResults},
+};
+use squall_run::Pack;
+use squall_scenario::{Plan, Scenario, probe::Measurements};
+use std::{
+    ffi::OsString,
+    path::{Path, PathBuf},
+    sync::atomic::AtomicBool,
+};
+
+/// The values of a system file's parameter for one run.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct ParamChoice {
+    pub(crate) name: String,
+    /// The value with which the plan is made.
+    pub(crate) planned: String,
+    /// The value with which that plan runs.
+    pub(crate) actual: String,
+}
+
+/// The origin of a run's plan.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) enum Source {
+    /// The task plans a seed of this scenario, so that a crash of the planner affects only one run.
+    File {
+        path: PathBuf,
+        seed: u64,
+        bugs: Vec<String>,
+        param: Option<ParamChoice>,
+    },
+    /// The YAML of a plan and of its scenario.
+    Planned { plan: String, scenario: String },
+}
+
+/// The place in which a failed run is saved.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) enum Save {
+    Nowhere,
+    /// An existing report directory.
+    In(OsString),
+    /// A new report directory below this one.
+    Below(OsString),
+}
+
+/// The request for one run of a sweep.
+#[derive(Clone, Serialize, Deserialize)]
+pub(crate) struct SeedTask {
+    source: Source,
+    measurements: Option<Measurements>,
+    /// The number of the attempt to run, if the plan is a regression.
+    pub(crate) attempt: Option<u64>,
+    pub(crate) save: Save,
+    /// If true, the run ends at its first violation.
+    pub(crate) fail_fast: bool,
+    /// If true, a failed run is searched thoroughly for violations behind known ones.
+    pub(super) has_known_failures: bool,
+    /// The real time after which a clone is cut off.
+    pub(super) clone_limit: Option<std::time::Duration>,
+    /// The file to write the history to, for comparison with a second run.
+    pub(super) history: Option<OsString>,
+    /// The [appearances](Ledger::appearance) with which a failed run is probably a repeat, and is not saved.
+    pub(super) saved_enough: Vec<String>,
+    /// If false, the run starts from scratch.
+    pub(super) may_clone: bool,
+    /// If true, the result has the output of a test program. A clone does not record that.
+    pub(crate) returns_output: bool,
+}
+
+/// The result of a [`SeedTask`].
+#[derive(Serialize, Deserialize)]
+pub(crate) struct SeedRun {
+    pub(crate) record: RunResult,
+    /// True if the run used a clone, or was a test's and recorded nothing. It has then written no file.
+    pub(super) is_cloned: bool,
+    /// The details of a run that has a verdict, but did not simply pass.
+    pub(crate) notice: Option<Notice>,
+    pub(crate) aborted: Option<Aborted>,
+    /// True if the run was ended at the cutoff of its request.
+    pub(crate) is_cut_off: bool,
+    pub(crate) test: TestFacts,
+}
+
+/// The details that `run` prints about a run that it stops at.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Notice {
+    pub(crate) exit: Exit,
+    /// The verdict and the checkers that found a violation.
+    pub(crate) verdict: String,
+    /// The command that replays the run, or the reason why it could not be saved.
+    pub(crate) replay: String,
+}
+
+impl From<RunResult> for SeedRun {
+    fn from(record: RunResult) -> SeedRun {
+        SeedRun {
+            record,
+            is_cloned: false,
+            notice: None,
+            aborted: None,
+            is_cut_off: false,
+            test: TestFacts::default(),
+        }
+    }
+}
+
+/// Returns the file to which the system calls of binaries are written, next to their history.
+pub(super) fn calls_path(history: &Path) -> PathBuf {
+    history.with_extension("calls.log.gz")
+}
+
+impl SeedTask {
+    /// Creates a task that saves nothing. `measurements` are those of the scenario.
+    pub(crate) fn new(source: Source, measurements: Option<Measurements>) -> SeedTask {
+        SeedTask {
+            source,
+            measurements,
+            attempt: None,
+            save: Save::Nowhere,
+            fail_fast: false,
+            has_known_failures: false,
+            clone_limit: None,
+            history: None,
+            saved_enough: vec![],
+            may_clone: true,
+            returns_output: false,
+        }
+    }
+
+    /// Returns the scenario and the plan to run.
+    pub(super) fn load(&self, systems: &Systems) -> Result<(LoadedScenario, Plan), Error> {
+        let (loaded, plan) = match &self.source {
+            Source::File {
+                path,
+                seed,
+                bugs,
+                param,
+            } => {
+                let mut loaded = scenario::load_unmeasured(path, bugs, systems)?;
+                loaded.adopt(self.measurements.as_ref())?;
+                if let Some(ParamChoice { name, planned, .. }) = param {
+                    (loaded.scenario.set_param(name, planned)).map_err(Error::Usage)?;
+                }
+                let mut plan = loaded.plan(*seed);
+                if let Some(ParamChoice { name, actual, .. }) = param {
+                    plan.set_param(name, actual).map_err(Error::Usage)?;
+                }
+                (loaded, plan)
+            }
+            Source::Planned { plan, scenario } => {
+                let (plan, source) = (systems.parse_plan(plan)?, scenario.clone());
+                // A caller of the library may have built the scenario without a text.
+                let parsed = systems.parse("scenario", &source);
+                let mut scenario = parsed.unwrap_or_else(|_| plan.clone().into_scenario());
+                if let Some(measurements) = &self.measurements {
+                    scenario.set_measurements(measurements)?;
+                }
+                (LoadedScenario { scenario, source }, plan)
+            }
+        };
+        Ok((loaded, attempt_plan(&plan, self.attempt.unwrap_or(0))))
+    }
+
+    /// Returns whether `record` is a failure that is left unsaved until it proves to be new.
+    pub(super) fn is_probable_repeat(&self, record: &RunResult) -> bool {
+        record.test_result() == TestResult::Failed
+            && record.filed_violation().is_some()
+            && self.saved_enough.contains(&Ledger::appearance(record))
+    }
+
+    /// Returns the directory in which to save a run of `plan`, or `None` if runs are not saved.
+    fn dir(&self, plan: &Plan) -> Option<Result<PathBuf, Error>> {
+        match &self.save {
+            Save::Nowhere => None,
+            Save::In(dir) => Some(Ok(run_dir(dir.as_ref(), plan))),
+            Save::Below(dir) => Some(create_report_dir(dir.as_ref()).map(|it| run_dir(&it, plan))),
+        }
+    }
+
+    fn aborted(&self, mut aborted: Aborted, plan: &Plan, recording: &Recording) -> SeedRun {
+        let mut record = aborted.to_result(&plan.name, plan.seed.as_deref().unwrap_or_default());
+        if let Some(dir) = self.dir(plan) {
+            let saved = dir.and_then(|dir| save_aborted(plan, recording, &dir));
+            aborted.replay = Some(replay_hint(&saved));
+            record.kept = saved.ok().map(|saved| saved.dir().display().to_string());
+        }
+        record.cpu_s = round_cpu_s(job_cpu_s(0.0));
+        SeedRun {
+            aborted: Some(aborted),
+            ..record.into()
+        }
+    }
+
+    /// Returns the result of a run of `plan`, which was made from `scenario`.
+    fn record(&self, scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
+        let record = match self.attempt {
+            Some(_) => attempt_result(plan, checked),
+            None => with_coverage(scenario, plan, checked),
+        };
+        match (self.has_known_failures, &self.save) {
+            (false, Save::Nowhere) => record,
+            (has_known, _) => with_later_violations(record, checked, has_known),
+        }
+    }
+}
+
+fn with_coverage(scenario: &Scenario, plan: &Plan, checked: &CheckedRun) -> RunResult {
+    let mut record = RunResult::of(&checked.report, &checked.run.history);
+    note_coverage(&mut record, scenario, plan, &checked.run.history);
+    record
+}
+
+fn with_later_violations(
+    mut record: RunResult,
+    checked: &CheckedRun,
+    has_known: bool,
+) -> RunResult {
+    if record.test_result() == TestResult::Failed {
+        let limit = if has_known { THOROUGH } else { BRIEF };
+        add_later_violations(&mut record, checked, limit);
+    }
+    record
+}
+
+/// Returns the result that a sweep would record for this run. `has_known` is true if any failure is
+/// known.
+pub fn result_of_run(
+    scenario: &Scenario,
+    plan: &Plan,
+    checked: &CheckedRun,
+    has_known: bool,
+) -> RunResult {
+    let mut record = with_coverage(scenario, plan, checked);
+    set_system(&mut record, &*checked.pack);
+    with_later_violations(record, checked, has_known)
+}
+
+/// Returns the sweep that consists of one run of the scenario at `path`.
+pub fn sweep_of_run(
+    (scenario, path): (&Scenario, &Path),
+    plan: &Plan,
+    checked: &CheckedRun,
+    (known, systems): (&KnownSources, &Systems),
+) -> Result<Sweep, Error> {
+    let mut sweep = Sweep::with_known_failures(known.load(vec![])?);
+    let has_known = !sweep.known_failures().is_empty();
+    sweep.selected = vec![scenario::expectations(scenario, path, 1)];
+    let mut result = result_of_run(scenario, plan, checked, has_known);
+    let cancel = AtomicBool::new(false);
+    let executor = Executor::new(systems, 1, &cancel);
+    Ledger::recognize((&executor, sweep.known_failures()), plan, &mut result)?;
+    sweep.add_result(result);
+    Ok(sweep)
+}
+
+/// Names the system that a run has tested.
+pub(super) fn set_system(record: &mut RunResult, pack: &dyn Pack) {
+    record.set_system(
+        pack.name(),
+        pack.binary_system().as_ref().map(|it| &*it.name),
+    );
+}
+
+impl Task for SeedTask {
+    const NAME: &'static str = "seed";
+    type Output = SeedRun;
+
+    fn execute(self, systems: &Systems) -> Result<SeedRun, Error> {
+        let (loaded, plan) = self.load(systems)?;
+        let stop_at = self.fail_fast.then(|| StopAt::first_violation(&plan));
+        let clone = || run_in_clone(&plan, Default::default(), stop_at.clone(), systems);
+        let clone = || {
+            (self.may_clone && !self.returns_output)
+                .then(clone)
+                .flatten()
+        };
+        let Some(cloned) = crate::lab::executor::clones::within(self.clone_limit, clone) else {
+            let (seed, reason) = (
+                plan.seed.as_deref().unwrap_or_default(),
+                "the run was cut off".to_string(),
+            );
+            let record = RunResult::without_verdict(&plan.name, seed, RunStatus::TimedOut, reason);
+            return Ok(SeedRun {
+                is_cut_off: true,
+                is_cloned: true,
+                ..record.into()
+            });
+        };
+        // Recording is a large part of a test's cost. As with a clone, a failure is repeated for it.
+        let is_light =
+            plan.runs_test() && self.may_clone && !self.returns_output && self.history.is_none();
+        let light = || {
+            Recording::default()
+                .run_until(&plan, stop_at.clone(), systems)
+                .ok()
+        };
+        let cloned = cloned.or_else(|| is_light.then(light)?);
+        let (is_cloned, recording) = (cloned.is_some(), Recording::new(&plan, systems)?);
+        let checked = match cloned.map_or_else(|| recording.run_until(&plan, stop_at, systems), Ok)
+        {
+            Err(Error::Aborted(aborted)) => return Ok(self.aborted(aborted, &plan, &recording)),
+            result => result?,
+        };
+        if let Some(path) = self.history.as_ref().filter(|_| !is_cloned).map(Path::new) {
+            history::write_file(&checked.run.history, path).map_err(Error::io(path))?;
+            let calls = calls_path(path);
+            recording.write_calls(&calls).map_err(Error::io(&calls))?;
+        }
+        let (mut record, mut notice) = (self.record(&loaded.scenario, &plan, &checked), None);
+        // This saves failures, and also the run that catches a canary.
+        if !is_cloned
+            && record.test_result() != TestResult::Met
+            && !self.is_probable_repeat(&record)
+            && let Some(dir) = self.dir(&plan)
+        {
+            let source = Some(loaded.source.as_str());
+            let saved =
+                dir.and_then(|it| save_recorded_to(&plan, source, &checked, &recording, &it));
+            // The verdict is reported even if the run cannot be saved.
+            match &saved {
+                Ok(saved) => record.kept = Some(saved.dir().display().to_string()),
+                Err(error) => record.note_unsaved(error),
+            }
+            let first = record.violations().filter(|it| !it.is_later);
+            let rows = Vec::from_iter(first.map(RunFinding::row)).join(", ");
+            notice = Some(Notice {
+                exit: checked.exit(),
+                verdict: format!("{} ({rows})", checked.report.verdict()),
+                replay: replay_hint(&saved),
+            });
+        }
+        record.cpu_s = round_cpu_s(job_cpu_s(record.cpu_s));
+        let output = self.returns_output.then_some(&recording);
+        let test = plan
+            .runs_test()
+            .then(|| TestFacts::of(&checked.run.history, output));
+        Ok(SeedRun {
+            is_cloned,
+            test: test.unwrap_or_default(),
+            notice,
+            ..record.into()
+        })
+    }
+
+    fn is_clean(run: &SeedRun) -> bool {
+        run.is_cloned
+            || run.record.verdict == RunStatus::Valid
+            || run
+                .record
+                .events
+                .contains_key(squall_judge::TEST_EMPTY.name())
+    }
+}

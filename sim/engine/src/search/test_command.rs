@@ -1,0 +1,20 @@
+//! `squall test`: runs one command under many thread schedules and power losses.
+//!
+//! [`TestCommand::write_files`] describes each of the command's programs by an ordinary system file
+//! and scenarios, and [`TestFiles::run`] explores each of its tests.
+
+mod crashes;
+pub(crate) mod files;
+pub(crate) mod options;
+pub(crate) mod outcome;
+mod results;
+mod runner;
+mod search;
+mod suite;
+mod terms;
+mod toolchain;
+pub(crate) mod unit;
+
+pub use files::TestFiles;
+pub use options::TestCommand;
+pub use outcome::TestOutcome;

@@ -1,0 +1,113 @@
+//! Writes `squall-build.json`, by which later commands notice that a test binary is out of date.
+
+use super::{
+    TestFiles,
+    paths::{between, project_root, text_of},
+};
+use crate::{
+    Error, clock,
+    project::from_current_dir,
+    search::test_command::toolchain::{self, Program, Wanted},
+};
+use squall_input::internal::atomic;
+use squall_run::internal::BuildInputs;
+use std::{
+    collections::BTreeMap,
+    fs,
+    os::unix::fs::MetadataExt,
+    path::{Path, PathBuf},
+    time::{Duration, SystemTime},
+};
+
+/// The files that a toolchain updates before it compiles.
+const UPDATED_BY_BUILDS: [&str; 4] = ["Cargo.lock", "go.mod", "go.sum", "go.work.sum"];
+
+fn modified(path: &Path) -> Option<SystemTime> {
+    path.metadata().ok()?.modified().ok()
+}
+
+/// Returns the time of a file's last change, which no tool can set.
+fn changed(path: &Path) -> Option<SystemTime> {
+    let file = path.metadata().ok().filter(fs::Metadata::is_file)?;
+    let since_1970 = Duration::new(file.ctime().try_into().ok()?, file.ctime_nsec() as u32);
+    SystemTime::UNIX_EPOCH.checked_add(since_1970)
+}
+
+/// Returns the programs of `command`. It builds them again if a source changed during the build,
+/// because the compiler may have read an earlier version.
+pub(super) fn build(
+    command: &Program,
+    wanted: Wanted,
+    scratch: &Path,
+) -> Result<Vec<Program>, Error> {
+    let started = clock::now();
+    let programs = toolchain::programs(command, wanted, scratch)?;
+    let period = started..clock::now();
+    let is_unsettled = |source: &PathBuf| {
+        changed(source).is_some_and(|it| period.contains(&it))
+            && !UPDATED_BY_BUILDS.iter().any(|it| source.ends_with(it))
+    };
+    if !programs.iter().flat_map(|it| &it.sources).any(is_unsettled) {
+        return Ok(programs);
+    }
+    let scratch = scratch.join("again");
+    fs::create_dir(&scratch).map_err(Error::io(&scratch))?;
+    toolchain::programs(command, wanted, &scratch)
+}
+
+impl TestFiles {
+    /// Records the states of the binary and the sources of `program`.
+    /// Fails if the toolchain has overlooked an edit since the last record.
+    pub(super) fn write_build_inputs(&self, program: &Program) -> Result<(), Error> {
+        let base = self.dir.canonicalize().map_err(Error::io(&self.dir))?;
+        let binary = match program.copy {
+            Some(_) => base.join(&self.label),
+            None => program.dir.join(&program.binary),
+        };
+        let key_of = |path: &Path| match path.starts_with(project_root(&program.dir)) {
+            true => between(&base, path),
+            false if path.starts_with(&base) => between(&base, path),
+            false => text_of(path),
+        };
+        let earlier = BuildInputs::read(&base).ok().flatten();
+        let earlier = earlier.map(|it| it.files);
+        let recorded = modified(&base.join(BuildInputs::FILE));
+        let times = program.build_times.iter().copied().map(Some);
+        let times = Vec::from_iter(times.chain([modified(&binary)]));
+        let (binary_key, binary_state) = match program.sources.is_empty() {
+            true => Default::default(),
+            false => (key_of(&binary)?, BuildInputs::state_of(&binary)),
+        };
+        // The record does not describe another binary, even if the sources are the recorded ones.
+        let is_rebuilt =
+            (earlier.as_ref()).is_some_and(|it| it.get(&binary_key) != Some(&binary_state));
+        let mut files = BTreeMap::new();
+        for source in &program.sources {
+            let (key, state) = (key_of(source)?, BuildInputs::state_of(source));
+            let before = earlier.as_ref().and_then(|it| it.get(&key));
+            let is_edited = before.is_some_and(|it| *it != state);
+            // Cargo takes a library that was built in this period for current, however new the binary is.
+            let hidden = modified(source)..changed(source);
+            let is_overlooked = program.dated_sources.contains(source)
+                && (times.iter().filter(|it| hidden.contains(it)))
+                    .any(|it| is_edited || (is_rebuilt && *it >= recorded));
+            if is_overlooked {
+                let name = squall_report::CommandLine::quote(from_current_dir(source));
+                return Err(Error::Usage(format!(
+                    "the test binary of `{}` is out of date: {name} has changed, but Cargo did not \
+                     notice, because its modification time is older than the build. Run `touch \
+                     {name}`, and repeat this command",
+                    self.name
+                )));
+            }
+            files.insert(key, state);
+        }
+        if !files.is_empty() {
+            files.insert(binary_key, binary_state);
+        }
+        let json = serde_json::to_string_pretty(&BuildInputs::new(files));
+        let path = self.dir.join(BuildInputs::FILE);
+        atomic::write(&path, json.expect("strings serialize to JSON") + "\n")
+            .map_err(Error::io(&path))
+    }
+}

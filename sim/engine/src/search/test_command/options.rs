@@ -1,0 +1,83 @@
+//! The description of a command to test.
+
+use crate::{guard::known::KnownSources, search::sweep::Shard};
+use squall_scenario::internal::CrashStates;
+use std::{collections::BTreeMap, ops::Range, path::PathBuf, time::Duration};
+
+/// The number of seeds of each test, unless the user chooses a number or a budget.
+pub(super) const DEFAULT_SCHEDULES: u64 = 200;
+
+/// The factor by which a build with `-race` gets fewer seeds and less time.
+pub(super) const RACE_DIVISOR: u64 = 4;
+
+/// A command to test in the current directory.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct TestCommand {
+    /// The program and its arguments.
+    pub words: Vec<String>,
+    /// The shell command that must succeed after each run and each crash.
+    pub check: Option<String>,
+    /// The shell command that runs first. Its files are durable.
+    pub prepare: Option<String>,
+    /// The environment variables of all three commands.
+    pub env: BTreeMap<String, String>,
+    /// Further paths of the host that the commands can read.
+    pub mounts: Vec<PathBuf>,
+    /// Whether the disk has the guarantees of ext4, instead of only those of POSIX.
+    pub is_like_ext4: bool,
+    /// The `cpu_model` of the system file, unless it is the default.
+    pub cpu_model: Option<String>,
+    /// The number of disk states at each crash point, from 1 to 8.
+    pub states: u64,
+    /// The states that the command line chose, which replace that number.
+    pub(crate) chosen_states: Option<CrashStates>,
+    /// The seeds of the thread schedules.
+    pub seeds: Range<u64>,
+    /// The simulated time within which each command must exit.
+    pub timeout: Duration,
+    /// The longest stall of a thread.
+    pub max_stall: Duration,
+}
+
+impl TestCommand {
+    /// Describes a command with the default settings.
+    pub fn new(words: Vec<String>, check: Option<String>) -> TestCommand {
+        TestCommand {
+            seeds: 0..if check.is_some() {
+                20
+            } else {
+                DEFAULT_SCHEDULES
+            },
+            words,
+            check,
+            prepare: None,
+            env: BTreeMap::new(),
+            mounts: vec![],
+            is_like_ext4: false,
+            cpu_model: None,
+            states: 6,
+            chosen_states: None,
+            timeout: Duration::from_secs(120),
+            max_stall: Duration::from_millis(8),
+        }
+    }
+}
+
+/// The further options of `squall test`.
+#[derive(Default)]
+pub struct TestRun {
+    /// The failures that do not fail the test.
+    pub known: KnownSources,
+    /// The part of the schedules and crashes to run. Every shard has the undisturbed runs.
+    pub shard: Option<Shard>,
+    /// True if only the budget limits the number of seeds.
+    pub fills_budget: bool,
+    /// The percentage of the budget for finding the causes of failures, if it is not the default.
+    pub cause_percent: Option<u64>,
+}
+
+/// Chooses the disk states at each crash point, by their names or their number.
+pub fn set_crash_states(command: &mut TestCommand, states: CrashStates) {
+    (command.states, command.chosen_states) = (states.count(), Some(states));
+}

@@ -1,0 +1,416 @@
+//! Derives the results of programs and of the whole command from those of their tests.
+
+use super::{
+    outcome::{ProgramOutcome, SuiteOutcome, TestOutcome, combined_exit, describe_failure},
+    runner::Runner,
+    search::{Search, Tests},
+    terms::Terms,
+    unit::{Scope, Stage, Unit},
+};
+use crate::{
+    Error, Exit,
+    artifacts::link_latest,
+    plural::plural,
+    search::sweep::{manifest::Manifest, runner::StopReason},
+};
+use squall_collections::internal::DynSort;
+use squall_report::{
+    Record, RunStatus, Sweep, escape_line,
+    internal::{TestRow, TestVerdict},
+};
+use std::path::PathBuf;
+
+/// A suite passes only if it has this many explored tests for each one without a result.
+const EXPLORED_PER_UNKNOWN: usize = 3;
+
+/// The numbers that decide the result of several tests.
+#[derive(Default)]
+struct Totals {
+    verdicts: Vec<TestVerdict>,
+    schedules: usize,
+    /// True if Go tests, which may each have one goroutine, have been explored in parallel.
+    has_parallel_pass: bool,
+    has_unexplored_runtime: bool,
+    has_suspect: bool,
+    /// True if a test has started, but no run of it has ended with a verdict. It may always fail.
+    has_untested: bool,
+}
+
+impl Totals {
+    fn add(&mut self, build: &Build<'_>) {
+        let is_go = build.tests.program.files.runner == Some(Runner::Go);
+        for (unit, row) in build.tests.units.iter().zip(&build.rows) {
+            self.add_test(unit, row, is_go);
+        }
+    }
+
+    fn add_test(&mut self, unit: &Unit, row: &TestRow, is_go: bool) {
+        self.has_suspect |= unit.is_suspect();
+        self.schedules += row.schedules + row.race_schedules;
+        self.has_unexplored_runtime |= unit.places.unexplored_runtime().is_some();
+        if unit.scope == Scope::Together {
+            self.has_parallel_pass |= is_go && row.result == TestVerdict::Pass;
+        } else {
+            self.has_untested |= row.result == TestVerdict::Unknown && !unit.has_finished_run;
+            self.verdicts.push(row.result);
+        }
+    }
+
+    fn count(&self, verdict: TestVerdict) -> usize {
+        self.verdicts.iter().filter(|it| **it == verdict).count()
+    }
+
+    fn is_idle(&self) -> bool {
+        let idle = self.count(TestVerdict::Skip) + self.count(TestVerdict::SingleThreaded);
+        idle == self.verdicts.len() && !self.has_parallel_pass && !self.has_suspect
+    }
+
+    /// Returns the reason why these tests do not pass even if none has failed.
+    fn gap(&self, stop: Option<StopReason>) -> Option<&'static str> {
+        let is_unfinished = self.count(TestVerdict::Unfinished) > 0;
+        Some(if stop == Some(StopReason::Cancelled) {
+            "interrupted"
+        } else if is_unfinished && stop == Some(StopReason::MaxFailures) {
+            "the search stopped at --max-fail"
+        } else if is_unfinished {
+            "the budget ended before every test had run. Raise --budget, or select fewer tests"
+        } else if self.has_suspect {
+            "a test or its thread failed, which may be a bug. Fix what its row reports, or leave it out"
+        } else if self.has_untested {
+            "a test did not finish a single run. Fix what its row reports, or leave it out"
+        } else if self.count(TestVerdict::Skip) == self.verdicts.len() {
+            "the program ran no tests. Check the arguments that select them"
+        } else if self.is_idle() {
+            "no test has a second thread, so there is nothing to explore. To test power losses, add --check"
+        } else if self.has_unexplored_runtime && self.count(TestVerdict::Pass) == 0 {
+            "the threads of this language cannot be explored"
+        } else if self.count(TestVerdict::Unknown) * EXPLORED_PER_UNKNOWN
+            > self.count(TestVerdict::Pass)
+        {
+            "too many tests have no result. Fix what their rows report, or leave them out"
+        } else {
+            return None;
+        })
+    }
+
+    fn describe(&self) -> String {
+        let parts = [
+            (TestVerdict::Fail, "failed"),
+            (TestVerdict::Pass, "explored"),
+            (TestVerdict::SingleThreaded, "with one thread"),
+            (TestVerdict::Skip, "skipped"),
+            (TestVerdict::Unknown, "without a result"),
+            (TestVerdict::Unfinished, "unfinished"),
+        ];
+        let parts = parts.iter().filter(|it| self.count(it.0) > 0);
+        let parts = String::from_iter(parts.map(|it| format!(", {} {}", self.count(it.0), it.1)));
+        let (tests, schedules) = (
+            plural(self.verdicts.len(), "test"),
+            plural(self.schedules, "schedule"),
+        );
+        format!("{tests}{parts}; {schedules}")
+    }
+}
+
+/// The finished search in one build of a program.
+struct Build<'a> {
+    tests: Tests<'a>,
+    /// A row for each unit, and then one for each regression.
+    rows: Vec<TestRow>,
+    sweep: Sweep,
+    /// The directory of the sweep.
+    dir: PathBuf,
+    /// The exit code that failed runs call for, if there are any.
+    exit: Option<Exit>,
+    /// The description of each bug.
+    failures: String,
+}
+
+fn add_failure(row: &mut TestRow, sweep: &Sweep, record: &Record) {
+    row.failure = Some(record.main_reason().to_string());
+    row.fingerprint.clone_from(&record.fingerprint);
+    row.replay = sweep.commands(record).first().map(ToString::to_string);
+}
+
+fn regression_row(name: &str, sweep: &Sweep) -> TestRow {
+    let failure = sweep.failures().into_iter().find(|it| it.scenario == name);
+    let (result, summary) = match failure {
+        Some(it) if it.verdict == RunStatus::Invalid => (TestVerdict::Fail, "failed"),
+        Some(_) => (TestVerdict::Unknown, "has no result"),
+        None if sweep.runs_of(name) == 0 => (TestVerdict::Unfinished, "did not run"),
+        None if sweep
+            .untested_scenarios()
+            .iter()
+            .any(|it| it.scenario.as_deref() == Some(name)) =>
+        {
+            (TestVerdict::Skip, "ran no test")
+        }
+        None => (TestVerdict::Pass, "passed"),
+    };
+    let (name, summary) = (name.to_string(), format!("the regression {summary}"));
+    let mut row = TestRow {
+        name,
+        result,
+        summary,
+        ..TestRow::default()
+    };
+    failure.inspect(|it| add_failure(&mut row, sweep, it));
+    row
+}
+
+impl<'a> Build<'a> {
+    fn close(
+        search: Search<'a>,
+        stop: Option<StopReason>,
+        terms: &Terms<'_>,
+    ) -> Result<Self, Error> {
+        let has_work = search.tests.charges().next().is_some();
+        let (tests, mut outcome) =
+            search.close(stop.filter(|it| has_work || *it != StopReason::TimeBudget))?;
+        if stop == Some(StopReason::Cancelled) {
+            // Unlike a sweep, a test cannot be resumed.
+            outcome.sweep.cut_short = None;
+            outcome.sweep.context.incomplete = Some("interrupted".to_string());
+        }
+        outcome.write_html()?;
+        let (sweep, program) = (outcome.sweep.clone(), tests.program);
+        let row = |unit: &Unit| {
+            let mut row = unit.row(&program.files.label, stop == Some(StopReason::TimeBudget));
+            let record = unit
+                .failure
+                .as_ref()
+                .and_then(|it| sweep.failure(&it.scenario, &it.seed));
+            record.inspect(|it| add_failure(&mut row, &sweep, it));
+            row
+        };
+        let mut rows = Vec::from_iter(tests.units.iter().map(row));
+        rows.extend(
+            tests
+                .regressions
+                .iter()
+                .map(|it| regression_row(it, &sweep)),
+        );
+        let mut failures = String::new();
+        for bug in sweep.bugs() {
+            let is_own = |it: &&Unit| {
+                it.failure
+                    .iter()
+                    .any(|it| it.scenario == bug.record.scenario)
+            };
+            let test = tests
+                .units
+                .iter()
+                .find(is_own)
+                .and_then(|it| it.scope.test());
+            failures.extend(test.map(|it| format!("{}, ", escape_line(it))));
+            failures += &(describe_failure(&sweep, &bug, &program.systems) + "\n");
+        }
+        let jumps = sweep
+            .problems()
+            .into_iter()
+            .filter(|it| it.kind == "rate-jump");
+        failures.extend(jumps.map(|it| escape_line(&it.message) + "\n"));
+        let is_latest =
+            sweep.worst().is_some() || (terms.has_one_program && !program.files.detects_races);
+        if let Some(name) = outcome.dir.file_name().filter(|_| is_latest) {
+            link_latest(&terms.options.reports, &name.to_string_lossy());
+        }
+        let dir = outcome.dir.clone();
+        let exit = sweep.worst().map(|_| outcome.into_result()).transpose()?;
+        Ok(Build {
+            tests,
+            rows,
+            sweep,
+            dir,
+            exit,
+            failures,
+        })
+    }
+
+    /// Adds the results of the build with `-race`.
+    fn absorb(&mut self, mut race: Build<'_>) {
+        self.rows.extend(race.rows.drain(race.tests.units.len()..));
+        for (unit, other) in race.tests.units.iter().zip(race.rows) {
+            let own = self.rows.iter().position(|it| it.name == other.name);
+            let index = own.expect("the ordinary build has every test");
+            let row = &mut self.rows[index];
+            (row.race_schedules, row.seconds) = (other.schedules, row.seconds + other.seconds);
+            if row.result == TestVerdict::Fail {
+                continue;
+            } else if other.result == TestVerdict::Fail {
+                (row.result, row.summary) =
+                    (other.result, format!("with -race, {}", other.summary));
+                (row.failed_at, row.failure) = (other.failed_at, other.failure);
+                (row.fingerprint, row.replay) = (other.fingerprint, other.replay);
+            } else if let Stage::Ended(TestVerdict::Unknown, reason) = &unit.stage {
+                row.summary += &format!("; no result with -race: {reason}");
+                if unit.has_excused_failure {
+                    row.result = TestVerdict::Unknown;
+                    self.tests.units[index].has_excused_failure = true;
+                }
+            } else if row.result == TestVerdict::Pass && other.schedules > 0 {
+                row.summary += &format!("; {} more with -race", other.schedules);
+            }
+        }
+        self.failures += &race.failures;
+        if self.exit.is_none() && race.exit.is_some() {
+            (self.exit, self.sweep) = (race.exit, race.sweep);
+        }
+    }
+
+    fn has_failed(&self) -> bool {
+        self.rows.iter().any(|it| it.result == TestVerdict::Fail)
+    }
+
+    fn into_outcome(
+        mut self,
+        stop: Option<StopReason>,
+        terms: &Terms<'_>,
+    ) -> Result<ProgramOutcome, Error> {
+        let (files, mut totals) = (self.tests.program.files, Totals::default());
+        totals.add(&self);
+        let gap = totals.gap(stop).filter(|_| !files.has_only_regressions);
+        let (exit, gap) = decide(self.exit, gap, stop);
+        let is_idle = exit == Exit::Inconclusive && self.exit.is_none() && totals.is_idle();
+        let word = match is_idle && !terms.has_one_program {
+            true => "SKIP",
+            false => word(exit, self.has_failed()),
+        };
+        let is_whole = self.tests.units.iter().any(|it| it.scope == Scope::Program);
+        let mut text = self.failures;
+        text.extend(self.sweep.describe_assertions());
+        text.extend(files.unused_regressions()?);
+        text.extend(
+            self.tests
+                .notes
+                .iter()
+                .map(|it| format!("note: {}\n", escape_line(it))),
+        );
+        let notice = self
+            .sweep
+            .no_pass_notice()
+            .filter(|_| self.sweep.known_runs() > 0);
+        text.extend(notice.map(|it| it + "\n"));
+        text += &TestRow::table(&self.rows[usize::from(is_whole)..]);
+        let mut summary = match is_whole {
+            true if word == "FAIL" && self.rows[0].result == TestVerdict::Unfinished => {
+                "a regression failed".to_string()
+            }
+            true => escape_line(&self.rows[0].summary),
+            false => totals.describe(),
+        };
+        summary.extend(
+            terms
+                .run
+                .shard
+                .map(|it| format!("; shard {} of {}", it.index(), it.count())),
+        );
+        let is_stated = (is_whole || word == "SKIP")
+            && exit != Exit::Interrupted
+            && totals.count(TestVerdict::Unfinished) == 0;
+        summary.extend(gap.filter(|_| !is_stated).map(|it| format!("; {it}")));
+        text += &format!("{word}  {}: {summary}\n", files.label());
+        self.sweep.context.incomplete = gap.map(|it| if is_stated { summary } else { it.into() });
+        let outcome = TestOutcome {
+            exit,
+            is_idle,
+            text,
+            sweep: self.sweep,
+        };
+        Ok(ProgramOutcome {
+            label: files.label(),
+            word,
+            tests: self.rows,
+            outcome,
+        })
+    }
+}
+
+/// Returns the exit code, and the gap if that is its reason. `failed` is the code of the failed runs.
+fn decide(
+    failed: Option<Exit>,
+    gap: Option<&str>,
+    stop: Option<StopReason>,
+) -> (Exit, Option<&str>) {
+    match (failed, gap) {
+        _ if stop == Some(StopReason::Cancelled) => (Exit::Interrupted, gap),
+        (Some(exit), _) => (exit, None),
+        (None, Some(_)) => (Exit::Inconclusive, gap),
+        (None, None) => (Exit::Ok, None),
+    }
+}
+
+fn word(exit: Exit, has_failed: bool) -> &'static str {
+    if has_failed || exit == Exit::Violation {
+        "FAIL"
+    } else if exit == Exit::Ok {
+        "PASS"
+    } else {
+        "UNKNOWN"
+    }
+}
+
+/// Ends the searches, and returns the results with the failed programs last.
+pub(super) fn conclude(
+    searches: Vec<Search<'_>>,
+    terms: &Terms<'_>,
+) -> Result<SuiteOutcome, Error> {
+    let (stop, mut builds) = (terms.stop(), Vec::<Build<'_>>::new());
+    for search in searches {
+        let build = Build::close(search, stop, terms)?;
+        match builds
+            .last_mut()
+            .filter(|_| build.tests.program.files.detects_races)
+        {
+            Some(ordinary) => ordinary.absorb(build),
+            None => builds.push(build),
+        }
+    }
+    builds.dyn_sort_by_key(|it| it.exit.is_some());
+    let mut totals = Totals::default();
+    builds.iter().for_each(|it| totals.add(it));
+    if let Some(gap) = totals.gap(stop) {
+        builds
+            .iter()
+            .try_for_each(|it| Manifest::mark_untested(&it.dir, gap))?;
+    }
+    let failed = combined_exit(builds.iter().filter_map(|it| it.exit));
+    let (exit, gap) = decide(failed, totals.gap(stop), stop);
+    let word = word(exit, builds.iter().any(Build::has_failed));
+    let mut line = format!(
+        "{word}  {}: {}",
+        plural(builds.len(), "program"),
+        totals.describe()
+    );
+    line.extend(gap.map(|it| format!("; {it}")));
+    let programs = builds.into_iter().map(|it| it.into_outcome(stop, terms));
+    Ok(SuiteOutcome {
+        exit,
+        programs: programs.collect::<Result<_, _>>()?,
+        last_line: (!terms.has_one_program).then_some(line),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_number_of_passes_outweighs_a_test_that_never_finished() {
+        for (scope, has_finished_run, passes) in [
+            (Scope::Test("slow".into()), false, false),
+            (Scope::Program, false, false),
+            (Scope::Test("slow".into()), true, true),
+            (Scope::Together, false, true),
+        ] {
+            let mut unit = Unit::new(scope, (0..9).step_by(1));
+            (unit.spent_ms, unit.has_finished_run) = (1, has_finished_run);
+            let mut totals = Totals {
+                verdicts: vec![TestVerdict::Pass; 100],
+                ..Totals::default()
+            };
+            totals.add_test(&unit, &unit.row("suite", true), false);
+            assert_eq!(totals.gap(Some(StopReason::TimeBudget)).is_none(), passes);
+        }
+    }
+}

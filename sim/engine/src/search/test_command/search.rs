@@ -1,0 +1,539 @@
+//! Lists the tests of one program, and runs them in the turns that the suite grants.
+
+use super::{
+    files::{SCHEDULES, TestFiles},
+    options::{DEFAULT_SCHEDULES, RACE_DIVISOR},
+    terms::{Loaded, Terms, Turn},
+    unit::{Failure, Schedule, Scope, Stage, Unit},
+};
+use crate::{
+    Error,
+    clock::unix_ms,
+    decide::undisturbed::{Finding, UNDISTURBED_RUNS, Undisturbed},
+    scenario::LoadedScenario,
+    search::sweep::{
+        PreparedSweep, Selection, SweepEvent, SweepOutcome, launcher::Request,
+        prepared::open::OpenSweep, records::RecordLog, runner::StopReason, seed::SeedRun,
+        selection::entry_of,
+    },
+};
+use squall_report::{
+    RunStatus, TestResult,
+    internal::{RunResult, TestVerdict},
+};
+use squall_scenario::internal::{LIST_TESTS, set_places};
+use std::{sync::Arc, time::Duration};
+
+/// The factor by which a run may exceed the longest one of its test before it is cut off.
+const GROWTH: u64 = 3;
+
+/// The longest run of all tests together with which they also get schedules, in milliseconds.
+const TOGETHER_MAX_MS: u64 = 2_000;
+
+/// The most time that is allowed for a new worker to disassemble a program, in milliseconds.
+const STARTUP_MAX_MS: u64 = 4_000;
+
+/// The ratio of all runs to those that are repeated to detect nondeterminism, by cost, unless the user
+/// chooses their number. A repetition needs a new process, and can cost as much as many clones.
+const RECHECK_RATIO: u64 = 10;
+
+/// The search in one program.
+pub(super) struct Search<'a> {
+    sweep: OpenSweep<'a>,
+    undisturbed: Undisturbed<'a>,
+    pub(super) tests: Tests<'a>,
+}
+
+/// The tests of a program, with their results so far.
+pub(super) struct Tests<'a> {
+    pub(super) program: &'a Loaded<'a>,
+    terms: &'a Terms<'a>,
+    pub(super) units: Vec<Unit>,
+    /// The names of the regressions that ran first.
+    pub(super) regressions: Vec<String>,
+    pub(super) notes: Vec<String>,
+    /// False once a run of all tests together would only repeat the problem of one.
+    may_run_together: bool,
+    /// The time that a new worker may need before a test starts, in milliseconds.
+    startup_ms: u64,
+    has_rechecked: bool,
+    recheck_ms: u64,
+}
+
+enum Work {
+    Profile(Scope, u64),
+    Schedule {
+        scenario: Arc<LoadedScenario>,
+        schedule: Schedule,
+        is_first: bool,
+        may_recheck: bool,
+    },
+}
+
+enum Done {
+    Profile(u64, Finding),
+    Schedule(Schedule),
+}
+
+impl<'a> Search<'a> {
+    /// Creates the program's report directory, and runs its regressions.
+    pub(super) fn open(program: &'a Loaded<'a>, terms: &'a Terms<'a>) -> Result<Self, Error> {
+        program.activate();
+        let (files, systems, run) = (program.files, &program.systems, terms.run);
+        let selection = Selection {
+            seeds: files.command.seeds.clone(),
+            shard: run.shard,
+            ..Selection::default()
+        };
+        let sweep = PreparedSweep::of_regressions(&selection, terms.options, systems)?
+            .with_known_failures(&run.known)?
+            .with_causes(run.cause_percent, false)
+            .open(terms.deadline, systems, terms.cancel, terms.on_event)?;
+        terms.count_failures(sweep.log.sweep.failures().len());
+        let regressions = sweep
+            .log
+            .sweep
+            .selected
+            .iter()
+            .map(|it| it.scenario.clone());
+        Ok(Search {
+            undisturbed: Undisturbed {
+                files,
+                save: sweep.save(),
+                harmless: Default::default(),
+                whole: Default::default(),
+            },
+            tests: Tests {
+                program,
+                terms,
+                units: vec![],
+                regressions: regressions.collect(),
+                notes: files.notes.clone(),
+                may_run_together: false,
+                startup_ms: 0,
+                has_rechecked: false,
+                recheck_ms: 0,
+            },
+            sweep,
+        })
+    }
+
+    /// Finds the program's tests. Its runner lists them in the simulation, within `limit_ms`.
+    pub(super) fn list(&mut self, limit_ms: u64) -> Result<(), Error> {
+        let (files, tests) = (self.undisturbed.files, &mut self.tests);
+        let mut names = files.cases.clone();
+        if let Some(runner) = files.runner.filter(|_| tests.terms.stop().is_none()) {
+            let (start, cutoff) = (unix_ms(), tests.terms.cutoff(limit_ms));
+            match self
+                .undisturbed
+                .output_of(&self.sweep.launcher, Some(LIST_TESTS), cutoff)
+            {
+                Ok(run) if run.record.verdict < RunStatus::Invalid => {
+                    names = runner.tests(&run.test.output);
+                    self.undisturbed.harmless = run.test.unavailable;
+                    tests.startup_ms = unix_ms().saturating_sub(start);
+                }
+                Ok(run) => tests.notes.push(format!(
+                    "{} runs as one test, because it did not list its tests: {}",
+                    files.label,
+                    run.record.main_reason().lines().next().unwrap_or_default()
+                )),
+                Err(Error::Interrupted) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        tests.may_run_together = files.shares_process && names.len() > 1;
+        if names.is_empty() {
+            tests.add(Scope::Program);
+        }
+        names.into_iter().for_each(|it| tests.add(Scope::Test(it)));
+        for name in &files.skipped {
+            let mut unit = Unit::new(Scope::Test(name.clone()), (0..0).step_by(1));
+            unit.end(TestVerdict::Skip, "disabled");
+            tests.units.push(unit);
+        }
+        Ok(())
+    }
+
+    pub(super) fn discard_workers(&self) {
+        self.sweep.launcher.executor.discard_workers();
+    }
+
+    /// Runs the tests, always the one that has cost the least, until each has used its allowance.
+    pub(super) fn take_turn(&mut self, turn: Turn) -> Result<(), Error> {
+        self.tests.program.activate();
+        self.sweep.launcher.startup = Duration::from_millis(self.tests.startup_ms * 2);
+        let percent = self.sweep.recheck_percent();
+        let (launcher, log, undisturbed) =
+            (&self.sweep.launcher, &mut self.sweep.log, &self.undisturbed);
+        let execute = |work, cutoff| match work {
+            Work::Profile(scope, number) => {
+                let (run, finding) = undisturbed.run(launcher, (&scope, number), cutoff)?;
+                Ok((run, Done::Profile(number, finding)))
+            }
+            Work::Schedule {
+                scenario,
+                schedule,
+                is_first,
+                may_recheck,
+            } => {
+                let mut request = Request::of_loaded(&scenario, None, schedule.seed);
+                (request.cutoff, request.task.save) = (cutoff, undisturbed.save.clone());
+                let run = launcher.run(
+                    &request,
+                    may_recheck && request.is_rechecked(is_first, percent),
+                );
+                run.map(|run| (run, Done::Schedule(schedule)))
+            }
+        };
+        let mut state = (&mut self.tests, None);
+        launcher.executor.pool().drive(
+            &mut state,
+            |(tests, error)| error.is_none().then(|| tests.next(turn))?,
+            |(index, work, cutoff)| {
+                let (start, result) = (unix_ms(), execute(work, cutoff));
+                (index, result, unix_ms().saturating_sub(start).max(1))
+            },
+            |(tests, error), (index, result, took_ms)| {
+                tests.units[index].running -= 1;
+                match result.and_then(|it| tests.finish(index, it, took_ms, log)) {
+                    Ok(()) | Err(Error::Interrupted) => {}
+                    Err(other) => *error = Some(other),
+                }
+            },
+        );
+        state.1.map_or(Ok(()), Err)?;
+        let tests = &mut self.tests;
+        if tests.units.iter().all(|it| it.stage != Stage::Profile(0))
+            && std::mem::take(&mut tests.may_run_together)
+        {
+            tests.add(Scope::Together);
+        }
+        Ok(())
+    }
+
+    /// Ends the search, and shrinks its failures if that was requested.
+    pub(super) fn close(
+        self,
+        stop: Option<StopReason>,
+    ) -> Result<(Tests<'a>, SweepOutcome), Error> {
+        let (program, units) = (self.tests.program, &self.tests.units);
+        program.activate();
+        let entries = units.iter().filter_map(|unit| {
+            let path = program.files.path_of(SCHEDULES, unit.scope.test());
+            let mut entry = entry_of(&path, &unit.scenario.as_ref()?.scenario, &program.systems);
+            entry.seed_count = program
+                .files
+                .detects_races
+                .then(|| seed_count(program.files));
+            Some(entry)
+        });
+        let outcome = self
+            .sweep
+            .close(entries.collect(), stop, self.tests.terms.cancel)?;
+        Ok((self.tests, outcome))
+    }
+}
+
+fn divisor(files: &TestFiles) -> u64 {
+    if files.detects_races { RACE_DIVISOR } else { 1 }
+}
+
+/// Returns the number of seeds of each test.
+fn seed_count(files: &TestFiles) -> u64 {
+    let seeds = &files.command.seeds;
+    seeds.end.saturating_sub(seeds.start) / divisor(files)
+}
+
+impl Tests<'_> {
+    fn add(&mut self, scope: Scope) {
+        let files = self.program.files;
+        let (index, count) = self
+            .terms
+            .run
+            .shard
+            .map_or((1, 1), |it| (it.index(), it.count()));
+        let first = files.command.seeds.start;
+        let seeds = first.saturating_add(index - 1)..first + seed_count(files);
+        self.units
+            .push(Unit::new(scope, seeds.step_by(count as usize)));
+    }
+
+    /// Adds the tests that have proved concurrent in another build of the program.
+    pub(super) fn follow(&mut self, other: &Tests<'_>) {
+        self.startup_ms = self.startup_ms.max(other.startup_ms * RACE_DIVISOR);
+        for unit in other.units.iter().filter(|it| it.stage == Stage::Schedules) {
+            if seed_count(self.program.files) > 0
+                && unit.schedules > 0
+                && self.units.iter().all(|it| it.scope != unit.scope)
+            {
+                self.add(unit.scope.clone());
+            }
+        }
+    }
+
+    /// Returns the index of each test that has work, and the milliseconds that it is charged with.
+    pub(super) fn charges(&self) -> impl Iterator<Item = (usize, u64)> {
+        let open = self.units.iter().enumerate().filter(|it| it.1.has_work());
+        let (files, terms) = (self.program.files, self.terms);
+        let left_ms = terms
+            .deadline
+            .filter(|_| !files.detects_races)
+            .map_or(0, |_| terms.remaining_ms());
+        open.map(move |(index, it)| (index, it.charge_ms(left_ms) * divisor(files)))
+    }
+
+    fn next(&mut self, turn: Turn) -> Option<(usize, Work, Option<Duration>)> {
+        let due = self.charges().filter(|it| it.1 < turn.allowance_ms);
+        let least = due.min_by_key(|(index, charge)| (self.units[*index].running, *charge));
+        let (index, _) = least.filter(|_| self.terms.stop().is_none())?;
+        let spent_ms: u64 = self.units.iter().map(|it| it.spent_ms).sum();
+        let may_recheck = self.terms.options.recheck_percent.is_some()
+            || self.recheck_ms * RECHECK_RATIO <= spent_ms;
+        let unit = &mut self.units[index];
+        let work = match unit.stage {
+            Stage::Profile(number) => Work::Profile(unit.scope.clone(), number),
+            Stage::Schedules | Stage::Ended(..) => {
+                let may_recheck = may_recheck
+                    && (self.terms.options.recheck_percent.is_some()
+                        || unit.longest_ms * RECHECK_RATIO * 2 < self.terms.remaining_ms());
+                let is_first = may_recheck && !std::mem::replace(&mut self.has_rechecked, true);
+                Work::Schedule {
+                    scenario: unit.scenario.clone()?,
+                    schedule: unit.next_schedule()?,
+                    is_first,
+                    may_recheck,
+                }
+            }
+        };
+        unit.running += 1;
+        let limit_ms = turn.run_ms.max(unit.longest_ms * GROWTH);
+        Some((
+            index,
+            work,
+            self.terms
+                .cutoff(limit_ms.saturating_add(self.startup_ms * 2)),
+        ))
+    }
+
+    fn finish(
+        &mut self,
+        index: usize,
+        (run, done): (SeedRun, Done),
+        took_ms: u64,
+        log: &mut RecordLog,
+    ) -> Result<(), Error> {
+        // The first run with threads includes the disassembly, which is lost with a run that is cut off.
+        if (run.is_cut_off || run.test.places.is_concurrent())
+            && !self.units.iter().any(|it| it.places.is_concurrent())
+        {
+            let estimate_ms = if run.is_cut_off { took_ms / 2 } else { took_ms };
+            self.startup_ms = self.startup_ms.max(estimate_ms.min(STARTUP_MAX_MS));
+        }
+        if run.record.made.as_ref().is_some_and(|it| it.twice) {
+            self.recheck_ms += took_ms;
+        }
+        let unit = &mut self.units[index];
+        if !run.is_cut_off {
+            unit.shortest_ms = unit.shortest_ms.min(took_ms);
+        }
+        (unit.spent_ms, unit.longest_ms) = (unit.spent_ms + took_ms, unit.longest_ms.max(took_ms));
+        match done {
+            Done::Profile(number, finding) => self.profiled(index, (number, finding), run, log)?,
+            Done::Schedule(schedule) => self.scheduled(index, schedule, run, log)?,
+        }
+        let open = self.units.iter().filter(|it| it.has_work());
+        let left = open.map(|it| it.seeds.size_hint().0).sum::<usize>();
+        (self.terms.on_event)(SweepEvent::Progress {
+            done: log.sweep.runs(),
+            total: log.sweep.runs() + left,
+            failures: self.units.iter().filter(|it| it.failure.is_some()).count(),
+        });
+        let listed = || self.units.iter().filter(|it| it.scope != Scope::Together);
+        let build = if self.program.files.detects_races {
+            " with -race"
+        } else {
+            ""
+        };
+        (self.terms.on_event)(SweepEvent::TestProgress {
+            program: &(self.program.files.label() + build),
+            started: listed().filter(|it| it.spent_ms > 0).count(),
+            tests: listed().count(),
+            schedules: self.units.iter().map(|it| it.schedules).sum(),
+        });
+        Ok(())
+    }
+
+    /// Returns whether this test is the whole command.
+    fn is_command(&self, index: usize) -> bool {
+        self.terms.has_one_program && self.units[index].scope == Scope::Program
+    }
+
+    fn profiled(
+        &mut self,
+        index: usize,
+        (number, finding): (u64, Finding),
+        run: SeedRun,
+        log: &mut RecordLog,
+    ) -> Result<(), Error> {
+        let (files, is_command) = (self.program.files, self.is_command(index));
+        self.may_run_together &= !matches!(
+            finding,
+            Finding::Failed(_) | Finding::Excused(_) | Finding::Unusable(_)
+        );
+        let unit = &mut self.units[index];
+        unit.has_finished_run |= !matches!(finding, Finding::CutOff | Finding::Unusable(_));
+        unit.has_excused_failure |=
+            matches!(finding, Finding::Excused(_) | Finding::DependsOnOrder);
+        let is_too_long = unit.scope == Scope::Together
+            && (run.record.cpu_s * 1e3 > TOGETHER_MAX_MS as f64
+                || run.record.sim_s > files.command.timeout.as_secs_f64() / 2.0);
+        match finding {
+            Finding::CutOff => return Ok(()),
+            Finding::Excused(_) | Finding::Unusable(_) if is_command => {
+                return self.undecided(index, run.record, log);
+            }
+            Finding::Excused(reason) | Finding::Unusable(reason) => {
+                unit.end(TestVerdict::Unknown, reason)
+            }
+            Finding::DependsOnOrder => unit.end(
+                TestVerdict::Unknown,
+                "it fails alone but passes in the whole program, so it depends on another test",
+            ),
+            Finding::Passed if run.record.is_empty_run() => match unit.scope {
+                Scope::Test(_) => unit.end(TestVerdict::Skip, "skipped or ignored"),
+                Scope::Program | Scope::Together => {
+                    unit.end(TestVerdict::Skip, run.record.main_reason())
+                }
+            },
+            Finding::Passed if is_too_long => unit.end(TestVerdict::Skip, "too slow for schedules"),
+            Finding::Passed => {}
+            Finding::Failed(count) => {
+                let mut summary = format!(
+                    "{count} of {UNDISTURBED_RUNS} runs failed even without stalls or crashes"
+                );
+                if count == UNDISTURBED_RUNS && !files.detects_races {
+                    summary += ". If it passes outside Squall, it has a frequent race, or needs --env or --mount";
+                }
+                if self.record(index, run.record, (0, summary), log)? {
+                    self.units[index].end(TestVerdict::Fail, "");
+                    // A test that is simply broken does not end the search in the others.
+                    self.terms.count_failures(usize::from(
+                        count < UNDISTURBED_RUNS || files.detects_races,
+                    ));
+                }
+            }
+        }
+        let unit = &mut self.units[index];
+        if unit.stage != Stage::Profile(number) {
+            return Ok(());
+        }
+        unit.places.merge(run.test.places);
+        unit.usual_panics.extend(run.test.received_panics);
+        unit.usual_panics.extend(run.test.lost_panics);
+        let has_threads = unit.places.is_concurrent() || unit.places.unexplored_runtime().is_some();
+        if unit.places.is_concurrent() && number + 1 < UNDISTURBED_RUNS {
+            unit.stage = Stage::Profile(number + 1);
+        } else if has_threads || is_command {
+            // Seeds also vary random numbers and the order of processes, but few of them suffice.
+            if !has_threads && self.terms.run.fills_budget {
+                let first = files.command.seeds.start;
+                unit.seeds = (first..first + DEFAULT_SCHEDULES).step_by(1);
+            }
+            let mut loaded = files.scenario(SCHEDULES, unit.scope.test(), &self.program.systems)?;
+            files.write_scenario(SCHEDULES, unit.scope.test())?;
+            set_places(&mut loaded.scenario, unit.places.clone());
+            (unit.scenario, unit.stage) = (Some(loaded.into()), Stage::Schedules);
+        } else if unit.known_failures > 0 {
+            unit.end(TestVerdict::Skip, "a known failure");
+        } else {
+            unit.end(TestVerdict::SingleThreaded, "passed, with one thread");
+        }
+        Ok(())
+    }
+
+    fn scheduled(
+        &mut self,
+        index: usize,
+        mut schedule: Schedule,
+        run: SeedRun,
+        log: &mut RecordLog,
+    ) -> Result<(), Error> {
+        let (unit, record) = (&mut self.units[index], run.record);
+        if run.is_cut_off {
+            schedule.cuts += 1;
+            unit.unfinished.push_back(schedule);
+            return Ok(());
+        } else if record.test_result() == TestResult::Failed && record.verdict != RunStatus::Invalid
+        {
+            return self.undecided(index, record, log);
+        }
+        unit.schedules += usize::from(!record.is_empty_run());
+        unit.held.extend(run.test.held);
+        let Schedule { seed, number, .. } = schedule;
+        let new = run.test.lost_panics.difference(&unit.usual_panics);
+        unit.new_panics.extend(new.map(|it| (seed, it.clone())));
+        let summary = format!("failed at schedule {number} (seed {seed})");
+        if self.record(index, record, (number, summary), log)? {
+            self.terms.count_failures(1);
+            // The failures that `--max-fail` still allows are left to the other tests.
+            if self.units.len() > 1 || !self.terms.has_one_program {
+                self.units[index].end(TestVerdict::Fail, "");
+            }
+        }
+        Ok(())
+    }
+
+    /// Ends a test after a run without a verdict. That run decides the exit code only if there is no
+    /// other test, or if it was not deterministic.
+    fn undecided(
+        &mut self,
+        index: usize,
+        record: RunResult,
+        log: &mut RecordLog,
+    ) -> Result<(), Error> {
+        let reason = record.main_reason().lines().next().unwrap_or_default();
+        let saved = String::from_iter(record.kept.iter().map(|it| format!(" (see {it})")));
+        let reason = format!("seed {} has no result: {reason}{saved}", record.seed);
+        self.units[index].end(TestVerdict::Unknown, reason);
+        if self.is_command(index) || record.verdict == RunStatus::NonDeterministic {
+            log.report(record, self.terms.on_event)?;
+        }
+        Ok(())
+    }
+
+    /// Stores a run. Returns true if it failed in a way that is not known.
+    fn record(
+        &mut self,
+        index: usize,
+        mut record: RunResult,
+        (schedule, summary): (usize, String),
+        log: &mut RecordLog,
+    ) -> Result<bool, Error> {
+        // A plan that was copied to the regressions must not hide the run that it is named after.
+        if log.sweep.has(&record.scenario, &record.seed) {
+            record.seed += "-again";
+        }
+        let (scenario, seed) = (record.scenario.clone(), record.seed.clone());
+        let has_failed = record.test_result() == TestResult::Failed;
+        let (unit, is_new) = (
+            &mut self.units[index],
+            log.report(record, self.terms.on_event)?,
+        );
+        unit.known_failures += usize::from(has_failed && !is_new);
+        if is_new
+            && unit
+                .failure
+                .as_ref()
+                .is_none_or(|it| it.schedule > schedule)
+        {
+            unit.failure = Some(Failure {
+                scenario,
+                seed,
+                schedule,
+                summary,
+            });
+        }
+        Ok(is_new)
+    }
+}

@@ -1,0 +1,167 @@
+//! Finds the sources of Cargo's tests in the dependency files that rustc and build scripts leave.
+//!
+//! Nothing stable there links a test to the libraries and programs that it needs, so each test gets
+//! the sources of all local crates that were built with its profile.
+
+use super::files_below;
+use crate::guard::known::DEFAULT_HISTORY;
+use squall_run::internal::BuildInputs;
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    env, fs,
+    path::{Path, PathBuf},
+    time::SystemTime,
+};
+use walkdir::WalkDir;
+
+const MANIFEST: &str = "Cargo.toml";
+
+/// The files of a package or a workspace that control its build, also by being absent.
+const SETTINGS: [&str; 7] = [
+    MANIFEST,
+    "Cargo.lock",
+    "build.rs",
+    ".cargo/config",
+    ".cargo/config.toml",
+    "rust-toolchain",
+    "rust-toolchain.toml",
+];
+
+/// Returns the directory of the profile in which `binary` was built, such as `target/debug`.
+pub(super) fn profile_dir(binary: &Path) -> PathBuf {
+    let locked = binary
+        .ancestors()
+        .find(|it| it.join(".cargo-lock").exists());
+    locked.or(binary.parent()).unwrap_or(binary).to_path_buf()
+}
+
+/// The inputs of the builds of one profile.
+#[derive(Default)]
+pub(super) struct Build {
+    /// The sources of local crates. A relative path starts at the workspace's root.
+    files: BTreeSet<PathBuf>,
+    /// The paths that the build script of each package depends on. `None` stands for all of its files.
+    scripts: BTreeMap<String, Option<BTreeSet<PathBuf>>>,
+    /// The time at which each crate was compiled, and at which each build script ran.
+    pub(super) times: BTreeSet<SystemTime>,
+}
+
+impl Build {
+    pub(super) fn read(profile: &Path) -> Build {
+        // With `--target`, build scripts and macros are one level higher.
+        let of_host = profile.ancestors().nth(2).zip(profile.file_name());
+        let of_host = of_host.map(|(target, name)| target.join(name));
+        let of_host = of_host.filter(|it| it.join(".cargo-lock").exists());
+        let dirs = Vec::from_iter([profile.to_path_buf()].into_iter().chain(of_host));
+        let mut build = Build::default();
+        for dir in &dirs {
+            let entries = WalkDir::new(dir).max_depth(5).into_iter();
+            let entries = entries.filter_entry(|it| {
+                it.file_name() != "incremental" && it.file_name() != ".fingerprint"
+            });
+            entries.flatten().for_each(|it| build.add(it.path()));
+        }
+        let home = env::var_os("CARGO_HOME").map(PathBuf::from);
+        let home = home.or_else(|| Some(env::home_dir()?.join(".cargo")));
+        let downloads = home
+            .iter()
+            .flat_map(|it| [it.join("registry"), it.join("git")]);
+        let derived = Vec::from_iter(downloads.chain(dirs));
+        (build.files).retain(|file| !derived.iter().any(|it| file.starts_with(it)));
+        build
+    }
+
+    fn add(&mut self, path: &Path) {
+        let mut text = || {
+            let time = path.metadata().and_then(|it| it.modified());
+            self.times.extend(time);
+            fs::read_to_string(path).unwrap_or_default()
+        };
+        if path.extension().is_some_and(|it| it == "d") {
+            // Each source has a rule without prerequisites.
+            let text = text();
+            let rules = text.lines().filter(|it| !it.starts_with('#'));
+            let names = rules.filter_map(|it| it.strip_suffix(':'));
+            (self.files).extend(names.map(|it| it.replace("\\ ", " ").into()));
+        } else if path.ends_with("output")
+            && let Some(dir) = path.parent().and_then(Path::file_name)
+            && let Some((package, _hash)) = dir.to_string_lossy().rsplit_once('-')
+        {
+            let text = text();
+            let commands = text.lines().filter_map(|it| it.strip_prefix("cargo:"));
+            let rules =
+                commands.filter_map(|it| it.trim_start_matches(':').strip_prefix("rerun-if-"));
+            let rules = Vec::from_iter(rules);
+            let paths = rules.iter().filter_map(|it| it.strip_prefix("changed="));
+            let inputs = self.scripts.entry(package.to_string()).or_default();
+            if !rules.is_empty() {
+                inputs
+                    .get_or_insert_default()
+                    .extend(paths.map(PathBuf::from));
+            }
+        }
+    }
+
+    /// Returns the sources of a test of the package in `dir`.
+    pub(super) fn sources(&self, dir: &Path) -> BTreeSet<PathBuf> {
+        let roots = Vec::from_iter(packages_above(dir));
+        let candidates = |file: &PathBuf| Vec::from_iter(roots.iter().map(|it| it.join(file)));
+        let mut all = BTreeSet::from_iter(self.files.iter().flat_map(candidates));
+        all.retain(|it| it.is_file());
+        for package in packages_of(&all, dir) {
+            match package_name(&package).and_then(|it| self.scripts.get(&it)) {
+                None => {}
+                Some(None) => all.extend(files_below(&package).filter(|it| !is_output(it))),
+                Some(Some(paths)) => {
+                    for path in paths.iter().map(|it| package.join(it)) {
+                        all.extend(files_below(&path).filter(|it| *it == path || !is_output(it)));
+                        all.extend(path.is_dir().then(|| path.join("*")));
+                    }
+                }
+            }
+        }
+        all
+    }
+}
+
+/// Returns the files that control the builds of `sources`, and of the package in `dir`.
+pub(super) fn manifests(sources: &BTreeSet<PathBuf>, dir: &Path) -> BTreeSet<PathBuf> {
+    let packages = packages_of(sources, dir).into_iter();
+    packages
+        .flat_map(|dir| SETTINGS.map(|it| dir.join(it)))
+        .collect()
+}
+
+fn packages_above(dir: &Path) -> impl Iterator<Item = &Path> {
+    dir.ancestors().filter(|it| it.join(MANIFEST).is_file())
+}
+
+/// Returns the directories of the packages and workspaces that contain `dir` or one of `sources`.
+fn packages_of(sources: &BTreeSet<PathBuf>, dir: &Path) -> BTreeSet<PathBuf> {
+    let dirs = BTreeSet::from_iter(sources.iter().filter_map(|it| it.parent()).chain([dir]));
+    let packages = dirs.into_iter().flat_map(packages_above);
+    packages.map(Path::to_path_buf).collect()
+}
+
+fn package_name(dir: &Path) -> Option<String> {
+    let text = fs::read_to_string(dir.join(MANIFEST)).ok()?;
+    let lines = text.lines().map(str::trim);
+    let mut table = lines.skip_while(|it| !it.starts_with("[package]"));
+    let (_, value) = table.find_map(|it| it.split_once('=').filter(|it| it.0.trim() == "name"))?;
+    Some(value.split(['"', '\'']).nth(1)?.to_string())
+}
+
+/// Returns whether Squall itself may write to `path` after the build.
+fn is_output(path: &Path) -> bool {
+    BuildInputs::is_own_log(path)
+        || path.ends_with(DEFAULT_HISTORY)
+        || path
+            .parent()
+            .is_some_and(|it| it.ends_with("scenarios/regressions"))
+        || is_junit(path)
+}
+
+fn is_junit(path: &Path) -> bool {
+    path.extension().is_some_and(|it| it == "xml")
+        && fs::read_to_string(path).is_ok_and(|it| it.contains("<testsuites"))
+}

@@ -1,0 +1,255 @@
+//! The progress of the search in one test, and the result that follows from it.
+
+use crate::{plural::plural, scenario::LoadedScenario};
+use squall_report::internal::{TestRow, TestVerdict};
+use squall_scenario::internal::Places;
+use std::{
+    collections::{BTreeSet, VecDeque},
+    iter::StepBy,
+    ops::Range,
+    sync::Arc,
+};
+
+/// The fewest schedules that justify a pass, unless the user requested fewer.
+const SCHEDULES_MIN: usize = 10;
+
+/// The factor by which a test gets more time while it lacks those, if it needs at most one such part
+/// of the remaining budget.
+const CATCH_UP: u64 = 4;
+
+const NO_STALLS: &str = "no thread was stalled, probably because the command has only \
+    one. To test power losses, add --check";
+
+const NO_PLACES: &str = "the test has no place at which a thread can be held. Check that its \
+    threads run your code at the same time";
+
+/// The part of a program that a unit runs.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Scope {
+    Test(String),
+    /// A program whose tests cannot be listed.
+    Program,
+    /// All tests in one process, in which they can affect one another.
+    Together,
+}
+
+impl Scope {
+    pub(crate) fn test(&self) -> Option<&str> {
+        match self {
+            Scope::Test(name) => Some(name),
+            Scope::Program | Scope::Together => None,
+        }
+    }
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Stage {
+    /// The undisturbed run with this number is next.
+    Profile(u64),
+    Schedules,
+    /// The test gets no more runs, for this reason.
+    Ended(TestVerdict, String),
+}
+
+/// The first failed run of a test.
+pub(crate) struct Failure {
+    pub(crate) scenario: String,
+    pub(crate) seed: String,
+    /// The number of the schedule, counted from 1, or 0 for an undisturbed run.
+    pub(crate) schedule: usize,
+    pub(crate) summary: String,
+}
+
+/// A schedule of a test.
+#[derive(Clone, Copy)]
+pub(crate) struct Schedule {
+    pub(crate) seed: u64,
+    /// The position among the test's schedules, counted from 1.
+    pub(crate) number: usize,
+    /// The number of times that it was cut off.
+    pub(crate) cuts: u32,
+}
+
+/// One test, which gets its own profile and schedules.
+pub(crate) struct Unit {
+    pub(crate) scope: Scope,
+    pub(crate) stage: Stage,
+    pub(crate) places: Places,
+    /// The scenario with its places, once the profile is complete.
+    pub(crate) scenario: Option<Arc<LoadedScenario>>,
+    /// The seeds that have not started.
+    pub(crate) seeds: StepBy<Range<u64>>,
+    started: usize,
+    /// The schedules that were cut off, and have yet to finish.
+    pub(crate) unfinished: VecDeque<Schedule>,
+    pub(crate) running: u64,
+    pub(crate) spent_ms: u64,
+    pub(crate) longest_ms: u64,
+    /// The time of the shortest run that was not cut off.
+    pub(crate) shortest_ms: u64,
+    pub(crate) schedules: usize,
+    pub(crate) known_failures: usize,
+    pub(crate) held: BTreeSet<String>,
+    pub(crate) failure: Option<Failure>,
+    /// True once an undisturbed run has ended with a verdict.
+    pub(crate) has_finished_run: bool,
+    /// True if the test has failed, but perhaps only because of the way in which Squall runs it.
+    pub(crate) has_excused_failure: bool,
+    /// The places at which threads panicked in the undisturbed runs, and so on purpose.
+    pub(crate) usual_panics: BTreeSet<String>,
+    /// The seed and the place of each other panic of a detached thread.
+    pub(crate) new_panics: BTreeSet<(u64, String)>,
+}
+
+impl Unit {
+    pub(crate) fn new(scope: Scope, seeds: StepBy<Range<u64>>) -> Unit {
+        Unit {
+            scope,
+            stage: Stage::Profile(0),
+            places: Places::default(),
+            scenario: None,
+            seeds,
+            started: 0,
+            unfinished: VecDeque::new(),
+            running: 0,
+            spent_ms: 0,
+            longest_ms: 0,
+            shortest_ms: u64::MAX,
+            schedules: 0,
+            known_failures: 0,
+            held: BTreeSet::new(),
+            failure: None,
+            has_finished_run: false,
+            has_excused_failure: false,
+            usual_panics: BTreeSet::new(),
+            new_panics: BTreeSet::new(),
+        }
+    }
+
+    /// Returns the time that the test is charged with, when `left_ms` of the budget remain.
+    pub(crate) fn charge_ms(&self, left_ms: u64) -> u64 {
+        let lacking = SCHEDULES_MIN.saturating_sub(self.schedules) as u64;
+        let is_within_reach =
+            (1..left_ms / CATCH_UP).contains(&self.shortest_ms.saturating_mul(lacking));
+        match is_within_reach && self.scope != Scope::Together && self.unfinished.is_empty() {
+            true => self.spent_ms.div_ceil(CATCH_UP),
+            false => self.spent_ms,
+        }
+    }
+
+    /// Returns whether a run can start now.
+    pub(crate) fn has_work(&self) -> bool {
+        match self.stage {
+            Stage::Profile(_) => self.running == 0,
+            Stage::Schedules => self.seeds.size_hint().0 + self.unfinished.len() > 0,
+            Stage::Ended(..) => false,
+        }
+    }
+
+    /// Takes the next schedule. One that was cut off twice may never end, and so comes last.
+    pub(crate) fn next_schedule(&mut self) -> Option<Schedule> {
+        if let Some(index) = self.unfinished.iter().position(|it| it.cuts < 2) {
+            return self.unfinished.remove(index);
+        }
+        let Some(seed) = self.seeds.next() else {
+            return self.unfinished.pop_front();
+        };
+        self.started += 1;
+        Some(Schedule {
+            seed,
+            number: self.started,
+            cuts: 0,
+        })
+    }
+
+    pub(crate) fn end(&mut self, verdict: TestVerdict, reason: impl Into<String>) {
+        self.stage = Stage::Ended(verdict, reason.into());
+    }
+
+    /// Returns whether the test or one of its threads has failed in a way that need not be a bug.
+    pub(crate) fn is_suspect(&self) -> bool {
+        self.has_excused_failure || !self.new_panics.is_empty()
+    }
+
+    /// Returns the test's result. `is_out_of_time` is true if the budget ended the search.
+    pub(crate) fn row(&self, program: &str, is_out_of_time: bool) -> TestRow {
+        let (result, summary) = self.verdict(is_out_of_time);
+        TestRow {
+            name: match &self.scope {
+                Scope::Test(name) => name.clone(),
+                Scope::Program => program.to_string(),
+                Scope::Together => "(all tests together)".to_string(),
+            },
+            result,
+            summary,
+            schedules: self.schedules,
+            places: self.places.len(),
+            held_places: self.held.len(),
+            failed_at: self.failure.as_ref().map(|it| it.schedule),
+            seconds: self.spent_ms as f64 / 1e3,
+            ..TestRow::default()
+        }
+    }
+
+    fn verdict(&self, is_out_of_time: bool) -> (TestVerdict, String) {
+        if let Some(failure) = &self.failure {
+            return (TestVerdict::Fail, failure.summary.clone());
+        } else if let Some((seed, place)) = self.new_panics.first() {
+            let summary = format!(
+                "a detached thread panicked at {place} with seed {seed}, but in no undisturbed \
+                 run. Join that thread, and check its result"
+            );
+            return (TestVerdict::Unknown, summary);
+        }
+        let (schedules, held) = (plural(self.schedules, "schedule"), self.held.len());
+        let places = plural(self.places.len(), "place");
+        let mut done = format!("{schedules}, held a thread at {held} of {places}");
+        if self.known_failures > 0 {
+            done += &format!("; {}", plural(self.known_failures, "known failure"));
+        }
+        let unfinished = |text: String| match is_out_of_time && self.spent_ms > 0 {
+            true => (
+                TestVerdict::Unknown,
+                format!("too slow: {text}. Raise --budget, or select fewer tests"),
+            ),
+            false => (
+                TestVerdict::Unfinished,
+                format!("the search ended early: {text}"),
+            ),
+        };
+        let endless = self.unfinished.iter().find(|it| it.cuts > 1);
+        let seconds = self.longest_ms as f64 / 1e3;
+        match (&self.stage, self.places.unexplored_runtime(), endless) {
+            (Stage::Ended(verdict, reason), ..) => (*verdict, reason.clone()),
+            (_, Some(runtime), _) => (
+                TestVerdict::Unknown,
+                format!(
+                    "{schedules} showed no failure, but Squall cannot hold a thread in code that \
+                     {runtime} runs. Use a race finder for that language"
+                ),
+            ),
+            (Stage::Profile(0), ..) if self.spent_ms > 0 => {
+                unfinished(format!("its first run was cut off after {seconds:.1} s"))
+            }
+            (Stage::Profile(_), ..) => unfinished("no schedule ran".to_string()),
+            _ if !self.places.is_concurrent() && held == 0 => (
+                TestVerdict::SingleThreaded,
+                format!("{schedules}; {NO_STALLS}"),
+            ),
+            (.., Some(it)) => unfinished(format!("{done}, but seed {} did not end", it.seed)),
+            _ if self.has_work() && self.schedules == 0 => {
+                unfinished("no schedule ran".to_string())
+            }
+            _ if self.places.is_empty() && held == 0 && self.schedules > 0 => (
+                TestVerdict::Unknown,
+                format!("{schedules} showed no failure, but {NO_PLACES}"),
+            ),
+            _ if self.has_work() && self.schedules < SCHEDULES_MIN => {
+                unfinished(format!("only {done}"))
+            }
+            _ if self.started == 0 => (TestVerdict::Pass, "all runs belong to other shards".into()),
+            _ if held == 0 => (TestVerdict::Unknown, format!("{done}. Raise --count")),
+            _ => (TestVerdict::Pass, done),
+        }
+    }
+}

@@ -1,0 +1,349 @@
+//! The search for one bug from one seed base.
+
+use super::selection::ScenarioSet;
+use crate::{
+    Error, Systems,
+    search::{
+        feedback::{self, Feedback},
+        sweep::schedule::ScenarioEntry,
+    },
+};
+use serde::{Deserialize, Serialize};
+use squall_report::{CommandLine, RunStatus, internal::RunResult};
+use squall_scenario::probe::FailedProbe;
+use std::{collections::BTreeMap, time::Duration};
+
+/// The distance between the first seeds of two bases. A trial uses at most this many seeds of
+/// each scenario. With `swarm.feedback`, these numbers count runs, whose seeds are larger.
+pub const SEEDS_PER_BASE: u64 = 1_000_000;
+
+/// The number of errors and failed control runs after which a trial gives up. Such runs can use
+/// almost none of the budget.
+pub const MAX_FAILURES: usize = 20;
+
+/// The state or result of the search for one bug from one seed base.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Trial {
+    /// The name of the planted bug.
+    pub bug: String,
+    /// The first seed of the base.
+    pub first_seed: u64,
+    /// The number of runs with the bug, including the one that detected it.
+    pub runs: u64,
+    /// The CPU time of those runs, their checkers and the control runs, in seconds.
+    pub cpu_s: f64,
+    /// The run that has a violation with the bug, and passes without it.
+    pub detection: Option<FailedRun>,
+    /// The runs with the bug that crashed, exceeded a limit or had the verdict `unknown`.
+    pub errors: Vec<FailedRun>,
+    /// The control runs that did not pass. A control run repeats a failing plan without the bug.
+    pub failed_controls: Vec<FailedRun>,
+}
+
+/// A run that did not pass.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FailedRun {
+    /// The scenario's name.
+    pub scenario: String,
+    /// The seed.
+    pub seed: u64,
+    /// The name of the probe that the run repeats, in place of a seed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub probe: Option<String>,
+    /// The run's status.
+    pub verdict: RunStatus,
+    /// The failure's [fingerprint](squall_report::Record::fingerprint). For a violation it starts with
+    /// `CHECKER/KIND`, where a renamed kind has its former name.
+    pub fingerprint: String,
+    /// The fingerprint with the kind's current name.
+    #[serde(default)]
+    pub standard_fingerprint: String,
+    /// The shell command that repeats the run. It is not read from stored results.
+    #[serde(skip_deserializing, skip_serializing_if = "String::is_empty")]
+    pub command: String,
+}
+
+/// A run of a trial.
+#[derive(Clone, Copy)]
+pub(super) struct Step<'a> {
+    pub(super) entry: &'a ScenarioEntry,
+    pub(super) seed: u64,
+    /// The probe to repeat, in place of the seed.
+    pub(super) probe: Option<&'a FailedProbe>,
+}
+
+impl Step<'_> {
+    /// Replaces the run's number by a seed, if its scenario has feedback.
+    pub(super) fn choose_seed(&mut self, all: &mut BTreeMap<String, Feedback>) {
+        if let (Some(feedback), None) = (all.get_mut(&self.entry.expected.scenario), self.probe) {
+            self.seed = feedback.choose(self.seed);
+        }
+    }
+}
+
+impl FailedRun {
+    fn new(record: &RunResult, step: Step<'_>) -> FailedRun {
+        let fingerprint = record.fingerprint.clone().unwrap_or_default();
+        FailedRun {
+            scenario: record.scenario.clone(),
+            seed: step.seed,
+            probe: step.probe.map(|it| it.seed.clone()),
+            verdict: record.verdict,
+            fingerprint: squall_judge::former_fingerprint(&fingerprint).into_owned(),
+            standard_fingerprint: fingerprint,
+            command: String::new(),
+        }
+    }
+
+    /// Returns the checker that found the violation, if the verdict is `invalid`.
+    pub fn checker(&self) -> Option<&str> {
+        let first = self.fingerprint.split('/').next();
+        first.filter(|_| self.verdict == RunStatus::Invalid)
+    }
+
+    fn set_command(&mut self, set: &ScenarioSet, bug: Option<&str>) {
+        let mut entries = set.entries.iter();
+        let Some(entry) = entries.find(|entry| entry.expected.scenario == self.scenario) else {
+            return;
+        };
+        let seed = self.seed;
+        let command = match self.verdict {
+            // The probes come first, unless a seed is given.
+            _ if self.probe.is_some() => CommandLine::new("run").path(&entry.path),
+            RunStatus::Invalid | RunStatus::Unknown => CommandLine::new("run")
+                .path(&entry.path)
+                .option("--seed", seed),
+            // Only a sweep enforces limits and survives a crash.
+            _ => CommandLine::new("sweep")
+                .path(&entry.path)
+                .arg("--no-regressions")
+                .option("--seeds", format!("{seed}..{}", seed.saturating_add(1))),
+        };
+        let with_bug = |command: CommandLine, bug| match &set.param {
+            Some(param) => command.option("--set", format!("{}={bug}", param.name)),
+            None => command.option("--bug", bug),
+        };
+        self.command = bug.into_iter().fold(command, with_bug).to_string();
+    }
+
+    /// Sets the command of a control run, whose plan may depend on a calibration with `bug`.
+    fn set_control_command(&mut self, set: &ScenarioSet, bug: &str) {
+        let mut entries = set.entries.iter();
+        let entry = entries.find(|entry| entry.expected.scenario == self.scenario);
+        let (Some(entry), Some(param), None) = (entry, &set.param, &self.probe) else {
+            return self.set_command(set, None);
+        };
+        let with = |command: CommandLine, value: &str| {
+            command.option("--set", format!("{}={value}", param.name))
+        };
+        let plan = CommandLine::new("plan")
+            .path(&entry.path)
+            .option("--seed", self.seed);
+        let run = CommandLine::new("run").arg("-");
+        self.command = format!("{} | {}", with(plan, bug), with(run, &param.default));
+    }
+}
+
+impl Trial {
+    pub(super) fn new(bug: &str, first_seed: u64) -> Trial {
+        Trial {
+            bug: bug.to_string(),
+            first_seed,
+            runs: 0,
+            cpu_s: 0.0,
+            detection: None,
+            errors: Vec::new(),
+            failed_controls: Vec::new(),
+        }
+    }
+
+    pub(super) fn is_finished(&self, set: &ScenarioSet, budget: Duration) -> bool {
+        self.detection.is_some()
+            || self.cpu_s > budget.as_secs_f64()
+            || self.errors.len() + self.failed_controls.len() >= MAX_FAILURES
+            || self.runs >= SEEDS_PER_BASE * set.entries.len() as u64
+    }
+
+    /// Returns the next run. As in a sweep, the probes that broke the service come first.
+    pub(super) fn next_step<'a>(&self, scenarios: &'a [ScenarioEntry]) -> Step<'a> {
+        let seed = self.first_seed;
+        let probes = Vec::from_iter(scenarios.iter().flat_map(|entry| {
+            (entry.failed_probes()).map(move |it| Step {
+                entry,
+                seed,
+                probe: Some(it),
+            })
+        }));
+        let Some(index) = self.runs.checked_sub(probes.len() as u64) else {
+            return probes[self.runs as usize];
+        };
+        let count = scenarios.len() as u64;
+        Step {
+            entry: &scenarios[(index % count) as usize],
+            seed: seed + index / count,
+            probe: None,
+        }
+    }
+
+    /// Returns the search of each scenario with feedback, as far as the trial has got.
+    pub(super) fn feedback(
+        &self,
+        scenarios: &[ScenarioEntry],
+        systems: &Systems,
+    ) -> Result<BTreeMap<String, Feedback>, Error> {
+        let mut scenarios = scenarios.to_vec();
+        let has_seeds = feedback::has_candidates(self.first_seed + SEEDS_PER_BASE);
+        scenarios
+            .iter_mut()
+            .flat_map(|it| &mut it.feedback)
+            .for_each(|it| *it = has_seeds);
+        let mut all = feedback::of_all(&scenarios, systems)?;
+        // Only the number of the earlier runs is stored, and not what they reached.
+        let mut earlier = Trial::new(&self.bug, self.first_seed);
+        while earlier.runs < self.runs && !all.is_empty() {
+            earlier.next_step(&scenarios).choose_seed(&mut all);
+            earlier.runs += 1;
+        }
+        Ok(all)
+    }
+
+    /// Executes `step` with `run`, and its control run if it has a violation. If
+    /// either is cancelled, the trial does not change.
+    pub(super) fn advance(
+        &mut self,
+        step: Step<'_>,
+        mut run: impl FnMut(Step<'_>, &[String]) -> Result<Option<RunResult>, Error>,
+    ) -> Result<(), Error> {
+        let Some(record) = run(step, std::slice::from_ref(&self.bug))? else {
+            return Ok(());
+        };
+        let mut cpu_s = record.cpu_s;
+        match record.verdict {
+            RunStatus::Valid => {}
+            RunStatus::Unknown if record.is_empty_run() => {}
+            RunStatus::Invalid => {
+                let Some(control) = run(step, &[])? else {
+                    return Ok(());
+                };
+                cpu_s += control.cpu_s;
+                if control.verdict == RunStatus::Valid || control.is_empty_run() {
+                    self.detection = Some(FailedRun::new(&record, step));
+                } else {
+                    self.failed_controls.push(FailedRun::new(&control, step));
+                }
+            }
+            _ => self.errors.push(FailedRun::new(&record, step)),
+        }
+        self.runs += 1;
+        // Whole microseconds are unchanged by being stored as JSON and read again.
+        self.cpu_s = ((self.cpu_s + cpu_s) * 1e6).round() / 1e6;
+        Ok(())
+    }
+
+    /// Returns the trial as it is reported: with commands, and without a detection that took longer
+    /// than `budget`.
+    pub(super) fn within(&self, set: &ScenarioSet, budget: Duration) -> Trial {
+        let mut trial = self.clone();
+        trial
+            .detection
+            .take_if(|_| self.cpu_s > budget.as_secs_f64());
+        for run in trial.detection.iter_mut().chain(&mut trial.errors) {
+            run.set_command(set, Some(&self.bug));
+        }
+        for run in &mut trial.failed_controls {
+            run.set_control_command(set, &self.bug);
+        }
+        trial
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use RunStatus::{Crashed, Invalid, TimedOut, Unknown, Valid};
+    use squall_report::SelectedScenario;
+
+    fn set() -> ScenarioSet {
+        let entry = |name: &str| ScenarioEntry {
+            measurements: None,
+            seed_count: None,
+            feedback: None,
+            swarm: None,
+            path: format!("{name}.yaml").into(),
+            plan: None,
+            within_seeds: None,
+            expected: SelectedScenario {
+                scenario: name.to_string(),
+                file: (String::new(), false),
+                canary: None,
+                sometimes: vec![],
+                checkers: vec![],
+                faults: vec![],
+                seeds: 0,
+            },
+            may_share_process: false,
+            system: String::new(),
+        };
+        ScenarioSet {
+            system: String::new(),
+            entries: vec![entry("a"), entry("b")],
+            sources: vec![],
+            param: None,
+            environment: Default::default(),
+        }
+    }
+
+    /// Advances a trial until `statuses` are used up. Each run takes one CPU-second, and `None`
+    /// cancels it. Returns the trial and the runs that it requested.
+    fn trial_with(statuses: &[Option<RunStatus>]) -> (Trial, Vec<String>) {
+        let (mut trial, mut requested) = (Trial::new("bug", 10), Vec::new());
+        while requested.len() < statuses.len() {
+            let run = |Step { entry, seed, .. }: Step<'_>, bugs: &[String]| {
+                let (name, status) = (&entry.expected.scenario, statuses[requested.len()]);
+                requested.push(format!("{name}{seed}{}", "+".repeat(bugs.len())));
+                Ok(status.map(|status| {
+                    let mut result = RunResult::without_verdict(name, "", status, String::new());
+                    result.cpu_s = 1.0;
+                    result
+                }))
+            };
+            let entries = set().entries;
+            trial.advance(trial.next_step(&entries), run).unwrap();
+        }
+        (trial, requested)
+    }
+
+    #[test]
+    fn only_a_violation_with_a_passing_control_is_a_detection() {
+        let statuses = [
+            Crashed, TimedOut, Unknown, Invalid, Invalid, Valid, Invalid, Valid,
+        ];
+        let (trial, requested) = trial_with(&statuses.map(Some));
+        assert_eq!(requested.join(" "), "a10+ b10+ a11+ b11+ b11 a12+ b12+ b12");
+        assert_eq!((trial.runs, trial.cpu_s, trial.errors.len()), (6, 8.0, 3));
+        let reported = trial.within(&set(), Duration::from_secs(8));
+        assert_eq!(
+            reported.failed_controls[0].command,
+            "squall run b.yaml --seed 11"
+        );
+        let command = reported.detection.unwrap().command;
+        assert_eq!(command, "squall run b.yaml --seed 12 --bug bug");
+        assert_eq!(trial.within(&set(), Duration::from_secs(7)).detection, None);
+    }
+
+    #[test]
+    fn a_cancelled_control_leaves_the_trial_unchanged() {
+        assert_eq!(trial_with(&[Some(Invalid), None]).0, Trial::new("bug", 10));
+    }
+
+    #[test]
+    fn gives_up_after_too_many_errors() {
+        let is_finished = |errors| {
+            let (trial, _) = trial_with(&vec![Some(Crashed); errors]);
+            trial.is_finished(&set(), Duration::MAX)
+        };
+        assert!(!is_finished(MAX_FAILURES - 1) && is_finished(MAX_FAILURES));
+    }
+}

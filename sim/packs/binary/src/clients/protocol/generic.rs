@@ -1,0 +1,228 @@
+//! The protocols of the generic workloads, `json-lines` and `http`. They differ only in how one
+//! attempt at an operation reaches the service.
+
+use super::{
+    http::{HttpClient, Network},
+    json_lines::{
+        ProgramClient,
+        real::{self, RealProgramClient},
+    },
+    sender::{RequestClient, RequestSender},
+};
+use crate::{
+    file::{Document, Http, SystemFile, Topology},
+    nodes::{launch::Launch, programs::client_program},
+};
+use serde_yaml::Mapping;
+use squall_env::{Env, real::TokioEnv};
+use squall_generic::{Request, WorkloadSpec, is_placeholder};
+use squall_history::{Dependency, Failure, Op, Outcome};
+use squall_run::{
+    BoxFuture, Client, ClientContext, RealContext, SimEnv, Transport,
+    router::{Router, RouterConfig},
+};
+use squall_scenario::{
+    BinarySystem, Params, internal::set_workload_defaults, language::single_entry, yaml::flow,
+};
+use std::{net::SocketAddr, sync::Arc};
+
+const NO_PROTOCOL: &str = "the system file has no `protocol`";
+
+pub(crate) struct GenericTransport {
+    file: SystemFile,
+    http: Option<Arc<Http>>,
+    /// The client program, or the reason why it cannot run. Only `json-lines` has one.
+    program: Option<Result<Launch, String>>,
+    /// The operations that the client cannot perform, by [`feature`], each with the reason.
+    unsupported: Arc<[(&'static str, &'static str)]>,
+}
+
+impl GenericTransport {
+    pub(crate) fn new(file: &SystemFile) -> GenericTransport {
+        let document = &file.document;
+        let client = document.client.as_ref();
+        GenericTransport {
+            http: document.http.clone().map(Arc::new),
+            program: client.map(|client| client_program(file, &client.binary, &client.mounts)),
+            unsupported: unsupported_features(document).into(),
+            file: file.clone(),
+        }
+    }
+
+    /// Adds the workloads that the client can and cannot perform to `limits`.
+    pub(crate) fn restrict(&self, limits: &mut BinarySystem) {
+        limits.unsupported_workloads.extend(self.unsupported.iter());
+        limits.workload_of = feature;
+        let all = WorkloadSpec::all().filter_map(|it| self.full_workload(it));
+        limits.all_workloads.splice(..0, all);
+        for workload in WorkloadSpec::all() {
+            let operations = self.file.document.operations(workload);
+            if operations.is_some_and(|it| it.contains(&"txn")) {
+                set_workload_defaults(limits, workload.name, "{ max_steps: 4 }");
+            }
+        }
+    }
+
+    /// Returns `workload` in YAML, with every operation that the client implements and that its
+    /// options allow. Returns `None` if the client does not implement it.
+    fn full_workload(&self, workload: &WorkloadSpec) -> Option<String> {
+        let operations = self.file.document.operations(workload)?;
+        let given = self
+            .file
+            .document
+            .workload_options
+            .of(workload)
+            .cloned()
+            .unwrap_or_default();
+        let is_set = |key: &str| given.get(key).is_some_and(|value| !value.is_null());
+        let mut options = Mapping::new();
+        if self.unsupported.iter().any(|it| it.0 == workload.objects) {
+            options.insert("keys".into(), 1.into());
+        }
+        let optional = [("cas", 4), ("delete", 1)]
+            .into_iter()
+            .filter(|(op, _)| operations.contains(op) && !(*op == "cas" && is_set("consistency")));
+        if optional.clone().next().is_some() && !is_set("write_once") {
+            let mix = [("read", 6), ("write", 3)].into_iter().chain(optional);
+            let mix = Mapping::from_iter(mix.map(|(op, weight)| (op.into(), weight.into())));
+            options.insert("mix".into(), mix.into());
+        }
+        options.extend(given);
+        Some(flow(&single_entry(workload.name, options.into())))
+    }
+
+    /// Returns the reason why the client program cannot run, if it cannot.
+    pub(crate) fn problem(&self) -> Option<String> {
+        self.program.clone()?.err()
+    }
+
+    /// Returns the parameters of the clients of a real cluster.
+    fn real_params(&self) -> Params {
+        let mut params = self.file.document.allowed_params().defaults();
+        params.extend(self.file.param_overrides.clone());
+        params
+    }
+
+    fn router<E: Env>(
+        &self,
+        config: RouterConfig,
+        topology: Topology,
+        client: impl RequestClient,
+    ) -> Box<dyn Client> {
+        let unsupported = self.unsupported.clone();
+        let why_unsupported = Box::new(move |request: &Request| {
+            let reason = |name| unsupported.iter().find(|(known, _)| *known == name);
+            request
+                .features()
+                .find_map(reason)
+                .map(|(_, reason)| *reason)
+        });
+        let sender = RequestSender {
+            client,
+            topology,
+            why_unsupported,
+        };
+        Box::new(Router::<E, _>::new(config, sender))
+    }
+}
+
+/// Returns the most specific feature that an operation of a scenario needs.
+fn feature(op: &Op) -> Option<&'static str> {
+    let request: &Request = op.get()?;
+    request.features().find(|_| !is_placeholder(request))
+}
+
+fn unsupported_features(document: &Document) -> Vec<(&'static str, &'static str)> {
+    let mut all = Vec::new();
+    for workload in WorkloadSpec::all() {
+        if let Some(http) = &document.http {
+            all.extend(http.unsupported(workload));
+        } else if let Some(named) = document.operations(workload) {
+            let reason = "it uses an operation that is not listed in `client.workloads`";
+            let optional = workload
+                .operations
+                .iter()
+                .filter(|op| op.optional.is_some());
+            let missing = optional.filter(|op| !named.is_empty() && !named.contains(&op.name));
+            all.extend(missing.map(|op| (op.name, reason)));
+        } else {
+            let reason = match document.has_protocol() {
+                true => "it is not listed in `client.workloads`",
+                false => NO_PROTOCOL,
+            };
+            all.extend(workload.features().map(|name| (name, reason)));
+        }
+    }
+    all
+}
+
+impl Transport for GenericTransport {
+    fn dependencies(&self) -> Vec<Dependency> {
+        match (&self.program, &self.file.document.client) {
+            (Some(Ok(launch)), Some(client)) => launch.dependencies("client ", &client.args.0),
+            _ => Vec::new(),
+        }
+    }
+
+    fn file_hashes(&self, path: &str) -> Vec<String> {
+        let programs = self.program.iter().flatten().map(|it| &it.program);
+        squall_supervisor::file_hashes(programs, path)
+    }
+
+    fn client(&self, context: ClientContext) -> Box<dyn Client> {
+        self.client_with_params(context, &self.file.document.allowed_params().defaults())
+    }
+
+    fn client_with_params(&self, context: ClientContext, params: &Params) -> Box<dyn Client> {
+        if let Some(http) = &self.http {
+            let topology = Topology::current(&self.file.document);
+            let net = Network::Simulated(context.net.clone(), topology.aliases());
+            let client = HttpClient::new(http.clone(), net, context.ordinal, params);
+            return self.router::<SimEnv>((&context).into(), topology, client);
+        }
+        let (Some(launch), Some(client)) = (&self.program, &self.file.document.client) else {
+            return Box::new(NoClient);
+        };
+        let program = launch.as_ref().map_err(String::clone);
+        let program = program.map(|launch| {
+            launch.for_client(&self.file.document, &client.args.0, &client.env.0, params)
+        });
+        let topology = Topology::current(&self.file.document);
+        let expected = &self.file.document.expected_failures.0;
+        let client = ProgramClient::new(program, &topology, expected, &context);
+        self.router::<SimEnv>((&context).into(), topology, client)
+    }
+
+    fn connect(&self, context: RealContext) -> Option<Box<dyn Client>> {
+        let topology = Topology::of_endpoints(&self.file.document, &context.endpoints);
+        let (config, params) = ((&context).into(), self.real_params());
+        if let Some(http) = &self.http {
+            let net = Network::Real(context.endpoints);
+            let client = HttpClient::new(http.clone(), net, context.ordinal, &params);
+            return Some(self.router::<TokioEnv>(config, topology, client));
+        }
+        let command = real::command(&self.file, &topology, &params, context.ordinal).ok()?;
+        let client = RealProgramClient::new(command, &topology);
+        Some(self.router::<TokioEnv>(config, topology, client))
+    }
+
+    fn is_new<'a>(&'a self, endpoints: &'a [SocketAddr]) -> BoxFuture<'a, Result<(), String>> {
+        // No operation shows that a service is empty, so this checks only the client.
+        let topology = Topology::of_endpoints(&self.file.document, endpoints);
+        let result = match self.http {
+            Some(_) => Ok(()),
+            None => real::command(&self.file, &topology, &self.real_params(), 1).map(drop),
+        };
+        Box::pin(async { result })
+    }
+}
+
+/// The client of a system file without a `protocol`. It rejects every operation.
+struct NoClient;
+
+impl Client for NoClient {
+    fn call<'a>(&'a mut self, _op: &'a Op) -> BoxFuture<'a, Outcome> {
+        let (code, why) = ("unimplemented", NO_PROTOCOL.to_string());
+        Box::pin(async move { Outcome::Fail(Failure { code, why }) })
+    }
+}

@@ -1,0 +1,82 @@
+//! The network and the clock of an HTTP client: simulated, or real for `squall record`.
+
+use squall_env::{
+    ByteStream, Env, LocalInstant, Net,
+    real::{RealNet, TokioEnv},
+    timeout_at,
+};
+use squall_run::{SimEnv, SimNet};
+use std::{
+    io,
+    net::{IpAddr, SocketAddr, ToSocketAddrs as _},
+};
+
+#[derive(Clone)]
+pub(in crate::clients::protocol) enum Network {
+    /// The simulated network, with the role and the address of each node.
+    Simulated(SimNet, Vec<(String, IpAddr)>),
+    /// The host's network, with the only addresses that may be contacted.
+    Real(Vec<SocketAddr>),
+}
+
+impl Network {
+    pub(super) fn now(&self) -> LocalInstant {
+        match self {
+            Network::Simulated(..) => SimEnv::now(),
+            Network::Real(_) => TokioEnv::now(),
+        }
+    }
+
+    /// Returns the result of `future`, or `None` if `deadline` comes first.
+    pub(super) async fn until<F: Future>(
+        &self,
+        deadline: LocalInstant,
+        future: F,
+    ) -> Option<F::Output> {
+        match self {
+            Network::Simulated(..) => timeout_at::<SimEnv, _>(deadline, future).await.ok(),
+            Network::Real(_) => timeout_at::<TokioEnv, _>(deadline, future).await.ok(),
+        }
+    }
+
+    pub(super) async fn connect(&self, address: SocketAddr) -> io::Result<Box<dyn ByteStream>> {
+        Ok(match self {
+            Network::Simulated(net, _) => Box::new(Net::connect(net, address).await?),
+            Network::Real(_) => Box::new(RealNet.connect(address).await?),
+        })
+    }
+
+    /// Returns the number of the server's boot, if that is known.
+    pub(super) fn incarnation_at(&self, ip: IpAddr) -> Option<u32> {
+        match self {
+            Network::Simulated(net, _) => net.incarnation_at(ip),
+            Network::Real(_) => None,
+        }
+    }
+
+    /// Returns whether this boot of the server has ended, and may have left a response unfinished.
+    pub(super) fn has_died(&self, ip: IpAddr, incarnation: Option<u32>) -> bool {
+        let Network::Simulated(net, _) = self else {
+            return false;
+        };
+        net.incarnation_at(ip) != incarnation
+            && incarnation.is_none_or(|it| !net.has_drained(ip, it))
+    }
+
+    /// Returns the address that a redirect names, if it is a node's.
+    pub(super) fn node_address(&self, host: &str, port: u16) -> Option<SocketAddr> {
+        let host = host.trim_matches(['[', ']']);
+        match self {
+            Network::Simulated(net, roles) => {
+                let role = roles.iter().find(|it| it.0.eq_ignore_ascii_case(host));
+                let ip = host.parse().ok().or(role.map(|it| it.1));
+                let ip: IpAddr = ip.or_else(|| net.resolve(&host.to_ascii_lowercase()))?;
+                (!ip.is_loopback() && !ip.is_unspecified()).then(|| SocketAddr::new(ip, port))
+            }
+            Network::Real(endpoints) => {
+                let mut addresses = (host, port).to_socket_addrs().ok()?;
+                addresses.find(|address| endpoints.contains(address))
+            }
+        }
+    }
+}

@@ -1,0 +1,335 @@
+//! A program of a system file that has been located, on the host or in an image.
+
+use crate::{
+    file::{
+        CpuModelName, Document, HostPath, NodeKind, SYSTEM_DIR, SystemFile, TestProgram, Topology,
+        with_params,
+    },
+    nodes::{container::Surroundings, executable, interpreter},
+    suite::test_environment::TestEnvironment,
+    template::{Template, Values},
+};
+use sha2::{Digest, Sha256};
+use squall_history::{Dependency, DependencyKind};
+use squall_machine::{DiskGuarantees, Process};
+use squall_scenario::Params;
+use squall_supervisor::{
+    CpuModel, Program, Project, host,
+    internal::{Secrets, container, container_mut},
+};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+/// A program that has been found, without the system file's arguments and variables.
+#[derive(Clone, Debug)]
+pub(crate) struct Launch {
+    pub(crate) program: Program,
+    /// The script that the program runs, if the system file names one.
+    script: Option<PathBuf>,
+    /// The directory of the system file.
+    pub(crate) dir: PathBuf,
+    /// The system file, if it has roles or aliases that must resolve.
+    with_roles: Option<Arc<Document>>,
+    /// False for the program of a command, whose hash text reports do not show.
+    pub(crate) is_under_test: bool,
+    /// True if the first argument is the program, as in an image without an entry point.
+    pub(crate) is_first_argument: bool,
+    environment: Option<TestEnvironment>,
+}
+
+impl Launch {
+    /// Finds `binary`, which is relative to `base`. An error describes the problem.
+    pub(crate) fn new(file: &SystemFile, binary: &Path, base: &Path) -> Result<Launch, String> {
+        // These servers ignore their own name, so runs must not depend on that of a link.
+        Launch::find(file, binary, base, file.document.protocol.is_native())
+    }
+
+    /// Makes a Go test print the result of each test. A skipped one otherwise looks like a pass.
+    pub(crate) fn report_each_test(&mut self) {
+        let path = &self.program.executable;
+        if !self.has_image()
+            && host::open(path).is_ok_and(|file| executable::is_go_test(path, &file))
+        {
+            self.program.args.push("-test.v".to_string());
+        }
+    }
+
+    pub(crate) fn find(
+        file: &SystemFile,
+        binary: &Path,
+        base: &Path,
+        resolves_link: bool,
+    ) -> Result<Launch, String> {
+        let environment = test_environment(file)?;
+        let mut search_path = host::variable("PATH").unwrap_or_default();
+        if let Some(environment) = &environment {
+            search_path = environment.activate(search_path);
+        }
+        let found = executable::find(binary, base, &search_path)?;
+        let mut program = interpreter::program(&found, base, &search_path, environment.is_some())?;
+        if let Some(environment) = &environment {
+            environment.mount_python(&mut program, &found);
+        }
+        if resolves_link && found.interpreter.is_none() {
+            program.executable.clone_from(&found.real);
+        }
+        Ok(Launch {
+            environment,
+            script: found.interpreter.map(|_| found.real),
+            ..Launch::of(file, program)
+        })
+    }
+
+    fn of(file: &SystemFile, mut program: Program) -> Launch {
+        let document = &file.document;
+        let has_names = !document.nodes.0.is_empty() || document.container.names().next().is_some();
+        program.date = document.date.as_ref().map(|date| date.time);
+        Launch {
+            program,
+            environment: None,
+            is_under_test: true,
+            is_first_argument: false,
+            script: None,
+            dir: host::canonicalize(&file.dir.join(".")).unwrap_or_default(),
+            with_roles: has_names.then(|| Arc::new(document.clone())),
+        }
+    }
+
+    /// Describes the program `name` of an image. One below `{system_dir}` must exist on the host, but
+    /// any other may appear only during the run.
+    pub(crate) fn in_image(
+        file: &SystemFile,
+        node: &Surroundings,
+        name: &str,
+    ) -> Result<Launch, String> {
+        let mut launch = Launch::of(file, Program::new(name));
+        container_mut(&mut launch.program).clone_from(&node.container);
+        launch.program.env.clone_from(&node.env);
+        launch.program.executable = image_path(&launch.program, name);
+        if let Some(path) = name.strip_prefix("{system_dir}/") {
+            let found = executable::find(&Path::new(".").join(path), &file.dir, "".as_ref())?;
+            let relative = found.real.strip_prefix(&launch.dir).map_err(|_| {
+                format!(
+                    "an image cannot see `{path}`, which is outside the system file's directory"
+                )
+            })?;
+            launch.program.executable = Path::new(SYSTEM_DIR).join(relative);
+            launch.script = Some(found.real);
+            launch.mount_system_dir();
+        }
+        Ok(launch)
+    }
+
+    pub(crate) fn has_image(&self) -> bool {
+        container(&self.program).image.is_some()
+    }
+
+    pub(crate) fn mount(
+        &mut self,
+        file: &SystemFile,
+        mounts: &[(String, HostPath)],
+    ) -> Result<(), String> {
+        for (mount_point, source) in mounts {
+            let (name, path) = (&file.document.name.0, file.dir.join(&source.0));
+            let absolute = host::canonicalize(&path).map_err(|error| {
+                format!(
+                    "the system file `{name}` cannot mount {}: {error}",
+                    path.display()
+                )
+            })?;
+            // A mount replaces a volume that the image declares.
+            container_mut(&mut self.program)
+                .volumes
+                .retain(|it| it.at != *mount_point);
+            self.program.mounts.push((mount_point.clone(), absolute));
+        }
+        Ok(())
+    }
+
+    /// Gives the program the user, mounts, CPUs and disk of the nodes of `kind`.
+    pub(crate) fn place_on(
+        &mut self,
+        file: &SystemFile,
+        kind: &NodeKind,
+        node: &Surroundings,
+    ) -> Result<(), String> {
+        container_mut(&mut self.program).clone_from(&node.container);
+        self.mount(file, &kind.mounts)?;
+        self.use_cpu(kind.cpu_model);
+        let program = &mut self.program;
+        program.project = file
+            .document
+            .test
+            .as_ref()
+            .map(|test| project(file, test))
+            .transpose()?;
+        Secrets::add_texts_to(program, file.document.secrets().cloned());
+        program.host_aliases.extend(
+            kind.service
+                .iter()
+                .flat_map(|it| it.names.extra_hosts.clone()),
+        );
+        program.cpus = kind.cpus;
+        program.disk = DiskGuarantees {
+            atomic_sectors: kind.disk.atomic_sectors,
+            journaled_names: kind.disk.journaled_names,
+        };
+        Ok(())
+    }
+
+    pub(crate) fn use_cpu(&mut self, model: CpuModelName) {
+        (self.program.cpu, self.program.cpu_level) = match model {
+            CpuModelName::Portable => (CpuModel::Portable, 2),
+            CpuModelName::Level3 => (CpuModel::Portable, 3),
+            CpuModelName::Host => (CpuModel::Host, 2),
+        };
+    }
+
+    pub(crate) fn mount_system_dir(&mut self) {
+        let mount = (SYSTEM_DIR.to_string(), self.dir.clone());
+        if !self.program.mounts.contains(&mount) {
+            self.program.mounts.insert(0, mount);
+        }
+    }
+
+    /// Returns a copy whose program sees this number of CPUs, if one is given.
+    pub(crate) fn with_cpus(&self, cpus: Option<u32>) -> Launch {
+        let mut launch = self.clone();
+        launch.program.cpus = cpus.unwrap_or(self.program.cpus);
+        launch
+    }
+
+    /// Returns the program with these arguments and variables.
+    pub(crate) fn with(
+        &self,
+        args: &[Template],
+        env: &[(String, Template)],
+        values: &Values,
+    ) -> Program {
+        let mut program = self.program.clone();
+        if let (Some(document), Some(_)) = (&self.with_roles, Process::running()) {
+            // The service's own entries take precedence.
+            let mut aliases = Topology::current(document).aliases();
+            aliases.retain(|it| program.host_aliases.iter().all(|own| own.0 != it.0));
+            program.host_aliases.extend(aliases);
+        }
+        program
+            .args
+            .extend(args.iter().map(|arg| arg.expand(values)));
+        if self.is_first_argument {
+            program.executable = image_path(&program, &program.args[0]);
+            program.args.remove(0);
+        }
+        if self.has_image() && program.env.iter().all(|it| it.0 != "HOSTNAME") {
+            let name = container(&program).host_name.clone();
+            let name = name.or_else(|| values.get("name")?.clone().ok());
+            program
+                .env
+                .extend(name.map(|it| ("HOSTNAME".to_string(), it)));
+        }
+        for (name, value) in env {
+            let value = value.expand(values);
+            match program.env.iter_mut().find(|(known, _)| known == name) {
+                Some((_, list)) if name.ends_with("PATH") && !self.has_image() => {
+                    *list = format!("{value}:{list}")
+                }
+                Some((_, default)) => *default = value,
+                None => program.env.push((name.clone(), value)),
+            }
+        }
+        if let Some(environment) = &self.environment {
+            environment.add_variables(&mut program);
+        }
+        program
+    }
+
+    /// Returns a client's program with these arguments and variables.
+    ///
+    /// # Panics
+    /// If called outside a simulated process.
+    pub(crate) fn for_client(
+        &self,
+        document: &Document,
+        args: &[Template],
+        env: &[(String, Template)],
+        params: &Params,
+    ) -> Program {
+        let values = Topology::current(document).client_values(&document.peers);
+        let mut program = self.with(args, env, &with_params(values, params));
+        document.publish_to(&mut program);
+        program
+    }
+
+    /// Returns the hashes of what the program's behavior depends on: its executable, its libraries,
+    /// its script, and the files that `args` names below `{system_dir}`. Their names start with
+    /// `prefix`, except for those of the computer, which all programs share.
+    pub(crate) fn dependencies(&self, prefix: &str, args: &[Template]) -> Vec<Dependency> {
+        let named = args.iter().filter_map(|arg| {
+            let (_, path) = arg.source().rsplit_once("{system_dir}/")?;
+            Some((format!("file {path}"), self.dir.join(path)))
+        });
+        let script = self
+            .script
+            .iter()
+            .map(|path| ("script".to_string(), path.clone()));
+        let mut all = squall_supervisor::fingerprint(&self.program);
+        all.extend(self.environment.iter().flat_map(TestEnvironment::checksums));
+        for (key, path) in script.chain(named).filter(|(_, path)| host::is_file(path)) {
+            let mut hasher = Sha256::new();
+            let file = host::open(&path);
+            if file
+                .and_then(|mut file| std::io::copy(&mut file, &mut hasher))
+                .is_ok()
+            {
+                all.insert(key, format!("sha256:{}", hex::encode(hasher.finalize())));
+            }
+        }
+        let typed = |(part, value): (String, String)| {
+            let (kind, prefix) = match part.as_str() {
+                "cpu" | "kernel" => (DependencyKind::Computer, ""),
+                "executable" if self.is_under_test => (DependencyKind::Executable, prefix),
+                _ => (DependencyKind::File, prefix),
+            };
+            Dependency::new(kind, format!("{prefix}{part}"), value)
+        };
+        all.into_iter().map(typed).collect()
+    }
+}
+
+/// Returns the executable that `name` means in the image of `program`.
+fn image_path(program: &Program, name: &str) -> PathBuf {
+    let workdir = container(program).workdir.as_deref().unwrap_or("/");
+    match name.contains('/') {
+        true => Path::new(workdir).join(name).components().collect(),
+        false => name.into(),
+    }
+}
+
+pub(crate) fn test_environment(file: &SystemFile) -> Result<Option<TestEnvironment>, String> {
+    file.document
+        .test
+        .as_ref()
+        .map(|it| TestEnvironment::of(file, it))
+        .transpose()
+}
+
+/// Finds the directory of a test program. An error names the problem.
+fn project(file: &SystemFile, test: &TestProgram) -> Result<Project, String> {
+    let (mut project, root) = (Project::default(), file.dir.join(&test.project.0));
+    project
+        .workdir
+        .extend(test.workdir.iter().map(|it| it.0.as_str()));
+    project
+        .excluded
+        .extend(test.exclude.0.iter().map(|it| it.0.clone()));
+    let workdir = root.join(&project.workdir).join(".");
+    project.root = host::canonicalize(&workdir)
+        .and_then(|_| host::canonicalize(&root))
+        .map_err(|error| {
+            let (name, path) = (&file.document.name.0, workdir.display());
+            format!("the test of the system file `{name}` cannot run in {path}: {error}")
+        })?;
+    Ok(project)
+}

@@ -1,0 +1,108 @@
+//! Explains why a program may have failed to start, or died.
+
+use crate::nodes::interpreter::is_system_path;
+use regex_lite::Regex;
+use squall_run::SimDisk;
+use squall_supervisor::{CpuModel, Program, UnavailableCalls, host};
+use std::{path::Path, sync::LazyLock};
+
+/// The directories that the simulation provides itself.
+const SIMULATED_DIRS: [&str; 6] = ["/data", "/dev", "/opt/service", "/proc", "/sys", "/tmp"];
+
+/// The errors with which glibc, Go and other runtimes reject an x86-64-v2 CPU.
+static NEEDS_NEWER_CPU: LazyLock<Regex> = LazyLock::new(|| {
+    let level = r"x86.64.v[34]|v[34] microarchitecture|CPU ISA level is lower";
+    let feature = r"(requires?|needs?|lacks?|not support|without)\b.{0,60}\b(AVX|BMI2|FMA\b)";
+    Regex::new(&format!("(?i){level}|{feature}")).expect("the pattern is valid")
+});
+
+const CPU_HINT: &str = "the simulated CPU is x86-64-v2. For a newer one, set `cpu_model: x86-64-v3` \
+    in the system file, or pass `--cpu-model x86-64-v3` to `squall test`";
+
+/// Lists the calls that failed because Squall lacks them, if there were any.
+pub(crate) fn unavailable_note(calls: &UnavailableCalls) -> Option<String> {
+    Some(format!(
+        "calls that Squall does not provide: {}",
+        calls.summary()?
+    ))
+}
+
+/// Returns a hint if the `output` of a program that has failed suggests that it needs a newer CPU.
+pub(crate) fn cpu_note(program: &Program, output: &[String]) -> Option<String> {
+    let is_oldest = (program.cpu, program.cpu_level) == (CpuModel::Portable, 2);
+    (is_oldest && output.iter().any(|it| NEEDS_NEWER_CPU.is_match(it)))
+        .then(|| CPU_HINT.to_string())
+}
+
+/// Returns the possible causes of a program's failure that lie in the simulation.
+pub(crate) fn notes(program: &Program, calls: &UnavailableCalls, output: &[String]) -> Vec<String> {
+    Vec::from_iter(
+        [unavailable_note(calls), cpu_note(program, output)]
+            .into_iter()
+            .flatten(),
+    )
+}
+
+/// Formats a note as a line that follows a program's own output.
+pub(crate) fn note_line(note: String) -> String {
+    format!("[{note}]")
+}
+
+/// Returns a hint about the first argument that names a path of the host which the program
+/// cannot see. `dir` is the directory of the system file.
+pub(crate) fn hidden_path(program: &Program, dir: &Path, disk: &SimDisk) -> Option<String> {
+    let paths = program
+        .args
+        .iter()
+        .map(|arg| arg.split_once('=').map_or(&**arg, |it| it.1));
+    let mut on_host =
+        paths.filter(|path| !path.is_empty() && host::is_known_to_exist(&dir.join(path)));
+    on_host.find_map(|text| {
+        let path = Path::new(text);
+        if path.is_relative() {
+            let text = text.trim_start_matches("./");
+            return (text != "." && disk.status(text).is_err()).then(|| {
+                format!(
+                    "`{text}` is beside the system file, but the program runs in /data: write \
+                     `{{system_dir}}/{text}`, or copy it with `files`."
+                )
+            });
+        }
+        // The host's files in its own `/tmp` are hidden like any others.
+        let is_simulated = |dir: &&str| match *dir {
+            "/tmp" => path == Path::new(dir),
+            _ => path.starts_with(dir),
+        };
+        let is_visible = is_system_path(path)
+            || path.parent().is_none()
+            || SIMULATED_DIRS.iter().any(is_simulated)
+            || program.mounts.iter().any(|(at, _)| path.starts_with(at));
+        (!is_visible).then(|| {
+            format!(
+                "`{text}` exists on this computer, but not in the simulation: add it to `mounts` \
+                 to read it, or write below `{{data_dir}}`."
+            )
+        })
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn newer_cpu_is_suggested_only_to_a_program_that_complains_about_the_oldest() {
+        let mut program = Program::new("server");
+        let hints = |program: &Program, line: &str| cpu_note(program, &[line.into()]).is_some();
+        let complaints = [
+            "Fatal glibc error: CPU does not support x86-64-v3",
+            "./server: CPU ISA level is lower than required",
+            "This program can only be run on AMD64 processors with v3 microarchitecture support.",
+            "WARNING: MongoDB 5.0+ requires a CPU with AVX support",
+        ];
+        assert!(complaints.iter().all(|it| hints(&program, it)));
+        assert!(!hints(&program, "checksums use AVX2: false"));
+        program.cpu_level = 3;
+        assert!(!hints(&program, complaints[0]));
+    }
+}

@@ -1,0 +1,95 @@
+//! The state that the clients of a run share.
+
+use crate::{
+    clients::op_queue::SharedOpQueue,
+    faults::load_factor::LoadFactor,
+    pack::Connect,
+    record::history_sink::HistorySink,
+    recovery::{timeouts::thinned, write_recovery::WriteRecovery},
+    service_events::FinalReads,
+};
+use squall_history::{ClientId, NodeId, Op, OpId, SimTime};
+use squall_scenario::ClientOptions;
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
+};
+use tokio::sync::Notify;
+
+/// The extra time that an operation may run past the client's timeout before it is abandoned.
+const TIMEOUT_SLACK: Duration = Duration::from_secs(4);
+
+pub(crate) struct Progress {
+    pub(crate) stop: bool,
+    /// The time at which all faults ended, or `None` until then. From that time, every client must
+    /// complete an operation promptly.
+    pub(crate) healed: Option<SimTime>,
+    /// The time after which the service is overdue, so that clients test it less and less often.
+    pub(crate) thins_after: Option<SimTime>,
+    pub(crate) clients: u32,
+    pub(crate) running: u32,
+    pub(crate) final_reads: Box<dyn FinalReads>,
+    pub(crate) next_op: u64,
+    /// For each client, when its last successful operation was invoked.
+    pub(crate) served: BTreeMap<ClientId, SimTime>,
+    pub(crate) writes: WriteRecovery,
+    /// True if a client tests the service with a read whenever a blocking operation, such as a lock
+    /// wait, does not succeed.
+    pub(crate) probes_after_waits: bool,
+    /// True if a client whose last operation succeeded keeps its program when its options change.
+    pub(crate) keeps_programs: bool,
+    /// Each client's operation in flight.
+    pub(crate) in_flight: BTreeMap<ClientId, (OpId, Op)>,
+    /// The node of each operation's first failed attempt, which the history omits after a retry.
+    pub(crate) first_failures: BTreeMap<OpId, NodeId>,
+    pub(crate) sources: BTreeMap<ClientId, SharedOpQueue>,
+}
+
+impl Progress {
+    /// Returns whether every client has completed an operation that it invoked after the heal.
+    pub(crate) fn all_served(&self) -> bool {
+        self.healed.is_some_and(|healed| {
+            self.served.values().filter(|at| **at >= healed).count() == self.clients as usize
+        })
+    }
+
+    /// Returns whether recovery is waiting only for a write to succeed. That is the case if every
+    /// client has completed an operation since all faults ended, but a successful write is still
+    /// required.
+    pub(crate) fn awaits_write(&self) -> bool {
+        self.healed
+            .is_some_and(|healed| self.writes.is_pending(healed))
+            && self.all_served()
+    }
+}
+
+pub(crate) struct Shared {
+    pub(crate) history: Arc<dyn HistorySink>,
+    pub(crate) load_factor: Arc<LoadFactor>,
+    pub(crate) connect: Connect,
+    pub(crate) options: ClientOptions,
+    /// The client options that apply once all faults have ended.
+    pub(crate) healed_options: ClientOptions,
+    pub(crate) progress: Mutex<Progress>,
+    pub(crate) changed: Notify,
+    /// Wakes every client that is waiting between operations.
+    pub(crate) wake_clients: Notify,
+}
+
+impl Shared {
+    pub(crate) fn lock(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Returns the minimum pause between two operations of a client.
+    pub(crate) fn thinned_pause(&self) -> Duration {
+        let overdue = |due: SimTime| thinned(self.history.now().since(due));
+        let due = self.lock().thins_after;
+        due.map_or(Duration::ZERO, overdue)
+    }
+
+    pub(crate) fn abandon_timeout(&self) -> Duration {
+        self.options.timeout.max(self.healed_options.timeout) + TIMEOUT_SLACK
+    }
+}

@@ -1,0 +1,295 @@
+//! Runs one client, which takes operations from its workload, performs them and records their
+//! outcomes.
+
+use crate::{
+    clients::{
+        due_time::{due, faster},
+        op_queue::SharedOpQueue,
+        progress::Shared,
+    },
+    faults::load_factor::BURST,
+    pack::{Client, CurrentOp, NewClient},
+};
+use squall_env::{Env, LocalInstant};
+use squall_history::{ClientId, EntryKind, Failure, Op, OpId, OpResponse, Outcome, SimTime};
+use squall_scenario::workloads::OpTiming;
+use std::{marker::PhantomData, pin::pin, sync::Arc, time::Duration};
+use tokio::sync::Notify;
+
+/// The pause between two probes, which are operations that test whether the service responds.
+const PROBE_INTERVAL: Duration = Duration::from_millis(100);
+
+/// The state of one client, which performs its workload's operations and records their outcomes.
+pub(crate) struct Session<E: Env> {
+    pub(crate) shared: Arc<Shared>,
+    id: ClientId,
+    current: CurrentOp,
+    env: PhantomData<fn() -> E>,
+}
+
+impl<E: Env> Session<E> {
+    pub(crate) fn new(shared: &Arc<Shared>, id: ClientId) -> Session<E> {
+        Session {
+            shared: shared.clone(),
+            id,
+            current: CurrentOp::default(),
+            env: PhantomData,
+        }
+    }
+
+    pub(crate) fn connect(&self) -> Box<dyn Client> {
+        let is_healed = self.is_healed();
+        (self.shared.connect)(NewClient {
+            ordinal: self.id.0,
+            sink: self.current.sink(&self.shared.history, self.id),
+            is_healed,
+        })
+    }
+
+    fn is_healed(&self) -> bool {
+        self.shared.lock().healed.is_some()
+    }
+
+    /// Performs the operations in `queue`, each at its scheduled time, until the load is stopped.
+    pub(crate) async fn run(self, queue: SharedOpQueue) {
+        let lock = || queue.lock().expect("this mutex is never poisoned");
+        let mut must_reconnect =
+            self.shared.options != self.shared.healed_options && !self.is_healed();
+        let mut client = self.connect();
+        let now = E::now();
+        let begun = *lock().begun.get_or_insert(now);
+        let (mut started, mut ended, mut last_failed) = (now, now, false);
+        // A blocking operation did not succeed, and nothing has shown since whether it was waiting
+        // its turn or the service is down.
+        let mut in_doubt = false;
+        loop {
+            let next = lock().peek();
+            let (pace, op) = match next {
+                // A client that must show recovery sends a probe instead of a blocking operation.
+                // It also does so after a failure, because the service may be right to reject the
+                // workload's operations.
+                Some((_, op))
+                    if self.is_waited_for() && (last_failed || !op.max_duration().is_zero()) =>
+                {
+                    lock().advance();
+                    (OpTiming::AfterLast(PROBE_INTERVAL), lock().source.probe())
+                }
+                Some(next) => next,
+                None => {
+                    self.shared.lock().writes.finished(self.id);
+                    self.shared.changed.notify_one();
+                    self.until_healed().await;
+                    (OpTiming::AfterLast(PROBE_INTERVAL), lock().source.probe())
+                }
+            };
+            let (times, load_changed) = self.shared.load_factor.current();
+            let mut until = due(faster(pace, times), begun, started, ended);
+            if in_doubt || self.is_waited_for() || self.shared.lock().awaits_write() {
+                until = until.min(ended + PROBE_INTERVAL);
+            }
+            let thinned = self.shared.thinned_pause();
+            if !thinned.is_zero() {
+                until = until.max(ended + thinned);
+            }
+            tokio::select! {
+                biased;
+                () = self.pause(until) => {}
+                () = self.shared.load_factor.next_burst() => {
+                    self.pause(until.min(due(faster(pace, BURST), begun, started, ended))).await;
+                }
+            }
+            self.while_idle(load_changed).await;
+            if self.shared.lock().stop {
+                break;
+            }
+            if must_reconnect && self.is_healed() {
+                must_reconnect = false;
+                // A program that is failing may wait long before it connects again.
+                let may_keep = !last_failed && self.shared.lock().keeps_programs;
+                let kept = client
+                    .program()
+                    .filter(|_| may_keep)
+                    .and_then(|it| it.take());
+                client.close();
+                client = self.connect();
+                if let Some((started, program)) = kept.zip(client.program()) {
+                    program.adopt(started);
+                }
+            }
+            started = E::now();
+            // Probes are extra operations: the workload does not see them, and `op` remains its
+            // next one.
+            if let Some(probe) = self.write_probe(&op, last_failed) {
+                let answer = self.perform(&mut *client, &probe).await;
+                // `op` keeps its pace, which may be no pause at all, for every further probe.
+                if answer.is_none() {
+                    self.pause(started + PROBE_INTERVAL).await;
+                }
+                self.shared.lock().writes.probe_ended();
+                ended = E::now();
+                continue;
+            }
+            if in_doubt && !self.is_waited_for() {
+                let probe = lock().source.probe();
+                in_doubt = self.perform(&mut *client, &probe).await.is_none();
+                ended = E::now();
+                continue;
+            }
+            lock().advance();
+            let answer = self.perform(&mut *client, &op).await;
+            last_failed = answer.is_none();
+            in_doubt = last_failed
+                && !op.max_duration().is_zero()
+                && self.shared.lock().probes_after_waits;
+            match answer {
+                Some(answer) => lock().source.answered(&op, &answer),
+                None => lock().source.unanswered(&op),
+            }
+            ended = E::now();
+        }
+        client.close();
+        self.shared.lock().running -= 1;
+        self.shared.changed.notify_one();
+    }
+
+    /// Returns an extra write to perform before the operation `next`, if recovery still requires a
+    /// successful write and `next` is unlikely to be one.
+    fn write_probe(&self, next: &Op, last_failed: bool) -> Option<Op> {
+        let progress = &mut *self.shared.lock();
+        if !progress.awaits_write() || (next.is_plain_write() && !last_failed) {
+            return None;
+        }
+        self.shared.changed.notify_one();
+        progress.writes.begin_probe(&*progress.final_reads)
+    }
+
+    /// Returns whether the run is waiting for this client to complete an operation or to exit.
+    fn is_waited_for(&self) -> bool {
+        let progress = self.shared.lock();
+        let unserved =
+            |healed: SimTime| progress.served.get(&self.id).is_none_or(|at| *at < healed);
+        progress.stop || progress.healed.is_some_and(unserved)
+    }
+
+    /// Waits until all faults have ended or the load is stopped.
+    async fn until_healed(&self) {
+        let mut woken = pin!(self.shared.wake_clients.notified());
+        woken.as_mut().enable();
+        let is_over = {
+            let progress = self.shared.lock();
+            progress.healed.is_some() || progress.stop
+        };
+        if !is_over {
+            woken.await;
+        }
+    }
+
+    /// Sleeps until the time `until`. Returns early when all faults end or the load is stopped.
+    async fn pause(&self, until: LocalInstant) {
+        tokio::select! {
+            biased;
+            () = self.shared.wake_clients.notified() => {}
+            () = E::sleep_until(until) => {}
+        }
+    }
+
+    /// Waits while a fault has reduced the request rate to 0. Returns as soon as all faults have
+    /// ended or the load is stopped.
+    async fn while_idle(&self, changes: Arc<Notify>) {
+        loop {
+            let (mut changed, mut woken) = (
+                pin!(changes.notified()),
+                pin!(self.shared.wake_clients.notified()),
+            );
+            changed.as_mut().enable();
+            woken.as_mut().enable();
+            if self.shared.load_factor.current().0 > 0
+                || self.is_waited_for()
+                || self.shared.lock().healed.is_some()
+            {
+                return;
+            }
+            tokio::select! {
+                biased;
+                () = woken => {}
+                () = changed => {}
+            }
+        }
+    }
+
+    /// Performs an operation, and records its invocation and outcome. Returns the response if it
+    /// succeeded.
+    pub(crate) async fn perform(&self, client: &mut dyn Client, op: &Op) -> Option<OpResponse> {
+        let id = {
+            let mut progress = self.shared.lock();
+            progress.next_op += 1;
+            progress.final_reads.asked(op);
+            let id = OpId(progress.next_op);
+            progress.in_flight.insert(self.id, (id, op.clone()));
+            progress.writes.invoked(self.id, id, op);
+            id
+        };
+        let history = &self.shared.history;
+        let invoked = history.now();
+        history.write(EntryKind::Invoke {
+            client: self.id,
+            op: id,
+            ask: op.clone(),
+        });
+        self.current.set(Some(id));
+        self.current
+            .set_timeout(self.shared.load_factor.timeout(invoked));
+        let called = squall_env::timeout::<E, _>(
+            self.shared.abandon_timeout() + op.max_duration(),
+            client.call(op),
+        )
+        .await;
+        self.current.set(None);
+        {
+            let mut progress = self.shared.lock();
+            progress.in_flight.remove(&self.id);
+            let node = self.current.take_attempts().first_failure;
+            progress.first_failures.extend(node.map(|node| (id, node)));
+        }
+        let outcome =
+            called.unwrap_or_else(|_| Outcome::Info("the client reported no outcome".to_string()));
+        let (what, answer) = match outcome {
+            Outcome::Ok(answer) => (
+                EntryKind::Ok {
+                    op: id,
+                    output: answer.output.clone(),
+                    position: answer.position,
+                },
+                Some(answer),
+            ),
+            Outcome::Fail(Failure { code, why: reason }) => (
+                EntryKind::Fail {
+                    op: id,
+                    code: code.into(),
+                    why: reason,
+                },
+                None,
+            ),
+            Outcome::Info(reason) => (
+                EntryKind::Info {
+                    op: id,
+                    why: reason,
+                },
+                None,
+            ),
+        };
+        if matches!(what, EntryKind::Fail { .. }) {
+            self.shared.lock().final_reads.failed(op);
+        }
+        history.write(what);
+        if let Some(answer) = &answer {
+            let mut progress = self.shared.lock();
+            progress.final_reads.answered(op, answer);
+            progress.writes.succeeded(id, op, invoked);
+            progress.served.insert(self.id, invoked);
+            drop(progress);
+            self.shared.changed.notify_one();
+        }
+        answer
+    }
+}

@@ -1,0 +1,389 @@
+//! Counts the calls that faults wait for. This happens in the calling task, so a trigger does not
+//! affect the run until it fires.
+
+use crate::{
+    context::RunContext, faults::seen_messages::SeenMessages, membership::Membership,
+    record::call_survey::CallSurvey,
+};
+use squall_collections::internal::DynSort;
+use squall_history::{
+    EffectChange, EffectResult, EntryKind, FaultRef, NodeId, Party, SimTime,
+    calls::{
+        CallFilter, CallPoint, CallRecord, NodeCall, Period, Side, describe_client_call,
+        matches_pattern, trigger_observation,
+    },
+};
+use squall_machine::CallObserver;
+use squall_scenario::{PlannedFault, PlannedStart, PlannedTrigger};
+use std::{
+    collections::BTreeSet,
+    sync::{Arc, Mutex, MutexGuard, Weak},
+    time::Duration,
+};
+
+/// One side of a call, and the state of the calling node.
+struct Occurrence<'c> {
+    at: SimTime,
+    host: Party,
+    boot: u32,
+    period: Period,
+    side: Side,
+    call: &'c NodeCall,
+}
+
+/// The faults whose triggers differ at most in `after` and `repeat`. They fire at the same calls.
+struct Group {
+    filter: &'static CallFilter,
+    /// The faults that can still fire, each with its index in the plan.
+    members: Vec<(usize, PlannedTrigger)>,
+    /// The number of matching calls since the last firing.
+    seen: u32,
+    /// The time at which the faults of the last firing have ended.
+    free_at: SimTime,
+    /// The boots that have changed a matching file since their last send.
+    changed: BTreeSet<(Party, u32)>,
+    /// The boots that have completed the call which the trigger follows, within its period.
+    prepared: BTreeSet<(Party, u32)>,
+    /// The messages that did not count, until the trigger first fires.
+    passed: Option<SeenMessages>,
+}
+
+impl Group {
+    /// Returns whether the call has the filter's kind and path.
+    fn selects(&mut self, context: &RunContext, it: &Occurrence<'_>) -> bool {
+        let CallFilter {
+            point, path, to, ..
+        } = self.filter;
+        let is_match = |name: &String| path.as_ref().is_none_or(|path| matches_pattern(path, name));
+        let follows_change =
+            path.is_some() && matches!(point, CallPoint::Send(_) | CallPoint::Reply(_));
+        match it.call {
+            NodeCall::File(_, paths) if follows_change => {
+                if it.side == Side::After && paths.iter().any(is_match) {
+                    self.changed.insert((it.host, it.boot));
+                }
+                false
+            }
+            _ if !point.includes(it.side, it.call) => false,
+            NodeCall::Send(Some(node)) if !to.is_empty() && !to.contains(node) => false,
+            NodeCall::Message {
+                link,
+                is_response,
+                name,
+            } => {
+                (to.is_empty() || to.iter().any(|node| link.1 == Party::Node(*node)))
+                    && self
+                        .filter
+                        .messages()
+                        .is_none_or(|it| it.matches(*is_response, name))
+            }
+            NodeCall::File(_, paths) => paths.iter().any(is_match),
+            NodeCall::Reach(message) => self.filter.message.as_ref() == Some(message),
+            _ if *point == CallPoint::UnsyncedSend => {
+                let host = context.host(it.host);
+                context.machine.files_at_risk(host).iter().any(is_match)
+            }
+            _ => !follows_change || self.changed.remove(&(it.host, it.boot)),
+        }
+    }
+
+    /// Returns whether the caller has already made the call that the filter follows, if it has one.
+    fn is_prepared(&mut self, it: &Occurrence<'_>) -> bool {
+        let Some((earlier, pattern)) = &self.filter.follows else {
+            return true;
+        };
+        let is_earlier = matches!(it.call, NodeCall::File(call, paths)
+            if call == earlier && paths.iter().any(|path| matches_pattern(pattern, path)));
+        match is_earlier && it.side == Side::After {
+            true => !self.prepared.insert((it.host, it.boot)),
+            false => self.prepared.contains(&(it.host, it.boot)),
+        }
+    }
+
+    /// Counts a call, and returns the members that it fires.
+    fn count(&mut self, context: &RunContext, it: &Occurrence<'_>) -> Vec<(usize, PlannedTrigger)> {
+        let PlannedTrigger { count, within, .. } = self.members[0].1;
+        let time = context.scheduled_time(it.at).since(SimTime(0));
+        let is_active =
+            it.at >= self.free_at && within.is_none_or(|span| (span.min..span.max).contains(&time));
+        let is_prepared = is_active && self.is_prepared(it);
+        let counts = self.selects(context, it)
+            && is_prepared
+            && self.filter.during.is_none_or(|period| period == it.period)
+            && self.filter.on.is_none_or(|on| {
+                matches!(it.host, Party::Node(node) if on.includes(node, || context.recorder.leader()))
+            });
+        self.seen += u32::from(counts);
+        if self.seen < count {
+            if let (
+                true,
+                Some(passed),
+                NodeCall::Message {
+                    is_response, name, ..
+                },
+            ) = (is_active, &mut self.passed, it.call)
+            {
+                passed.add(*is_response, name, None);
+            }
+            return Vec::new();
+        }
+        (self.seen, self.passed) = (0, None);
+        self.prepared.clear();
+        let fired = self.members.clone();
+        self.members.retain_mut(|(index, trigger)| {
+            let lasts = context.plan.planned_faults()[*index].fault.max_duration();
+            self.free_at = self.free_at.max(it.at + trigger.after + lasts);
+            trigger.repeat -= 1;
+            trigger.repeat > 0
+        });
+        fired
+    }
+
+    /// Records why the trigger has never fired, if it waits for a message.
+    fn record_no_match(&self, context: &RunContext) {
+        let Some(passed) = &self.passed else { return };
+        for (index, trigger) in &self.members {
+            let planned = &context.plan.planned_faults()[*index];
+            let fault = FaultRef {
+                id: planned.id.clone(),
+                kind: planned.fault.kind().to_string(),
+            };
+            let text = match self.seen {
+                0 => passed.explain("by any host while its `when` applied"),
+                seen => format!(
+                    "only {seen} of the {} messages that its `when` needs were sent",
+                    trigger.count
+                ),
+            };
+            context.record_effect(
+                &fault,
+                vec![],
+                EffectChange::Said { text },
+                EffectResult::NoTarget,
+            );
+        }
+    }
+}
+
+fn groups(faults: &[PlannedFault]) -> Vec<Group> {
+    let key = |trigger: PlannedTrigger| (trigger.event, trigger.count, trigger.within);
+    let mut groups: Vec<Group> = Vec::new();
+    for (index, fault) in faults.iter().enumerate() {
+        if let PlannedStart::On(trigger) = fault.start
+            && let Some(filter) = CallFilter::of(trigger.event)
+        {
+            match groups
+                .iter_mut()
+                .find(|it| key(it.members[0].1) == key(trigger))
+            {
+                Some(group) => group.members.push((index, trigger)),
+                None => groups.push(Group {
+                    filter,
+                    members: vec![(index, trigger)],
+                    seen: 0,
+                    free_at: SimTime(0),
+                    changed: BTreeSet::new(),
+                    prepared: BTreeSet::new(),
+                    passed: (filter.point == CallPoint::Sent).then(SeenMessages::default),
+                }),
+            }
+        }
+    }
+    groups
+}
+
+/// A call at which a host is held.
+pub(crate) struct HeldCall {
+    pub(crate) host: Party,
+    /// The faults to fire, in order, each as its index in the plan and its delay.
+    pub(crate) faults: Vec<(usize, Duration)>,
+}
+
+struct State {
+    groups: Vec<Group>,
+    held: Vec<HeldCall>,
+}
+
+/// The observer of a run's calls. The machine owns it, so its references to the run are weak.
+pub(crate) struct CallTriggers {
+    context: Weak<RunContext>,
+    membership: Weak<Membership>,
+    survey: Option<Arc<CallSurvey>>,
+    is_supervised: bool,
+    state: Mutex<State>,
+}
+
+impl CallTriggers {
+    /// Starts to observe calls, if the plan or a survey needs them.
+    pub(crate) fn install(
+        context: &Arc<RunContext>,
+        membership: &Arc<Membership>,
+        survey: Option<Arc<CallSurvey>>,
+        is_supervised: bool,
+    ) -> Arc<CallTriggers> {
+        let groups = groups(context.plan.planned_faults());
+        for message in groups.iter().flat_map(|it| &it.filter.message) {
+            context
+                .recorder
+                .with_assertions(|it| it.await_message(message));
+        }
+        let is_needed = survey.is_some() || !groups.is_empty();
+        let triggers = Arc::new(CallTriggers {
+            context: Arc::downgrade(context),
+            membership: Arc::downgrade(membership),
+            survey,
+            is_supervised,
+            state: Mutex::new(State {
+                groups,
+                held: Vec::new(),
+            }),
+        });
+        if is_needed {
+            context.machine.observe_calls(triggers.clone());
+        }
+        triggers
+    }
+
+    /// Removes and returns the calls whose faults are due. The caller must release their nodes.
+    pub(crate) fn take_held(&self) -> Vec<HeldCall> {
+        std::mem::take(&mut self.lock().held)
+    }
+
+    /// Cancels all triggers, and releases the nodes that wait for one. The faults can end before
+    /// the plan's duration, and nothing would release a node after that.
+    pub(crate) fn disarm(&self, context: &RunContext) {
+        let groups = std::mem::take(&mut self.lock().groups);
+        groups.iter().for_each(|it| it.record_no_match(context));
+        for call in self.take_held() {
+            context.machine.release(context.host(call.host));
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.state.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Counts a call for all triggers, and returns whether any fires.
+    fn count(&self, context: &RunContext, it: &Occurrence<'_>) -> bool {
+        let (mut state, mut fired, host) = (self.lock(), Vec::new(), it.host);
+        state.groups.retain_mut(|group| {
+            fired.extend(group.count(context, it));
+            !group.members.is_empty()
+        });
+        fired.dyn_sort_by_key(|(index, _)| *index);
+        let Some((_, first)) = fired.first() else {
+            return false;
+        };
+        let (node, description) = match (host, it.call) {
+            (Party::Node(node), call) => (node, call.describe(it.side)),
+            (Party::Client(client), NodeCall::Reach(message)) => {
+                (NodeId(1), describe_client_call(client, message))
+            }
+            (Party::Client(client), call) => unreachable!("{client} reported {call:?}"),
+        };
+        for (index, _) in &fired {
+            let id = &context.plan.planned_faults()[*index].id;
+            let saw = trigger_observation(id, &description);
+            context.record(EntryKind::Node { node, saw });
+        }
+        let faults = fired.iter().map(|(index, it)| (*index, it.after)).collect();
+        state.held.push(HeldCall { host, faults });
+        context.recorder.announce(it.at, first.event, host);
+        true
+    }
+}
+
+impl CallObserver for CallTriggers {
+    fn observe(&self, node: NodeId, side: Side, call: &NodeCall) -> bool {
+        let Some((context, membership)) = self.context.upgrade().zip(self.membership.upgrade())
+        else {
+            return false;
+        };
+        let at = context.now();
+        if context.scheduled_time(at) >= SimTime(0) + context.plan.duration {
+            return false;
+        }
+        let mut state = membership.state(node);
+        let (boot, in_recovery) = (state.boots, state.is_recovering());
+        state.has_served |= side == Side::After
+            && !matches!(
+                call,
+                NodeCall::File(..) | NodeCall::Reach(_) | NodeCall::Message { .. }
+            );
+        drop(state);
+        if let (Some(survey), Side::Before, NodeCall::File(call, paths)) =
+            (&self.survey, side, call)
+        {
+            let (call, path) = (*call, paths[0].clone());
+            survey.record(CallRecord {
+                at,
+                node,
+                call,
+                path,
+                in_recovery,
+            });
+        }
+        if let (Some(survey), Side::After, NodeCall::Print) = (&self.survey, side, call) {
+            survey.record_print();
+        }
+        let period = if in_recovery {
+            Period::Recovery
+        } else {
+            Period::Service
+        };
+        self.count(
+            &context,
+            &Occurrence {
+                at,
+                host: Party::Node(node),
+                boot,
+                period,
+                side,
+                call,
+            },
+        )
+    }
+
+    fn reach(&self, host: Party, message: &str) -> bool {
+        let Some(context) = self.context.upgrade() else {
+            return false;
+        };
+        let (at, side, call) = (
+            context.now(),
+            Side::After,
+            &NodeCall::Reach(message.to_string()),
+        );
+        if let Some(survey) = &self.survey {
+            survey.reach(at, host, message);
+        }
+        match host {
+            Party::Node(node) => self.observe(node, side, call),
+            Party::Client(_) => {
+                context.scheduled_time(at) < SimTime(0) + context.plan.duration
+                    && self.count(
+                        &context,
+                        &Occurrence {
+                            at,
+                            host,
+                            boot: 0,
+                            period: Period::Service,
+                            side,
+                            call,
+                        },
+                    )
+            }
+        }
+    }
+
+    fn count_system_call(&self) {
+        if let Some(survey) = &self.survey
+            && let Some(context) = self.context.upgrade()
+        {
+            survey.advance(context.now(), 1);
+        }
+    }
+
+    fn is_supervised(&self) -> bool {
+        self.is_supervised
+    }
+}

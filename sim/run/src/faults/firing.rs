@@ -1,0 +1,677 @@
+//! Fires the faults of a plan in order, until the plan's duration has passed.
+//!
+//! A swarm cannot know when its service will start to work. If all its faults came earlier, the run
+//! waits for the service and fires them again:
+//!
+//! ```text
+//!   0 ── faults ── duration │ wait for the first write │ the same faults │ heal
+//! ```
+
+use crate::{
+    clients::command_clients::STOP_FAULTS,
+    faults::{
+        agenda::{Action, Agenda},
+        call_triggers::{CallTriggers, HeldCall},
+        freezer::END_FAULTS,
+        grace_periods::GracePeriods,
+        interpreter::Interpreter,
+        lasting_faults::LastingFaults,
+        message_faults::{MESSAGE_MATCHED, MessageFaults},
+        overlap::{FaultHolds, Firing, stopped_party},
+        preemptions::PreemptedNode,
+        process_faults::ProcessFaults,
+        progress_gate::{Admission, HOLD_STEP, ProgressGate},
+        unseen::{RESPONSES_ARRIVED, UnseenRestart, UnseenRestarts},
+    },
+    phases::test_program::TEST_ENDED,
+    recovery::disk_error_restarts::{awaits_remount, restart, restart_read_only_nodes},
+};
+use squall_effect::{DiskChange, Effect, Exemption, FailpointAction, Party, Preemption};
+use squall_history::{
+    ClientId, EffectChange as Change, EffectResult, EntryKind, Event, FaultRef, NodeId, SimTime,
+};
+use squall_judge::internal::find_early_faults;
+use squall_scenario::{ClusterView, PlannedFault, faults::Family, internal::FAULTS_EXTENDED};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+/// The interval at which a rolling restart checks whether a restarted node is ready.
+const READY_POLL: Duration = Duration::from_millis(20);
+
+/// The interval at which a run whose faults were all early checks whether the service works.
+const WORK_POLL: Duration = Duration::from_millis(100);
+
+/// The scheduler of a plan's faults.
+pub(crate) struct Faults<'r> {
+    interpreter: &'r Interpreter,
+    agenda: Agenda,
+    /// The nodes or clients that each named fault targeted, keyed by the name in the fault's `as:`
+    /// key.
+    bound: BTreeMap<String, Vec<Party>>,
+    holds: FaultHolds,
+    graces: GracePeriods,
+    lasting: LastingFaults,
+    processes: ProcessFaults,
+    messages: MessageFaults<'r>,
+    gate: ProgressGate<'r>,
+    /// The unseen restarts, if the run has commands.
+    unseen: Option<UnseenRestarts<'r>>,
+    firings: u64,
+    /// The rolling restarts that have started. The value is true if one upgrades the nodes.
+    rolling: BTreeMap<Firing, bool>,
+    /// The faults that have fired, with their times and subjects, if they may have to be repeated.
+    fired: Vec<(SimTime, PlannedFault, Option<Party>)>,
+}
+
+impl<'r> Faults<'r> {
+    pub(crate) fn new(interpreter: &'r Interpreter) -> Faults<'r> {
+        let context = &interpreter.context;
+        Faults {
+            interpreter,
+            agenda: Agenda::new(context.plan.planned_faults()),
+            unseen: UnseenRestarts::new(context),
+            bound: BTreeMap::new(),
+            holds: FaultHolds::default(),
+            graces: GracePeriods::default(),
+            lasting: LastingFaults::default(),
+            processes: ProcessFaults::default(),
+            messages: MessageFaults::new(context, &interpreter.quorum),
+            gate: ProgressGate::new(interpreter),
+            firings: 0,
+            rolling: BTreeMap::new(),
+            fired: Vec::new(),
+        }
+    }
+
+    /// Fires faults until the plan's duration has passed.
+    pub(crate) async fn run(mut self, calls: &CallTriggers) {
+        let context = &self.interpreter.context;
+        let endings = context.plan.faults.iter().filter_map(|it| it.fault.until());
+        // Always watch for failpoint hits, because this loop schedules the restart or resume after
+        // one.
+        context.recorder.await_events(
+            self.agenda
+                .awaited()
+                .chain(endings)
+                .chain([Event::FailpointHit])
+                .collect(),
+        );
+        if self.fire_until_end(calls).await && context.plan.repeats_early_faults() {
+            self.repeat_early_faults(calls).await;
+        }
+        calls.disarm(context);
+        self.end_message_faults(|_, _| true);
+        context.recorder.await_events(BTreeSet::new());
+        self.unseen.iter_mut().for_each(UnseenRestarts::cancel);
+        self.finish_process_faults();
+        self.await_trial().await;
+    }
+
+    /// Delays the heal while a trial freezes the commands or disrupts their traffic.
+    async fn await_trial(&mut self) {
+        let context = &self.interpreter.context;
+        if context.is_trial_active() {
+            self.stop_faults();
+        }
+        while context.is_trial_active() {
+            context.sleep(READY_POLL).await;
+        }
+    }
+
+    /// Fires faults until the period of faults ends. Returns false if a test program ends first, or
+    /// if the service is stuck.
+    async fn fire_until_end(&mut self, calls: &CallTriggers) -> bool {
+        let context = &self.interpreter.context;
+        loop {
+            let end = context.faults_end();
+            let next = self.agenda.next().map_or(end, |at| at.min(end));
+            if let Some(awaited) = context.recorder.next_event(&context.machine, next).await {
+                self.handle_calls(calls.take_held());
+                if awaited.event == TEST_ENDED {
+                    return false;
+                }
+                if awaited.event == Event::FailpointHit {
+                    self.handle_failpoint_hits();
+                } else if awaited.event == MESSAGE_MATCHED {
+                    self.messages.record_matches();
+                } else if awaited.event == STOP_FAULTS {
+                    self.stop_faults();
+                } else if awaited.event == END_FAULTS {
+                    self.end_faults_early();
+                } else if awaited.event == RESPONSES_ARRIVED
+                    && (self.unseen.as_ref()).is_some_and(UnseenRestarts::is_awaiting_responses)
+                {
+                    self.continue_unseen();
+                }
+                self.end_message_faults(|_, until| until == Some(awaited.event));
+                self.agenda
+                    .on_event(awaited.at, awaited.event, awaited.subject);
+                continue;
+            }
+            let due = self.agenda.due_fault(context.now());
+            let may_wait = next >= end || due.is_some_and(|it| it.fault.unseen().is_none());
+            if may_wait && self.awaits_service() {
+                context.suspend_schedule(HOLD_STEP);
+                self.agenda.suspend(HOLD_STEP);
+                continue;
+            }
+            if next >= end {
+                if !self.unseen.as_mut().is_some_and(UnseenRestarts::finish) {
+                    return true;
+                }
+                self.continue_unseen();
+                continue;
+            }
+            let (due, is_disturbed) = (self.agenda.due_fault(context.now()), self.is_disturbed());
+            match due.map(|it| self.gate.admit(it, is_disturbed)) {
+                Some(Admission::Hold) => {
+                    context.suspend_schedule(HOLD_STEP);
+                    self.agenda.suspend(HOLD_STEP);
+                    continue;
+                }
+                Some(Admission::Abandon) => {
+                    context.extend_faults(Duration::ZERO);
+                    return false;
+                }
+                Some(Admission::Fire) | None => {}
+            }
+            if let Some(kill) = self.agenda.due_kill(context.now())
+                && let Some(delay) = self.graces.delay(self.interpreter, kill)
+            {
+                // Later faults expect the node to have restarted.
+                context.suspend_schedule(delay);
+                self.agenda.suspend(delay);
+                self.agenda.postpone(kill.0, delay);
+                continue;
+            }
+            match self.agenda.pop_due(context.now()) {
+                Some(Action::Fire(fault, subject)) => self.fire(&fault, subject),
+                Some(Action::FollowUp(firing, fault, effect)) => {
+                    self.perform(firing, &fault, effect)
+                }
+                Some(Action::AwaitReady(firing, node)) => self.await_ready(firing, node),
+                Some(Action::AwaitRemount { node, was_due }) => self.await_remount(node, was_due),
+                Some(Action::EndPreemption(preempted)) => preempted.finish(context),
+                Some(Action::EndMessageFault(number)) => {
+                    self.end_message_faults(|it, _| it == number)
+                }
+                Some(Action::ContinueUnseen) => self.continue_unseen(),
+                None => {}
+            }
+        }
+    }
+
+    /// Returns whether the plan must wait, because an unseen restart is due and the service has not
+    /// recovered from an earlier fault.
+    fn awaits_service(&mut self) -> bool {
+        let (membership, is_disturbed) = (&self.interpreter.membership, self.is_disturbed());
+        let (Some(unseen), Some(commands)) = (&mut self.unseen, &self.interpreter.clients.commands)
+        else {
+            return false;
+        };
+        let is_starting =
+            || (membership.members().into_iter()).any(|it| membership.is_starting(it));
+        unseen.is_awaiting_responses()
+            && commands.may_send()
+            && (unseen.is_held() || (!is_disturbed && (commands.is_failing() || is_starting())))
+            && self.gate.can_recover()
+            && unseen.hold()
+    }
+
+    /// Returns whether a fault or a trial may explain a lack of progress.
+    fn is_disturbed(&self) -> bool {
+        let context = &self.interpreter.context;
+        self.agenda.has_follow_ups()
+            || context.is_trial_active()
+            || context.trial().skips_faults_at(context.now())
+    }
+
+    /// Returns whether a command has requested a period without faults, which has not passed yet.
+    fn are_faults_stopped(&self) -> bool {
+        let (commands, now) = (
+            &self.interpreter.clients.commands,
+            self.interpreter.context.now(),
+        );
+        commands.as_ref().is_some_and(|it| now < it.quiet_until())
+    }
+
+    /// Advances the unseen restart. The schedule is suspended while the commands are frozen.
+    fn continue_unseen(&mut self) {
+        let (context, are_stopped) = (&self.interpreter.context, self.are_faults_stopped());
+        let Some(unseen) = &mut self.unseen else {
+            return;
+        };
+        let step = unseen.step(&self.interpreter.membership, are_stopped);
+        if let Some((fault, effects)) = step.effects {
+            let firing = self.next_firing();
+            for effect in effects {
+                self.perform(firing, &fault, effect);
+            }
+        }
+        if let Some(wait) = step.wait {
+            context.suspend_schedule(wait);
+            self.agenda.suspend(wait);
+            self.agenda
+                .schedule(context.now() + wait, Action::ContinueUnseen);
+        }
+    }
+
+    /// If no fault has reached a working service, waits until the service works and then fires the
+    /// same faults at the same intervals.
+    async fn repeat_early_faults(&mut self, calls: &CallTriggers) {
+        let context = &self.interpreter.context;
+        let mut requests = context.plan.workloads.iter().flat_map(|it| it.asks());
+        let expects_writes = requests.any(|op| op.is_plain_write());
+        // This is `None` once a fault has reached a working service.
+        let has_worked = || {
+            let early = |history: &_| find_early_faults(history, expects_writes);
+            Some(context.recorder.inspect(early)?.has_worked())
+        };
+        let fired = std::mem::take(&mut self.fired);
+        let (Some(&(first, ..)), Some(_)) = (fired.first(), has_worked()) else {
+            return;
+        };
+        let event = FAULTS_EXTENDED;
+        context.record(EntryKind::Event { event, node: None });
+        let (mut deadline, mut has_stopped) = (context.now() + context.plan.liveness.within, false);
+        while has_worked() == Some(false) {
+            // A node that a fault has killed for good may be needed.
+            if !has_stopped && (!self.agenda.has_faults() || context.now() >= deadline) {
+                self.end_faults_early();
+                (deadline, has_stopped) = (context.now() + context.plan.liveness.within, true);
+            }
+            context.extend_faults(WORK_POLL);
+            if context.now() >= deadline || !self.fire_until_end(calls).await {
+                return;
+            }
+        }
+        if has_worked().is_some() {
+            let now = context.now();
+            for (at, fault, subject) in fired {
+                self.agenda
+                    .schedule(now + at.since(first), Action::Fire(fault, subject));
+            }
+            let length = context
+                .plan
+                .duration
+                .saturating_sub(first.since(SimTime(0)));
+            context.extend_faults(length.max(WORK_POLL));
+            self.fire_until_end(calls).await;
+        }
+    }
+
+    /// Applies the remaining effects of all faults at once, and restarts the nodes that are down.
+    fn end_faults_early(&mut self) {
+        for action in self.agenda.take_follow_ups() {
+            if let Action::FollowUp(firing, fault, effect) = action {
+                self.perform(firing, &fault, effect);
+            }
+        }
+        self.stop_faults();
+    }
+
+    /// Applies the remaining effects of faults on one process, since the heal treats only whole nodes.
+    fn finish_process_faults(&mut self) {
+        while let Some(action) = self.agenda.pop_due(SimTime::MAX) {
+            match action {
+                Action::FollowUp(firing, fault, effect) if self.processes.includes(firing) => {
+                    self.perform(firing, &fault, effect)
+                }
+                Action::EndPreemption(preempted) => preempted.finish(&self.interpreter.context),
+                _ => {}
+            }
+        }
+    }
+
+    /// Ends the active faults at the request of a command, and restarts the nodes that are down.
+    fn stop_faults(&mut self) {
+        for action in self.agenda.take_follow_ups() {
+            if let Action::FollowUp(firing, fault, effect) = action
+                && self.processes.includes(firing)
+            {
+                self.perform(firing, &fault, effect);
+            }
+        }
+        self.end_message_faults(|_, _| true);
+        self.holds = FaultHolds::default();
+        for (fault, effect) in self.lasting.take() {
+            self.interpreter.perform(&fault, effect);
+        }
+        restart_read_only_nodes(self.interpreter);
+        let (machine, heal) = (&self.interpreter.context.machine, FaultRef::heal());
+        for node in self.interpreter.membership.members() {
+            // A node that is still shutting down would stay down.
+            if machine.was_signalled(machine.node(node)) {
+                self.interpreter.perform(
+                    &heal,
+                    Effect::Kill {
+                        node,
+                        power_loss: None,
+                    },
+                );
+            }
+            if !machine.is_running(machine.node(node)) {
+                self.interpreter.perform(&heal, Effect::Boot { node });
+            }
+        }
+    }
+
+    /// Starts a `preempt` fault, which ends after `duration` or at the heal.
+    fn preempt(
+        &mut self,
+        fault: &FaultRef,
+        targets: Vec<Party>,
+        policy: &Preemption,
+        duration: Duration,
+    ) {
+        let context = &self.interpreter.context;
+        let until = (context.now() + duration).min(context.faults_end());
+        self.interpreter.quorum.disturb_until(until);
+        for target in targets {
+            if let Some(preempted) = PreemptedNode::start(context, fault, target, policy, until) {
+                self.agenda
+                    .schedule(until, Action::EndPreemption(preempted));
+            }
+        }
+    }
+
+    fn end_message_faults(&mut self, is_over: impl Fn(usize, Option<Event>) -> bool) {
+        for number in self.messages.end(is_over) {
+            self.agenda
+                .cancel(|it| matches!(it, Action::EndMessageFault(own) if *own == number));
+        }
+    }
+
+    fn next_firing(&mut self) -> Firing {
+        self.firings += 1;
+        Firing(self.firings)
+    }
+
+    /// Applies an effect, unless its target is exempt from faults in this run. The effect is also
+    /// skipped if it would end a fault that is not active, or restart a process that another fault
+    /// keeps down.
+    fn perform(&mut self, firing: Firing, fault: &FaultRef, effect: Effect) {
+        let context = &self.interpreter.context;
+        let Some(effect) = context
+            .spared
+            .get()
+            .map_or(Some(effect.clone()), |spared| effect.sparing(*spared))
+        else {
+            return;
+        };
+        if self.processes.includes(firing) {
+            let whole_node = self.next_firing();
+            for effect in self.processes.perform(context, (firing, fault), effect) {
+                self.perform(whole_node, fault, effect);
+            }
+            return;
+        }
+        let incarnation_of = |party: Party| context.machine.incarnation(context.host(party));
+        let (incarnation, boots) = match (&effect, stopped_party(&effect)) {
+            (Effect::Pause { party } | Effect::Resume { party }, _) => {
+                (incarnation_of(*party), false)
+            }
+            (_, Some(party)) => (incarnation_of(party), self.agenda.will_start(firing, party)),
+            _ => (None, false),
+        };
+        let rolling = self.rolling.get(&firing).copied();
+        if let (Some(true), Some(Party::Node(node))) = (rolling, stopped_party(&effect)) {
+            self.interpreter.membership.state(node).is_upgraded = true;
+        }
+        if !self.holds.should_apply(firing, &effect, incarnation) {
+            return;
+        }
+        if let Effect::Stop { node, .. } = effect {
+            self.graces.begin(self.interpreter, firing, node);
+        }
+        if let Some(result) = self.interpreter.perform(fault, effect.clone()) {
+            self.holds
+                .record(firing, &effect, result, incarnation, boots);
+            if self.interpreter.clients.commands.is_some() {
+                self.lasting.record(fault, &effect, result);
+            }
+        }
+        // A late remount would count against the service's availability.
+        if let Effect::DegradeDisk {
+            node,
+            change: DiskChange::SingleError { .. },
+        } = effect
+            && self.interpreter.context.plan.available.is_some()
+        {
+            self.await_remount(node, false);
+        }
+        if matches!(effect, Effect::RestoreDisk { .. } | Effect::Disarm { .. }) {
+            restart_read_only_nodes(self.interpreter);
+        }
+        if let (Some(_), Effect::Boot { node }) = (rolling, effect) {
+            self.await_ready(firing, node);
+        }
+    }
+
+    /// Restarts `node` at the second poll that finds it read-only, so that it has time to handle the error.
+    fn await_remount(&mut self, node: NodeId, was_due: bool) {
+        let is_due = awaits_remount(self.interpreter, node);
+        if was_due && is_due {
+            restart(self.interpreter, &[node]);
+        } else if self.interpreter.damage.has_error_fault(node) {
+            let next = self.interpreter.context.now() + WORK_POLL;
+            self.agenda.schedule(
+                next,
+                Action::AwaitRemount {
+                    node,
+                    was_due: is_due,
+                },
+            );
+        }
+    }
+
+    /// Holds back the remaining effects of a rolling restart until `node` is ready or down.
+    fn await_ready(&mut self, firing: Firing, node: NodeId) {
+        if self.interpreter.membership.is_starting(node) {
+            let next = self.interpreter.context.now() + READY_POLL;
+            self.agenda.schedule(next, Action::AwaitReady(firing, node));
+            self.agenda.postpone(firing, READY_POLL);
+        }
+    }
+
+    /// Fires or schedules the faults of `calls`, and then lets the calling nodes continue.
+    fn handle_calls(&mut self, calls: Vec<HeldCall>) {
+        let context = &self.interpreter.context;
+        for call in &calls {
+            let subject = Some(call.host);
+            for &(index, after) in &call.faults {
+                let fault = &context.plan.planned_faults()[index];
+                let is_disturbed = self.is_disturbed();
+                if after.is_zero() && !self.gate.objects(fault, is_disturbed) {
+                    self.fire(fault, subject);
+                } else {
+                    let action = Action::Fire(fault.clone(), subject);
+                    self.agenda.schedule(context.now() + after, action);
+                }
+            }
+        }
+        for call in calls {
+            context.machine.release(context.host(call.host));
+        }
+    }
+
+    /// Records new failpoint hits, and schedules the restart or resume that follows each.
+    fn handle_failpoint_hits(&mut self) {
+        let context = self.interpreter.context.clone();
+        let now = context.now();
+        for hit in context.machine.take_hits() {
+            let Some(node) = context.machine.node_of(hit.host) else {
+                continue;
+            };
+            let change = Change::Failpoint {
+                point: hit.armed.point.clone(),
+                how: hit.armed.strike.to_string(),
+                hits: 1,
+            };
+            context.record_effect(
+                &hit.fault,
+                vec![Party::Node(node)],
+                change,
+                EffectResult::Applied,
+            );
+            let (later, effect) = match hit.armed.strike {
+                FailpointAction::Pause(lasts) => (
+                    Some(lasts),
+                    Effect::Resume {
+                        party: Party::Node(node),
+                    },
+                ),
+                FailpointAction::Delay(_) => continue,
+                FailpointAction::Kill | FailpointAction::PowerLoss | FailpointAction::Error(_) => (
+                    hit.armed
+                        .restart_after
+                        .map(|after| after.max(Duration::from_millis(1))),
+                    Effect::Boot { node },
+                ),
+            };
+            if let Some(later) = later {
+                let firing = self.next_firing();
+                // The machine has already paused or killed the process, so only record the hold.
+                let incarnation = context.machine.incarnation(hit.host);
+                let done = match effect {
+                    Effect::Resume { party } => Effect::Pause { party },
+                    _ => Effect::Kill {
+                        node,
+                        power_loss: None,
+                    },
+                };
+                self.holds
+                    .record(firing, &done, EffectResult::Started, incarnation, true);
+                self.agenda
+                    .schedule(now + later, Action::FollowUp(firing, hit.fault, effect));
+            }
+        }
+    }
+
+    fn fire(&mut self, fault: &PlannedFault, subject: Option<Party>) {
+        let view = self.view(subject);
+        let named = FaultRef {
+            id: fault.id.clone(),
+            kind: fault.fault.kind().to_string(),
+        };
+        let context = &self.interpreter.context;
+        // An unseen restart has its first effect later.
+        if context.trial().skips_faults_at(context.now())
+            && fault.fault.family() != Family::Load
+            && fault.fault.unseen().is_none()
+        {
+            return;
+        }
+        if self.are_faults_stopped() {
+            return context.record_effect(&named, vec![], Change::Nothing, EffectResult::Spared);
+        }
+        if context.plan.repeats_early_faults() {
+            self.fired.push((context.now(), fault.clone(), subject));
+        }
+        let mut effects = fault.fault.effects(&view);
+        if let Some(name) = &fault.bind {
+            // If the target resolves to nothing, the name keeps its previous binding.
+            let target_party = fault.fault.resolve_target(&view);
+            if !target_party.is_empty() {
+                self.bound.insert(name.clone(), target_party);
+            }
+        }
+        if let Some(timeout) = fault.fault.client_timeout() {
+            let end = context.now() + fault.fault.max_duration();
+            self.interpreter.load_factor.limit_timeout(timeout, end);
+        }
+        if let Some(name) = fault.fault.action() {
+            return self
+                .interpreter
+                .run_action(&named, name, fault.fault.resolve_target(&view));
+        }
+        if let Some(policy) = fault.fault.preemption()
+            && let targets = fault.fault.resolve_target(&view)
+            && !targets.is_empty()
+        {
+            return self.preempt(&named, targets, &policy, fault.fault.max_duration());
+        }
+        if let Some(rule) = fault
+            .fault
+            .message_rule(&view)
+            .filter(|it| !it.links.is_empty())
+        {
+            let end = context.now() + fault.fault.max_duration();
+            let number = self
+                .messages
+                .start(named, rule, fault.fault.written().until());
+            return self.agenda.schedule(end, Action::EndMessageFault(number));
+        }
+        if effects.is_empty() {
+            context.record_effect(&named, vec![], Change::Nothing, EffectResult::NoTarget);
+        }
+        if let (Some(settings), Some(unseen)) = (fault.fault.unseen(), &mut self.unseen)
+            && !effects.is_empty()
+        {
+            return unseen.push(UnseenRestart {
+                fault: named,
+                settings,
+                targets: fault.fault.resolve_target(&view),
+                effects: effects.into_iter().map(|it| it.1).collect(),
+            });
+        }
+        self.prepare_disks(fault, &view);
+        let (now, firing) = (context.now(), self.next_firing());
+        if squall_scenario::faults::find(&named.kind).is_some_and(|kind| kind.is_rolling) {
+            self.rolling
+                .insert(firing, fault.fault.written().upgrades());
+        }
+        if let Some(scope) = fault.fault.written().process() {
+            let hosts = fault.fault.resolve_target(&view);
+            self.processes
+                .choose(context, (firing, &named), &scope, hosts);
+            self.interpreter
+                .quorum
+                .disturb_until(now + fault.fault.max_duration());
+        } else {
+            GracePeriods::shorten(self.interpreter, &mut effects);
+        }
+        let (at_once, later): (Vec<_>, Vec<_>) =
+            effects.into_iter().partition(|(after, _)| after.is_zero());
+        for (after, effect) in later {
+            self.agenda
+                .schedule(now + after, Action::FollowUp(firing, named.clone(), effect));
+        }
+        at_once
+            .into_iter()
+            .for_each(|(_, effect)| self.perform(firing, &named, effect));
+    }
+
+    /// Influences what survives if `fault` is a power loss.
+    fn prepare_disks(&self, fault: &PlannedFault, view: &ClusterView) {
+        let context = &self.interpreter.context;
+        if fault.fault.keeps_names() {
+            let targets = fault.fault.resolve_target(view).into_iter();
+            for party in targets.filter(|it| context.spared.get() != Some(&Exemption::Party(*it))) {
+                context.machine.commit_names(context.host(party));
+            }
+        }
+        // The runs of a test's crash points are identical so far, and would all make the same choices.
+        if context.plan.runs_test() {
+            context
+                .machine
+                .reseed_disk(context.machine.node(NodeId(1)), &fault.id);
+        }
+    }
+
+    fn view(&self, subject: Option<Party>) -> ClusterView {
+        let context = &self.interpreter.context;
+        let mut nodes = self.interpreter.membership.started();
+        nodes.retain(|it| !self.interpreter.membership.state(*it).has_completed);
+        ClusterView {
+            nodes,
+            clients: (1..=context.plan.clients()).map(ClientId).collect(),
+            leader: context.recorder.leader(),
+            subject,
+            holder: context.recorder.holder(),
+            bound: self.bound.clone(),
+        }
+    }
+}

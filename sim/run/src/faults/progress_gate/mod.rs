@@ -1,0 +1,266 @@
+//! Holds the next fault back while the service looks stuck, so that a restart cannot hide that.
+//!
+//! A service looks stuck if no fault is active, the nodes that it needs are running, and yet writes
+//! keep failing for longer than a recovery takes. The plan's clock then stops until a write succeeds:
+//!
+//! ```text
+//!   fault │ writes fail │ hold │ a write succeeds │ the remaining faults, later than planned │ heal
+//!   fault │ writes fail │ hold, for as long as a recovery may take │ heal
+//! ```
+//!
+//! The gate decides no verdict. The heal leaves running nodes alone, so the `liveness` checker finds
+//! a service that is really stuck. A run in which no fault is held is not affected at all.
+
+mod evidence;
+
+use crate::{
+    faults::interpreter::Interpreter,
+    recovery::{
+        disk_error_restarts::{nodes_needing_restart, restart},
+        timeouts::thinned,
+    },
+};
+use evidence::Evidence;
+use squall_history::{EntryKind, Event, EventKind, SimTime};
+use squall_judge::internal::{FAULTS_ABANDONED, FAULTS_HELD};
+use squall_scenario::{
+    Heal, PlannedFault, PlannedStart, Sticky,
+    faults::{self, Family},
+};
+use std::{collections::BTreeSet, time::Duration};
+
+/// The event recorded the first time that a fault cannot wait although the service looks stuck.
+const NOT_HELD: Event = Event::custom(&EventKind {
+    name: "faults-not-held",
+    subject: None,
+    about: "a fault could not wait, although writes kept failing while no fault was active",
+});
+
+/// The time by which each [`Admission::Hold`] delays the plan.
+pub(crate) const HOLD_STEP: Duration = Duration::from_millis(20);
+
+/// The number of failovers for which a fault that an event triggers may strike at a recovery. A fault
+/// with a fixed time gets one.
+const AIMED_FAILOVERS: u32 = 3;
+
+/// The time without a failed write after which a hold ends, because the clients have stopped writing.
+const SILENCE_MAX: Duration = Duration::from_secs(5);
+
+/// The decision about a fault that is due.
+pub(crate) enum Admission {
+    Fire,
+    /// Delay this fault, all later ones and the heal by [`HOLD_STEP`].
+    Hold,
+    /// Fire no more faults, and heal now.
+    Abandon,
+}
+
+struct Hold {
+    start: SimTime,
+    /// The time at which the clients' latest pause ends, or has ended.
+    resumed: SimTime,
+    is_load_paused: bool,
+}
+
+pub(crate) struct ProgressGate<'r> {
+    interpreter: &'r Interpreter,
+    evidence: Evidence,
+    /// False if failing writes mean nothing in this plan, or if its faults must keep their times.
+    is_enabled: bool,
+    /// The ids of the administrative steps that have yet to fire. The service may be waiting for one.
+    steps: BTreeSet<String>,
+    /// The longest time that the service has needed to recover when a fault was held.
+    slowest: Duration,
+    hold: Option<Hold>,
+    /// True once [`NOT_HELD`] has been recorded.
+    has_skipped: bool,
+}
+
+fn family(fault: &PlannedFault) -> Option<Family> {
+    faults::find(fault.fault.kind()).map(|kind| kind.family)
+}
+
+impl<'r> ProgressGate<'r> {
+    pub(crate) fn new(interpreter: &'r Interpreter) -> ProgressGate<'r> {
+        let plan = &interpreter.context.plan;
+        let mut requests = plan.workloads.iter().flat_map(|it| it.asks());
+        let counts_reads = !requests.any(|op| op.is_plain_write());
+        // The operations of a script are timed to meet its faults.
+        let has_script = plan.workloads.iter().any(|it| it.last_at().is_some());
+        // A replica may reject all writes by design.
+        let is_pinned =
+            plan.nodes() > 1 && matches!(plan.client_options.sticky, Some(Sticky::To(_)));
+        let steps = plan
+            .planned_faults()
+            .iter()
+            .filter(|fault| matches!(family(fault), Some(Family::Admin | Family::Membership)));
+        ProgressGate {
+            interpreter,
+            evidence: Evidence::new(counts_reads, plan.nodes() > 1, plan.slowest_failover()),
+            is_enabled: !has_script && !is_pinned,
+            steps: steps.map(|fault| fault.id.clone()).collect(),
+            slowest: Duration::ZERO,
+            hold: None,
+            has_skipped: false,
+        }
+    }
+
+    /// Returns whether `fault` should wait. `has_follow_ups` is true if a fault that has started, other
+    /// than a change of load, has further effects. Call this or [`admit`](Self::admit) for every fault.
+    pub(crate) fn objects(&mut self, fault: &PlannedFault, has_follow_ups: bool) -> bool {
+        let is_step = self.steps.remove(&fault.id);
+        let context = &self.interpreter.context;
+        let (now, is_cut) = context.machine.now_and_cut();
+        // In a trial, commands fail by design.
+        let is_cut = is_cut || context.trial().cuts.iter().any(|cut| cut.from <= now);
+        context.recorder.inspect(|it| self.evidence.read(it));
+        let is_quiet = !(has_follow_ups || is_cut || self.evidence.has_active_faults())
+            && self.has_needed_hosts();
+        self.evidence.account(now, is_quiet);
+        let evidence = &self.evidence;
+        let looks_stuck = match &self.hold {
+            Some(hold) => evidence.last_success <= Some(hold.start),
+            None => evidence.is_failing(now) && evidence.quiet >= self.allowance(fault),
+        };
+        let may_wait = self.is_enabled && !is_step && self.steps.is_empty();
+        if looks_stuck && is_quiet && !may_wait && !std::mem::replace(&mut self.has_skipped, true) {
+            self.record(NOT_HELD);
+        }
+        looks_stuck && is_quiet && may_wait
+    }
+
+    /// Decides what happens to `fault`, which is due now.
+    pub(crate) fn admit(&mut self, fault: &PlannedFault, has_follow_ups: bool) -> Admission {
+        let quiet = self.evidence.quiet;
+        let objects = self.objects(fault, has_follow_ups);
+        let now = self.interpreter.context.now();
+        match self.hold.take() {
+            Some(hold) if objects => self.continue_hold(hold),
+            Some(hold) => {
+                self.slowest = self.slowest.max(quiet);
+                self.end_hold(&hold, Admission::Fire)
+            }
+            None if objects => {
+                let nodes = nodes_needing_restart(self.interpreter);
+                // Such a fault may test the very files that the error has left behind.
+                let may_restart = matches!(family(fault), Some(Family::Process | Family::Disk));
+                if may_restart && !nodes.is_empty() {
+                    return Admission::Fire;
+                }
+                self.record(FAULTS_HELD);
+                restart(self.interpreter, &nodes);
+                self.hold = Some(Hold {
+                    start: now,
+                    resumed: now,
+                    is_load_paused: false,
+                });
+                Admission::Hold
+            }
+            None => Admission::Fire,
+        }
+    }
+
+    /// Returns whether the service can recover while the plan is held, without any further fault.
+    pub(crate) fn can_recover(&mut self) -> bool {
+        let recorder = &self.interpreter.context.recorder;
+        recorder.inspect(|it| self.evidence.read(it));
+        self.is_enabled
+            && self.steps.is_empty()
+            && !self.evidence.has_active_faults()
+            && self.has_needed_hosts()
+    }
+
+    fn continue_hold(&mut self, mut hold: Hold) -> Admission {
+        let Interpreter {
+            context,
+            load_factor,
+            ..
+        } = self.interpreter;
+        let (plan, now, last_failure) = (&context.plan, context.now(), self.evidence.last_failure);
+        let held = now.since(hold.start);
+        // Commands pause for longer and longer while they fail, but they have not stopped.
+        let commands = self.interpreter.clients.commands.as_ref();
+        let will_retry = commands.is_some_and(|it| it.has_repeated() && it.may_send())
+            && load_factor.current().0 > 0
+            && (held < plan.liveness.within + plan.overtime()
+                || last_failure > hold.start + plan.liveness.within);
+        if now.since(last_failure.max(hold.resumed)) > SILENCE_MAX
+            && !self.evidence.has_pending_writes()
+            && !will_retry
+        {
+            self.evidence.forget(now);
+            return self.end_hold(&hold, Admission::Fire);
+        }
+        if held >= plan.liveness.within + plan.overtime() {
+            self.record(FAULTS_ABANDONED);
+            return self.end_hold(&hold, Admission::Abandon);
+        }
+        // In the overtime, the clients pause for longer and longer, unless a checker would take that
+        // for an outage.
+        let overdue = held.saturating_sub(plan.liveness.within);
+        let may_pause = plan.available.is_none() && plan.quorum_writes.is_none();
+        if hold.is_load_paused && now >= hold.resumed {
+            load_factor.remove(0);
+            (hold.is_load_paused, hold.resumed) = (false, now);
+        } else if may_pause && !overdue.is_zero() && last_failure > hold.resumed {
+            load_factor.push(0);
+            (hold.is_load_paused, hold.resumed) = (true, now + thinned(overdue));
+        }
+        self.hold = Some(hold);
+        Admission::Hold
+    }
+
+    fn end_hold(&self, hold: &Hold, admission: Admission) -> Admission {
+        if hold.is_load_paused {
+            self.interpreter.load_factor.remove(0);
+        }
+        admission
+    }
+
+    fn record(&self, event: Event) {
+        let context = &self.interpreter.context;
+        context.record(EntryKind::Event { event, node: None });
+    }
+
+    /// Returns the time without progress in which `fault` may be meant to strike at a recovery.
+    fn allowance(&self, fault: &PlannedFault) -> Duration {
+        let (plan, membership) = (&self.interpreter.context.plan, &self.interpreter.membership);
+        if !self.evidence.may_be_recovering() || fault.fault.unseen().is_some() {
+            return Duration::ZERO;
+        }
+        let failovers = match fault.start {
+            PlannedStart::At(_) => 1,
+            PlannedStart::On(_) => AIMED_FAILOVERS,
+        };
+        let usual = (plan.slowest_failover() * failovers).max(self.slowest * 2);
+        let mut members = membership.members().into_iter();
+        match members.any(|id| membership.is_starting(id)) {
+            true => usual.max(plan.liveness.within),
+            false => usual,
+        }
+    }
+
+    /// Returns whether all members run, except those that the heal would not bring back either.
+    fn has_needed_hosts(&self) -> bool {
+        let Interpreter {
+            context,
+            membership,
+            damage,
+            ..
+        } = self.interpreter;
+        let (plan, machine) = (&context.plan, &context.machine);
+        let may_leave_down = plan.liveness.heal == Heal::Quorum && !membership.is_changing();
+        let mut down = Vec::new();
+        membership.members().into_iter().all(|id| {
+            let host = machine.node(id);
+            if damage.was_damaged(id) {
+                return !plan.allow_data_loss;
+            } else if machine.is_running(host) {
+                return !machine.was_signalled(host);
+            }
+            let is_spare = may_leave_down && damage.may_stay_dead(id, &down);
+            down.push(id);
+            is_spare
+        })
+    }
+}

@@ -1,0 +1,500 @@
+//! Creates the machine for a plan, runs its setup phase and its scenario, and collects the result.
+
+use crate::{
+    clients::command_clients::CommandClients,
+    context::{CurrentPlan, RunContext, changes_members},
+    faults::{
+        freezer::perform_trial, inferred_leader::InferredLeader, message_faults::needs_messages,
+    },
+    finished::{BranchEnd, Run},
+    hosting::Hosting,
+    membership::{Membership, node_hosts},
+    overrides::Overrides,
+    pack::Pack,
+    phases::{
+        attempts::{NewEvents, share_monitor},
+        director::Director,
+        pauses::PauseSchedule,
+        setup::set_up,
+        warm_up::end_unused_clients,
+    },
+    record::{
+        audit,
+        call_survey::CallSurvey,
+        delivery_tap::DeliveryTap,
+        disk_survey::DiskSurvey,
+        recorder::{ContinueFn, MonitorSchedule, Recorded, Recorder},
+        tee::tee,
+    },
+    recovery::heal::with_background,
+    trial::Trial,
+};
+use squall_collections::internal::Collect;
+use squall_history::{ProbedState, SimTime, digest_of, stacks::DumpReason};
+use squall_machine::{
+    AbortKind, BusyWaits, DiskProfile, LinkProfile, Machine, MachineConfig, StackLog, Tap,
+    cpu_clock, take_abort_if,
+};
+use squall_scenario::{Framing, Plan, faults::Family, yaml::suggest};
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Mutex, OnceLock},
+    time::Duration,
+};
+
+/// An error that prevents a plan from running to its end.
+#[derive(Debug, PartialEq, Eq)]
+pub enum RunError {
+    /// The plan enables a planted bug that the system under test does not define.
+    NoSuchBug {
+        /// The unknown bug name that the plan uses.
+        name: String,
+        /// The names of the planted bugs that the system under test defines.
+        known: Vec<&'static str>,
+    },
+    /// The simulator or a client panicked, or the run was aborted. This is not a verdict on the
+    /// system under test.
+    Harness(String),
+}
+
+impl std::fmt::Display for RunError {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            RunError::NoSuchBug { name, known } if known.is_empty() => {
+                write!(f, "there is no planted bug `{name}`: this system has none")
+            }
+            RunError::NoSuchBug { name, known } => write!(
+                f,
+                "there is no planted bug `{name}`: {}",
+                suggest(name, known)
+            ),
+            RunError::Harness(reason) => write!(f, "the harness itself failed: {reason}"),
+        }
+    }
+}
+
+impl std::error::Error for RunError {}
+
+/// The part of a run that follows its setup phase, or the whole run if it has none.
+#[non_exhaustive]
+pub struct Branch {
+    /// The plan to run.
+    pub plan: Plan,
+    /// Changes to the run, such as exempting a host from faults.
+    pub overrides: Overrides,
+    /// A function that can stop the run early, as in [`run_while`](crate::run_while).
+    pub should_continue: Option<ContinueFn>,
+    /// If true, that function is called as in [`run_by_phases`](crate::run_by_phases).
+    pub by_phases: bool,
+    /// The changes that an experiment makes to the run.
+    pub(crate) trial: Trial,
+}
+
+impl Branch {
+    /// Makes the run an experiment.
+    #[doc(hidden)]
+    pub fn set_trial(&mut self, trial: Trial) {
+        self.trial = trial;
+    }
+
+    /// Describes an ordinary run of `plan`.
+    pub fn new(plan: Plan) -> Branch {
+        Branch {
+            plan,
+            overrides: Overrides::default(),
+            should_continue: None,
+            by_phases: false,
+            trial: Trial::default(),
+        }
+    }
+}
+
+/// Copies the OS process. It returns the run to continue with in a copy, and `None` in the original.
+pub type ForkFn = Box<dyn FnOnce() -> Option<(Branch, BranchEnd)> + Send>;
+
+/// Options for observing a run. They may stop it early, but do not otherwise change it.
+#[derive(Default)]
+pub(crate) struct Observer {
+    pub(crate) tap: Option<Arc<dyn Tap>>,
+    /// The time at which to stop the run and collect the nodes' state.
+    pub(crate) until: Option<SimTime>,
+    pub(crate) disks: Option<Arc<DiskSurvey>>,
+    pub(crate) stacks: Option<Arc<StackLog>>,
+    pub(crate) fork: Option<ForkFn>,
+    pub(crate) pauses: Option<Arc<Mutex<PauseSchedule>>>,
+    pub(crate) survey: Option<Arc<CallSurvey>>,
+}
+
+/// Returns the configuration of the simulated machine on which `plan` runs.
+fn config(plan: &Plan, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
+    let known: Vec<&'static str> = pack.bugs().iter().map(|bug| bug.name).collect();
+    if let Some(name) = plan
+        .bugs
+        .iter()
+        .find(|name| !known.contains(&name.as_str()))
+    {
+        return Err(RunError::NoSuchBug {
+            name: name.clone(),
+            known,
+        });
+    }
+    let binary = pack.binary_system();
+    let can_upgrade = binary.as_ref().is_some_and(|binary| binary.can_upgrade);
+    if plan.system_file() != binary.as_ref().map(|binary| &*binary.name)
+        || (plan.upgrades() && !can_upgrade)
+    {
+        let reason = "the plan and the pack are not for the same system file";
+        return Err(RunError::Harness(reason.to_string()));
+    }
+    let (network, disk) = (&plan.cluster.network, &plan.cluster.disk);
+    Ok(MachineConfig {
+        world_seed: plan.world_seed(),
+        nodes: node_hosts(plan),
+        clients: plan.client_hosts(),
+        link: LinkProfile {
+            latency_min: network.latency.0.min,
+            latency_max: network.latency.0.max,
+            loss: network.loss,
+            bandwidth: plan.bandwidth(),
+        },
+        disk: DiskProfile {
+            sync_min: disk.sync.0.min,
+            sync_max: disk.sync.0.max,
+        },
+        bugs: plan.bugs.iter().cloned().collect(),
+        http2: plan
+            .planned_faults()
+            .iter()
+            .any(|fault| fault.fault.family() == Family::Http2),
+        drawn_anew: None,
+    })
+}
+
+/// Returns the plan's numeric parameters, which a node reads with `Env::limit`.
+fn limits(plan: &Plan) -> BTreeMap<String, usize> {
+    let params = plan.params().iter();
+    params
+        .filter_map(|(name, value)| Some((name.clone(), value.parse().ok()?)))
+        .collect_map()
+}
+
+/// Runs `branch` on a new machine. Also returns the nodes' state, if the observer stopped the run.
+///
+/// The run starts again whenever a program gets stuck in a busy wait that can be avoided.
+pub(crate) fn simulate(
+    mut branch: Branch,
+    pack: Arc<dyn Pack>,
+    observer: Observer,
+) -> Result<(Run, Option<ProbedState>), RunError> {
+    let waits = Arc::new(BusyWaits::default());
+    if !Hosting::of(&*pack).may_busy_wait {
+        return attempt(waits, branch, pack, observer);
+    }
+    let monitor = branch
+        .should_continue
+        .take()
+        .map(|it| share_monitor(it, waits.clone()));
+    let tap = observer
+        .tap
+        .map(|tap| NewEvents::before(tap, waits.clone()));
+    let fork = observer.fork.map(|fork| Arc::new(Mutex::new(Some(fork))));
+    loop {
+        let branch = Branch {
+            plan: branch.plan.clone(),
+            trial: branch.trial.clone(),
+            should_continue: monitor.as_ref().map(|copy| copy()),
+            ..branch
+        };
+        let observer = Observer {
+            stacks: observer.stacks.clone(),
+            tap: tap.clone(),
+            until: observer.until,
+            pauses: observer.pauses.clone(),
+            disks: observer.disks.clone(),
+            survey: observer.survey.clone().inspect(|it| it.clear()),
+            fork: fork
+                .clone()
+                .map(|it| Box::new(move || it.lock().ok()?.take()?()) as ForkFn),
+        };
+        let result = attempt(waits.clone(), branch, pack.clone(), observer);
+        if !waits.is_abandoned() {
+            return result;
+        }
+    }
+}
+
+fn attempt(
+    waits: Arc<BusyWaits>,
+    branch: Branch,
+    pack: Arc<dyn Pack>,
+    Observer {
+        stacks,
+        tap,
+        until,
+        disks,
+        fork,
+        pauses,
+        survey,
+    }: Observer,
+) -> Result<(Run, Option<ProbedState>), RunError> {
+    let setup = branch.plan.setup_plan();
+    let whole = branch_config(&branch, &*pack)?;
+    let first = match &setup {
+        Some(setup) => MachineConfig {
+            nodes: whole.nodes,
+            clients: 0,
+            ..config(setup, &*pack)?
+        },
+        None => whole,
+    };
+    let recorder = Arc::new_cyclic(|recorder| {
+        // Even if this plan does not need the leader, a clone's plan may.
+        let tap = match branch.plan.can_infer_leader() {
+            true => Some(tee(
+                Arc::new(DeliveryTap::new(first.nodes, recorder.clone())),
+                tap,
+            )),
+            false => tap,
+        };
+        Recorder::new(first.nodes, pack.service_events(), tap, pack.tracks_io())
+    });
+    let own_recorder = fork.is_none().then(|| recorder.clone());
+    let ran = Machine::run_watched(first, recorder.clone(), move |machine| async move {
+        waits.begin_attempt();
+        if let Some(stacks) = stacks {
+            stacks.begin();
+        }
+        configure_streams(&machine, branch.plan.profile().framing, &*pack);
+        machine.set_limits(limits(&branch.plan));
+        if needs_messages(&branch.plan) {
+            machine.relay_messages();
+        }
+        let whole = setup.is_none().then(|| branch.plan.clone());
+        let context = Arc::new(RunContext {
+            machine,
+            recorder,
+            plan: CurrentPlan {
+                setup,
+                whole: whole.map(OnceLock::from).unwrap_or_default(),
+            },
+            spared: OnceLock::new(),
+            trial: OnceLock::new(),
+            trial_steps: Arc::default(),
+            is_command_clock_behind: Default::default(),
+            suspended: Default::default(),
+            extended_end: Default::default(),
+            may_change_members: changes_members(&branch.plan),
+            standby: Arc::default(),
+        });
+        let membership = Arc::new(Membership::new(context.clone(), pack.clone()));
+        if context.plan.setup.is_some() {
+            set_up(&context, &membership, &pack).await;
+        }
+        let simulation = Simulation {
+            context,
+            membership,
+            pack,
+            disks,
+            survey,
+        };
+        match (fork, pauses) {
+            (Some(fork), _) => simulation.fork(fork).await,
+            (_, Some(pauses)) => simulation.play_with_pauses(branch, pauses).await,
+            _ => simulation.play(branch, until).await,
+        }
+    });
+    let ran = ran.or_else(|error| {
+        let ending = own_recorder.and_then(|it| Ending::after_abort(&it));
+        ending.map(|it| (it, Duration::ZERO)).ok_or(error)
+    });
+    let (ending, cpu) = ran.map_err(|panic| {
+        let text = panic
+            .downcast_ref::<String>()
+            .cloned()
+            .or_else(|| panic.downcast_ref::<&str>().map(|s| s.to_string()));
+        RunError::Harness(text.unwrap_or_else(|| "a panic without a message".to_string()))
+    })?;
+    let digesting = cpu_clock();
+    let (mut run, holdings) = ending.into_run(cpu)?;
+    run.cpu += digesting.elapsed();
+    Ok((run, holdings))
+}
+
+fn branch_config(branch: &Branch, pack: &dyn Pack) -> Result<MachineConfig, RunError> {
+    Ok(MachineConfig {
+        drawn_anew: branch.overrides.drawn_anew,
+        ..config(&branch.plan, pack)?
+    })
+}
+
+/// Chooses how the network treats the bytes of the system's connections.
+fn configure_streams(machine: &Machine, framing: Framing, pack: &dyn Pack) {
+    // A protocol may rely on TCP's checksum, which turns a corrupted segment into a lost one.
+    if framing == Framing::Opaque {
+        machine.verify_checksums();
+    }
+    // In process, a library reassembles HTTP/2 frames, so the service would never observe pieces.
+    if framing == Framing::Opaque || Hosting::of(pack).reads_sockets {
+        machine.split_streams();
+    }
+}
+
+/// A run at time 0.
+struct Simulation {
+    context: Arc<RunContext>,
+    membership: Arc<Membership>,
+    pack: Arc<dyn Pack>,
+    disks: Option<Arc<DiskSurvey>>,
+    survey: Option<Arc<CallSurvey>>,
+}
+
+impl Simulation {
+    /// Runs the scenario to its end, or to the time `until`.
+    async fn play(&self, branch: Branch, until: Option<SimTime>) -> Ending {
+        let RunContext {
+            machine,
+            recorder,
+            plan,
+            spared,
+            ..
+        } = &*self.context;
+        let config = branch_config(&branch, &*self.pack).expect("the plan must fit the pack");
+        if plan.whole.set(branch.plan).is_ok() {
+            machine.end_setup(&config);
+            end_unused_clients(&self.context);
+            configure_streams(machine, plan.profile().framing, &*self.pack);
+        }
+        let what_if = squall_scenario::internal::what_if(plan);
+        machine.make_disks_safer(&what_if.contents, &what_if.names, what_if.ext4);
+        if plan.infers_leader() {
+            recorder.infer_leader(InferredLeader::new(plan));
+        }
+        if let Some(exemption) = branch.overrides.spared {
+            _ = spared.set(exemption);
+        }
+        if branch.trial != Trial::default() {
+            _ = self.context.trial.set(branch.trial);
+        }
+        let commands = CommandClients::start(&self.context, &*self.pack).await;
+        let director = Director::new(
+            self.context.clone(),
+            self.membership.clone(),
+            self.pack.clone(),
+            self.survey.clone(),
+            commands,
+        );
+        director.apply_zones(&config.link);
+        if let Some(should_continue) = branch.should_continue {
+            let schedule = match branch.by_phases {
+                true => MonitorSchedule::BetweenPhases,
+                false => MonitorSchedule::Often,
+            };
+            recorder.monitor(should_continue, schedule, plan.command_host().is_some());
+        }
+        let mut whole = std::pin::pin!(recorder.unless_stopped(with_background(
+            director.direct(branch.overrides.clients_leave),
+            perform_trial(&self.context, &self.membership),
+        )));
+        let is_cut = tokio::select! {
+            biased;
+            () = &mut whole => false,
+            () = machine.sleep_until(until.unwrap_or(SimTime::MAX)), if until.is_some() => true,
+        };
+        if is_cut {
+            StackLog::capture(DumpReason::Requested, &|_| true);
+        }
+        self.end(is_cut.then(|| self.membership.holdings()))
+    }
+
+    /// Runs a scenario in each copy of the OS process that `fork` makes, and none in the original.
+    async fn fork(&self, fork: ForkFn) -> Ending {
+        self.context.machine.freeze();
+        if let Some((branch, end)) = fork() {
+            self.end_copy(self.play(branch, None).await, end).await;
+        }
+        self.end(None)
+    }
+
+    /// Runs the scenario with pauses, in which the OS process may be copied.
+    async fn play_with_pauses(&self, branch: Branch, pauses: Arc<Mutex<PauseSchedule>>) -> Ending {
+        let (_pauses, end) = PauseSchedule::start(pauses, &self.context);
+        let ending = self.play(branch, None).await;
+        let Some(end) = end.take() else {
+            return ending;
+        };
+        self.end_copy(ending, end).await;
+        self.end(None)
+    }
+
+    async fn end_copy(&self, ending: Ending, end: BranchEnd) {
+        if let Some((cpu, memory)) = self.context.machine.shut_down().await
+            && let Ok((run, _)) = ending.into_run(cpu)
+        {
+            end(run, memory);
+        }
+    }
+
+    fn end(&self, holdings: Option<ProbedState>) -> Ending {
+        if let Some(survey) = &self.survey {
+            survey.advance(self.context.now(), 0);
+        }
+        let recorded = self.context.recorder.take();
+        audit::assert_well_formed(&recorded.history);
+        if let Some(disks) = &self.disks {
+            disks.collect(&self.context.machine, &self.membership.started());
+        }
+        Ending {
+            recorded,
+            holdings,
+            at: self.context.now(),
+        }
+    }
+}
+
+/// The output of a finished simulation.
+struct Ending {
+    recorded: Recorded,
+    holdings: Option<ProbedState>,
+    at: SimTime,
+}
+
+impl Ending {
+    /// Returns the history so far if a program has aborted the run with an endless loop, or after an
+    /// assertion had failed.
+    fn after_abort(recorder: &Recorder) -> Option<Ending> {
+        let abort = take_abort_if(|kind| {
+            !matches!(kind, AbortKind::Internal | AbortKind::MissingFile)
+                && (recorder.with_assertions(|it| it.has_failure()) || recorder.has_endless_loop())
+        })?;
+        let at = recorder.finish_aborted(match abort.kind {
+            // The watchdog's own message depends on the speed of this computer.
+            AbortKind::NoProgress => "no progress: simulated time stopped advancing".to_string(),
+            _ => abort.to_string(),
+        });
+        Some(Ending {
+            recorded: recorder.take(),
+            holdings: None,
+            at,
+        })
+    }
+
+    fn into_run(self, cpu: Duration) -> Result<(Run, Option<ProbedState>), RunError> {
+        let Ending {
+            recorded,
+            holdings,
+            at,
+        } = self;
+        if let Some(reason) = recorded.harness_failure {
+            return Err(RunError::Harness(reason));
+        }
+        let run = Run {
+            digest: digest_of(&recorded.history),
+            history: recorded.history,
+            sim: Duration::from_nanos(at.0),
+            cpu,
+            overflowed: recorded.overflowed,
+            stopped: recorded.stopped || holdings.is_some(),
+        };
+        Ok((run, holdings))
+    }
+}

@@ -1,0 +1,570 @@
+//! Writes the history, derives named events from its entries, and wakes the tasks that wait for
+//! those events.
+
+use crate::{
+    faults::inferred_leader::InferredLeader,
+    record::{
+        assertions::Assertions,
+        events::{DerivedEvent, EventDeriver},
+        io_tracker::IoTracker,
+        tee::tee,
+    },
+    service_events::ServiceEvents,
+};
+use squall_effect::{
+    Party,
+    budget::{Configuration, Voters},
+};
+use squall_history::{
+    ClientId, Entry, EntryKind, Event, History, Incident, IncidentKind, NodeId, Observation,
+    SimTime,
+    assertions::SdkReport,
+    internal::{Notice, incidents},
+};
+use squall_judge::Elections;
+use squall_machine::{HostId, Machine, Tap, Watcher};
+use std::{
+    collections::{BTreeSet, VecDeque},
+    future::{Future, poll_fn},
+    sync::{Arc, Mutex, MutexGuard},
+    task::{Poll, Waker},
+};
+
+/// The maximum number of entries in a history. Later entries are dropped, and
+/// [`Run::overflowed`](crate::Run::overflowed) is set.
+pub const HISTORY_MAX: usize = 4_000_000;
+/// The initial capacity of a history, in entries. Untouched memory is free, whereas growing the
+/// vector briefly needs two copies.
+const HISTORY_CAPACITY: usize = 1 << 17;
+
+/// A callback that receives the history entries added since its last call, and returns whether the
+/// run should continue.
+///
+/// It runs inside the simulation and must not affect it. So it must not use randomness, read a
+/// clock or create a std `HashMap`. Send such work to a thread that already exists.
+pub type ContinueFn = Box<dyn FnMut(&[Entry]) -> bool + Send>;
+
+/// The points at which a [`ContinueFn`] is called.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub enum MonitorSchedule {
+    /// The callback is called repeatedly as the history grows.
+    #[default]
+    Often,
+    /// The callback is called when the run ends all faults, and again before the final reads.
+    BetweenPhases,
+}
+
+struct Monitor {
+    should_continue: ContinueFn,
+    schedule: MonitorSchedule,
+    /// The number of history entries already passed to the callback. The next call happens when the
+    /// history has `next` entries.
+    seen: usize,
+    next: usize,
+    /// The fewest entries between two calls.
+    step: usize,
+}
+
+impl Monitor {
+    /// The usual [`step`](Self::step). The first call comes after two of them.
+    const STEP: usize = 128;
+
+    /// The step in a run with commands. One execution has few entries, but may be a whole test suite.
+    const COMMAND_STEP: usize = 2;
+
+    /// Returns the history length at which to call the callback next. The history grows by an
+    /// eighth between calls, so rechecking all of it on every call costs about nine times as much
+    /// in total as checking it once.
+    fn next_check(&self, entries: usize) -> usize {
+        entries + (entries / 8).max(self.step)
+    }
+
+    fn is_due(&self, entries: &[Entry]) -> bool {
+        let last = entries.last().map(|entry| &entry.what);
+        match self.schedule {
+            MonitorSchedule::Often => self.next <= entries.len(),
+            MonitorSchedule::BetweenPhases => {
+                matches!(last, Some(EntryKind::Healed { .. } | EntryKind::FinalReads))
+            }
+        }
+    }
+}
+
+/// An occurrence of an event that can trigger a fault.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct AwaitedEvent {
+    pub(crate) at: SimTime,
+    pub(crate) event: Event,
+    pub(crate) subject: Option<Party>,
+}
+
+struct RecorderState {
+    history: History,
+    events: EventDeriver,
+    elections: Elections,
+    assertions: Assertions,
+    inferred: Option<InferredLeader>,
+    /// The events that can trigger faults. Their occurrences are queued in `unseen`.
+    awaited: BTreeSet<Event>,
+    unseen: VecDeque<AwaitedEvent>,
+    event_waker: Option<Waker>,
+    /// The hosts whose process exited because of an injected error.
+    fault_exits: VecDeque<HostId>,
+    fault_exit_waker: Option<Waker>,
+    /// The nodes whose disks hold corrupted data.
+    damaged: BTreeSet<NodeId>,
+    /// The message of a panic in the harness itself, if there was one.
+    harness_failure: Option<String>,
+    overflowed: bool,
+    /// True while entries only update the recorder's state, and are left out of the history.
+    is_muted: bool,
+    /// The callback that may stop the run early.
+    monitor: Option<Monitor>,
+    /// True once the `monitor` callback has stopped the run early.
+    stopped: bool,
+    stop_waker: Option<Waker>,
+}
+
+/// The recorder's results at the end of a run.
+pub(crate) struct Recorded {
+    pub(crate) history: History,
+    pub(crate) overflowed: bool,
+    pub(crate) stopped: bool,
+    pub(crate) harness_failure: Option<String>,
+}
+
+/// The writer of one run's history. The simulated machine calls the recorder while holding its own
+/// lock, so the recorder must not call back into the machine.
+pub(crate) struct Recorder {
+    nodes: u32,
+    tap: Option<Arc<dyn Tap>>,
+    /// The tracker of messages and disk reads, present if
+    /// [`Pack::tracks_io`](crate::Pack::tracks_io) is true. The simulated machine then reports its
+    /// I/O events to this tracker.
+    pub(crate) io: Option<Arc<IoTracker>>,
+    state: Mutex<RecorderState>,
+}
+
+impl Watcher for Recorder {
+    fn saw(&self, at: SimTime, host: HostId, saw: Observation, any_cut: bool) {
+        match host.node(self.nodes) {
+            Ok(node) => self.record((at, any_cut), EntryKind::Node { node, saw }),
+            // A client is part of the harness, so its panic is not a verdict on the system.
+            Err(client) => {
+                if let Observation::Panicked { message } = saw {
+                    self.lock()
+                        .harness_failure
+                        .get_or_insert(format!("client c{client} panicked: {message}"));
+                }
+            }
+        }
+    }
+
+    fn gave_up(&self, host: HostId) {
+        let mut state = self.lock();
+        state.fault_exits.push_back(host);
+        state
+            .fault_exit_waker
+            .take()
+            .into_iter()
+            .for_each(Waker::wake);
+    }
+
+    fn disk_read(&self, _at: SimTime, host: HostId) {
+        if let Some(io) = &self.io {
+            io.disk_read(host);
+        }
+    }
+
+    fn sdk_report(&self, at: SimTime, report: SdkReport<'_>) -> bool {
+        let is_first_setup = matches!(report, SdkReport::SetupComplete)
+            && !self.with_assertions(|it| it.is_setup_complete);
+        let is_overdue = is_first_setup && self.has_had_faults();
+        self.with_assertions(|it| {
+            it.is_setup_overdue |= is_overdue;
+            it.add(at, report)
+        })
+    }
+
+    fn was_disturbed(&self) -> bool {
+        let is_stop = |it: &EntryKind| {
+            matches!(
+                it,
+                EntryKind::Node {
+                    saw: Observation::Stopped,
+                    ..
+                }
+            )
+        };
+        self.has_had_faults() || self.has_recorded(is_stop)
+    }
+
+    fn tap(&self) -> Option<Arc<dyn Tap>> {
+        self.tap.clone()
+    }
+}
+
+impl Recorder {
+    /// Creates a recorder for a machine with `nodes` node hosts. `service_events` detects the
+    /// service's own events.
+    pub(crate) fn new(
+        nodes: u32,
+        service_events: Box<dyn ServiceEvents>,
+        tap: Option<Arc<dyn Tap>>,
+        tracks_io: bool,
+    ) -> Recorder {
+        let io = tracks_io.then(|| Arc::new(IoTracker::new(nodes)));
+        let tap = io.clone().map(|io| tee(io, tap.clone())).or(tap);
+        let state = RecorderState {
+            history: History::with_capacity(HISTORY_CAPACITY),
+            events: EventDeriver::new(service_events),
+            elections: Elections::default(),
+            assertions: Assertions::default(),
+            inferred: None,
+            awaited: BTreeSet::new(),
+            unseen: VecDeque::new(),
+            event_waker: None,
+            fault_exits: VecDeque::new(),
+            fault_exit_waker: None,
+            damaged: BTreeSet::new(),
+            harness_failure: None,
+            overflowed: false,
+            is_muted: false,
+            monitor: None,
+            stopped: false,
+            stop_waker: None,
+        };
+        Recorder {
+            nodes,
+            tap,
+            io,
+            state: Mutex::new(state),
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, RecorderState> {
+        self.state.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Appends an entry to the history.
+    pub(crate) fn record(&self, (now, any_cut): (SimTime, bool), what: EntryKind) {
+        if let Some(io) = &self.io {
+            io.observe(&what);
+        }
+        self.lock().record(now, what, any_cut);
+    }
+
+    /// Starts or stops to leave all entries out of the history.
+    pub(crate) fn set_muted(&self, is_muted: bool) {
+        self.lock().is_muted = is_muted;
+    }
+
+    /// Returns whether any entry so far matches. This scans the history.
+    pub(crate) fn has_recorded(&self, matches: impl Fn(&EntryKind) -> bool) -> bool {
+        self.lock().history.iter().any(|entry| matches(&entry.what))
+    }
+
+    /// Applies `read` to the history so far.
+    pub(crate) fn inspect<T>(&self, read: impl FnOnce(&[Entry]) -> T) -> T {
+        read(&self.lock().history)
+    }
+
+    /// Returns whether any fault has fired so far.
+    pub(crate) fn has_had_faults(&self) -> bool {
+        let heal = squall_history::FaultRef::heal();
+        self.has_recorded(|it| matches!(it, EntryKind::Effect(effect) if effect.fault != heal))
+    }
+
+    /// Sets the events that [`Recorder::next_event`] returns from now on.
+    pub(crate) fn await_events(&self, events: BTreeSet<Event>) {
+        self.lock().awaited = events;
+    }
+
+    /// Makes [`Recorder::next_event`] return an event that is not derived from the history.
+    pub(crate) fn announce(&self, at: SimTime, event: Event, subject: Party) {
+        self.lock().announce(at, event, Some(subject));
+    }
+
+    /// Waits for the next occurrence of an event set with [`Recorder::await_events`]. Returns
+    /// `None` if there is none by the time `until`.
+    pub(crate) async fn next_event(
+        &self,
+        machine: &Machine,
+        until: SimTime,
+    ) -> Option<AwaitedEvent> {
+        let mut late = std::pin::pin!(machine.sleep_until(until));
+        poll_fn(|cx| {
+            {
+                let mut state = self.lock();
+                if let Some(awaited) = state.unseen.pop_front() {
+                    return Poll::Ready(Some(awaited));
+                }
+                state.event_waker = Some(cx.waker().clone());
+            }
+            late.as_mut().poll(cx).map(|()| None)
+        })
+        .await
+    }
+
+    /// Waits until a process exits because of an injected error, and returns its host.
+    pub(crate) async fn next_fault_exit(&self) -> HostId {
+        poll_fn(|cx| {
+            let mut state = self.lock();
+            state.fault_exit_waker = Some(cx.waker().clone());
+            state
+                .fault_exits
+                .pop_front()
+                .map_or(Poll::Pending, Poll::Ready)
+        })
+        .await
+    }
+
+    /// Discards the exits that [`Recorder::next_fault_exit`] has not yet returned.
+    pub(crate) fn clear_fault_exits(&self) {
+        self.lock().fault_exits.clear();
+    }
+
+    /// Returns the node that most recently became leader, if it is still running. If the leader is
+    /// inferred, returns the best guess.
+    pub(crate) fn leader(&self) -> Option<NodeId> {
+        let state = self.lock();
+        state
+            .events
+            .leader()
+            .or_else(|| state.inferred.as_ref()?.best_guess())
+    }
+
+    /// Starts to infer the leader.
+    pub(crate) fn infer_leader(&self, mut inferred: InferredLeader) {
+        let mut state = self.lock();
+        // The operations of a warm-up say nothing without the traffic that they caused.
+        let history = state.history.iter();
+        for entry in history.filter(|it| matches!(it.what, EntryKind::Node { .. })) {
+            inferred.observe(entry.t, &entry.what);
+        }
+        state.inferred = Some(inferred);
+    }
+
+    /// Notes that data from a node has reached another host.
+    pub(crate) fn delivered(&self, at: SimTime, from: NodeId, to: Party, bytes: usize) {
+        let state = &mut *self.lock();
+        if !state.stopped
+            && !state.overflowed
+            && let Some(inferred) = &mut state.inferred
+        {
+            let events = inferred.delivered(at, from, to, bytes);
+            state.publish(at, events);
+        }
+    }
+
+    /// Calls `inspect` with the elections so far. It must not use the recorder or the machine.
+    pub(crate) fn with_elections<T>(&self, inspect: impl FnOnce(&Elections) -> T) -> T {
+        inspect(&self.lock().elections)
+    }
+
+    /// Calls `access` with the SDK messages so far. It must not use the recorder or the machine.
+    pub(crate) fn with_assertions<T>(&self, access: impl FnOnce(&mut Assertions) -> T) -> T {
+        access(&mut self.lock().assertions)
+    }
+
+    /// Appends the summary of the assertions, and the entry that ends the history.
+    pub(crate) fn finish(&self, now: (SimTime, bool), last: EntryKind) {
+        for what in self
+            .with_assertions(Assertions::finish)
+            .into_iter()
+            .chain([last])
+        {
+            self.record(now, what);
+        }
+    }
+
+    pub(crate) fn has_endless_loop(&self) -> bool {
+        self.inspect(|history| incidents(history).any(|it| it.2.kind == IncidentKind::EndlessLoop))
+    }
+
+    /// Ends the history of an aborted run, and returns the time of its last entry.
+    pub(crate) fn finish_aborted(&self, reason: String) -> SimTime {
+        // The callback's owner waits for it to be dropped.
+        let monitor = self.lock().monitor.take();
+        drop(monitor);
+        let at = self.inspect(|history| history.last().map_or(SimTime(0), |it| it.t));
+        let incident = Incident::new(IncidentKind::Aborted, reason, vec![]);
+        let host = Party::Node(NodeId(1));
+        self.finish(
+            (at, false),
+            Notice::Incident { host, incident }.into_entry(),
+        );
+        at
+    }
+
+    /// Returns the client that believes it holds the exclusive resource, such as a lock.
+    pub(crate) fn holder(&self) -> Option<ClientId> {
+        self.lock().events.holder()
+    }
+
+    /// Returns the last reported members of the cluster, or `None` before the first report.
+    pub(crate) fn members(&self) -> Option<BTreeSet<NodeId>> {
+        self.lock().events.members()
+    }
+
+    /// Notes that the node's disk was replaced, and so holds no corrupted data.
+    pub(crate) fn forget_damage(&self, node: NodeId) {
+        self.lock().damaged.remove(&node);
+    }
+
+    /// Returns whether the node's disk holds corrupted data.
+    pub(crate) fn is_damaged(&self, node: NodeId) -> bool {
+        self.lock().damaged.contains(&node)
+    }
+
+    /// Returns the last reported voters.
+    pub(crate) fn voters(&self) -> BTreeSet<NodeId> {
+        self.lock().events.voters().clone()
+    }
+
+    /// Returns the cluster's membership configurations (sets of voters) that are in effect now or
+    /// may still take effect. Until a node reports one, the only configuration is `founders`, the
+    /// initial nodes.
+    pub(crate) fn configurations(&self, founders: &Voters) -> BTreeSet<Configuration> {
+        self.lock().events.configurations().possible(founders)
+    }
+
+    /// Installs a callback that may stop the run early.
+    pub(crate) fn monitor(
+        &self,
+        should_continue: ContinueFn,
+        schedule: MonitorSchedule,
+        has_commands: bool,
+    ) {
+        let step = match has_commands {
+            true => Monitor::COMMAND_STEP,
+            false => Monitor::STEP,
+        };
+        self.lock().monitor = Some(Monitor {
+            should_continue,
+            schedule,
+            seen: 0,
+            next: 2 * step,
+            step,
+        });
+    }
+
+    /// Stops the run, and ignores all further entries.
+    pub(crate) fn stop(&self) {
+        self.lock().stop();
+    }
+
+    /// Runs `body` until it completes, or until the callback installed with [`Recorder::monitor`]
+    /// stops the run.
+    pub(crate) async fn unless_stopped(&self, body: impl Future<Output = ()>) {
+        let mut body = std::pin::pin!(body);
+        poll_fn(|cx| {
+            if body.as_mut().poll(cx).is_ready() {
+                return Poll::Ready(());
+            }
+            let mut state = self.lock();
+            state.stop_waker = Some(cx.waker().clone());
+            if state.stopped {
+                Poll::Ready(())
+            } else {
+                Poll::Pending
+            }
+        })
+        .await;
+        // Drop the callback now, so that its owner need not wait for the machine to shut down.
+        let gone = self.lock().monitor.take();
+        drop(gone);
+    }
+
+    /// Takes the history recorded so far.
+    pub(crate) fn take(&self) -> Recorded {
+        let mut state = self.lock();
+        Recorded {
+            history: std::mem::take(&mut state.history),
+            overflowed: state.overflowed,
+            stopped: state.stopped,
+            harness_failure: state.harness_failure.clone(),
+        }
+    }
+}
+
+impl RecorderState {
+    fn record(&mut self, t: SimTime, what: EntryKind, any_cut: bool) {
+        if self.stopped {
+            return;
+        }
+        if self.history.len() >= HISTORY_MAX {
+            self.overflowed = true;
+            return;
+        }
+        if let EntryKind::Node { node, saw } = &what {
+            self.elections.observe(t, *node, saw);
+        }
+        let mut events = self.events.derive(&what, any_cut);
+        if let Some(inferred) = &mut self.inferred {
+            events.extend(inferred.observe(t, &what));
+        }
+        if self.is_muted {
+            return;
+        }
+        self.history.push(Entry { t, what });
+        self.publish(t, events);
+        self.run_monitor();
+    }
+
+    /// Records derived events, and queues those that can trigger faults.
+    fn publish(&mut self, t: SimTime, events: Vec<DerivedEvent>) {
+        for derived in events {
+            let DerivedEvent {
+                event,
+                subject,
+                recorded,
+            } = derived;
+            if let (Event::DiskDamaged, Some(Party::Node(node))) = (event, subject) {
+                self.damaged.insert(node);
+            }
+            if self.awaited.contains(&event) {
+                self.announce(t, event, subject);
+            }
+            if recorded {
+                let node = subject.and_then(|party| {
+                    if let Party::Node(id) = party {
+                        Some(id)
+                    } else {
+                        None
+                    }
+                });
+                self.history.push(Entry {
+                    t,
+                    what: EntryKind::Event { event, node },
+                });
+            }
+        }
+    }
+
+    fn announce(&mut self, at: SimTime, event: Event, subject: Option<Party>) {
+        self.unseen.push_back(AwaitedEvent { at, event, subject });
+        self.event_waker.take().into_iter().for_each(Waker::wake);
+    }
+
+    fn run_monitor(&mut self) {
+        let entries = self.history.len();
+        let Some(monitor) = self
+            .monitor
+            .as_mut()
+            .filter(|monitor| monitor.is_due(&self.history))
+        else {
+            return;
+        };
+        let should_continue = (monitor.should_continue)(&self.history[monitor.seen..]);
+        (monitor.seen, monitor.next) = (entries, monitor.next_check(entries));
+        if !should_continue {
+            self.stop();
+        }
+    }
+
+    fn stop(&mut self) {
+        self.stopped = true;
+        self.stop_waker.take().into_iter().for_each(Waker::wake);
+    }
+}

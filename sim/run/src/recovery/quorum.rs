@@ -1,0 +1,414 @@
+//! Finds the periods in which a quorum is connected, healthy and undisturbed, and records them for
+//! the `quorum-writes` checker.
+//!
+//! Nodes outside the quorum may be dead, paused, partitioned or out of space. There is no such
+//! period while something is merely degraded, such as a lossy link: a majority-based protocol may
+//! keep a slow leader. A limited bandwidth or a slow disk is healthy if it can carry the load, but
+//! the quorum then gets the time to send all data to a member that has none.
+
+use crate::{
+    context::RunContext,
+    faults::damage::Damage,
+    membership::Membership,
+    recovery::load_meter::{LoadMeter, were_clients_congested},
+};
+use squall_effect::{
+    ClockChange, DiskChange, Effect, Http2Change, LinkChange, Party, budget::Voters,
+};
+use squall_history::{ClientId, EffectResult, EntryKind, Link, NodeId, SimTime};
+use squall_judge::{QUORUM_CONNECTED, QUORUM_DISTURBED, QUORUM_DUE};
+use squall_scenario::internal::Capacity;
+use std::{
+    collections::BTreeSet,
+    sync::{Mutex, MutexGuard},
+    time::Duration,
+};
+
+/// The interval at which the cluster is inspected.
+const INTERVAL: Duration = Duration::from_millis(250);
+
+/// The faults that are currently active. A vector may hold the same item several times, because
+/// faults can overlap.
+#[derive(Default)]
+struct ActiveFaults {
+    /// The number of effects applied so far.
+    changes: u64,
+    cuts: Vec<Link>,
+    /// The paused nodes and clients, each with the boot count of its process. The boot count is
+    /// needed because a pause does not carry over to a restarted process.
+    paused: Vec<(Party, Option<u32>)>,
+    full: Vec<NodeId>,
+    drifting: BTreeSet<Party>,
+    /// The bandwidth limits, in bytes per second.
+    limits: Vec<u64>,
+    /// The slow disks, each with the longest time that a fault adds to a sync.
+    slow: Vec<(NodeId, Duration)>,
+    /// The number of active faults that degrade a link, a disk or a process and are not tracked by
+    /// another field.
+    degraded: i64,
+    /// The time at which the last fault on one process of a node ends.
+    disturbed_until: Option<SimTime>,
+}
+
+fn remove_one<T: PartialEq>(from: &mut Vec<T>, item: &T) {
+    if let Some(index) = from.iter().position(|other| other == item) {
+        from.swap_remove(index);
+    }
+}
+
+/// A snapshot of a cluster that has a healthy quorum. A healthy period lasts for as long as
+/// successive snapshots are equal.
+#[derive(PartialEq)]
+struct Snapshot {
+    changes: u64,
+    incarnations: Vec<Option<u32>>,
+    voters: Voters,
+    quorum: Vec<NodeId>,
+}
+
+/// A tracker of active faults, which records the periods with a healthy quorum.
+#[derive(Default)]
+pub(crate) struct QuorumMonitor(Mutex<ActiveFaults>);
+
+impl QuorumMonitor {
+    fn faults(&self) -> MutexGuard<'_, ActiveFaults> {
+        self.0.lock().expect("this mutex is never poisoned")
+    }
+
+    /// Records a fault on one process, which degrades its node until `end`.
+    pub(crate) fn disturb_until(&self, end: SimTime) {
+        let mut faults = self.faults();
+        faults.changes += 1;
+        faults.disturbed_until = faults.disturbed_until.max(Some(end));
+    }
+
+    /// Records that a fault on messages has begun or ceased to affect a link.
+    pub(crate) fn degrade_link(&self, is_degraded: bool) {
+        let mut faults = self.faults();
+        faults.changes += 1;
+        faults.degraded += if is_degraded { 1 } else { -1 };
+    }
+
+    /// Updates the active faults after an effect has been applied. `result` is `None` if the
+    /// effect's result is not known yet.
+    pub(crate) fn applied(
+        &self,
+        context: &RunContext,
+        effect: &Effect,
+        result: Option<EffectResult>,
+    ) {
+        if result == Some(EffectResult::Spared)
+            || matches!(effect, Effect::Load { .. } | Effect::RestoreLoad { .. })
+        {
+            return;
+        }
+        let process = |party: &Party| (*party, context.machine.incarnation(context.host(*party)));
+        let mut faults = self.faults();
+        faults.changes += 1;
+        match effect {
+            Effect::Cut(links) => faults.cuts.extend(links),
+            Effect::Heal(links) => links
+                .iter()
+                .for_each(|link| remove_one(&mut faults.cuts, link)),
+            Effect::Pause { party } if result == Some(EffectResult::Started) => {
+                faults.paused.push(process(party))
+            }
+            Effect::Resume { party } => remove_one(&mut faults.paused, &process(party)),
+            Effect::DegradeDisk {
+                node,
+                change: DiskChange::Full { .. },
+            } => faults.full.push(*node),
+            Effect::RestoreDisk {
+                node,
+                change: DiskChange::Full { .. },
+            } => remove_one(&mut faults.full, node),
+            Effect::Clock {
+                party,
+                change: ClockChange::Rate(0) | ClockChange::Reset,
+            } => _ = faults.drifting.remove(party),
+            Effect::Clock {
+                party,
+                change: ClockChange::Rate(_),
+            } => _ = faults.drifting.insert(*party),
+            Effect::DegradeLink {
+                change: LinkChange::Bandwidth(limit),
+                ..
+            } => faults.limits.push(*limit),
+            Effect::RestoreLink {
+                change: LinkChange::Bandwidth(limit),
+                ..
+            } => remove_one(&mut faults.limits, limit),
+            Effect::DegradeDisk {
+                node,
+                change: DiskChange::Slow(by),
+            } => faults.slow.push((*node, by.max)),
+            Effect::RestoreDisk {
+                node,
+                change: DiskChange::Slow(by),
+            } => remove_one(&mut faults.slow, &(*node, by.max)),
+            Effect::DegradeLink { .. }
+            | Effect::Refuse { .. }
+            | Effect::DegradeDisk { .. }
+            | Effect::Arm { .. }
+            | Effect::Http2 {
+                change: Http2Change::Limit { .. } | Http2Change::StopReading,
+                ..
+            } => faults.degraded += 1,
+            Effect::RestoreLink { .. }
+            | Effect::Accept { .. }
+            | Effect::RestoreDisk { .. }
+            | Effect::Disarm { .. }
+            | Effect::Http2 {
+                change: Http2Change::Unlimit { .. } | Http2Change::ReadOn,
+                ..
+            } => faults.degraded -= 1,
+            // These are over at once, or their result is visible in the running processes and the
+            // membership.
+            Effect::Http2 {
+                change: Http2Change::Drain { .. } | Http2Change::Cancel,
+                ..
+            }
+            | Effect::Clock {
+                change: ClockChange::Wall(_) | ClockChange::Leap(_),
+                ..
+            }
+            | Effect::Pause { .. }
+            | Effect::ResetConnections(_)
+            | Effect::Kill { .. }
+            | Effect::Stop { .. }
+            | Effect::Boot { .. }
+            | Effect::EndClient { .. }
+            | Effect::StartClient { .. }
+            | Effect::Admin { .. }
+            | Effect::Load { .. }
+            | Effect::RestoreLoad { .. }
+            | Effect::Damage { .. }
+            | Effect::Wipe { .. }
+            | Effect::Grow
+            | Effect::GrowByLearner
+            | Effect::AllowReturn { .. }
+            | Effect::Shrink { .. } => {}
+        }
+    }
+
+    /// Returns the speed of the slowest link and the slowest disk.
+    fn capacity<'c>(&self, context: &'c RunContext) -> Capacity<'c> {
+        let (faults, mut capacity) = (self.faults(), Capacity::of(&context.plan));
+        faults.limits.iter().for_each(|it| capacity.limit_link(*it));
+        let delay = |node: NodeId| -> Duration {
+            let own = faults.slow.iter().filter(|it| it.0 == node);
+            own.map(|it| it.1).sum()
+        };
+        let longest = faults.slow.iter().map(|it| delay(it.0)).max();
+        capacity.delay_syncs(longest.unwrap_or_default());
+        capacity
+    }
+
+    /// Records the periods with a healthy quorum until this future is dropped. Returns at once if
+    /// the plan has no `quorum_writes`.
+    pub(crate) async fn record_periods(
+        &self,
+        context: &RunContext,
+        membership: &Membership,
+        damage: &Damage,
+    ) {
+        let Some(within) = context
+            .plan
+            .quorum_writes
+            .as_ref()
+            .map(|property| property.within)
+        else {
+            return;
+        };
+        let record = |event, node| context.record(EntryKind::Event { event, node });
+        let (mut previous, mut load) = (None, LoadMeter::default());
+        let timeout = context.plan.client_options.timeout;
+        // The time limit of the current period.
+        let mut limit = within;
+        // The duration of the current period so far.
+        let mut age: Option<Duration> = None;
+        loop {
+            let step = age
+                .filter(|age| *age < limit)
+                .map_or(INTERVAL, |age| INTERVAL.min(limit - age));
+            context.sleep(step).await;
+            let capacity = self.capacity(context);
+            let is_congested =
+                capacity.is_limited() && were_clients_congested(context, membership, timeout);
+            let current = self
+                .snapshot(context, membership, damage)
+                .filter(|_| !is_congested && load.fits(context, capacity, timeout));
+            age = match (current.as_ref().filter(|_| current == previous), age) {
+                (None, None) => None,
+                (None, Some(_)) => {
+                    record(QUORUM_DISTURBED, None);
+                    None
+                }
+                (Some(snapshot), None) => {
+                    snapshot
+                        .quorum
+                        .iter()
+                        .for_each(|node| record(QUORUM_CONNECTED, Some(*node)));
+                    limit = within;
+                    if capacity.is_limited() {
+                        let catch_up = load.catch_up_time(context, capacity);
+                        limit = limit.max(context.plan.slowest_failover() + catch_up);
+                    }
+                    Some(Duration::ZERO)
+                }
+                (Some(_), Some(age)) => Some(age + step),
+            };
+            if age == Some(limit) {
+                record(QUORUM_DUE, None);
+            }
+            previous = current;
+        }
+    }
+
+    /// Returns a snapshot of the cluster and its quorum, or `None` if there is no connected,
+    /// healthy quorum or if a link, disk or process is degraded.
+    fn snapshot(
+        &self,
+        context: &RunContext,
+        membership: &Membership,
+        damage: &Damage,
+    ) -> Option<Snapshot> {
+        let founders = membership
+            .founders()
+            .iter()
+            .map(|node| u64::from(node.0))
+            .collect();
+        let configurations: Vec<_> = context
+            .recorder
+            .configurations(&founders)
+            .into_iter()
+            .collect();
+        let [configuration] = &configurations[..] else {
+            return None;
+        };
+        let [voters] = &configuration[..] else {
+            return None;
+        };
+
+        let faults = self.faults();
+        let incarnation = |party| context.machine.incarnation(context.host(party));
+        let is_paused = |party| {
+            incarnation(party).is_some() && faults.paused.contains(&(party, incarnation(party)))
+        };
+        let clients = || (1..=context.plan.clients()).map(|id| Party::Client(ClientId(id)));
+        // A member that acknowledges heartbeats but stores nothing can keep a partitioned leader in
+        // office.
+        let full_and_partitioned = !faults.full.is_empty() && !faults.cuts.is_empty();
+        if faults.degraded != 0
+            || faults.disturbed_until >= Some(context.now())
+            || !faults.drifting.is_empty()
+            || full_and_partitioned
+            || clients().any(is_paused)
+        {
+            return None;
+        }
+
+        let connected =
+            |a: Party, b: Party| !faults.cuts.contains(&(a, b)) && !faults.cuts.contains(&(b, a));
+        let is_healthy = |node: &NodeId| {
+            let party = Party::Node(*node);
+            let runs = context.machine.is_running(context.host(party)) && !is_paused(party);
+            runs && !faults.full.contains(node)
+                && !damage.was_damaged(*node)
+                && clients().all(|client| connected(client, party))
+        };
+        let nodes = membership.started();
+        let healthy: Vec<NodeId> = nodes
+            .iter()
+            .copied()
+            .filter(|node| voters.contains(&u64::from(node.0)))
+            .filter(is_healthy)
+            .collect();
+        let quorum = largest_clique(&healthy, &|a, b| connected(Party::Node(a), Party::Node(b)));
+        let incarnations = nodes
+            .iter()
+            .map(|node| incarnation(Party::Node(*node)))
+            .collect();
+        let has_enough_peers = |node: &NodeId| {
+            let (role, tolerance) = context.plan.tolerance_of(*node, context.plan.nodes());
+            let set = role.as_ref().unwrap_or(voters);
+            let members = quorum.iter().filter(|node| set.contains(&node.0.into()));
+            set.len() - members.count() <= tolerance.of(set.len())
+        };
+        (!quorum.is_empty() && nodes.iter().all(has_enough_peers)).then(|| Snapshot {
+            changes: faults.changes,
+            incarnations,
+            voters: voters.clone(),
+            quorum,
+        })
+    }
+}
+
+/// Returns a largest subset of `nodes` in which every pair is connected. In a large cluster with many
+/// cuts, the subset may be smaller, which only weakens what the run requires.
+fn largest_clique(nodes: &[NodeId], connected: &dyn Fn(NodeId, NodeId) -> bool) -> Vec<NodeId> {
+    let mut branches = 4_096;
+    search_clique(nodes, connected, &mut branches)
+}
+
+/// Tries to leave out a node at most `branches` times.
+fn search_clique(
+    nodes: &[NodeId],
+    connected: &dyn Fn(NodeId, NodeId) -> bool,
+    branches: &mut u32,
+) -> Vec<NodeId> {
+    let Some((last, others)) = nodes.split_last() else {
+        return vec![];
+    };
+    let neighbours: Vec<NodeId> = others
+        .iter()
+        .copied()
+        .filter(|other| connected(*last, *other))
+        .collect();
+    let mut with_last = search_clique(&neighbours, connected, branches);
+    with_last.push(*last);
+    if neighbours.len() == others.len() || *branches == 0 {
+        return with_last;
+    }
+    *branches -= 1;
+    std::cmp::max_by_key(
+        search_clique(others, connected, branches),
+        with_last,
+        Vec::len,
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_largest_clique_matches_brute_force_on_every_graph_of_five_nodes() {
+        let nodes: Vec<NodeId> = (0..5).map(NodeId).collect();
+        for edges in 0..1u32 << 10 {
+            let connected = |a: NodeId, b: NodeId| {
+                let (low, high) = (a.0.min(b.0), a.0.max(b.0));
+                low == high || edges >> (high * (high - 1) / 2 + low) & 1 == 1
+            };
+            let is_clique =
+                |set: &[NodeId]| set.iter().all(|a| set.iter().all(|b| connected(*a, *b)));
+            let subsets = (0..32).map(|mask: u32| {
+                nodes
+                    .iter()
+                    .copied()
+                    .filter(|node| mask >> node.0 & 1 == 1)
+                    .collect::<Vec<_>>()
+            });
+            let found = largest_clique(&nodes, &connected);
+            assert!(is_clique(&found), "{edges:b}");
+            assert_eq!(
+                Some(found.len()),
+                subsets
+                    .filter(|set| is_clique(set))
+                    .map(|set| set.len())
+                    .max(),
+                "{edges:b}"
+            );
+        }
+    }
+}

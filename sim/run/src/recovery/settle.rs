@@ -1,0 +1,144 @@
+//! The last phase of a run, in which replicas converge and report their final state.
+
+use crate::{
+    context::RunContext,
+    membership::Membership,
+    recovery::{
+        timeouts::{settling, thinned},
+        unready::unready_nodes,
+    },
+};
+use squall_history::{EffectChange as Change, Entry, EntryKind, NodeId, SimTime};
+use squall_judge::{FAULTS_UNNOTICED, FINAL_STATE_MISSING};
+use std::time::Duration;
+
+/// The interval at which the replicas' states are compared.
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
+
+/// The time without a restart after which a node is not in a restart loop.
+const STABLE_AFTER: Duration = Duration::from_millis(3_100);
+
+/// Waits until the nodes that have exited by themselves stay up, or the deadline passes. A restart
+/// loop that faults excused at first then has time to show.
+async fn await_stable_processes(context: &RunContext, membership: &Membership, deadline: SimTime) {
+    let boots = || -> u32 {
+        let states = membership
+            .members()
+            .into_iter()
+            .map(|id| membership.state(id));
+        states
+            .filter(|state| state.has_exited)
+            .map(|state| state.boots)
+            .sum()
+    };
+    let mut before = 0;
+    while before != boots() && context.now() < deadline {
+        before = boots();
+        context.sleep(STABLE_AFTER).await;
+    }
+}
+
+/// Records an event if the run's only faults changed links or disks, and nothing used those.
+pub(crate) fn note_unnoticed_faults(context: &RunContext, membership: &Membership) {
+    let is_passive = |history: &[Entry]| {
+        let mut changes = history.iter().filter_map(|entry| match &entry.what {
+            EntryKind::Effect(effect) if effect.took_effect() && !effect.fault.is_heal() => {
+                Some(&effect.change)
+            }
+            _ => None,
+        });
+        changes.clone().next().is_some()
+            && changes.all(|it| {
+                matches!(
+                    it,
+                    Change::Cut { .. } | Change::Shape { .. } | Change::Disk { .. }
+                )
+            })
+    };
+    let nodes = Vec::from_iter(
+        membership
+            .started()
+            .into_iter()
+            .map(|id| context.machine.node(id)),
+    );
+    if !context.machine.has_obstructed(nodes) && context.recorder.inspect(is_passive) {
+        context.record(EntryKind::Event {
+            event: FAULTS_UNNOTICED,
+            node: None,
+        });
+    }
+}
+
+/// The state of the replicas at the end of the wait.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Replicas {
+    Settled,
+    /// Only nodes that need not report a state lack one.
+    Excused,
+    /// A node is unready, or its state is missing or differs.
+    Straggling,
+}
+
+/// Waits until all running replicas are ready and have the same state, or the deadline passes. Then
+/// records the state of each.
+///
+/// `deadline` includes the overtime, which is spent only if the run would otherwise not be valid.
+pub(crate) async fn settle(
+    context: &RunContext,
+    membership: &Membership,
+    deadline: SimTime,
+) -> Replicas {
+    let usual = deadline
+        .since(context.now())
+        .saturating_sub(context.plan.overtime());
+    let due = deadline.min(context.now() + usual.max(settling(&context.plan)));
+    await_stable_processes(context, membership, due).await;
+    loop {
+        membership.query_final_states(deadline).await;
+        let finals = membership.final_states();
+        let settled = finals
+            .iter()
+            .all(|(_, saw)| saw.is_some() && *saw == finals[0].1);
+        let reporting = finals.iter().filter(|(_, saw)| saw.is_some());
+        let reporting = Vec::from_iter(reporting.map(|(node, _)| *node));
+        let unready = unready_nodes(context, membership, &reporting);
+        let is_done = settled && unready.is_empty();
+        // Some services report no state, and a node with a damaged disk need not report one.
+        let is_excused = |(node, saw): &&(NodeId, Option<_>)| {
+            saw.is_none()
+                && (context.recorder.is_damaged(*node)
+                    || (reporting.is_empty() && !membership.has_queries()))
+        };
+        let states = Vec::from_iter(finals.iter().filter(|it| !is_excused(it)));
+        let is_valid = unready.is_empty()
+            && states
+                .iter()
+                .all(|(_, saw)| saw.is_some() && *saw == states[0].1);
+        if is_done || context.now() >= if is_valid { due } else { deadline } {
+            if !is_done {
+                context.note_stuck();
+            }
+            unready.into_iter().for_each(|event| context.record(event));
+            if membership.has_queries() && finals.iter().all(|(_, saw)| saw.is_none()) {
+                context.record(EntryKind::Event {
+                    event: FINAL_STATE_MISSING,
+                    node: None,
+                });
+            }
+            for (node, saw) in finals {
+                for saw in saw.into_iter().flatten() {
+                    context.record(EntryKind::Node { node, saw });
+                }
+            }
+            return match (is_done, is_valid) {
+                (true, _) => Replicas::Settled,
+                (false, true) => Replicas::Excused,
+                (false, false) => Replicas::Straggling,
+            };
+        }
+        // The last query must start before the deadline.
+        let (now, last) = (context.now(), deadline.since(context.now()));
+        let pause = thinned(now.since(due)).min(last.saturating_sub(POLL_INTERVAL));
+        context.sleep(pause.max(POLL_INTERVAL)).await;
+    }
+}
