@@ -109,6 +109,7 @@ mod recovery;
 mod restarts;
 mod service_events;
 mod system;
+mod thresholds;
 mod trial;
 
 pub use clients::command_failure::CommandFailure;

@@ -10,6 +10,7 @@
 //! that run measures the same requests.
 
 mod requests;
+pub(crate) mod rounds;
 mod sampler;
 mod start;
 
@@ -20,13 +21,19 @@ use crate::{
     hosting::Hosting,
     pack::{ClientContext, Pack, StreamSink},
     recovery::timeouts,
+    thresholds::{
+        ERROR_ROUND_ERRORS, ERROR_ROUND_REQUESTS, MEASURED_ERRORS, MEASURED_REQUESTS,
+        SIGNIFICANT_ERRORS, SURVEY_ERRORS_MAX, SURVEY_REQUESTS, SWARM_SURVEY_REQUESTS,
+        USUAL_ERRORS_CHANCE,
+    },
 };
+use rounds::Source;
 use sampler::{Sampler, Suspect};
 use squall_history::{
     EntryKind, Event, EventKind, SimTime,
     internal::{ErrorCount, ErrorLevel, ErrorSample, Notice},
 };
-use squall_judge::internal::{FINAL_READ_FAILED, RECOVERED_LATE};
+use squall_judge::internal::FINAL_READ_FAILED;
 use squall_machine::{SimEnv, SimNet};
 use start::Start;
 use std::{sync::Arc, time::Duration};
@@ -38,36 +45,6 @@ const SKIPPED: Event = Event::custom(&EventKind {
     subject: None,
     about: "the level of errors was not tested, because a member was down, unready or damaged",
 });
-
-/// The least and the most requests of a survey in a swarm, whose many runs share the search.
-const SWARM_SURVEY: (usize, usize) = (24, 64);
-
-/// The least and the most requests of a survey in another run.
-const SURVEY: (usize, usize) = (64, 256);
-
-/// The maximum number of failed requests that are followed up.
-const SUSPECTS_MAX: usize = 12;
-
-/// The number of successes in a row that end the test. An error rate of 10% passes once in 850.
-const ROUND: usize = 64;
-
-/// The number of errors after which a round has shown that it is not yet time to stop.
-const ROUND_ERRORS: u32 = 6;
-
-/// The number of rounds that a service gets even after the deadline, to replace stale connections.
-const ROUNDS_MIN: u32 = 3;
-
-/// The final measurement ends after this many requests, or this many errors.
-const MEASUREMENT: ErrorCount = ErrorCount {
-    requests: 400,
-    errors: 48,
-};
-
-/// The number of errors that are significant for one request, if it never fails without faults.
-const ERRORS_MIN: u32 = 16;
-
-/// Errors count as usual if the level at the start explains them with this probability.
-const USUAL: f64 = 0.05;
 
 /// Runs the test if it applies. The recovery is late after `due`, and has failed at `deadline`.
 pub(crate) async fn test_error_level(
@@ -122,7 +99,7 @@ async fn test_requests(
     interpreter: &Interpreter,
     pack: &Arc<dyn Pack>,
     driver: &Driver<SimEnv>,
-    [due, deadline]: [SimTime; 2],
+    times: [SimTime; 2],
 ) {
     let (context, membership) = (&interpreter.context, &interpreter.membership);
     let (machine, plan) = (&context.machine, &context.plan);
@@ -159,10 +136,11 @@ async fn test_requests(
             operations: driver.invocations(),
             context,
             start,
+            suspects: Vec::new(),
         };
         match control {
             Some(level) => test.measure_control(level).await,
-            None => test.run(due, deadline).await,
+            None => test.run(times).await,
         }
         test.sampler.close();
         drop(sender);
@@ -177,49 +155,29 @@ struct Test {
     start: Start,
     /// The number of operations that the run has recorded.
     operations: u64,
+    /// The requests that the rounds repeat.
+    suspects: Vec<Suspect>,
 }
 
 impl Test {
-    async fn run(&mut self, due: SimTime, deadline: SimTime) {
-        let mut suspects = self.survey().await;
-        if suspects.is_empty() {
+    async fn run(&mut self, times: [SimTime; 2]) {
+        self.suspects = self.survey().await;
+        if self.suspects.is_empty() {
             return;
         }
         let context = self.context.clone();
-        // The pace of the workloads respects a rate limit, which the survey may have exceeded.
-        let pace = context.plan.duration.as_millis() as u64 / self.operations.max(1);
-        self.sampler.pause = Duration::from_millis(pace.clamp(1, 1_000));
-        let mut is_late = false;
-        for round in 0.. {
-            if self.is_round_usual(&mut suspects).await {
-                if is_late && context.now() < deadline {
-                    let event = RECOVERED_LATE;
-                    context.record(EntryKind::Event { event, node: None });
-                }
-                return;
-            }
-            is_late = round > 0 && context.now() > due;
-            if round + 1 >= ROUNDS_MIN && context.now() >= deadline {
-                break;
-            }
-            let pause = Duration::from_millis(250 << round.min(6));
-            context
-                .sleep(pause.min(deadline.since(context.now())))
-                .await;
-        }
-        self.measure(&mut suspects).await;
-        if suspects.iter().any(|it| it.sample.count.errors > 0) {
-            context.note_stuck();
-            self.record(false, suspects);
-        }
+        // The survey may have exceeded a rate limit.
+        self.sampler.pause = rounds::pace(&context, self.operations);
+        rounds::run(&context, self, times).await;
     }
 
     /// Sends a share of all requests, and returns those that failed.
     async fn survey(&mut self) -> Vec<Suspect> {
         let requests = self.sampler.request_count();
         let size = match self.context.plan.repeats_early_faults() {
-            true => (self.operations as usize / 16).clamp(SWARM_SURVEY.0, SWARM_SURVEY.1),
-            false => requests.clamp(SURVEY.0, SURVEY.1),
+            true => (self.operations as usize / 16)
+                .clamp(SWARM_SURVEY_REQUESTS.0, SWARM_SURVEY_REQUESTS.1),
+            false => requests.clamp(SURVEY_REQUESTS.0, SURVEY_REQUESTS.1),
         };
         let (mut suspects, mut errors) = (Vec::<Suspect>::new(), 0);
         for request in (0..requests).cycle().take(size) {
@@ -230,50 +188,28 @@ impl Test {
                 suspects.push(new);
             }
             errors += 1;
-            if errors == SUSPECTS_MAX {
+            if errors == SURVEY_ERRORS_MAX {
                 break;
             }
         }
         suspects
     }
 
-    /// Repeats the suspects, and returns whether they failed no more often than at the start.
-    async fn is_round_usual(&mut self, suspects: &mut [Suspect]) -> bool {
-        suspects.iter_mut().for_each(Suspect::clear);
-        for index in (0..suspects.len()).cycle().take(ROUND) {
-            self.sampler.repeat(&mut suspects[index]).await;
-            if total(suspects.iter()).errors >= ROUND_ERRORS && !self.is_usual(suspects) {
-                return false;
-            }
-        }
-        self.is_usual(suspects)
-    }
-
-    fn is_usual(&self, suspects: &[Suspect]) -> bool {
+    /// Returns whether the suspects have failed no more often than at the start.
+    fn is_usual(&self) -> bool {
+        let suspects = &self.suspects;
         let mut failing = suspects.iter().filter(|it| it.sample.count.errors > 0);
         failing.all(|Suspect { sample, .. }| {
             let usual = self.start.counts.get(&sample.operation);
             let alike = |it: &&Suspect| it.sample.operation == sample.operation;
             let counts = [sample.count, total(suspects.iter().filter(alike))];
             usual.is_some_and(|usual| {
-                usual.errors > 1 && counts.iter().all(|it| it.chance_given(*usual) > USUAL)
+                usual.errors > 1
+                    && counts
+                        .iter()
+                        .all(|it| it.chance_given(*usual) > USUAL_ERRORS_CHANCE)
             })
         })
-    }
-
-    async fn measure(&mut self, suspects: &mut [Suspect]) {
-        suspects.iter_mut().for_each(Suspect::clear);
-        // A request that always fails must leave enough errors for each of the others.
-        let enough = ERRORS_MIN.max(MEASUREMENT.errors / suspects.len() as u32);
-        while total(suspects.iter()).requests < MEASUREMENT.requests {
-            let open = suspects
-                .iter_mut()
-                .filter(|it| it.sample.count.errors < enough);
-            let Some(next) = open.min_by_key(|it| it.sample.count.requests) else {
-                return;
-            };
-            self.sampler.repeat(next).await;
-        }
     }
 
     /// Measures the requests of `level`, which another run recorded, twice as often as that run did.
@@ -296,18 +232,50 @@ impl Test {
                 }
             }
         }
-        self.record(true, suspects);
+        rounds::record(&self.context, self.level(true, suspects));
     }
 
-    fn record(&self, is_control: bool, suspects: Vec<Suspect>) {
-        let level = ErrorLevel {
+    fn level(&self, is_control: bool, suspects: Vec<Suspect>) -> ErrorLevel {
+        ErrorLevel {
             is_control,
             samples: suspects.into_iter().map(|it| it.sample).collect(),
             nodes: self.sampler.node_count() as u32,
             pause_ms: self.sampler.pause.as_millis() as u32,
             at_start: self.start.counts.clone(),
-        };
-        self.context.record(Notice::Errors(level).into_entry());
+        }
+    }
+}
+
+impl Source for Test {
+    async fn is_round_usual(&mut self, _is_first: bool) -> bool {
+        self.suspects.iter_mut().for_each(Suspect::clear);
+        for index in (0..self.suspects.len())
+            .cycle()
+            .take(ERROR_ROUND_REQUESTS as usize)
+        {
+            self.sampler.repeat(&mut self.suspects[index]).await;
+            if total(self.suspects.iter()).errors >= ERROR_ROUND_ERRORS && !self.is_usual() {
+                return false;
+            }
+        }
+        self.is_usual()
+    }
+
+    async fn measure(&mut self) -> ErrorLevel {
+        let mut suspects = std::mem::take(&mut self.suspects);
+        suspects.iter_mut().for_each(Suspect::clear);
+        // A request that always fails must leave enough errors for each of the others.
+        let enough = SIGNIFICANT_ERRORS.max(MEASURED_ERRORS / suspects.len() as u32);
+        while total(suspects.iter()).requests < MEASURED_REQUESTS {
+            let open = suspects
+                .iter_mut()
+                .filter(|it| it.sample.count.errors < enough);
+            let Some(next) = open.min_by_key(|it| it.sample.count.requests) else {
+                break;
+            };
+            self.sampler.repeat(next).await;
+        }
+        self.level(false, suspects)
     }
 }
 

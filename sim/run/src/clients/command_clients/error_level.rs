@@ -1,37 +1,22 @@
 //! Tests whether the errors that passing commands hide, by retrying, return to their level without
-//! faults. It has the steps of the test for other workloads, and its executions are not recorded either.
+//! faults. It shares its [`rounds`] with other workloads, and its executions are not recorded either.
 
 use super::{CommandClients, is_repeated, traffic::Errors};
-use squall_history::{
-    CommandOp, EntryKind, SimTime,
-    internal::{ErrorCount, ErrorLevel, ErrorSample, Notice},
+use crate::{
+    recovery::error_level::rounds::{self, Source},
+    thresholds::{
+        ERROR_ROUND_ERRORS, ERROR_ROUND_REQUESTS, FAILED_EXECUTIONS_MAX, FIRST_ROUND_EXECUTIONS,
+        MEASURED_ERRORS, MEASURED_REQUESTS, SIGNIFICANT_ERRORS,
+    },
 };
-use squall_judge::internal::RECOVERED_LATE;
+use squall_history::{
+    CommandOp, SimTime,
+    internal::{ErrorCount, ErrorLevel, ErrorSample},
+};
 use std::time::Duration;
 
 /// The operation of a sample that counts the requests of a command.
 const OPERATION: &str = "request";
-
-/// The number of requests at the usual level that end the test.
-const ROUND: u32 = 64;
-
-/// The most executions of the first round. Most errors that it follows up belong to the recovery.
-const FIRST_EXECUTIONS: u32 = 12;
-
-/// The number of rounds that a service gets even after the deadline.
-const ROUNDS_MIN: u32 = 3;
-
-/// The most requests of the final measurement.
-const MEASUREMENT: u32 = 400;
-
-/// The errors that end a round and the measurement, if there were none before the first fault.
-const ERRORS_IF_NONE: [u32; 2] = [1, 16];
-
-/// The errors that end a round and the measurement otherwise.
-const ERRORS: [u32; 2] = [6, 48];
-
-/// The number of failed executions that end a sample. Each may last until its `timeout`.
-const FAILURES_MAX: u32 = 24;
 
 fn key(command: &CommandOp) -> String {
     format!("the command `{}`", command.name)
@@ -58,46 +43,17 @@ impl CommandClients {
         self.chosen.iter().any(is_sampled)
     }
 
-    /// Runs the test for the commands that need it. The recovery is late after `due`, and has failed
-    /// at `deadline`.
-    pub(crate) async fn test_error_level(&self, [due, deadline]: [SimTime; 2]) {
-        let context = &self.context;
-        let mut suspects = self.commands(is_repeated);
-        suspects.retain(|it| self.state().suspects.contains(&key(it)));
-        let (pause, mut is_late) = (self.pace(), false);
-        for round in 0u32.. {
-            let mut remaining = Vec::new();
-            for command in suspects {
-                if !self.is_round_usual(command, round == 0, pause).await {
-                    remaining.push(command);
-                }
-            }
-            suspects = remaining;
-            if suspects.is_empty() {
-                if is_late && context.now() < deadline {
-                    let event = RECOVERED_LATE;
-                    context.record(EntryKind::Event { event, node: None });
-                }
-                return;
-            }
-            is_late = round > 0 && context.now() > due;
-            if round + 1 >= ROUNDS_MIN && context.now() >= deadline {
-                break;
-            }
-            let wait = Duration::from_millis(250 << round.min(6));
-            context.sleep(wait.min(deadline.since(context.now()))).await;
-        }
-        let mut samples = Vec::new();
-        for command in suspects {
-            let [_, errors] = self.enough_errors(command);
-            let is_done = |it: ErrorCount| it.requests >= MEASUREMENT || it.errors >= errors;
-            let sample = self.sample(command, MEASUREMENT, pause, is_done).await;
-            samples.push((command, sample));
-        }
-        if samples.iter().any(|it| it.1.count.errors > 0) {
-            context.note_stuck();
-            self.record_level(false, pause, samples);
-        }
+    /// Runs the test for the commands that need it, with the `times` of [`rounds::run`].
+    pub(crate) async fn test_error_level(&self, times: [SimTime; 2]) {
+        let mut commands = self.commands(is_repeated);
+        commands.retain(|it| self.state().suspects.contains(&key(it)));
+        let pause = rounds::pace(&self.context, u64::from(self.executor.executions()));
+        let mut suspects = Suspects {
+            clients: self,
+            commands,
+            pause,
+        };
+        rounds::run(&self.context, &mut suspects, times).await;
     }
 
     /// Measures the commands of `level`, which another run recorded, twice as long as that run did.
@@ -108,32 +64,33 @@ impl CommandClients {
                 return;
             };
             let is_done = |it: ErrorCount| it.requests >= 2 * sample.count.requests;
-            let errors = self.sample(command, 2 * MEASUREMENT, pause, is_done).await;
+            let errors = self
+                .sample(command, 2 * MEASURED_REQUESTS, pause, is_done)
+                .await;
             samples.push((command, errors));
         }
-        self.record_level(true, pause, samples);
+        rounds::record(&self.context, self.level(true, pause, samples));
     }
 
-    /// Returns a pause between executions that respects a rate limit, as the load did.
-    fn pace(&self) -> Duration {
-        let executions = u64::from(self.executor.executions().max(1));
-        let pace = self.context.plan.duration.as_millis() as u64 / executions;
-        Duration::from_millis(pace.clamp(1, 1_000))
-    }
-
+    /// Returns the numbers of errors that end a round and the final measurement.
     fn enough_errors(&self, command: &CommandOp) -> [u32; 2] {
         match self.executor.errors_at_start(command).errors {
-            0 => ERRORS_IF_NONE,
-            _ => ERRORS,
+            0 => [1, SIGNIFICANT_ERRORS],
+            _ => [ERROR_ROUND_ERRORS, MEASURED_ERRORS],
         }
     }
 
     async fn is_round_usual(&self, command: &CommandOp, is_first: bool, pause: Duration) -> bool {
         let usual = self.executor.errors_at_start(command);
         let [errors, _] = self.enough_errors(command);
-        let executions = if is_first { FIRST_EXECUTIONS } else { ROUND };
-        let is_done =
-            |it: ErrorCount| it.requests >= ROUND || (it.errors >= errors && !is_usual(it, usual));
+        let executions = if is_first {
+            FIRST_ROUND_EXECUTIONS
+        } else {
+            ERROR_ROUND_REQUESTS
+        };
+        let is_done = |it: ErrorCount| {
+            it.requests >= ERROR_ROUND_REQUESTS || (it.errors >= errors && !is_usual(it, usual))
+        };
         let sample = self.sample(command, executions, pause, is_done).await;
         is_usual(sample.count, usual)
     }
@@ -152,14 +109,19 @@ impl CommandClients {
             let (has_passed, requests) = self.executor.run_unrecorded(command).await;
             errors.add(&requests, self.context.plan.nodes(), !has_passed);
             failures += u32::from(!has_passed);
-            if is_done(errors.count) || failures == FAILURES_MAX {
+            if is_done(errors.count) || failures == FAILED_EXECUTIONS_MAX {
                 break;
             }
         }
         errors
     }
 
-    fn record_level(&self, is_control: bool, pause: Duration, all: Vec<(&CommandOp, Errors)>) {
+    fn level(
+        &self,
+        is_control: bool,
+        pause: Duration,
+        all: Vec<(&CommandOp, Errors)>,
+    ) -> ErrorLevel {
         let at_start = all.iter().map(|it| self.executor.errors_at_start(it.0));
         let at_start: ErrorCount = at_start.sum();
         let sample = |(command, errors): (&CommandOp, Errors)| ErrorSample {
@@ -170,13 +132,45 @@ impl CommandClients {
             failed_at: Vec::from_iter(errors.nodes),
             error: errors.last.to_string(),
         };
-        let level = ErrorLevel {
+        ErrorLevel {
             is_control,
             samples: all.into_iter().map(sample).collect(),
             nodes: self.context.plan.nodes(),
             pause_ms: pause.as_millis() as u32,
             at_start: [(OPERATION.to_string(), at_start)].into(),
-        };
-        self.context.record(Notice::Errors(level).into_entry());
+        }
+    }
+}
+
+/// The commands whose errors have not yet returned to their usual level.
+struct Suspects<'c> {
+    clients: &'c CommandClients,
+    commands: Vec<&'c CommandOp>,
+    /// The pause before each execution.
+    pause: Duration,
+}
+
+impl Source for Suspects<'_> {
+    async fn is_round_usual(&mut self, is_first: bool) -> bool {
+        let (clients, pause) = (self.clients, self.pause);
+        for command in std::mem::take(&mut self.commands) {
+            if !clients.is_round_usual(command, is_first, pause).await {
+                self.commands.push(command);
+            }
+        }
+        self.commands.is_empty()
+    }
+
+    async fn measure(&mut self) -> ErrorLevel {
+        let (clients, pause, mut samples) = (self.clients, self.pause, Vec::new());
+        for command in std::mem::take(&mut self.commands) {
+            let [_, errors] = clients.enough_errors(command);
+            let is_done = |it: ErrorCount| it.requests >= MEASURED_REQUESTS || it.errors >= errors;
+            let sample = clients
+                .sample(command, MEASURED_REQUESTS, pause, is_done)
+                .await;
+            samples.push((command, sample));
+        }
+        clients.level(false, pause, samples)
     }
 }
