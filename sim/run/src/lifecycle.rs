@@ -2,6 +2,7 @@
 
 use crate::{
     clients::command_failure::CommandFailure, context::RunContext, restarts::RestartQueue,
+    thresholds::REQUESTED_RESTARTS_MAX,
 };
 use squall_history::{
     DiskHealth, EntryKind, IncidentKind, NodeId, Op, SimTime,
@@ -14,10 +15,6 @@ use std::{
     sync::{Arc, Mutex, MutexGuard},
     time::Duration,
 };
-
-/// The number of restarts that a node can request in one run. Each extends the recovery deadline,
-/// so without a limit a run might never end.
-const RESTARTS_MAX: u32 = 32;
 
 /// A function that describes why a node is not ready. It must only read memory.
 type Diagnosis = Box<dyn Fn() -> String + Send>;
@@ -288,7 +285,7 @@ impl Lifecycle {
         let is_allowed = {
             let mut state = self.state.lock();
             state.requested_restarts += 1;
-            state.requested_restarts <= RESTARTS_MAX
+            state.requested_restarts <= REQUESTED_RESTARTS_MAX
         };
         if is_allowed {
             let host = self.context.machine.node(self.node);

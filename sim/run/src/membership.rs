@@ -7,6 +7,7 @@ use crate::{
     lifecycle::{Lifecycle, NodeState, SharedState},
     pack::{CommandHandler, NodeContext, NodeHooks, Pack, Reporter},
     restarts::RestartQueue,
+    thresholds::FINAL_QUERY_OVERTIME,
 };
 use squall_collections::internal::Collect;
 use squall_effect::{Admin, Party, budget::Voters};
@@ -32,9 +33,6 @@ const PORT: u16 = 2379;
 /// The maximum number of nodes that may join during a run. Once that many have been started,
 /// further `grow` faults add no node.
 const RESERVE_NODES_MAX: u32 = 12;
-
-/// The time that a query of a node's final state may continue after the convergence deadline.
-const QUERY_OVERTIME: Duration = Duration::from_secs(2);
 
 /// Returns the number of node hosts, including those reserved for nodes that join.
 pub(crate) fn node_hosts(plan: &Plan) -> u32 {
@@ -403,7 +401,7 @@ impl Membership {
     /// Queries the final state of each running member that has registered a query, and stores the
     /// results for [`Self::final_states`]. A member whose query fails keeps its previous result.
     ///
-    /// Starts no query after `deadline`, and waits at most [`QUERY_OVERTIME`] beyond it.
+    /// Starts no query after `deadline`, and waits at most [`FINAL_QUERY_OVERTIME`] beyond it.
     pub(crate) async fn query_final_states(&self, deadline: SimTime) {
         let machine = &self.context.machine;
         let start = |id: NodeId| {
@@ -420,7 +418,7 @@ impl Membership {
                 result = query => if let Ok(Some(state)) = result {
                     self.hooks(id).probe = Some(Box::new(move || state.clone()));
                 },
-                () = machine.sleep_until(deadline + QUERY_OVERTIME) => {}
+                () = machine.sleep_until(deadline + FINAL_QUERY_OVERTIME) => {}
             }
         }
     }

@@ -1,15 +1,12 @@
 //! The restarts that nodes request after an exit, as their init system would perform them.
 
+use crate::thresholds::REQUESTED_RESTART_DELAY;
 use squall_history::{NodeId, SimTime};
 use std::{
     collections::VecDeque,
     sync::{Mutex, MutexGuard},
-    time::Duration,
 };
 use tokio::sync::Notify;
-
-/// The time between an exit and the restart.
-const DELAY: Duration = Duration::from_secs(1);
 
 /// A pending restart.
 pub(crate) struct Restart {
@@ -33,7 +30,7 @@ impl RestartQueue {
 
     /// Requests a restart of `node`, whose boot number `boot` exits at `now`.
     pub(crate) fn push(&self, now: SimTime, node: NodeId, boot: u32) {
-        let at = now + DELAY;
+        let at = now + REQUESTED_RESTART_DELAY;
         self.pending().push_back(Restart { at, node, boot });
         self.added.notify_one();
     }

@@ -4,6 +4,8 @@
 //! Polling intervals, display limits and the constants that only shape the load or aim the faults
 //! are defined where they are used.
 
+use std::time::Duration;
+
 // The level of errors after the faults
 
 /// The least and the most requests of the survey for errors in a swarm, whose many runs share the
@@ -46,3 +48,122 @@ pub(crate) const SIGNIFICANT_ERRORS: u32 = 16;
 
 /// The number of failed executions that end a command's sample. Each may last until its `timeout`.
 pub(crate) const FAILED_EXECUTIONS_MAX: u32 = 24;
+
+// The setup phase
+
+/// The number of exits in a row, without any contact with another node, after which the setup
+/// fails. No other node can remove the cause of such exits.
+pub(crate) const FAILED_STARTS_MAX: u32 = 10;
+
+/// The wait for an optional setup message if a program has loaded an SDK.
+pub(crate) const SDK_SETUP_TIME: Duration = Duration::from_secs(120);
+
+/// The wait for an optional setup message if no program has loaded an SDK.
+pub(crate) const SCRIPT_SETUP_TIME: Duration = Duration::from_secs(10);
+
+/// The timeout of an operation in the warm-up. It is fixed, because plans with different timeouts
+/// share a setup.
+pub(crate) const WARM_UP_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The number of failures that end the writes of the warm-up, because the service seems not to
+/// work.
+pub(crate) const WARM_UP_FAILURES_MAX: u32 = 20;
+
+// Clients and their evidence
+
+/// The extra time that an operation may run past the client's timeout before it is abandoned.
+pub(crate) const CLIENT_TIMEOUT_SLACK: Duration = Duration::from_secs(4);
+
+/// The longest wait behind a bulk transfer that timeouts allow for. It keeps a run short however
+/// slow its links are.
+pub(crate) const QUEUEING_MAX: Duration = Duration::from_secs(60);
+
+/// The wait from which a response to a command counts as slow. A rerun can then test whether the
+/// delay alone makes the command fail.
+pub(crate) const SLOW_RESPONSE: Duration = Duration::from_millis(10);
+
+/// The time within which effects count as parts of one fault in the record of a command's
+/// execution.
+pub(crate) const SAME_FAULT_WITHIN: Duration = Duration::from_micros(10);
+
+/// The longest wait for outstanding responses before an unseen restart. A request may block for
+/// ever.
+pub(crate) const RESPONSE_DRAIN_MAX: Duration = Duration::from_secs(2);
+
+/// The number of distinct assertions that a run tracks. More are reported as an invalid message,
+/// since values that vary belong in `details`.
+pub(crate) const ASSERTIONS_MAX: usize = 50_000;
+
+// Holding faults back while the service looks stuck
+
+/// The number of consecutive failed writes that is suspicious. One failed command is too. Faults
+/// are then held, because a restart could hide that the service is stuck.
+pub(crate) const STUCK_FAILURES_MIN: usize = 3;
+
+/// The number of failovers for which a fault that an event triggers may strike at a recovery. A
+/// fault with a fixed time gets one.
+pub(crate) const AIMED_FAILOVERS: u32 = 3;
+
+/// The time without a failed write after which a hold ends, because the clients have stopped
+/// writing.
+pub(crate) const HOLD_SILENCE_MAX: Duration = Duration::from_secs(5);
+
+// Exits and restarts
+
+/// The number of restarts that a node can request in one run. Each extends the recovery deadline,
+/// so without a limit a run might never end.
+pub(crate) const REQUESTED_RESTARTS_MAX: u32 = 32;
+
+/// The time between an exit and the restart that the node's init system would perform.
+pub(crate) const REQUESTED_RESTART_DELAY: Duration = Duration::from_secs(1);
+
+/// The time without a restart after which a node is not in a restart loop. It exceeds
+/// [`REQUESTED_RESTART_DELAY`] plus the 2 s within which an exit counts towards a loop.
+pub(crate) const PROCESS_STABLE_AFTER: Duration = Duration::from_millis(3_100);
+
+/// The time that the heal step, which ends all faults, waits for nodes to exit because of I/O
+/// errors or other errors that were already injected.
+pub(crate) const HEAL_EXIT_WAIT: Duration = Duration::from_millis(50);
+
+// The end of a run
+
+/// The longest pause between two tests of a service that is overdue. It bounds how late a recovery
+/// is noticed.
+pub(crate) const OVERDUE_PAUSE_MAX: Duration = Duration::from_secs(15);
+
+/// The time for which recovered nodes keep running in a run without clients, so that their own load
+/// can test them.
+pub(crate) const OWN_LOAD_TIME: Duration = Duration::from_secs(2);
+
+/// The time that a query of a node's final state may continue after the convergence deadline.
+pub(crate) const FINAL_QUERY_OVERTIME: Duration = Duration::from_secs(2);
+
+// Nodes that are ready but serve nothing
+
+/// The number of requests that one client sends to a node that does not serve them.
+pub(crate) const PROBE_ROUND_REQUESTS: usize = 3;
+
+/// The number of different requests that are tried, since a node may hold only some of the keys.
+pub(crate) const PROBE_REQUESTS_MAX: usize = 24;
+
+/// The time beyond its own timeouts after which a probing client is abandoned. The node's reaction
+/// is then unknown.
+pub(crate) const PROBE_OVERTIME: Duration = Duration::from_secs(60);
+
+/// The number of changes of the serving node that are more than a few failovers would explain.
+pub(crate) const SERVER_SWITCHES_MIN: usize = 4;
+
+/// Nodes serve side by side if at least one in this many repeated operations changes the node.
+pub(crate) const REPEATS_PER_SWITCH: usize = 8;
+
+/// The number of successful operations that are searched for repeats.
+pub(crate) const COMPARED_OPS_MAX: usize = 1000;
+
+// The loss of nodes after the recovery
+
+/// The number of different writes that are tried, since the lost nodes may hold some of the keys.
+pub(crate) const LOSS_WRITES_MAX: usize = 32;
+
+/// The number of attempts in which a write must succeed twice in a row before the loss, to show
+/// that it can be repeated.
+pub(crate) const ATTEMPTS_BEFORE_LOSS: u32 = 8;

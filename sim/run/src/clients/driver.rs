@@ -12,6 +12,7 @@ use crate::{
     record::history_sink::HistorySink,
     recovery::{timeouts::thinned, write_recovery::WriteRecovery},
     service_events::{FinalReadPlan, FinalReads, Repetition},
+    thresholds::WARM_UP_FAILURES_MAX,
 };
 use squall_env::Env;
 use squall_history::{ClientId, Entry, EntryKind, NodeId, Op, OpId, OpResponse, SimTime};
@@ -131,12 +132,11 @@ impl<E: Env> Driver<E> {
         mut source: Box<dyn OpSource>,
         count: u64,
     ) -> impl Future<Output = ()> + Send + use<E> {
-        const FAILURES_MAX: u32 = 20;
         let session = Session::<E>::new(&self.shared, ClientId(1));
         async move {
             let (mut client, mut writes, mut failures) = (session.connect(), 0, 0);
             while writes < count
-                && failures < FAILURES_MAX
+                && failures < WARM_UP_FAILURES_MAX
                 && let Some((_, op)) = source.next()
             {
                 if let Some(answer) = session.perform(&mut *client, &op).await {

@@ -7,6 +7,7 @@ use crate::{
     record::history_sink::HistorySink,
     recovery::{timeouts::thinned, write_recovery::WriteRecovery},
     service_events::FinalReads,
+    thresholds::CLIENT_TIMEOUT_SLACK,
 };
 use squall_history::{ClientId, NodeId, Op, OpId, SimTime};
 use squall_scenario::ClientOptions;
@@ -16,9 +17,6 @@ use std::{
     time::Duration,
 };
 use tokio::sync::Notify;
-
-/// The extra time that an operation may run past the client's timeout before it is abandoned.
-const TIMEOUT_SLACK: Duration = Duration::from_secs(4);
 
 pub(crate) struct Progress {
     pub(crate) stop: bool,
@@ -90,6 +88,6 @@ impl Shared {
     }
 
     pub(crate) fn abandon_timeout(&self) -> Duration {
-        self.options.timeout.max(self.healed_options.timeout) + TIMEOUT_SLACK
+        self.options.timeout.max(self.healed_options.timeout) + CLIENT_TIMEOUT_SLACK
     }
 }

@@ -13,6 +13,7 @@ use crate::{
     context::RunContext,
     faults::freezer::{self, READY_POLL},
     membership::Membership,
+    thresholds::RESPONSE_DRAIN_MAX,
     trial::{COMMANDS_FROZEN, HANDOVER},
 };
 use squall_effect::{Effect, Party};
@@ -32,9 +33,6 @@ pub(crate) const RESPONSES_ARRIVED: Event = Event::custom(&EventKind {
 
 /// The interval at which a restart checks whether the responses in flight have arrived.
 const DRAIN_POLL: Duration = Duration::from_millis(2);
-
-/// The longest wait for those responses. A request may block for ever.
-const DRAIN_MAX: Duration = Duration::from_secs(2);
 
 /// A restart whose time has come.
 pub(crate) struct UnseenRestart {
@@ -188,7 +186,8 @@ impl<'r> UnseenRestarts<'r> {
         match self.stage {
             Stage::AwaitingResponses => self.begin(are_faults_stopped),
             Stage::Draining(since)
-                if now < since + DRAIN_MAX && context.machine.awaits_response(self.host) =>
+                if now < since + RESPONSE_DRAIN_MAX
+                    && context.machine.awaits_response(self.host) =>
             {
                 Step::wait(DRAIN_POLL)
             }

@@ -4,8 +4,11 @@
 mod containers;
 
 use crate::{
-    clients::command_failure::CommandFailure, context::RunContext, membership::Membership,
+    clients::command_failure::CommandFailure,
+    context::RunContext,
+    membership::Membership,
     record::assertions::invalid_message,
+    thresholds::{FAILED_STARTS_MAX, SCRIPT_SETUP_TIME, SDK_SETUP_TIME},
 };
 use squall_collections::internal::DynSort;
 use squall_effect::Party;
@@ -24,15 +27,8 @@ const POLL: Duration = Duration::from_millis(10);
 /// The time between two attempts at a setup step that a fault may have disturbed.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-/// The number of exits in a row, without any contact with another node, after which the setup fails.
-const FAILED_STARTS_MAX: u32 = 10;
-
 /// The number of unready nodes above which an error describes only one of each role.
 const UNREADY_SHOWN: usize = 9;
-
-/// The wait for an optional setup message if a program has loaded an SDK, and if none has.
-const SDK_SETUP_TIME: Duration = Duration::from_secs(120);
-const SCRIPT_SETUP_TIME: Duration = Duration::from_secs(10);
 
 /// Runs the setup steps, and waits until all nodes are ready. Aborts the run if that fails.
 pub(crate) async fn run_setup(context: &Arc<RunContext>, membership: &Membership) {

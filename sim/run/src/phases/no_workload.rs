@@ -9,15 +9,13 @@ use crate::{
         settle::{note_unnoticed_faults, settle},
         timeouts,
     },
+    thresholds::OWN_LOAD_TIME,
 };
 use squall_history::{EntryKind, SimTime};
 use std::time::Duration;
 
 /// The interval at which a wait tests its condition.
 const POLL: Duration = Duration::from_millis(10);
-
-/// The time for which recovered nodes keep running, so that their own load can test them.
-const WORKING_TIME: Duration = Duration::from_secs(2);
 
 /// Waits for the nodes to recover by `deadline`, and runs the final commands and the checks.
 pub(crate) async fn finish(
@@ -44,7 +42,7 @@ pub(crate) async fn finish(
         context.sleep(POLL).await;
     }
     context
-        .sleep(context.plan.profile().failover.unwrap_or_default() + WORKING_TIME)
+        .sleep(context.plan.profile().failover.unwrap_or_default() + OWN_LOAD_TIME)
         .await;
     let settled = context.now() + timeouts::settling(&context.plan);
     settle(context, membership, deadline().max(settled)).await;

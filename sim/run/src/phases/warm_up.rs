@@ -6,6 +6,7 @@ use crate::{
     membership::Membership,
     pack::{Client, Connect, NewClient, Pack, StreamSink},
     service_events::NoOp,
+    thresholds::WARM_UP_TIMEOUT,
 };
 use squall_env::{Env, timeout};
 use squall_history::{ClientId, EntryKind, Op};
@@ -13,9 +14,6 @@ use squall_machine::{Process, SimEnv, SimNet};
 use squall_scenario::{ClientOptions, internal::WARMED_UP};
 use std::{sync::Arc, time::Duration};
 use tokio::sync::oneshot;
-
-/// The timeout of an operation. It is fixed, because plans with different ones share a setup.
-const TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The time that a program gets to start. A slower one continues after time 0.
 const START_TIME: Duration = Duration::from_millis(500);
@@ -32,7 +30,7 @@ pub(crate) async fn warm_up(
     let machine = &context.machine;
     machine.add_clients(planned.clients.max(planned.writes.min(1) as u32));
     let options = ClientOptions {
-        timeout: TIMEOUT,
+        timeout: WARM_UP_TIMEOUT,
         ..ClientOptions::default()
     };
     let options = [options.clone(), options];
@@ -106,7 +104,7 @@ async fn start_programs(
     let mut main = start(client, connect).await;
     // The first operation loads and compiles code, in the client and in the node.
     if let Some(read) = read {
-        _ = timeout::<SimEnv, _>(TIMEOUT * 3, main.call(&read)).await;
+        _ = timeout::<SimEnv, _>(WARM_UP_TIMEOUT * 3, main.call(&read)).await;
     }
     let program = main.program().and_then(|it| it.take());
     main.close();

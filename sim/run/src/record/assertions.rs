@@ -1,13 +1,11 @@
 //! Merges the SDK messages of all programs in a run.
 
+use crate::thresholds::ASSERTIONS_MAX;
 use squall_history::{
     Entry, EntryKind, Incident, IncidentKind, NodeId, Party, SimTime,
     assertions::{AssertionSummary, Facts, Property, SdkReport},
     internal::{Notice, incidents},
 };
-
-/// The number of distinct assertions that a run tracks.
-const ASSERTIONS_MAX: usize = 50_000;
 
 /// The number of distinct failures that are recorded, and likewise of expected ones. It exceeds the
 /// number of violations that a sweep examines.

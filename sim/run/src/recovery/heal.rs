@@ -10,6 +10,7 @@ use crate::{
         load_meter::{LoadMeter, were_clients_congested},
         timeouts,
     },
+    thresholds::HEAL_EXIT_WAIT,
 };
 use squall_effect::ClockChange;
 use squall_effect::Party;
@@ -23,10 +24,6 @@ use std::{
 
 /// The delay before restarting a node that exits after the heal because of an injected error.
 const RESTART_DELAY: Duration = Duration::from_millis(100);
-
-/// The time that the heal step, which ends all faults, waits for nodes to exit because of I/O
-/// errors or other errors that were already injected.
-const EXIT_WAIT: Duration = Duration::from_millis(50);
 
 pub(crate) struct Healer<'r> {
     interpreter: &'r Interpreter,
@@ -107,7 +104,7 @@ impl<'r> Healer<'r> {
         // others.
         let failed = damage.clear_error_faults();
         if failed.iter().any(|id| membership.started().contains(id)) {
-            context.sleep(EXIT_WAIT).await;
+            context.sleep(HEAL_EXIT_WAIT).await;
         }
         restart(self.interpreter, &nodes_needing_restart(self.interpreter));
         let (mut running, mut down) = (Vec::new(), Vec::new());

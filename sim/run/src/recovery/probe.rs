@@ -13,6 +13,7 @@ use crate::{
         servers::{Servers, interchangeable_nodes, repeated_operations},
         timeouts,
     },
+    thresholds::{PROBE_OVERTIME, PROBE_REQUESTS_MAX, PROBE_ROUND_REQUESTS},
 };
 use squall_history::{EntryKind, Event, NodeId, Op, Outcome, SimTime};
 use squall_judge::{NEVER_READY, NEVER_RESPONDED, NOT_PROBED, NOT_REJOINED};
@@ -22,15 +23,6 @@ use tokio::sync::oneshot;
 
 /// The first pause between two rounds of requests. It doubles, since each round starts a client.
 const PAUSE: Duration = Duration::from_millis(500);
-
-/// The number of requests that one client sends to a node that does not serve them.
-const REQUESTS_PER_ROUND: usize = 3;
-
-/// The number of different requests that are tried, since a node may hold only some of the keys.
-const REQUESTS_MAX: usize = 24;
-
-/// The time beyond its own timeouts after which a client is abandoned.
-const OVERTIME: Duration = Duration::from_secs(60);
 
 /// The reaction of a node to a round of requests, from worst to best.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -129,7 +121,7 @@ fn requests(context: &RunContext, driver: &Driver<SimEnv>, may_write: bool) -> V
     if !may_write || requests.iter().any(|op| !op.may_write()) {
         requests.retain(|op| !op.may_write());
     }
-    requests.truncate(REQUESTS_MAX);
+    requests.truncate(PROBE_REQUESTS_MAX);
     requests
 }
 
@@ -137,7 +129,7 @@ impl Probe<'_> {
     async fn run(mut self, mut suspects: Vec<NodeId>, deadline: SimTime) {
         let context = self.context;
         for round in 0.. {
-            let has_tried_all = (round + 1) * REQUESTS_PER_ROUND >= self.requests.len();
+            let has_tried_all = (round + 1) * PROBE_ROUND_REQUESTS >= self.requests.len();
             let is_last = has_tried_all && context.now() >= deadline;
             if is_last {
                 // The roles of the other nodes may have changed meanwhile.
@@ -147,7 +139,7 @@ impl Probe<'_> {
             if suspects.is_empty() || is_last {
                 break;
             }
-            let tried = REQUESTS_PER_ROUND % self.requests.len();
+            let tried = PROBE_ROUND_REQUESTS % self.requests.len();
             self.requests.rotate_left(tried);
             let next = context.now() + PAUSE * (1 << round.min(8));
             context
@@ -273,7 +265,7 @@ impl Probe<'_> {
             self.requests
                 .iter()
                 .cycle()
-                .take(REQUESTS_PER_ROUND)
+                .take(PROBE_ROUND_REQUESTS)
                 .cloned(),
         );
         let allowed: Duration = requests
@@ -299,7 +291,7 @@ impl Probe<'_> {
         let reaction = tokio::select! {
             biased;
             reaction = receiver => reaction.unwrap_or(Reaction::Unknown),
-            () = self.context.sleep(allowed + OVERTIME) => Reaction::Unknown,
+            () = self.context.sleep(allowed + PROBE_OVERTIME) => Reaction::Unknown,
         };
         self.reactions.insert(node, reaction);
     }

@@ -1,18 +1,10 @@
 //! Summarises which nodes have served which operations.
 
+use crate::thresholds::{COMPARED_OPS_MAX, REPEATS_PER_SWITCH, SERVER_SWITCHES_MIN};
 use squall_history::{
     Entry, EntryKind, NodeId, Observation, Op, SimTime, internal::Notice, target_nodes,
 };
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The number of changes of the serving node that are more than a few failovers would explain.
-const SWITCHES_MIN: usize = 4;
-
-/// Nodes serve side by side if at least one in this many repeated operations changes the node.
-const REPEATS_PER_SWITCH: usize = 8;
-
-/// The number of successful operations that are searched for repeats.
-const COMPARED_MAX: usize = 1000;
 
 #[derive(Default)]
 pub(crate) struct Servers {
@@ -60,7 +52,7 @@ fn successes(history: &[Entry]) -> impl Iterator<Item = (&Op, Option<NodeId>)> {
         EntryKind::Ok { op, .. } => Some((pending.remove(op)?, targets.get(op).copied())),
         _ => None,
     });
-    all.take(COMPARED_MAX)
+    all.take(COMPARED_OPS_MAX)
 }
 
 /// Returns the operations that have succeeded twice, and so can be sent again.
@@ -91,7 +83,7 @@ pub(crate) fn interchangeable_nodes(history: &[Entry]) -> BTreeSet<NodeId> {
             has_returned |= has_served;
         }
     }
-    match has_returned && switches.len() >= SWITCHES_MIN.max(repeats / REPEATS_PER_SWITCH) {
+    match has_returned && switches.len() >= SERVER_SWITCHES_MIN.max(repeats / REPEATS_PER_SWITCH) {
         true => switches.into_iter().flatten().collect(),
         false => BTreeSet::new(),
     }

@@ -7,6 +7,7 @@ use crate::{
         timeouts::{settling, thinned},
         unready::unready_nodes,
     },
+    thresholds::PROCESS_STABLE_AFTER,
 };
 use squall_history::{EffectChange as Change, Entry, EntryKind, NodeId, SimTime};
 use squall_judge::{FAULTS_UNNOTICED, FINAL_STATE_MISSING};
@@ -14,9 +15,6 @@ use std::time::Duration;
 
 /// The interval at which the replicas' states are compared.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-
-/// The time without a restart after which a node is not in a restart loop.
-const STABLE_AFTER: Duration = Duration::from_millis(3_100);
 
 /// Waits until the nodes that have exited by themselves stay up, or the deadline passes. A restart
 /// loop that faults excused at first then has time to show.
@@ -34,7 +32,7 @@ async fn await_stable_processes(context: &RunContext, membership: &Membership, d
     let mut before = 0;
     while before != boots() && context.now() < deadline {
         before = boots();
-        context.sleep(STABLE_AFTER).await;
+        context.sleep(PROCESS_STABLE_AFTER).await;
     }
 }
 

@@ -1,20 +1,15 @@
 //! The timeouts that apply once all faults have ended. They scale with the plan's settings, so that
 //! a slow but healthy system is not reported as stuck.
 
+use crate::thresholds::{OVERDUE_PAUSE_MAX, QUEUEING_MAX};
 use squall_machine::WINDOW;
 use squall_scenario::{ClientOptions, Plan, internal::Capacity};
 use std::time::Duration;
 
-/// The limit on [`queueing`], which keeps a run short however slow its links are.
-const QUEUEING_MAX: Duration = Duration::from_secs(60);
-
-/// The longest pause between two tests of a service that is overdue.
-const THINNED_MAX: Duration = Duration::from_secs(15);
-
 /// Returns the pause between two tests of a service that has been overdue for this long. The pauses
 /// grow, so that a wait of minutes takes few tests and still measures the delay within a quarter.
 pub(crate) fn thinned(overdue: Duration) -> Duration {
-    (overdue / 4).min(THINNED_MAX)
+    (overdue / 4).min(OVERDUE_PAUSE_MAX)
 }
 
 /// Returns the time for which a message can wait behind a bulk transfer on a limited link.

@@ -1,13 +1,11 @@
 //! Follows a history to find the last time at which faults could make the service unavailable.
 
+use crate::thresholds::SAME_FAULT_WITHIN;
 use squall_history::{
     Effect, EffectChange as Change, EffectResult, Entry, EntryKind, FaultRef, NodeId, Observation,
     Party, SimTime,
 };
-use std::{collections::BTreeSet, ops::Range, time::Duration};
-
-/// The time within which effects count as parts of one fault.
-const SAME_FAULT: Duration = Duration::from_micros(10);
+use std::{collections::BTreeSet, ops::Range};
 
 #[derive(Default)]
 pub(super) struct Disturbances {
@@ -56,7 +54,7 @@ impl Disturbances {
         if self
             .starts
             .last()
-            .is_none_or(|last| *last + SAME_FAULT < at)
+            .is_none_or(|last| *last + SAME_FAULT_WITHIN < at)
         {
             self.starts.push(at);
         }

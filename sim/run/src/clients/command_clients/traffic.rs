@@ -1,15 +1,15 @@
 //! Summarizes the requests and the tests of an execution for its record.
 
-use crate::clients::command_host::evidence::{ExecutionEvidence, Request};
+use crate::{
+    clients::command_host::evidence::{ExecutionEvidence, Request},
+    thresholds::SLOW_RESPONSE,
+};
 use squall_collections::internal::DynSort;
 use squall_history::{
     NodeId, SimTime,
     internal::{ErrorCount, FailedTest, OutageSign, Period, Reply, SlowResponses},
 };
-use std::{collections::BTreeSet, ops::Range, time::Duration};
-
-/// The wait from which a response counts as slow.
-const SLOW: Duration = Duration::from_millis(10);
+use std::{collections::BTreeSet, ops::Range};
 
 /// The requests of some executions, and the signs of an outage among them.
 #[derive(Default)]
@@ -103,7 +103,7 @@ fn add_sign(period: &mut Period, request: &Request) {
 fn add_response(period: &mut Period, request: &Request) {
     period.is_unclassified |= request.reply == Reply::Unclassified;
     let (from, delay) = (request.sent, request.ended.since(request.sent));
-    if delay >= SLOW {
+    if delay >= SLOW_RESPONSE {
         let last = from;
         let slow = (period.slow).get_or_insert(SlowResponses { from, last, delay });
         (slow.last, slow.delay) = (last, slow.delay.max(delay));

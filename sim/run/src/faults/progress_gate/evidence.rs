@@ -1,14 +1,12 @@
 //! Follows a growing history, to find out whether writes keep failing without a fault.
 
+use crate::thresholds::STUCK_FAILURES_MIN;
 use squall_history::{
     Effect, EffectChange as Change, EffectResult, Entry, EntryKind, Observation, Op, OpId, Party,
     SimTime,
 };
 use squall_judge::internal::is_rejection;
 use std::{collections::BTreeMap, time::Duration};
-
-/// The number of consecutive failed writes that is suspicious. One failed command is too.
-const FAILURES_MIN: usize = 3;
 
 /// A fault that has started on these hosts, and has not ended.
 struct Active {
@@ -100,7 +98,7 @@ impl Evidence {
         let took = at.since(invoked);
         if is_command || !code.is_some_and(|code| is_rejection(code, took)) {
             let weight = if is_command || took >= self.hang {
-                FAILURES_MIN
+                STUCK_FAILURES_MIN
             } else {
                 1
             };
@@ -182,12 +180,12 @@ impl Evidence {
     /// Returns whether writes succeeded earlier, but now keep failing or hang.
     pub(super) fn is_failing(&self, now: SimTime) -> bool {
         let Some(success) = self.last_success else {
-            return self.has_failed_command && self.failures >= FAILURES_MIN;
+            return self.has_failed_command && self.failures >= STUCK_FAILURES_MIN;
         };
         // A command may run for a long time by design.
         let hangs = |&(invoked, is_command): &(SimTime, bool)| {
             !is_command && now.since(invoked.max(self.changed).max(success)) >= self.hang
         };
-        self.failures >= FAILURES_MIN || self.pending.values().any(hangs)
+        self.failures >= STUCK_FAILURES_MIN || self.pending.values().any(hangs)
     }
 }

@@ -19,6 +19,7 @@ use crate::{
         disk_error_restarts::{nodes_needing_restart, restart},
         timeouts::thinned,
     },
+    thresholds::{AIMED_FAILOVERS, HOLD_SILENCE_MAX},
 };
 use evidence::Evidence;
 use squall_history::{EntryKind, Event, EventKind, SimTime};
@@ -38,13 +39,6 @@ const NOT_HELD: Event = Event::custom(&EventKind {
 
 /// The time by which each [`Admission::Hold`] delays the plan.
 pub(crate) const HOLD_STEP: Duration = Duration::from_millis(20);
-
-/// The number of failovers for which a fault that an event triggers may strike at a recovery. A fault
-/// with a fixed time gets one.
-const AIMED_FAILOVERS: u32 = 3;
-
-/// The time without a failed write after which a hold ends, because the clients have stopped writing.
-const SILENCE_MAX: Duration = Duration::from_secs(5);
 
 /// The decision about a fault that is due.
 pub(crate) enum Admission {
@@ -184,7 +178,7 @@ impl<'r> ProgressGate<'r> {
             && load_factor.current().0 > 0
             && (held < plan.liveness.within + plan.overtime()
                 || last_failure > hold.start + plan.liveness.within);
-        if now.since(last_failure.max(hold.resumed)) > SILENCE_MAX
+        if now.since(last_failure.max(hold.resumed)) > HOLD_SILENCE_MAX
             && !self.evidence.has_pending_writes()
             && !will_retry
         {

@@ -7,20 +7,15 @@ use crate::{
     hosting::Hosting,
     pack::{ClientContext, Pack, StreamSink},
     recovery::timeouts,
+    thresholds::{ATTEMPTS_BEFORE_LOSS, LOSS_WRITES_MAX},
 };
 use squall_history::{Entry, EntryKind, NodeId, Op, Outcome, internal::Loss};
 use squall_machine::{HostId, SimEnv, SimNet};
 use std::{collections::BTreeMap, net::SocketAddr, sync::Arc, time::Duration};
 use tokio::sync::{mpsc, oneshot};
 
-/// The number of different writes that are tried, since the lost nodes may hold some of the keys.
-const WRITES_MAX: usize = 32;
-
 /// The number of a write probe that is unlike those of the recovery.
 const PROBE_NUMBER: u64 = 99_999;
-
-/// The number of attempts in which a write must succeed twice before the loss.
-const ATTEMPTS_MAX: u32 = 8;
 
 /// Returns the pack's write probe, followed by the first writes of its kind that succeeded.
 pub(super) fn writes(context: &RunContext, driver: &Driver<SimEnv>) -> Vec<Op> {
@@ -29,7 +24,7 @@ pub(super) fn writes(context: &RunContext, driver: &Driver<SimEnv>) -> Vec<Op> {
     context.recorder.inspect(|history: &[Entry]| {
         for entry in history {
             match &entry.what {
-                _ if writes.len() == WRITES_MAX => break,
+                _ if writes.len() == LOSS_WRITES_MAX => break,
                 EntryKind::Invoke { op, ask, .. } if ask.is_plain_write() => {
                     pending.insert(*op, ask.clone());
                 }
@@ -100,7 +95,7 @@ impl<'r> Writer<'r> {
             return true;
         }
         let mut has_succeeded = false;
-        for _ in 0..ATTEMPTS_MAX {
+        for _ in 0..ATTEMPTS_BEFORE_LOSS {
             let succeeds = self.attempt().await;
             if std::mem::replace(&mut has_succeeded, succeeds) && succeeds {
                 return true;
