@@ -1,15 +1,12 @@
 //! Finds runs in which nearly all writes fail, although clients reach the service.
 
-use crate::unwritable::unwritable_part;
+use crate::{
+    thresholds::{FAILURES_PER_SUCCESS, UNEXPLAINED_FAILURES_MIN},
+    unwritable::unwritable_part,
+};
 use squall_collections::internal::DynSort;
 use squall_history::{EffectChange, EffectResult, Entry, EntryKind};
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The number of failed writes that faults must leave unexplained.
-const UNEXPLAINED_MIN: usize = 10;
-
-/// Nearly all writes fail if there are this many unexplained failures for each success.
-const FAILURES_PER_SUCCESS: usize = 5;
 
 /// The maximum number of different errors in the description.
 const ERRORS_SHOWN: usize = 3;
@@ -55,7 +52,7 @@ pub fn failing_writes(history: &[Entry]) -> Option<String> {
             _ => {}
         }
     }
-    if errors.len() >= UNEXPLAINED_MIN.max(successes * FAILURES_PER_SUCCESS) {
+    if errors.len() >= UNEXPLAINED_FAILURES_MIN.max(successes * FAILURES_PER_SUCCESS) {
         let errors = frequent_errors(errors);
         return Some(format!(
             "{successes} of {attempts} writes succeeded. The errors were: {errors}"

@@ -4,16 +4,13 @@
 //! records an [`ErrorLevel`]. A rerun without faults adds a second one. These are fresh samples, so
 //! the choice of the requests does not bias the test.
 
-use crate::{Verdict, Witness, frequent_errors};
+use crate::{Verdict, Witness, frequent_errors, thresholds::FALSE_ALARM_CHANCE};
 use squall_collections::internal::Collect;
 use squall_history::{
     NodeId, SimTime, View, format_duration,
     internal::{ErrorCount, ErrorLevel, ErrorSample, Notice},
 };
 use std::{collections::BTreeSet, time::Duration};
-
-/// The highest probability with which one comparison may raise a false alarm.
-const FALSE_ALARM: f64 = 1e-6;
 
 /// The maximum number of keys that a summary names.
 const KEYS_SHOWN: usize = 3;
@@ -117,7 +114,7 @@ impl Levels {
         let count = self.count(group);
         let scaled = |errors: u32, requests: u32| u128::from(errors) * u128::from(requests);
         2 * scaled(count.errors, usual.requests) >= 3 * scaled(usual.errors, count.requests)
-            && count.chance_given(usual) < FALSE_ALARM
+            && count.chance_given(usual) < FALSE_ALARM_CHANCE
     }
 
     /// Names the operations, the keys and the nodes that fail.

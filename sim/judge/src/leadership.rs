@@ -5,7 +5,7 @@
 //! passed, the run records [`LEADERSHIP_DUE`]. Neither a fault nor a request explains the elections
 //! that follow.
 
-use crate::{Verdict, slack::time_until};
+use crate::{Verdict, slack::time_until, thresholds::LATE_ELECTIONS};
 use squall_history::{Event, EventKind, NodeId, Observation, Role, SimTime, View};
 use std::collections::BTreeMap;
 
@@ -15,10 +15,6 @@ pub const LEADERSHIP_DUE: Event = Event::custom(&EventKind {
     subject: None,
     about: "the time for leadership to settle has passed, but leaders still change",
 });
-
-/// The number of elections in one group after [`LEADERSHIP_DUE`] that is a violation. A service may
-/// transfer leadership once or twice by itself, for example to balance its load.
-const LATE_ELECTIONS: usize = 3;
 
 /// The elections of each replica group, collected from the nodes' observations.
 #[derive(Debug, Default)]

@@ -68,6 +68,7 @@ mod sink;
 mod slack;
 mod stall;
 mod symptom;
+mod thresholds;
 mod tolerance;
 mod unwritable;
 mod verdict;

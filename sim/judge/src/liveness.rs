@@ -7,7 +7,8 @@ pub(crate) mod unreadable;
 use crate::{
     Checker, Verdict, Witness, disk_errors::DiskErrors, lasting_errors::check_errors,
     leaderless::no_leader_hint, leadership::check_leadership, no_workload,
-    readiness::check_readiness, sink::Sink, tolerance::check_tolerance,
+    readiness::check_readiness, sink::Sink, thresholds::REJECTED_WITHIN,
+    tolerance::check_tolerance,
 };
 use squall_collections::{Lookup, LookupSet, internal::Collect};
 use squall_history::{
@@ -288,10 +289,6 @@ const OUTAGES: [&str; 7] = [
     "aborted",
     "internal",
 ];
-
-/// The time within which a failure must arrive to count as a rejection rather than an outage, if
-/// its code is in neither `REJECTIONS` nor `OUTAGES`.
-const REJECTED_WITHIN: Duration = Duration::from_millis(200);
 
 /// Returns whether a failure with this code, which arrived after the time `took`, concerns only its
 /// own request.

@@ -1,15 +1,11 @@
 //! Checks a history for linearizability against a sequential model.
 
-use crate::{Verdict, Witness};
+use crate::{Verdict, Witness, thresholds::SEARCH_VISITS_MAX};
 use squall_history::{CompletedOp, Op, OpEnd, OpId, OpRequest, Output, Payload, SimTime, View};
 use squall_linear::{
     Call, CallId, CallOf, Counterexample, Decision, Effort, ErasedHistory, Model, NEVER, Progress,
 };
 use std::cell::Cell;
-
-/// The maximum number of configurations (partial linearizations) that the linearizability search
-/// visits. Reaching this limit takes seconds, or minutes if the model's steps are expensive.
-pub(crate) const VISITS_MAX: u64 = 5_000_000;
 
 thread_local! {
     static MINIMIZE: Cell<bool> = const { Cell::new(true) };
@@ -83,7 +79,7 @@ where
     else {
         return Verdict::Unknown("the history contains operations of another service".to_string());
     };
-    search(ops, &ErasedHistory::new(model, calls), VISITS_MAX)
+    search(ops, &ErasedHistory::new(model, calls), SEARCH_VISITS_MAX)
 }
 
 fn search(ops: &[&CompletedOp], case: &ErasedHistory<'_>, visits_max: u64) -> Verdict {
@@ -223,7 +219,7 @@ mod tests {
             summary_and_ops(search(
                 &ops.iter().collect::<Vec<_>>(),
                 &case(&ops),
-                VISITS_MAX,
+                SEARCH_VISITS_MAX,
             ))
         };
         let (explained, unexplained) = (run_check(), without_minimization(run_check));
@@ -248,6 +244,6 @@ mod tests {
         ops[7].end = OpEnd::Ok(SimTime(15), Untyped(8.into()).into());
         let by =
             |visits_max| search(&ops.iter().collect::<Vec<_>>(), &case(&ops), visits_max).as_str();
-        assert_eq!((by(1), by(VISITS_MAX)), ("unknown", "invalid"));
+        assert_eq!((by(1), by(SEARCH_VISITS_MAX)), ("unknown", "invalid"));
     }
 }

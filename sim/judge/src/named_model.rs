@@ -2,7 +2,8 @@
 
 use crate::{
     Verdict, Witness,
-    model::{VISITS_MAX, effort, no_order},
+    model::{effort, no_order},
+    thresholds::SEARCH_VISITS_MAX,
 };
 use squall_history::{OpEnd, OpId, SimTime, View};
 use squall_linear::{
@@ -24,7 +25,7 @@ pub fn check_with_model(
     if !calls.any(|call| matches!(call.end, RawOutcome::Ok(_))) {
         return Verdict::Valid;
     }
-    let within_budget = |progress: Progress| progress.visits < VISITS_MAX;
+    let within_budget = |progress: Progress| progress.visits < SEARCH_VISITS_MAX;
     let mut options = Options::with_callbacks(within_budget, within_budget, |_| {});
     options.explain = effort();
     match model(history, &mut options).map(|result| result.verdict) {

@@ -1,11 +1,9 @@
 //! Finds an object that serves reads, but accepts no writes. If a fault is the cause, that is a
 //! violation of `liveness`. Otherwise the run has tested little.
 
+use crate::thresholds::UNWRITABLE_FAILURES_MIN;
 use squall_history::{EffectResult, Entry, EntryKind, Observation};
 use std::collections::BTreeMap;
-
-/// The number of consecutive failed writes that is reported for an object.
-const FAILURES_MIN: usize = 3;
 
 /// The operations on one object since a fault last changed anything.
 #[derive(Default)]
@@ -60,7 +58,7 @@ pub(crate) fn unwritable_part(history: &[Entry]) -> Option<(String, Vec<&str>)> 
             None => recent.errors.clear(),
         }
     }
-    parts.retain(|_, recent| recent.has_served && recent.errors.len() >= FAILURES_MIN);
+    parts.retain(|_, recent| recent.has_served && recent.errors.len() >= UNWRITABLE_FAILURES_MIN);
     parts
         .pop_first()
         .map(|(name, recent)| (name, recent.errors))

@@ -8,15 +8,12 @@ use super::{
     lost_files::lost_files,
     rule::{Evidence, Found, Rule, Unexpected, finding},
 };
-use crate::{Witness, disk_errors::DiskErrors, finding::Finding};
+use crate::{Witness, disk_errors::DiskErrors, finding::Finding, thresholds::RESTART_LOOP_EXITS};
 use squall_history::{
     EntryKind, Incident, IncidentKind, NodeId, Observation, Party, SimTime, View,
     internal::{ExitDetails, Identity, exit_details_in, incidents},
 };
 use std::collections::{BTreeMap, BTreeSet};
-
-/// The number of early exits in a row that make a restart loop.
-const LOOP_EXITS: u32 = 5;
 
 const KINDS: &[(&str, &str)] = &[
     ("panic", "A node must not panic."),
@@ -121,10 +118,10 @@ fn crash(view: &View<'_>, restarts: &mut Restarts, failure: &Unexpected) -> Opti
         return Some(finding);
     };
     match failure.incident.kind {
-        IncidentKind::RestartLoop if restarts.count_exit(node) < LOOP_EXITS => return None,
+        IncidentKind::RestartLoop if restarts.count_exit(node) < RESTART_LOOP_EXITS => return None,
         IncidentKind::RestartLoop => {
             finding.witness.summary = format!(
-                "{node} exited soon after each of {LOOP_EXITS} starts in a row: {}",
+                "{node} exited soon after each of {RESTART_LOOP_EXITS} starts in a row: {}",
                 failure.incident.message
             )
         }
