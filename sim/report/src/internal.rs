@@ -4,7 +4,7 @@ pub mod project;
 pub mod run;
 
 pub use crate::bugs::{FiredFault, fired_faults, stalled_functions};
-pub use crate::known_groups::UNGUIDED_EVERY;
+pub use crate::thresholds::UNGUIDED_EVERY;
 pub use crate::{
     bugs::{
         Bug, BugKey, Cause, CauseLine, Ext4Test, Extent, FileSite, NeededFault, Signature, Trials,

@@ -1,6 +1,9 @@
 //! Groups the known failures of a sweep for reports, and finds those whose rate has jumped.
 
-use crate::{CommandLine, KnownFailure, Sweep, known::FailureRate, plain::count, tally::KnownRuns};
+use crate::{
+    CommandLine, KnownFailure, Sweep, known::FailureRate, plain::count, tally::KnownRuns,
+    thresholds::UNGUIDED_EVERY,
+};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The runs that one entry of the known failures covers.
@@ -57,10 +60,6 @@ fn name_of(entry: &KnownFailure, fingerprints: &str) -> String {
     let id = entry.bug().map(|bug| format!(" (bug {})", bug.id()));
     format!("{fingerprints}{}", id.unwrap_or_default())
 }
-
-/// A sweep with feedback chooses one seed in this many without it. So feedback cannot starve a kind
-/// of run, or lower the rate of a failure by a larger factor.
-pub const UNGUIDED_EVERY: u64 = 5;
 
 /// A known failure that is much more frequent in one scenario than it used to be.
 pub(crate) struct RateJump<'s> {

@@ -84,6 +84,7 @@ mod test_failure;
 mod test_rows;
 #[cfg(test)]
 mod testing;
+mod thresholds;
 mod trace;
 mod traffic;
 mod triggering_calls;

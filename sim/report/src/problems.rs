@@ -7,7 +7,7 @@ use crate::{
         assessment::{Assessment, Standing},
     },
     plain::count,
-    sweep::SEEDS_FOR_SOMETIMES,
+    thresholds::SEEDS_FOR_SOMETIMES,
 };
 use squall_collections::internal::DynSort;
 

@@ -106,10 +106,6 @@ pub struct ViolationCount<'s> {
     pub after: Option<(&'s str, usize)>,
 }
 
-/// The minimum number of runs needed before `sometimes` and other coverage requirements are
-/// enforced.
-pub(crate) const SEEDS_FOR_SOMETIMES: usize = 20;
-
 /// The methods of [`Sweep`] that work with whole results.
 pub trait SweepResults {
     /// Adds a run. If the sweep already has its seed, the value reports whether the two runs agree.

@@ -5,27 +5,16 @@ use crate::{
     RunStatus, SelectedScenario, Sweep,
     plain::{count, flat},
     result::RunResult,
-    sweep::SEEDS_FOR_SOMETIMES,
     tally::Tally,
+    thresholds::{
+        EMPTY_RUNS_PER_TESTED, SEEDS_FOR_SOMETIMES, SWARM_RUNS_FOR_SOMETIMES, SWARM_RUNS_PER_KIND,
+        UNSUCCESSFUL_OPS_MIN,
+    },
 };
 use squall_collections::internal::DynSort;
 use squall_history::FaultRef;
 use squall_history::assertions::Facts;
 use squall_judge::{FAULTS_UNNOTICED, NEVER_RESPONDED};
-
-/// The number of empty runs, for each run that tested a fault, from which they are a coverage gap.
-const EMPTY_PER_TESTED: usize = 9;
-
-/// The number of runs from which `sometimes` is enforced for a swarm. An event that occurs in 3 % of
-/// the runs is then missed by about one sweep in 10,000.
-const SWARM_RUNS_FOR_SOMETIMES: usize = 300;
-
-/// The number of runs, for each kind that a swarm draws from, by which every kind must have fired.
-/// A kind that fires a tenth as often as its share is then missed by one sweep in 20,000.
-const SWARM_RUNS_PER_KIND: usize = 100;
-
-/// The number of attempts from which a kind of operation that never succeeded is a coverage gap.
-const UNSUCCESSFUL_OPS_MIN: u64 = 20;
 
 /// The status of one goal after the runs of a sweep.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -269,7 +258,7 @@ impl<'s> Assessor<'s, '_> {
         let is_all_empty = || !sweep.context.is_shard && sweep.empty_runs() == sweep.runs();
         let standing = if empty == runs && (has_enough || is_all_empty()) {
             Standing::Untested
-        } else if runs >= SEEDS_FOR_SOMETIMES && empty >= tested.max(1) * EMPTY_PER_TESTED {
+        } else if runs >= SEEDS_FOR_SOMETIMES && empty >= tested.max(1) * EMPTY_RUNS_PER_TESTED {
             Standing::Gap
         } else {
             Standing::Warning

@@ -4,7 +4,7 @@ use super::{GoalKind, assessment::Shortfall};
 use crate::{
     Sweep,
     plain::{count, flat},
-    sweep::SEEDS_FOR_SOMETIMES,
+    thresholds::SEEDS_FOR_SOMETIMES,
 };
 use serde_json::{Value, json};
 use squall_collections::internal::DynSort;

@@ -1,18 +1,10 @@
 //! Detects that a known failure has become much more frequent, which a new bug would explain.
 
 use super::{KnownFailure, KnownFailures};
+use crate::thresholds::{JUMP_FAILED_MIN, JUMP_RATIO_MIN, JUMP_SIGNIFICANCE};
 use serde::{Deserialize, Serialize};
 use squall_history::internal::ErrorCount;
 use std::fmt;
-
-/// The significance level: the highest probability that one comparison takes chance for a jump.
-const SIGNIFICANCE: f64 = 1e-4;
-
-/// The least factor by which a rate must rise. Unrelated changes shift rates by less.
-const RATIO_MIN: u128 = 2;
-
-/// The least number of failures in a jump, so that rerunning a seed of a rare failure is not one.
-const FAILED_MIN: u64 = 3;
 
 /// The number of runs that had a failure, and of all runs. It displays as `2 of 20`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,9 +27,9 @@ impl FailureRate {
                 errors: saturated(rate.failed.min(rate.runs)),
             }
         };
-        self.failed >= FAILED_MIN
-            && cross(self, usual) / RATIO_MIN >= cross(usual, self)
-            && count(self).chance_given(count(usual)) < SIGNIFICANCE
+        self.failed >= JUMP_FAILED_MIN
+            && cross(self, usual) / JUMP_RATIO_MIN >= cross(usual, self)
+            && count(self).chance_given(count(usual)) < JUMP_SIGNIFICANCE
     }
 }
 
@@ -120,7 +112,7 @@ mod tests {
                 jumps.map(move |(_, b)| a * b)
             });
             let chance: f64 = alarms.sum();
-            assert!(chance > 0.0 && chance < SIGNIFICANCE, "{p}: {chance}");
+            assert!(chance > 0.0 && chance < JUMP_SIGNIFICANCE, "{p}: {chance}");
         }
     }
 }

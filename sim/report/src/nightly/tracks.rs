@@ -7,17 +7,16 @@ use super::{
     FailureDetails, Finding, FindingStatus, KnownIssue, NightlyFailure, NightlyHistory, NightlyRun,
     key,
 };
-use crate::cause::{NOT_CAUGHT, covers};
+use crate::{
+    cause::{NOT_CAUGHT, covers},
+    thresholds::RESOLVED_SIGNIFICANCE,
+};
 use squall_collections::internal::{Collect, DynSort};
 use std::{
     cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     sync::LazyLock,
 };
-
-/// The significance level: a finding counts as resolved once the probability that it is absent by
-/// mere chance falls below this value.
-const SIGNIFICANCE: f64 = 0.05;
 
 /// One failure of one nightly run.
 #[derive(Clone, Copy)]
@@ -168,7 +167,7 @@ impl<'n> Track<'n> {
                     let rate = before.count as f64 / (runs - since).max(1) as f64;
                     let probability = (1.0 - rate.min(1.0)).powf(since as f64);
                     let is_caught = self.fingerprint == NOT_CAUGHT && ran.caught == Some(true);
-                    let status = match is_caught || probability < SIGNIFICANCE {
+                    let status = match is_caught || probability < RESOLVED_SIGNIFICANCE {
                         true => FindingStatus::Resolved,
                         false => before.status.max(FindingStatus::Quiet),
                     };

@@ -18,8 +18,8 @@ use crate::{
     result::RunResult,
     stacks::{StackLimits, format_named_stacks},
     stalls::suspect_stalls,
-    sweep::SEEDS_FOR_SOMETIMES,
     symptoms::{symptoms_of, with_symptoms},
+    thresholds::SEEDS_FOR_SOMETIMES,
 };
 use squall_history::{
     EffectChange, EffectResult, Entry, EntryKind, IncidentKind, LEADER_INFERRED,

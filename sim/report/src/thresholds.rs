@@ -1,0 +1,46 @@
+//! The constants that decide whether a sweep has a coverage gap, whether a known failure has become
+//! more frequent, and whether a finding is resolved.
+//!
+//! Display limits are defined where they are used.
+
+// Coverage
+
+/// The minimum number of runs needed before `sometimes` and other coverage requirements are
+/// enforced.
+pub(crate) const SEEDS_FOR_SOMETIMES: usize = 20;
+
+/// The number of runs from which `sometimes` is enforced for a swarm. An event that occurs in 3 %
+/// of the runs is then missed by about one sweep in 10,000.
+pub(crate) const SWARM_RUNS_FOR_SOMETIMES: usize = 300;
+
+/// The number of runs, for each kind that a swarm draws from, by which every kind must have fired.
+/// A kind that fires a tenth as often as its share is then missed by one sweep in 20,000.
+pub(crate) const SWARM_RUNS_PER_KIND: usize = 100;
+
+/// The number of attempts from which a kind of operation that never succeeded is a coverage gap.
+pub(crate) const UNSUCCESSFUL_OPS_MIN: u64 = 20;
+
+/// The number of empty runs, for each run that tested a fault, from which they are a coverage gap.
+/// A sweep tolerates empty runs unless they are typical of their scenario.
+pub(crate) const EMPTY_RUNS_PER_TESTED: usize = 9;
+
+// Jumps in the rate of a known failure
+
+/// The significance level: the highest probability that one comparison takes chance for a jump.
+pub(crate) const JUMP_SIGNIFICANCE: f64 = 1e-4;
+
+/// The least factor by which a rate must rise. Unrelated changes shift rates by less.
+pub(crate) const JUMP_RATIO_MIN: u128 = 2;
+
+/// The least number of failures in a jump, so that rerunning a seed of a rare failure is not one.
+pub(crate) const JUMP_FAILED_MIN: u64 = 3;
+
+/// A sweep with feedback chooses one seed in this many without it. So feedback cannot starve a kind
+/// of run, or lower the rate of a failure by a larger factor.
+pub const UNGUIDED_EVERY: u64 = 5;
+
+// Nightly runs
+
+/// The significance level: a finding counts as resolved once the probability that it is absent by
+/// mere chance falls below this value.
+pub(crate) const RESOLVED_SIGNIFICANCE: f64 = 0.05;
