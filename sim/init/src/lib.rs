@@ -35,7 +35,7 @@ pub const BUILD_COMMAND: &str = "cargo build --release --locked --manifest-path 
     harness/Cargo.toml --config harness/.cargo/config.toml";
 
 /// The commands with which a summary ends.
-const NEXT_STEPS: &str = "    squall run      # one seed of scenarios/faults.yaml
+const NEXT_STEPS: &str = "    squall run      # one seed of the first scenario
     squall sweep    # 20 seeds of every scenario
 After a failure, use `squall replay`, `squall shrink` and `squall explain`.";
 

@@ -88,7 +88,10 @@ impl ComposeDraft {
     /// # Errors
     /// If the test is not a usable command, or a file would be overwritten.
     pub fn new(dir: &Path, system: &ComposeSystem) -> Result<ComposeDraft, Error> {
-        let (root, mut templates) = (resolve(dir)?, [FILES, scenarios::FILES].concat());
+        let (root, mut templates) = (
+            resolve(dir)?,
+            [&FILES, scenarios::files(system.test.is_some())].concat(),
+        );
         let requests = format!("GET and PUT requests for /kv/KEY to `{}`", system.front);
         let (clients, advice) = match &system.test {
             Some(line) => (

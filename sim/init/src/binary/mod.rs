@@ -122,7 +122,7 @@ fn templates(service: &Service) -> impl Iterator<Item = &(&str, &str)> {
     let has_client = service.has_python_client && service.test.is_none();
     FILES
         .iter()
-        .chain(&scenarios::FILES)
+        .chain(scenarios::files(service.test.is_some()))
         .filter(move |(name, _)| has_client || *name != "client.py")
 }
 

@@ -1,6 +1,10 @@
-//! The two scenarios of a project that has a system file.
+//! The scenarios of a project that has a system file.
 
-pub(super) const FILES: [(&str, &str); 2] = [
+const FILES: [(&str, &str); 3] = [
+    (
+        "scenarios/basic.yaml",
+        include_str!("../../template/binary/scenarios/basic.yaml"),
+    ),
     (
         "scenarios/faults.yaml",
         include_str!("../../template/binary/scenarios/faults.yaml"),
@@ -10,6 +14,12 @@ pub(super) const FILES: [(&str, &str); 2] = [
         include_str!("../../template/binary/scenarios/swarm.yaml"),
     ),
 ];
+
+/// Returns the names and templates of a project's scenarios. `squall run` takes the first, which is a
+/// short one if the load is a whole test suite.
+pub(super) fn files(has_test: bool) -> &'static [(&'static str, &'static str)] {
+    &FILES[usize::from(!has_test)..]
+}
 
 /// The network for an existing test, whose own time limits may assume that the service is on localhost.
 const FAST_NETWORK: &str = "network: { latency: 100us..400us }";

@@ -7,6 +7,9 @@ use std::time::Duration;
 /// The cost of a typical run of a small service, in system calls.
 const RUN_COST: u64 = 16_000;
 
+/// The cost from which a command is a suite: ten executions would use up a typical run.
+const SUITE_COST: u64 = RUN_COST / 10;
+
 /// The number of writes between rare file operations, if none was measured.
 const DEFAULT_CYCLE: u64 = 200;
 
@@ -71,6 +74,9 @@ pub(super) struct Pace {
     pub(super) operation_cost: u64,
     pub(super) second_cost: u64,
     pub(super) restart_cost: u64,
+    /// True if the only load is a command that makes many requests. It then runs only as often as the
+    /// faults need: before, across and after each.
+    pub(super) is_suite: bool,
 }
 
 impl Pace {
@@ -91,6 +97,7 @@ impl Pace {
             operation_cost: 15 * u64::from(nodes),
             second_cost: 200 * u64::from(nodes),
             restart_cost: 200,
+            is_suite: false,
         };
         let Some(measured) = plan.calibration() else {
             return assumed;
@@ -122,6 +129,8 @@ impl Pace {
             pace.operation_cost = measured.calls_per_operation;
             pace.second_cost = measured.idle_calls_per_second;
             pace.restart_cost = measured.calls_per_restart;
+            pace.is_suite = pace.operation_cost >= SUITE_COST
+                && plan.command_clients().len() == plan.clients() as usize;
         }
         pace
     }

@@ -82,7 +82,12 @@ fn draw(
     // Restarts and executions each get a part of the budget, which a single execution may exceed.
     let budget = pace.budget(nodes).max(pace.operation_cost) / 3;
     let restarts = (budget / restart_cost.max(1)).clamp(2, 4);
-    let executions = (budget / pace.operation_cost.max(1)).clamp(restarts + 1, restarts * 3);
+    let most = if pace.is_suite {
+        restarts + 1
+    } else {
+        restarts * 3
+    };
+    let executions = (budget / pace.operation_cost.max(1)).clamp(restarts + 1, most);
     let is_parallel = |it: &&CommandOp| it.phase == Schedule::During;
     let clients = plan.command_clients().len() as u32;
     let cycle = (pace.operation + pace.think).max(Duration::from_millis(1));

@@ -295,7 +295,7 @@ impl Timeline<'_> {
             Failure::Down => {
                 let unit = Duration::from_secs(1).max(self.pace.failover / 4);
                 let length = unit * OUTAGES[round as usize % OUTAGES.len()];
-                let busy = (length / 4).min(self.load_round() * 3);
+                let busy = (length / 4).min(self.load_rounds());
                 self.add_now(build::kill(target, length));
                 self.wait(busy);
                 self.rest(length - busy * 2);
@@ -386,15 +386,16 @@ impl Timeline<'_> {
         (sends.to, sends.during) = (receivers, Some(Period::Service));
         // The count must start between two series.
         self.rest(self.pace.operation * 4);
-        let length = self.load_round() * 3;
+        let length = self.load_rounds();
         let start = self.on(sends.into_event(), length).nth(count);
         self.wait(length);
         Some(start)
     }
 
-    /// Returns the time in which each client makes one request.
-    fn load_round(&self) -> Duration {
-        self.pace.think + self.pace.operation
+    /// Returns the time in which each client makes a few requests.
+    fn load_rounds(&self) -> Duration {
+        let round = self.pace.think + self.pace.operation;
+        if self.pace.is_suite { round } else { round * 3 }
     }
 
     /// Waits until restarted services have started, and their callers have used them again.

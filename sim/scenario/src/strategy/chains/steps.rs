@@ -169,12 +169,21 @@ impl Timeline<'_> {
 
     /// Lets the clients complete some operations without faults.
     pub(super) fn work(&mut self) {
-        let rounds = self.pick(&[2, 3, 6]);
+        let rounds = match self.pace.is_suite {
+            true => 1,
+            false => self.pick(&[2, 3, 6]),
+        };
         self.wait((self.pace.think + self.pace.operation) * rounds);
     }
 
     /// Starts a burst, and waits until every client has a request in flight.
     pub(super) fn fill(&mut self) {
+        if self.pace.is_suite {
+            // The burst starts one execution, and the next fault comes at any point of it.
+            let lead = self.operations(0, 1) + self.pace.think / 50;
+            self.burst(self.here(), lead);
+            return self.wait(lead);
+        }
         let lead = self.operations(1, 3) + self.pace.think / 50;
         self.burst(self.here(), lead + self.pace.operation * 2);
         self.wait(lead);

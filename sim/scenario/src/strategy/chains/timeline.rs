@@ -24,6 +24,9 @@ use std::{
 /// The factor by which a burst shortens the clients' pauses.
 const BURST: u32 = 100;
 
+/// The most executions of a suite in one burst.
+const SUITE_BURST: u32 = 3;
+
 /// The start of a fault: a time, or a delay after an event.
 #[derive(Clone, Copy)]
 pub(super) struct Start {
@@ -290,7 +293,10 @@ impl<'p> Timeline<'p> {
     }
 
     /// Makes the clients send as fast as they can.
-    pub(super) fn burst(&mut self, start: Start, length: Duration) {
+    pub(super) fn burst(&mut self, start: Start, mut length: Duration) {
+        if self.pace.is_suite {
+            length = length.min(self.pace.operation * SUITE_BURST);
+        }
         self.add(start, faults::load(BURST, length));
         self.charge(length, self.burst_think());
     }
@@ -299,6 +305,9 @@ impl<'p> Timeline<'p> {
     pub(super) fn time_for(&self, mut writes: u64) -> Duration {
         if !self.plan.command_clients().is_empty() {
             writes = writes.min(self.pace.budget(self.nodes) / self.pace.operation_cost);
+        }
+        if self.pace.is_suite {
+            writes = writes.min(SUITE_BURST.into());
         }
         let round = self.pace.operation + self.burst_think();
         let rounds = (writes as f64 / self.pace.writers).max(2.0);

@@ -12,7 +12,7 @@ use crate::{
     },
 };
 use squall_collections::internal::DynSort;
-use squall_history::Op;
+use squall_history::{Op, Schedule};
 
 /// The number of bytes whose storage and checking cost about as much as one system call.
 const BYTES_PER_CALL: u64 = 400;
@@ -177,13 +177,22 @@ impl Load {
             false => *rng.pick(&[12, 12, 24, 48]),
         };
         // One command makes many requests, and is expensive to start.
+        let may_overlap = plan
+            .chosen_commands()
+            .iter()
+            .any(|it| it.phase == Schedule::During);
         let (clients, operations) = match plan.workloads[..] {
+            _ if pace.is_suite && may_overlap => (2, operations),
+            _ if pace.is_suite => (1, operations),
             [ref only] if Commands::of(&**only).is_some() => {
                 (clients.div_ceil(2).min(3), operations / 4)
             }
             _ => (clients, operations),
         };
-        let think = pace.failover * clients / operations;
+        let think = match pace.is_suite {
+            true => pace.failover.max(pace.operation),
+            false => pace.failover * clients / operations,
+        };
         let millis = (think.as_millis() as u64).max(1);
         Load {
             clients: match plan.workloads.len() as u32 {
@@ -234,7 +243,11 @@ impl Load {
                 _ => *rng.pick(&[10, 30]),
             },
             value_size: value_size.min(largest),
-            think: Span::millis(0, millis * 2),
+            think: match pace.is_suite {
+                // Each round must have an execution.
+                true => Span::millis(millis * 3 / 4, millis),
+                false => Span::millis(0, millis * 2),
+            },
         }
     }
 
