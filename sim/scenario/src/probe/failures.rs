@@ -61,7 +61,7 @@ pub(super) fn collect<T>(
             && let Some(short) = suspect_part(scenario, plan, stop, &observed)
             && let Some(whole) = match observed.is_spinning {
                 true => Some(observed.clone()),
-                false => run(&short, &Stop::checked()).ok().filter(is_new),
+                false => check(&short, observed.violation.is_some(), run).filter(is_new),
             }
             && let Some(kind) = whole.failure()
         {
@@ -81,6 +81,16 @@ pub(super) fn collect<T>(
         }
     });
     (result, failed)
+}
+
+/// Runs `plan` to its end. A crash or wrong data needs no wait for a late recovery.
+fn check(plan: &Plan, seems_unsafe: bool, run: &mut Runner<'_>) -> Option<Observed> {
+    let is_brief = seems_unsafe && plan.command_host().is_none();
+    let brief = is_brief.then(|| run(&plan.clone().without_overtime(), &Stop::checked()).ok());
+    brief
+        .flatten()
+        .filter(|it| it.is_unsafe)
+        .or_else(|| run(plan, &Stop::checked()).ok())
 }
 
 /// Returns the plan of a probe up to the time at which the service failed or stopped taking writes.
