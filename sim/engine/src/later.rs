@@ -6,8 +6,8 @@
 //! history stays true without a result, so whatever the checker finds then is a real violation.
 
 use crate::run::CheckedRun;
-use squall_collections::internal::Collect;
-use squall_history::{Entry, EntryKind, Op, OpId};
+use squall_collections::internal::{Collect, DynSort};
+use squall_history::{Entry, EntryKind, Op, OpId, internal::Notice};
 use squall_judge::{
     Checker, Verdict, Witness, all_checkers,
     internal::{Finding, Sink, finding_of},
@@ -119,38 +119,48 @@ fn split<'c>(
 ) -> Box<dyn Iterator<Item = Vec<Entry>> + 'c> {
     let (own, history) = (checked.pack.checkers(), &checked.run.history);
     match parts(history)
-        .filter(|parts| parts.len() > 1 && own.iter().any(|own| own.name == checker.name))
+        .filter(|parts| parts.own.len() > 1 && own.iter().any(|own| own.name == checker.name))
     {
-        Some(parts) => Box::new(parts.into_values().map(|ops| restrict(history, &ops))),
+        Some(Parts { own, shared }) => Box::new(own.into_values().map(move |mut indexes| {
+            indexes.extend(&shared);
+            indexes.dyn_sort();
+            indexes.into_iter().map(|it| history[it].clone()).collect()
+        })),
         None => Box::new(std::iter::once(history.to_vec())),
     }
 }
 
-/// Groups the operations by their independent part. Returns `None` if one has no part.
-fn parts(history: &[Entry]) -> Option<BTreeMap<String, BTreeSet<OpId>>> {
-    let mut parts: BTreeMap<_, BTreeSet<_>> = BTreeMap::new();
-    for entry in history {
+/// The indexes of a history's entries, by the independent part that they concern.
+#[derive(Default)]
+struct Parts {
+    own: BTreeMap<String, Vec<usize>>,
+    /// The entries that belong to no operation.
+    shared: Vec<usize>,
+}
+
+/// Returns `None` if an operation has no part.
+fn parts(history: &[Entry]) -> Option<Parts> {
+    let (mut parts, mut names) = (Parts::default(), BTreeMap::<OpId, String>::new());
+    for (index, entry) in history.iter().enumerate() {
         if let EntryKind::Invoke { op, ask, .. } = &entry.what {
-            parts
-                .entry(ask.independent_part()?)
+            names.insert(*op, ask.independent_part()?);
+        }
+        match &entry.what {
+            EntryKind::Invoke { op, .. }
+            | EntryKind::Ok { op, .. }
+            | EntryKind::Heard { op, .. }
+            | EntryKind::Fail { op, .. }
+            | EntryKind::Info { op, .. } => parts
+                .own
+                .entry(names.get(op)?.clone())
                 .or_default()
-                .insert(*op);
+                .push(index),
+            // A run can have thousands, and no checker of a service's state reads them.
+            other if matches!(Notice::of(other), Some(Notice::Stall { .. })) => {}
+            _ => parts.shared.push(index),
         }
     }
     Some(parts)
-}
-
-/// Returns the history without the operations that are not in `ops`.
-fn restrict(history: &[Entry], ops: &BTreeSet<OpId>) -> Vec<Entry> {
-    let belongs = |entry: &&Entry| match &entry.what {
-        EntryKind::Invoke { op, .. }
-        | EntryKind::Ok { op, .. }
-        | EntryKind::Heard { op, .. }
-        | EntryKind::Fail { op, .. }
-        | EntryKind::Info { op, .. } => ops.contains(op),
-        _ => true,
-    };
-    history.iter().filter(belongs).cloned().collect()
 }
 
 /// Makes the outcome of the last successful operation in `witness` unknown. Returns whether there
